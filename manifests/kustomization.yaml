@@ -19,6 +19,7 @@ resources:
 # components:
 #   - components/admission
 #   - components/any-node
+#   - components/channel
 #   - components/kured
 #   - components/monitoring
 #   - components/network-policy

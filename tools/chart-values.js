@@ -147,6 +147,22 @@ export function chartValues(settings, config) {
         },
       ),
     }),
+    channel: group({
+      enabled: flag(
+        'Run `drover channel`, which serves a ring of clusters as a release channel. See ' +
+          '`docs/fleets.md`.',
+      ),
+      contexts: text(
+        'The clusters of the ring: names or a pattern, such as `*`, of contexts in the key ' +
+          '`kubeconfig` of the Secret `drover-ring`. If empty, the ring is this cluster.',
+      ),
+      tolerate: {
+        type: 'integer',
+        minimum: 0,
+        default: 0,
+        description: 'Number of clusters in `channel.contexts` that may be unreachable.',
+      },
+    }),
     kured: group({
       enabled: flag(
         'Allow the controller to acquire the lock of kured, the reboot daemon. Required for ' +

@@ -55,6 +55,7 @@ const BY_HAND = ['config.yaml', 'deployment.yaml', 'namespace.yaml']
  */
 const PARTS = {
   admission: 'admission',
+  channel: 'channel',
   kured: 'kured',
   monitoring: 'monitoring',
   'network-policy': 'networkPolicy',
@@ -64,6 +65,28 @@ const KURED = '.Values.settings.DROVER_KURED | default "kube-system/kured" | spl
 
 /** Text in the manifests of optional parts, and what takes its place. */
 const REPLACED = {
+  'channel.yaml': [
+    [/(image: )drover:.*/, '$1{{ include "drover.image" . }}'],
+    [
+      /( {6}serviceAccountName: .*\n)/,
+      `$1      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ . }}
+        {{- end }}
+      {{- end }}\n`,
+    ],
+    [
+      / {12}# The ring is this cluster[^]*--namespace=system-upgrade/,
+      `            {{- if .Values.channel.contexts }}
+            - --kubeconfig=/etc/drover-ring/kubeconfig
+            - {{ printf "--context=%s" .Values.channel.contexts | quote }}
+            - --tolerate={{ .Values.channel.tolerate }}
+            {{- else }}
+            - --namespace={{ include "drover.namespace" . }}
+            {{- end }}`,
+    ],
+  ],
   'plan-images.yaml': [
     [/(metadata\.name in )\[\]/, '$1{{ .Values.admission.exceptions | toJson }}'],
     [/\n {8}\[\n[^\]]*\]/, '\n        {{- .Values.admission.images | toPrettyJson | nindent 8 }}'],

@@ -58,6 +58,15 @@ admission:
   # Names of Plans that the admission policy allows to use any image. These Plans can therefore run
   # any program as root.
   exceptions: []
+channel:
+  # Run `drover channel`, which serves a ring of clusters as a release channel. See
+  # `docs/fleets.md`.
+  enabled: false
+  # The clusters of the ring: names or a pattern, such as `*`, of contexts in the key `kubeconfig`
+  # of the Secret `drover-ring`. If empty, the ring is this cluster.
+  contexts: ""
+  # Number of clusters in `channel.contexts` that may be unreachable.
+  tolerate: 0
 kured:
   # Allow the controller to acquire the lock of kured, the reboot daemon. Required for
   # RolloutPolicies that set `coordinate.kured`.

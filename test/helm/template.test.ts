@@ -50,6 +50,7 @@ test('without values, the chart has the objects that kustomize builds', async ()
 
 test.each([
   ['admission', 'admission'],
+  ['channel', 'channel'],
   ['kured', 'kured'],
   ['monitoring', 'monitoring'],
   ['network-policy', 'networkPolicy'],
@@ -73,7 +74,12 @@ test('with anyNode, the pods may run on any Linux node', async () => {
 
 test('with --namespace, everything is there, and the namespace is left to its owner', async () => {
   const objects = await objectsWith(
-    ['admission.enabled=true', 'kured.enabled=true', 'networkPolicy.enabled=true'],
+    [
+      'admission.enabled=true',
+      'channel.enabled=true',
+      'kured.enabled=true',
+      'networkPolicy.enabled=true',
+    ],
     '--namespace',
     'other',
   )
@@ -184,8 +190,30 @@ test("kured's lock is where the settings say", async () => {
   })
 })
 
+test('the channel reads the contexts of its Secret, and may only list Plans', async () => {
+  const objects = await objectsWith([
+    'channel={"enabled":true,"contexts":"a-*: \\"b\\"","tolerate":2}',
+    'imagePullSecrets=["registry"]',
+  ])
+  const args = ['--kubeconfig=/etc/drover-ring/kubeconfig', '--context=a-*: "b"', '--tolerate=2']
+
+  expect(only(objects, 'Deployment', 'drover-channel')).toMatchObject({
+    spec: {
+      template: {
+        spec: {
+          imagePullSecrets: [{ name: 'registry' }],
+          containers: [{ args: expect.arrayContaining(args) }],
+        },
+      },
+    },
+  })
+  expect(only(objects, 'Role', 'drover-channel')).toMatchObject({
+    rules: [{ resources: ['plans'], verbs: ['list'] }],
+  })
+})
+
 test('lint finds nothing, with every part', async () => {
-  const parts = ['admission', 'kured', 'monitoring', 'networkPolicy'].flatMap((part) => [
+  const parts = ['admission', 'channel', 'kured', 'monitoring', 'networkPolicy'].flatMap((part) => [
     '--set',
     `${part}.enabled=true`,
   ])

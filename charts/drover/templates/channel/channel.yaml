@@ -1,0 +1,130 @@
+{{- /* Written by tools/write-manifests.js from manifests/components/channel/channel.yaml. */}}
+{{- if .Values.channel.enabled }}
+# The channel is reachable from other clusters, so it shares nothing with the controller. It has
+# its own ServiceAccount, which may only list Plans, and none of the labels of the controller's pods.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: drover-channel
+  namespace: {{ include "drover.namespace" . }}
+  labels:
+    app.kubernetes.io/name: drover
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: drover-channel
+  namespace: {{ include "drover.namespace" . }}
+  labels:
+    app.kubernetes.io/name: drover
+rules:
+  - apiGroups: [upgrade.cattle.io]
+    resources: [plans]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: drover-channel
+  namespace: {{ include "drover.namespace" . }}
+  labels:
+    app.kubernetes.io/name: drover
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: drover-channel
+subjects:
+  - kind: ServiceAccount
+    name: drover-channel
+    namespace: {{ include "drover.namespace" . }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: drover-channel
+  namespace: {{ include "drover.namespace" . }}
+  labels:
+    app.kubernetes.io/name: drover
+spec:
+  selector:
+    app.kubernetes.io/name: drover-channel
+  ports:
+    - { name: channel, port: 80, targetPort: channel }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: drover-channel
+  namespace: {{ include "drover.namespace" . }}
+  labels:
+    app.kubernetes.io/name: drover
+spec:
+  replicas: 2
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: drover-channel
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: drover-channel
+    spec:
+      serviceAccountName: drover-channel
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ . }}
+        {{- end }}
+      {{- end }}
+      nodeSelector:
+        kubernetes.io/os: linux
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65534
+        runAsGroup: 65534
+        fsGroup: 65534
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: channel
+          image: {{ include "drover.image" . }}
+          imagePullPolicy: IfNotPresent
+          args:
+            - channel
+            - --listen=:8080
+            - --metrics-address=:8081
+            {{- if .Values.channel.contexts }}
+            - --kubeconfig=/etc/drover-ring/kubeconfig
+            - {{ printf "--context=%s" .Values.channel.contexts | quote }}
+            - --tolerate={{ .Values.channel.tolerate }}
+            {{- else }}
+            - --namespace={{ include "drover.namespace" . }}
+            {{- end }}
+          ports:
+            - { name: channel, containerPort: 8080 }
+            - { name: metrics, containerPort: 8081 }
+          livenessProbe:
+            httpGet: { path: /healthz, port: metrics }
+            periodSeconds: 20
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources:
+            requests:
+              cpu: 20m
+              memory: 96Mi
+            limits:
+              memory: 384Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - { name: ring, mountPath: /etc/drover-ring, readOnly: true }
+      volumes:
+        - name: ring
+          secret: { secretName: drover-ring, optional: true }
+{{- end }}
