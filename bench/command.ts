@@ -63,26 +63,28 @@ export async function commandsOn(
   const config = join(dirname(bundle), `kubeconfig-${port}`)
   writeFileSync(config, kubeconfig(`http://127.0.0.1:${port}`))
   return {
-    async run(args) {
-      const began = performance.now()
-      const { stdout, stderr } = await promisify(execFile)(
-        process.execPath,
-        ['--import', REPORT_USAGE, bundle, ...args, '--kubeconfig', config],
-        {
-          env: {},
-          timeout: 120_000,
-          maxBuffer: 64 * 1024 * 1024,
-        },
-      )
-      const { user, system, peakKB } = JSON.parse(stderr) as NodeJS.CpuUsage & { peakKB: number }
-      return {
-        cpuMs: (user + system) / 1000,
-        wallMs: performance.now() - began,
-        peakMB: peakKB / 1024,
-        stdout,
-      }
-    },
+    run: (args) => measureCommand(bundle, [...args, '--kubeconfig', config]),
     close: () => server.close().closeAllConnections(),
+  }
+}
+
+export async function measureCommand(bundle: string, args: readonly string[]): Promise<Run> {
+  const began = performance.now()
+  const { stdout, stderr } = await promisify(execFile)(
+    process.execPath,
+    ['--import', REPORT_USAGE, bundle, ...args],
+    {
+      env: {},
+      timeout: 120_000,
+      maxBuffer: 64 * 1024 * 1024,
+    },
+  )
+  const { user, system, peakKB } = JSON.parse(stderr) as NodeJS.CpuUsage & { peakKB: number }
+  return {
+    cpuMs: (user + system) / 1000,
+    wallMs: performance.now() - began,
+    peakMB: peakKB / 1024,
+    stdout,
   }
 }
 

@@ -13,6 +13,7 @@ import { parseArgs } from 'node:util'
 import { measureCheck } from './check.ts'
 import { measureDecide } from './decide.ts'
 import { exceeded, type Figure, line } from './figure.ts'
+import { measureFleet } from './fleet.ts'
 import { measureHelp } from './help.ts'
 import { measureMemory, type MemoryBench } from './memory.ts'
 import { measureRehearsal } from './rehearse.ts'
@@ -40,6 +41,7 @@ const PARTS: Readonly<Record<string, () => AsyncIterable<Figure> | Iterable<Figu
   decide: measureDecide,
   rehearse: measureRehearsal,
   check: () => withBundle(measureCheck),
+  fleet: () => withBundle(measureFleet),
   requests: measureRequests,
   scale: () => withBundle(measureScale),
   help: () => withBundle(measureHelp),
@@ -96,6 +98,7 @@ async function runAll(): Promise<boolean> {
     await startPart('decide'),
     await startPart('rehearse'),
     await startPart('check'),
+    await startPart('fleet'),
     await startPart('scale'),
     await startPart('start-1000'),
     await startPart('help'),

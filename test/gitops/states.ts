@@ -156,6 +156,22 @@ export const STATES: Readonly<Record<string, State>> = {
       await s.until('it is done', () => s.complete('agents'))
     },
   },
+  'is done, and soaks its version': {
+    said: GOES_ON,
+    async tell(s) {
+      await s.apply(policy({ release: { soak: '1h' } }))
+      await s.apply(agents())
+      await s.until('it is done', () => s.complete('agents'))
+    },
+  },
+  'has a soak, and waits for its window': {
+    said: GOES_ON,
+    async tell(s) {
+      await s.apply(policy({ release: { soak: '1h' } }))
+      await s.apply(agents(window(s)))
+      await s.until('it waits', says(s, 'Waiting'))
+    },
+  },
   'was edited after it was done': {
     said: GOES_ON,
     async tell(s) {

@@ -1,6 +1,10 @@
 /** The Plans of the documentation and those that Rancher writes, applied with kubectl. */
+import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
+import { promisify } from 'node:util'
 import { afterEach, expect } from '@jest/globals'
+import { parse } from 'yaml'
+import { read, snippets } from '../docs/snippets.ts'
 import { type Cluster, DROVER, NAMESPACE, type Plan, startCluster } from './cluster.ts'
 import { leftovers } from './leftovers.ts'
 import { testNeeding } from './needs.ts'
@@ -132,6 +136,34 @@ testNeeding('all-nodes')(
     await c.kubectl('label', 'nodes', '--all', 'upgrade.cattle.io/kubernetes-upgrade=true')
     await c.kubectl('apply', '-f', 'examples/rancher/rke2-imported.yaml')
     await upgraded(c, { namespace, account, server: 'rke2-master-plan', agent: 'rke2-worker-plan' })
+
+    const KUBECONFIG = await c.plane.kubeconfig('admin')
+    const shell = (script: string) =>
+      promisify(execFile)('sh', ['-ec', `${tools}\n${script}`], { env: { KUBECONFIG } })
+    const tools = `kubectl() { '${c.plane.binary}' kubectl "$@"; }; drover() { '${process.execPath}' dist/main.js "$@"; }`
+    // The manual's override, without its first line, which needs the chart's Deployment.
+    const [override] = snippets('docs/fleets.md', read('docs/fleets.md')).filter(({ text }) =>
+      text.includes('create configmap rancher-config'),
+    )
+    const { stdout } = await shell(override?.text.replace(/^.*\n/, '') ?? 'false')
+    expect(stdout).toMatch(/is the leader/i)
+    expect((await shell('drover status')).stdout).toContain('rke2-worker-plan')
+    // Rancher applies the same ConfigMap with a key of its own, and later without it.
+    const config = {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name: 'rancher-config', namespace },
+    }
+    await c.apply({ ...config, data: { 'rancher-webhook': 'replicas: 2' } })
+    await c.apply({ ...config, data: { other: '' } })
+    const { data } = await c.api.get<{ data: Record<string, string> }>(
+      `/api/v1/namespaces/${namespace}/configmaps/rancher-config`,
+    )
+    expect(parse(data['system-upgrade-controller'] ?? '')).toEqual({
+      systemUpgradeController: {
+        image: { repository: 'registry.example.com/drover', tag: '0.1.0' },
+      },
+    })
   },
   (SECONDS + 120) * 1000,
 )

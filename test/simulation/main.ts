@@ -21,6 +21,7 @@ import { type Counters, missing, RARE, required, sumCounters } from './counters.
 import { CRASHES, crashPoints, crashWorld, tellCrash } from './every-crash.ts'
 import { type ControllerUnderTest, type RunResult, runScenario } from './run.ts'
 import type { Scenario } from './scenario.ts'
+import { playFleet } from './rings.ts'
 import { shrink } from './shrink.ts'
 import { tellWrite } from './timeline.ts'
 import { makeWorld } from './realistic.ts'
@@ -161,8 +162,9 @@ const EVERY_CRASH: Series = {
   required: CRASHES,
 }
 
-const USAGE = `Usage: npm run simulate -- [--every-crash] [--seeds N] [--seed FIRST] [--also FIRST] [--jobs N] [--keep-going] [--trace]
+const USAGE = `Usage: npm run simulate -- [--every-crash | --fleets] [--seeds N] [--seed FIRST] [--also FIRST] [--jobs N] [--keep-going] [--trace]
   --every-crash   no random worlds, but one rollout, whose controller is killed before and after each of its writes; each crash has a seed
+  --fleets        rings of clusters that follow each other's channel, one fleet after the other (default 20)
   --seeds N       how many worlds (default 300, or every crash)
   --seed FIRST    seed of the first (default 1)
   --also FIRST    as many worlds again, from this seed on
@@ -188,6 +190,7 @@ async function run(argv: readonly string[]): Promise<number> {
   }
   const options = parse(argv)
   if (options === undefined) return 2
+  if (options.fleets) return playFleets(options)
   const series = options.everyCrash ? EVERY_CRASH : RANDOM
   if (options.worker) return work(series)
   if (options.world !== undefined)
@@ -224,6 +227,24 @@ async function run(argv: readonly string[]): Promise<number> {
       onOutcome: take,
     })
   return conclude(outcomes, series, options, seconds(started))
+}
+
+async function playFleets({ first = 1, count = 20, trace, keepGoing }: Options): Promise<number> {
+  const totals: Record<string, number> = {}
+  let failed = 0
+  for (let seed = first; seed < first + count && (failed === 0 || keepGoing); seed++) {
+    const { violations, counters } = await playFleet(seed, trace ? say : undefined)
+    for (const [name, n] of Object.entries(counters)) totals[name] = (totals[name] ?? 0) + n
+    if (violations.length > 0) failed += 1
+    for (const message of violations.slice(0, MOST_LINES)) say(`fleet ${seed}: ${message}`)
+  }
+  say(
+    Object.entries(totals)
+      .map(([name, n]) => `${name}: ${n}`)
+      .join(', '),
+  )
+  say(`${count} fleets, ${failed} with a broken promise`)
+  return failed === 0 && (totals['start checked'] ?? 0) > 0 ? 0 : 1
 }
 
 /** Undisturbed rollouts tell how many writes there are to be killed at. None when they fail. */
@@ -395,6 +416,7 @@ function self({ options }: Series): readonly [string, ...string[]] {
 
 interface Options {
   readonly everyCrash: boolean
+  readonly fleets: boolean
   readonly first: number | undefined
   readonly count: number | undefined
   readonly also: readonly number[]
@@ -414,6 +436,7 @@ function parse(argv: readonly string[]): Options | undefined {
       args: [...argv],
       options: {
         'every-crash': { type: 'boolean', default: false },
+        fleets: { type: 'boolean', default: false },
         seeds: { type: 'string' },
         seed: { type: 'string' },
         also: { type: 'string' },
@@ -435,6 +458,7 @@ function parse(argv: readonly string[]): Options | undefined {
     }
     return {
       everyCrash: values['every-crash'],
+      fleets: values.fleets,
       first: values.seed === undefined ? undefined : number('seed'),
       count: values.seeds === undefined ? undefined : number('seeds'),
       also: values.also === undefined ? [] : [number('also')],
