@@ -179,7 +179,8 @@ function eventsOf(rollout: Rollout, status: PlanStatus): Action[] {
           'Complete',
           `Jobs complete for version ${rollout.version}. Hash: ${rollout.hash}`,
         )
-      if (condition.reason === 'Complete' && rollout.selected.size + rollout.windowsLeftOut === 0)
+      const isEmpty = rollout.selected.size + rollout.windowsLeftOut === 0
+      if (isEmpty && ['Complete', 'DisabledByRancher'].includes(condition.reason))
         add('Warning', 'NoMatchingNodes', message)
       if (condition.reason === 'SyncJob')
         add(

@@ -297,7 +297,7 @@ describe('next to Rancher', () => {
       )
       await s.until(
         'it is reported',
-        () => /matches no nodes/.test(s.condition('agents', 'Complete')),
+        () => /DisabledByRancher/.test(s.condition('agents', 'Complete')),
         30 * SECOND,
       )
       await s.wait(HOUR)
