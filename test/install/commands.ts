@@ -99,6 +99,15 @@ export function testCommands(commands: () => string, programs: readonly string[]
     expect(await interrupt(child)).toBe(0)
   })
 
+  test('drover view serves the page of a fleet', async () => {
+    const { child, found } = await start('drover view --context *', /http:\/\/127\.0\.0\.1:\d+\//)
+    expect(await (await fetch(found)).text()).toContain('fleet.json')
+    expect(await (await fetch(`${found}fleet.json`)).json()).toMatchObject({
+      clusters: [{ cluster: 'sandbox' }],
+    })
+    expect(await interrupt(child)).toBe(0)
+  })
+
   test('drover status --watch runs with the watchdog that it has in a pod', async () => {
     const { child } = await start('drover status --watch --kubeconfig config', /not running/, {
       KUBERNETES_SERVICE_HOST: '127.0.0.1',

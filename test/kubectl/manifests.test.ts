@@ -81,8 +81,8 @@ test('the optional parts are built when their lines in the kustomization are unc
   ]
 
   expect([...byName(built).keys()].toSorted()).toEqual([...byName(expected).keys()].toSorted())
-  const required = only<Deployment>(built, 'Deployment').spec?.template.spec?.affinity?.nodeAffinity
-    ?.requiredDuringSchedulingIgnoredDuringExecution
+  const required = only<Deployment>(built, 'Deployment', 'drover').spec?.template.spec?.affinity
+    ?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution
   expect(required?.nodeSelectorTerms).toEqual([
     { matchExpressions: [{ key: 'kubernetes.io/os', operator: 'In', values: ['linux'] }] },
   ])

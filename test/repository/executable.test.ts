@@ -7,5 +7,10 @@ test('only known source files depend on where the bundle is', () => {
   const files = readdirSync('src', { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts'))
     .filter((path) => /import\.meta|process\.execPath/.test(readFileSync(`src/${path}`, 'utf8')))
-  expect(files.toSorted()).toEqual(['base/executable.ts', 'cli/simulate.ts', 'view/page-server.ts'])
+  expect(files.toSorted()).toEqual([
+    'base/executable.ts',
+    'cli/simulate.ts',
+    'fleet/pages.ts',
+    'view/page-server.ts',
+  ])
 })

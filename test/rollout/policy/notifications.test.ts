@@ -188,6 +188,7 @@ describe('a message is sent', () => {
       message: {
         id: `uid-p/${SHORT}/RolloutStarted`,
         event: 'RolloutStarted',
+        cluster: '',
         text: `Plan ${PLAN}: rollout of v1.33.4-rke2r1 started, 1 of 3 nodes upgraded`,
         at: '2026-03-02T12:00:00Z',
         plan: { namespace: 'system-upgrade', name: 'p', uid: 'uid-p' },
