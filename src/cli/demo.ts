@@ -65,7 +65,7 @@ async function demo(
     ...(keep ? PRACTICE_CLUSTER : {}),
   })
   const channels = await serveHttp('127.0.0.1:0', ({ method = 'GET', url = '/' }) =>
-    answerChannel({ channels: { stable: TARGET } }, '', method, url),
+    answerChannel({ stable: TARGET }, method, url),
   )
   const listener = await listen(sandbox.server, { kubeconfigPath })
   try {

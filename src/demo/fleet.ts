@@ -57,7 +57,7 @@ export async function fleetDemo(
     follows = ring
   }
   channels.set('upstream', {
-    answer: (method, path) => answerChannel({ channels: upstream }, '', method, path),
+    answer: (method, path) => answerChannel(upstream, method, path),
   })
   const fleet = fleetOf(clusters, clock, settings)
   const prefixes = () => ({ command: 'drover', kubectl: 'kubectl' })

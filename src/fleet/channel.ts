@@ -5,13 +5,11 @@ import type { Reply } from '../base/http-server.ts'
 import type { Log } from '../base/log.ts'
 import { WITHDRAWN_HEADER } from '../suc/channel.ts'
 import { type Fleet, poll, readPlans } from './members.ts'
-import { answerChannel, CHANNELS_PATH, channelNamedIn, failure } from './protocol.ts'
+import { answerChannel, channelNamedIn, failure } from './protocol.ts'
 import { channelsOf, isOlder, type Ring, ringOf } from './ring.ts'
 
 /** The ring is judged at this interval, so that a request costs the same for any size. */
 const JUDGE_MS = 1_000
-
-const K3S = 'https://github.com/k3s-io/k3s/releases/tag/'
 
 export interface RingChannel {
   /** Resolves when every cluster has been tried once. */
@@ -79,12 +77,10 @@ export function ringChannel(
       const offered = (name ? [name] : [...channels.keys()]).map(
         (one) => [one, refusalOf(one, '') === undefined ? (channels.get(one) ?? '') : ''] as const,
       )
-      const isK3s = parseVersion(ring.qualified[0] ?? '')?.distribution === 'k3s'
-      const options = { channels: Object.fromEntries(offered), ...(isK3s && { redirectBase: K3S }) }
       const answer =
         refusal === undefined
-          ? answerChannel(options, '', method, path)
-          : failure(503, 'ServiceUnavailable', refusal, CHANNELS_PATH)
+          ? answerChannel(Object.fromEntries(offered), method, path)
+          : failure(503, 'ServiceUnavailable', refusal)
       // Also with a redirect, for a client that missed the 503 and still waits for that version.
       const withdrawn = ring.withdrawn.length > 0 && {
         [WITHDRAWN_HEADER]: ring.withdrawn.join(', '),

@@ -5,41 +5,21 @@
  */
 import type { Reply } from '../base/http-server.ts'
 
-export interface ChannelServerOptions {
-  /**
-   * Release by channel name, e.g. `{ stable: 'v1.33.5+rke2r1' }`. An empty release is a channel
-   * that has none yet: 404.
-   */
-  readonly channels: Readonly<Record<string, string>>
-  /**
-   * Beginning of a redirect's Location. Default `https://github.com/rancher/rke2/releases/tag/`.
-   */
-  readonly redirectBase?: string
-}
+/** The release of each channel. An empty one is a channel that has none yet: 404. */
+export type Channels = Readonly<Record<string, string>>
 
-const DEFAULT_REDIRECT_BASE = 'https://github.com/rancher/rke2/releases/tag/'
 export const CHANNELS_PATH = '/v1-release/channels'
+const links = { self: CHANNELS_PATH }
 
-/**
- * Returns the response to one request. `base` is the server's own address, for the links in the
- * response.
- */
-export function answerChannel(
-  options: ChannelServerOptions,
-  base: string,
-  method: string,
-  path: string,
-): Reply {
-  const collection = `${base}${CHANNELS_PATH}`
-  if (method !== 'GET')
-    return failure(405, 'MethodNotAllowed', `${method} is not supported`, collection)
+export function answerChannel(channels: Channels, method: string, path: string): Reply {
+  if (method !== 'GET') return failure(405, 'MethodNotAllowed', `${method} is not supported`)
   const name = channelNamedIn(path)
-  if (name === undefined) return failure(404, 'NotFound', 'not found', collection)
-  if (name === '') return list(options.channels, collection)
-  const version = Object.hasOwn(options.channels, name) ? options.channels[name] : undefined
-  if (version === undefined || version === '')
-    return failure(404, 'NotFound', 'channel not found', collection)
-  const location = (options.redirectBase ?? DEFAULT_REDIRECT_BASE) + version
+  if (name === undefined) return failure(404, 'NotFound', 'not found')
+  if (name === '') return list(channels)
+  const version = Object.hasOwn(channels, name) ? channels[name] : undefined
+  if (version === undefined || version === '') return failure(404, 'NotFound', 'channel not found')
+  const project = version.includes('k3s') ? 'k3s-io/k3s' : 'rancher/rke2'
+  const location = `https://github.com/${project}/releases/tag/${version}`
   return {
     status: 302,
     headers: { location, 'content-type': 'text/html; charset=utf-8' },
@@ -54,26 +34,20 @@ export function channelNamedIn(path: string): string | undefined {
   return isChannel && rest.length === 0 ? name : undefined
 }
 
-function list(channels: Readonly<Record<string, string>>, collection: string): Reply {
+function list(channels: Channels): Reply {
   const data = Object.entries(channels).map(([name, latest]) => ({
     id: name,
     type: 'channel',
-    links: { self: `${collection}/${name}` },
+    links: { self: `${CHANNELS_PATH}/${name}` },
     name,
     // As in rancher/channelserver, a channel without a release has no `latest` key.
     ...(latest === '' ? {} : { latest }),
   }))
-  return json(200, {
-    type: 'collection',
-    links: { self: collection },
-    actions: {},
-    resourceType: 'channels',
-    data,
-  })
+  return json(200, { type: 'collection', links, actions: {}, resourceType: 'channels', data })
 }
 
-export function failure(status: number, code: string, message: string, collection: string): Reply {
-  return json(status, { type: 'error', links: { self: collection }, status, code, message })
+export function failure(status: number, code: string, message: string): Reply {
+  return json(status, { type: 'error', links, status, code, message })
 }
 
 function json(status: number, value: unknown): Reply {

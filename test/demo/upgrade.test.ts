@@ -19,12 +19,7 @@ const DESCRIPTION =
 const outside: Outside = {
   ...noOutsideAccess,
   get: async (url) => {
-    const answer = answerChannel(
-      { channels: { stable: TARGET } },
-      'http://channels',
-      'GET',
-      new URL(url).pathname,
-    )
+    const answer = answerChannel({ stable: TARGET }, 'GET', new URL(url).pathname)
     return { ...answer, statusLine: `HTTP/1.1 ${answer.status}` }
   },
 }

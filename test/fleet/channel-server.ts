@@ -1,11 +1,7 @@
 /** A release channel server with fixed releases, which records its requests. */
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import {
-  answerChannel,
-  type ChannelServerOptions,
-  CHANNELS_PATH,
-} from '../../src/fleet/protocol.ts'
+import { answerChannel, type Channels, CHANNELS_PATH } from '../../src/fleet/protocol.ts'
 
 export interface ChannelRequest {
   readonly method: string
@@ -27,10 +23,11 @@ export interface ChannelServer {
 }
 
 /** Starts the server on a free port of the loopback interface. */
-export async function startChannelServer(options: ChannelServerOptions): Promise<ChannelServer> {
+export async function startChannelServer(options: {
+  readonly channels: Channels
+}): Promise<ChannelServer> {
   const channels: Record<string, string> = { ...options.channels }
   const requests: ChannelRequest[] = []
-  let base = ''
   const server = createServer((request, response) => {
     const method = request.method ?? 'GET'
     const path = request.url ?? '/'
@@ -40,7 +37,7 @@ export async function startChannelServer(options: ChannelServerOptions): Promise
       clusterID: header(request, 'x-suc-cluster-id'),
       latestVersion: header(request, 'x-suc-latest-version'),
     })
-    const answer = answerChannel({ ...options, channels }, base, method, path)
+    const answer = answerChannel(channels, method, path)
     response
       .writeHead(answer.status, answer.headers)
       .end(method === 'HEAD' ? undefined : answer.body)
@@ -49,7 +46,7 @@ export async function startChannelServer(options: ChannelServerOptions): Promise
     server.once('error', reject)
     server.listen(0, '127.0.0.1', resolve)
   })
-  base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   return {
     url: `${base}${CHANNELS_PATH}`,
     requests,

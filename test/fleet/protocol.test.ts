@@ -3,12 +3,11 @@ import { describe, expect, test } from '@jest/globals'
 import { answerChannel } from '../../src/fleet/protocol.ts'
 import { startChannelServer } from './channel-server.ts'
 
-const base = 'http://127.0.0.1:1'
 const channels = { stable: 'v1.33.5+rke2r1', empty: '' }
 
 describe('answerChannel', () => {
   test('a channel redirects to its release, the plus sign literal', () => {
-    const answer = answerChannel({ channels }, base, 'GET', '/v1-release/channels/stable')
+    const answer = answerChannel(channels, 'GET', '/v1-release/channels/stable')
     expect(answer.status).toBe(302)
     expect(answer.headers['location']).toBe(
       'https://github.com/rancher/rke2/releases/tag/v1.33.5+rke2r1',
@@ -16,9 +15,7 @@ describe('answerChannel', () => {
   })
 
   test('the singular path and a query answer too', () => {
-    expect(answerChannel({ channels }, base, 'GET', '/v1-release/channel/stable?x=1').status).toBe(
-      302,
-    )
+    expect(answerChannel(channels, 'GET', '/v1-release/channel/stable?x=1').status).toBe(302)
   })
 
   test.each([
@@ -28,20 +25,18 @@ describe('answerChannel', () => {
     '/',
     '/v1-release/channels/stable/more',
   ])('%s is a JSON 404', (path) => {
-    const answer = answerChannel({ channels }, base, 'GET', path)
+    const answer = answerChannel(channels, 'GET', path)
     expect(answer.status).toBe(404)
     expect(JSON.parse(answer.body)).toMatchObject({ type: 'error', status: 404, code: 'NotFound' })
     expect(answer.headers['location']).toBeUndefined()
   })
 
   test('HEAD is refused', () => {
-    expect(answerChannel({ channels }, base, 'HEAD', '/v1-release/channels/stable').status).toBe(
-      405,
-    )
+    expect(answerChannel(channels, 'HEAD', '/v1-release/channels/stable').status).toBe(405)
   })
 
   test('the collection names each channel; one without a release has no latest', () => {
-    const answer = answerChannel({ channels }, base, 'GET', '/v1-release/channels')
+    const answer = answerChannel(channels, 'GET', '/v1-release/channels')
     const body = JSON.parse(answer.body) as {
       type: string
       data: { id: string; latest?: string; links: { self: string } }[]
@@ -52,20 +47,14 @@ describe('answerChannel', () => {
       { id: 'stable', latest: 'v1.33.5+rke2r1' },
       { id: 'empty', latest: undefined },
     ])
-    expect(body.data[0]!.links.self).toBe(`${base}/v1-release/channels/stable`)
+    expect(body.data[0]!.links.self).toBe('/v1-release/channels/stable')
   })
 
-  test('the redirect base is an option', () => {
-    const answer = answerChannel(
-      {
-        channels: { default: 'v1.33.5+k3s1' },
-        redirectBase: '/releases/',
-      },
-      base,
-      'GET',
-      '/v1-release/channels/default',
+  test('a release of K3s is in its own repository', () => {
+    const answer = answerChannel({ a: 'v1.33.5+k3s1' }, 'GET', '/v1-release/channels/a')
+    expect(answer.headers['location']).toBe(
+      'https://github.com/k3s-io/k3s/releases/tag/v1.33.5+k3s1',
     )
-    expect(answer.headers['location']).toBe('/releases/v1.33.5+k3s1')
   })
 })
 

@@ -21,7 +21,7 @@ import { installCommand, root, start, until } from './programs.ts'
 const outside: Outside = {
   ...noOutsideAccess,
   get: async (url) => {
-    const answer = answerChannel({ channels: { stable: TARGET } }, '', 'GET', new URL(url).pathname)
+    const answer = answerChannel({ stable: TARGET }, 'GET', new URL(url).pathname)
     return { ...answer, statusLine: `HTTP/1.1 ${answer.status}` }
   },
 }

@@ -82,10 +82,7 @@ export async function playFleet(seed: number, trace = (_line: string) => {}): Pr
 
   const upstream = { stable: FROM }
   const channels = new Map<string, Pick<RingChannel, 'answer'>>([
-    [
-      'upstream',
-      { answer: (method, path) => answerChannel({ channels: upstream }, '', method, path) },
-    ],
+    ['upstream', { answer: (method, path) => answerChannel(upstream, method, path) }],
   ])
   const world = { clock, settings, outside: networkOf(channels) }
   const rings: Ring[] = []
