@@ -230,6 +230,8 @@ const planState = z.looseObject({
       }),
     )
     .optional(),
+  /** `release.block` of a policy with a soak, for `drover channel`, which reads only Plans. */
+  blocked: z.array(z.string()).optional(),
   /** Keys of the last announcements that were recorded as events and delivered or abandoned. */
   announced: z.array(z.string()).optional(),
 })

@@ -1,4 +1,5 @@
 /** Responds to the requests for a ring's release channel, from what it last read of the ring. */
+import { isBlocked } from '../api/release.ts'
 import { minorName, parseVersion } from '../api/version.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Reply } from '../base/http-server.ts'
@@ -52,7 +53,8 @@ export function ringChannel(
   function refusalOf(name: string, known: string): string | undefined {
     const version = channels.get(name)
     if (version === undefined) return ring.problem
-    if (ring.withdrawn.includes(version)) return `the ring has trouble with version ${version}`
+    if (isBlocked({ block: ring.withdrawn }, version))
+      return `the ring has trouble with version ${version}`
     // SUC would downgrade. A client's version also counts, because it outlasts a restart. A client
     // that steps through minor versions sends its final target to their channels.
     const parsed = parseVersion(known)

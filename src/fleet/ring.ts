@@ -8,6 +8,7 @@ import {
   compareVersionTexts,
   isKubernetesVersion,
   minorName,
+  parseCore,
   parseVersion,
   toReleaseForm,
 } from '../api/version.ts'
@@ -36,8 +37,8 @@ export const isOlder = (version: string, than: string | undefined): boolean =>
 
 const newestFirst = (versions: Iterable<string>): string[] =>
   [...new Set(versions)]
-    .filter(isKubernetesVersion)
-    .toSorted((a, b) => compareVersionTexts(b, a) ?? b.localeCompare(a))
+    .filter(parseCore)
+    .toSorted((a, b) => compareVersionTexts(b, a) ?? b.localeCompare(a, 'en', { numeric: true }))
 
 /** A Plan that cannot be read, or has no version yet, may be one that upgrades Kubernetes. */
 export const upgradesKubernetes = ({ plan }: PlanView): boolean =>
@@ -51,8 +52,11 @@ const votersOf = ({ value }: Reading<Plans>): readonly PlanView[] =>
       !(isComplete(view) && view.plan?.status.nodeCounts?.selected === 0),
   )
 
+/** A Plan without a version, as after a change of its channel, would not notice a late failure. */
 const qualifiedBy = (plan: Plan | undefined): readonly string[] =>
-  plan?.status.qualified?.map(({ version }) => version) ?? []
+  plan?.status.conditions.some((one) => one.type === 'LatestResolved' && one.status === 'False')
+    ? []
+    : (plan?.status.qualified?.map(({ version }) => version).filter(isKubernetesVersion) ?? [])
 
 const hasQualified = (cluster: Reading<Plans>, version: string): boolean =>
   votersOf(cluster).length > 0 &&
@@ -61,7 +65,7 @@ const hasQualified = (cluster: Reading<Plans>, version: string): boolean =>
 function troubleIn(view: PlanView): readonly string[] {
   if (view.plan === undefined) return []
   const { qualified = [], latestVersion, nodeCounts } = view.plan.status
-  const health = view.state.ok ? view.state.memory?.health : undefined
+  const { health, blocked = [] } = (view.state.ok && view.state.memory) || {}
   // The ring may have served these while this cluster was unreachable.
   const failing = [
     ...(health?.state === 'Degraded' ? [health.target] : []),
@@ -69,6 +73,7 @@ function troubleIn(view: PlanView): readonly string[] {
   ].map(toReleaseForm)
   return [
     ...qualified.flatMap(({ version, revoked }) => (revoked === undefined ? [] : version)),
+    ...blocked.map((version) => toReleaseForm(version.replace(/^v?/, 'v'))),
     ...failing.filter((version) => !qualifiedBy(view.plan).includes(version)),
   ]
 }

@@ -86,6 +86,32 @@ test.each<[string, Record<string, Served>, string]>([
     { a: trying('33.5', { counts: { done: 0, failed: 1 } }) },
     '33.4 not 33.5',
   ],
+  [
+    'a blocked version that a restored cluster has forgotten',
+    { a: [planWith({ qualified: ['33.4'], state: { blocked: [v('33.5')] } })] },
+    '33.4 not 33.5',
+  ],
+  [
+    'blocked versions as people write them',
+    {
+      a: [
+        planWith({ qualified: ['33.5'], state: { blocked: ['1.33.5', '1.33.10-rke2r1', 'os-9'] } }),
+      ],
+    },
+    '503 not 33.10, 33.5',
+  ],
+  [
+    'a Plan without a version, which watches nothing',
+    {
+      a: [
+        planWith({
+          qualified: ['33.5'],
+          status: { conditions: [{ type: 'LatestResolved', status: 'False' }] },
+        }),
+      ],
+    },
+    '503',
+  ],
 ])('stable: %s', async (_name, clusters, expected) => {
   const { ask, before } = await ring(clusters)
   expect([before, ask()]).toEqual(['503', expected])

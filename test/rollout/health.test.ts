@@ -68,6 +68,8 @@ const WATCH = {
 interface Script {
   readonly minutes: number
   readonly policy?: object
+  /** The minute from which another policy applies. */
+  readonly change?: readonly [number, object]
   readonly health?: PlanState['health'] | null
   readonly nodes?: (minute: number) => readonly NodeView[]
   /** Undefined: the lists fail. */
@@ -87,6 +89,7 @@ interface Script {
 function play({
   minutes,
   policy = {},
+  change,
   health = { ...WATCH, baseline: {} },
   nodes = () => [done('a')],
   faults = () => [],
@@ -103,9 +106,10 @@ function play({
   let timers = new Map<string, Moment>()
   const events: string[] = []
   const statusWrites: number[] = []
-  const policies = [aPolicy(policy)]
+  let policies = [aPolicy(policy)]
   for (let pass = 0; pass < (minutes + 1) * 3; pass++) {
     const minute = Math.floor(pass / 3)
+    if (pass / 3 === change?.[0]) policies = [aPolicy(change[1])]
     if (pass / 3 === leaderAt) timers.clear()
     const now = { wall: NOW.wall + minute * MINUTE, mono: NOW.mono + minute * MINUTE }
     const plan = { ...view, plan: { ...view.plan, status }, state: { ok: true as const, memory } }
@@ -406,6 +410,26 @@ describe('a soak', () => {
       faults: (m) => (m > 12 && m < 32 ? [fault()] : []),
     })
     expect(status.qualified?.map((one) => one.revoked)).toEqual([revoked])
+  })
+
+  test('has the blocked versions on record, for the channel of a ring', () => {
+    const blocking = { release: { ...policy.release, block: ['v1.33.9'] } }
+    expect(play({ minutes: 0, policy: blocking }).memory.blocked).toEqual(['v1.33.9'])
+    expect(play({ minutes: 0, policy }).memory.blocked).toBeUndefined()
+    const withoutSoak = { release: { block: ['v1.33.9'] } }
+    expect(play({ minutes: 0, policy: withoutSoak }).memory.blocked).toBeUndefined()
+  })
+
+  test('has no end while the policy is invalid', () => {
+    const typo = { ...policy, windows: [{ start: '1:00', end: '2:00', timeZone: 'Mars/Olympus' }] }
+    const ends = [3, 5].map((minutes) => {
+      const { status } = play({ minutes, policy, change: [4, typo] })
+      return [status.health?.state, status.health?.qualifiesAt]
+    })
+    expect(ends).toEqual([
+      ['Healthy', expect.any(String)],
+      ['Healthy', undefined],
+    ])
   })
 
   test('of another version is not revoked by what this one does, but by a rollback', () => {

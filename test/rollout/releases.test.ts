@@ -238,14 +238,25 @@ describe('a version that minorsBehind drops does not return as a new release', (
 })
 
 describe('a channel that names a release as withdrawn', () => {
-  const saying = (version: string | undefined, at = NOW.mono) =>
-    answers('channel', [[url, { at, ok: true, value: { version, withdrawn: [v('33.4')] } }]])
+  const saying = (version: string | undefined, withdrawn = [v('33.4')]) =>
+    answers('channel', [[url, { at: NOW.mono, ok: true, value: { version, withdrawn } }]])
   const halfway = nodes('33.4', '33.3')
   const following = () => [plan('agents', { channel: on('33.4') })]
 
   test.each([undefined, v('33.5')])('stops it at once, with %s in its place', (version) => {
     const { decision } = settled(following(), { nodes: halfway, answers: saying(version) })
     expect(planHolds(decision, AGENTS)).toContain('ReleaseWithdrawn')
+  })
+
+  test.each([
+    ['v1.33.4', true],
+    ['v1.33.40', false],
+  ])('may leave out the suffix, as in %s', (name, stops) => {
+    const { decision } = settled(following(), {
+      nodes: halfway,
+      answers: saying(undefined, [name]),
+    })
+    expect(planHolds(decision, AGENTS).includes('ReleaseWithdrawn')).toBe(stops)
   })
 
   test('can offer it again, which needs the usual confirmation', () => {

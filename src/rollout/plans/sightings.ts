@@ -2,6 +2,7 @@
 import semverCompare from 'semver/functions/compare.js'
 import semverValid from 'semver/functions/valid.js'
 import type { Sighting, Track } from '../../api/memory.ts'
+import { isBlocked } from '../../api/release.ts'
 import { compareVersionTexts, isKubernetesVersion } from '../../api/version.ts'
 
 /** Longest list of releases of one channel. */
@@ -53,13 +54,13 @@ export function considerSighting(
 }
 
 /** A channel that names a release as withdrawn is believed at once. */
-export function withWithdrawn(track: Track, versions: readonly string[], stamp: number): Track {
-  if (versions.length === 0) return track
+export function withWithdrawn(track: Track, block: readonly string[], stamp: number): Track {
+  if (block.length === 0) return track
   const { candidate = '', candidateSince: _since, ...settled } = track
   const seen = track.seen?.map((one) =>
-    versions.includes(one.version) ? { withdrawnAt: stamp, ...one } : one,
+    isBlocked({ block }, one.version) ? { withdrawnAt: stamp, ...one } : one,
   )
-  return { ...(versions.includes(candidate) ? settled : track), seen }
+  return { ...(isBlocked({ block }, candidate) ? settled : track), seen }
 }
 
 /** Adds a release in its place. Versions that cannot be compared are in the order of their arrival. */

@@ -213,10 +213,15 @@ function summaryOf(all: readonly { readonly message: string }[]): string {
   return `${shown.join('; ')}${all.length > shown.length ? `; and ${all.length - shown.length} more` : ''}`
 }
 
+const withoutEnd = ({ qualifiesAt: _end, ...rest }: ClusterHealth): ClusterHealth => rest
+
 /** `status.health`, from the persisted state. */
 export function healthStatus(rollout: Rollout, reconcile: Reconcile): ClusterHealth | undefined {
   const { health } = rollout.state
-  if (isUndecided(rollout)) return rollout.plan.status.health
+  const old = rollout.plan.status.health
+  // An invalid policy stops the soak's clock.
+  if (old && rollout.rules.problem?.endedBy === 'person') return withoutEnd(old)
+  if (isUndecided(rollout)) return old
   if (health === undefined || !isWatching(rollout, reconcile)) return undefined
   const { state, since, message } = health
   const end = soakEnd(rollout)

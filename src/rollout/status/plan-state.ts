@@ -11,6 +11,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { Slots } from '../stages/stage.ts'
 import type { Assessment } from './health.ts'
+import { rememberBlocked } from './soak.ts'
 
 /** Longest time that a status waits while delivered notifications are recorded. */
 const RECORDING_MS = 2_000
@@ -47,6 +48,7 @@ export function writePlanState(
     durations: rememberDuration(rollout, reconcile),
     upgrades: rememberUpgrades(rollout, reconcile),
     etcd: rememberEtcdMembers(rollout, reconcile),
+    blocked: rememberBlocked(rollout),
     gate: reconcile.notes(rollout.key).gate,
   }
   const changed = [

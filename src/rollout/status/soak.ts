@@ -184,6 +184,12 @@ export function unreadyOf(rollout: Rollout): Unready | undefined {
   return { reason: 'ReleaseSoaking', message, isStuck: false }
 }
 
+/** The persisted state's `blocked`, if it changes. */
+export function rememberBlocked({ rules, state }: Rollout): PlanState['blocked'] {
+  const block = rules.release.soakMs === undefined ? [] : [...rules.release.block]
+  return rules.problem || block.join() === (state.blocked ?? []).join() ? undefined : block
+}
+
 /** `status.qualified`. The persisted state is its source, because other writers drop the field. */
 export function qualifiedStatus({ state, stateError, plan }: Rollout): readonly QualifiedVersion[] {
   if (stateError !== undefined) return plan.status.qualified ?? []

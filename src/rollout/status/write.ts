@@ -179,8 +179,8 @@ function eventsOf(rollout: Rollout, status: PlanStatus): Action[] {
           'Complete',
           `Jobs complete for version ${rollout.version}. Hash: ${rollout.hash}`,
         )
-      const isEmpty = rollout.selected.size + rollout.windowsLeftOut === 0
-      if (isEmpty && ['Complete', 'DisabledByRancher'].includes(condition.reason))
+      const isOver = condition.reason === 'Complete' || condition.reason === 'DisabledByRancher'
+      if (isOver && rollout.selected.size + rollout.windowsLeftOut === 0)
         add('Warning', 'NoMatchingNodes', message)
       if (condition.reason === 'SyncJob')
         add(
