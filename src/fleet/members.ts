@@ -42,6 +42,8 @@ export interface Fleet {
 export interface Plans {
   readonly namespace: string
   readonly plans: readonly PlanView[]
+  /** Including those that were not named, which the others may wait for. */
+  readonly all?: readonly PlanView[]
 }
 
 /** What is known about a cluster. While it fails, `value` is from the last time that it worked. */
@@ -79,7 +81,7 @@ export const readPlans =
       if (found === undefined) throw notFound('plan', name, namespace)
       return found
     })
-    return { namespace, plans: named.length === 0 ? plans : [...new Set(named)] }
+    return { namespace, plans: named.length === 0 ? plans : [...new Set(named)], all: plans }
   }
 
 async function locatePlans(client: Client, fleet: Fleet, likely = DEFAULT_NAMESPACE) {

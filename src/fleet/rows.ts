@@ -54,7 +54,8 @@ interface Context {
   readonly leader: Notice | undefined
 }
 
-function rowOf({ plans }: Plans, context: Context): Omit<ClusterRow, 'cluster'> {
+function rowOf(found: Plans, context: Context): Omit<ClusterRow, 'cluster'> {
+  const { plans } = found
   const read = plans.filter((view): view is ReadPlan => view.plan !== undefined)
   // Other Plans select the same nodes again, so they count only while they are the ones at work.
   const upgrades = read.filter(upgradesKubernetes)
@@ -69,7 +70,7 @@ function rowOf({ plans }: Plans, context: Context): Omit<ClusterRow, 'cluster'> 
     inFlight: sum('inFlight'),
     failed: sum('failed'),
   }
-  const [state, notice] = stateOf(plans, read, nodes.inFlight, context)
+  const [state, notice] = stateOf(found, read, nodes.inFlight, context)
   const { text = '', reason, since, run } = notice ?? {}
   const versions = versionsOf(upgrades, context.version)
   return { state, complete: plans.every(isComplete), ...versions, nodes, text, reason, since, run }
@@ -95,7 +96,7 @@ function versionsOf(plans: readonly ReadPlan[], ofServer: string | undefined) {
 const WARNINGS: readonly Topic[] = ['RunsWithdrawn', 'RunsBlocked', 'ChannelSilent', 'NotStarting']
 
 function stateOf(
-  plans: Plans['plans'],
+  { plans, all = plans }: Plans,
   read: readonly ReadPlan[],
   inFlight: number,
   { settings, prefixes, now, leader }: Context,
@@ -103,7 +104,7 @@ function stateOf(
   if (plans.length === 0)
     return ['NoPlans', { text: `No Plans in namespace ${settings.namespace}` }]
   if (leader?.situation === 'NoController') return ['NoController', leader]
-  const reconcile = reconcileOf({ settings, plans, nodes: [], now })
+  const reconcile = reconcileOf({ settings, plans: all, nodes: [], now })
   const sources = { reconcile, nodes: new Map(), prefixes }
   const notices = planNotices(
     plans.filter((view) => !isComplete(view)),
@@ -131,9 +132,12 @@ function stateOf(
     return ['Stalled', notices.find((one) => !isIntended(one.reason ?? ''))]
   if (about(...WARNINGS)) return ['Warning', about(...WARNINGS)]
   if (pause) return [pause.reason === 'AwaitingApproval' ? 'AwaitingApproval' : 'Paused', pause]
-  if (outcome === 'complete')
-    return about('Soaking') ? ['Soaking', about('Soaking')] : ['Done', about('Upcoming')]
-  return [inFlight > 0 || outcome === 'progressing' ? 'Upgrading' : 'Waiting', first]
+  if (outcome !== 'complete')
+    return [inFlight > 0 || outcome === 'progressing' ? 'Upgrading' : 'Waiting', first]
+  if (about('Soaking')) return ['Soaking', about('Soaking')]
+  const conditions = read.flatMap(({ plan }) => plan.status.conditions)
+  const frozen = conditions.find(({ reason }) => reason === 'ReleaseSoaking')?.message
+  return frozen ? ['Warning', { text: capitalize(frozen) }] : ['Done', about('Upcoming')]
 }
 
 const ORDER = Object.keys(STATES)

@@ -66,6 +66,29 @@ test('the version is the old one until all nodes have left it, and nodes count o
   ])
 })
 
+test('a named Plan is stalled if the Plan that it waits for is', async () => {
+  const waits = blockedBy('WaitingForPlan', 'cluster', { blockedBy: 'Plan/system-upgrade/servers' })
+  const a = [
+    planWith({ ...blockedBy('Downgrade', 'person'), name: 'servers' }),
+    planWith({ ...waits, name: 'agents' }),
+    planWith({ name: 'idle' }),
+  ]
+  expect((await followed({ a }, ['agents'])).view().clusters).toMatchObject([
+    { state: 'Stalled', reason: 'Downgrade', nodes: { selected: 3 } },
+  ])
+  expect((await followed({ a }, ['idle'])).view().states).toEqual({ Done: 1 })
+})
+
+test('a version whose soak is not running is a warning', async () => {
+  const message = 'version 1 is not qualified yet: the policy is invalid'
+  const conditions = [
+    { type: 'Complete', status: 'True' },
+    { type: 'Ready', status: 'False', reason: 'ReleaseSoaking', message },
+  ]
+  const { view } = await followed({ a: [planWith({ status: { conditions } })] })
+  expect(view().clusters).toMatchObject([{ state: 'Warning', text: `V${message.slice(1)}` }])
+})
+
 test('names are sorted by their numbers, are never cut, and cannot control the terminal', async () => {
   const long = `arn:aws:${'x'.repeat(90)}/one`
   const names = ['shop-10', 'shop-9', 'a\u001b[2J\nb\u202e', '東京', long]

@@ -30,11 +30,11 @@ export const IN_STATE: Record<Exclude<ClusterState, 'NoController'>, Served> = {
 }
 
 /** Reads the clusters on virtual time. */
-export async function followed(clusters: Record<string, Served>) {
+export async function followed(clusters: Record<string, Served>, plans: string[] = []) {
   const clock = virtualClock()
   const { fleet } = fleetWith(clusters, clock)
   const prefixes = (name: string) => ({ command: `drover --context ${name}`, kubectl: 'kubectl' })
-  const read = rowReader(fleet, settingsFor(), prefixes)
+  const read = rowReader({ ...fleet, plans }, settingsFor(), prefixes)
   const polling = poll<Row>(fleet, read, new AbortController().signal)
   let isTried = false
   void polling.tried.then(() => (isTried = true))
