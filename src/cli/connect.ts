@@ -43,14 +43,14 @@ export const namespaceIn = ({ values }: CommandLine): string | undefined =>
   (globalThis.process.env['SYSTEM_UPGRADE_CONTROLLER_NAMESPACE'] || undefined)
 
 /**
- * @param silent credential plugins can neither prompt nor print
+ * @param pluginMs credential plugins get this long, and can neither prompt nor print
  * @param search look for the controller's namespace in the cluster, unless one is named
  * @throws UsageError when a common flag is invalid, or what `connect` and the search throw
  */
 export async function openSession(
   line: CommandLine,
   signal: AbortSignal,
-  { silent = false, search = true } = {},
+  { pluginMs, search = true }: { pluginMs?: number; search?: boolean } = {},
 ): Promise<Session> {
   const { values, lists } = line
   const output = outputFormat(line)
@@ -70,7 +70,7 @@ export async function openSession(
     // Only the controller's pod has a node name. There, as with `kubectl drover`, a command must
     // reach the same cluster as the controller.
     preferServiceAccount: nodeName !== undefined,
-    ...(silent ? {} : { terminal: globalThis.process }),
+    ...(pluginMs === undefined ? { terminal: globalThis.process } : { pluginMs }),
     qps: 50,
     burst: 100,
     resendMs: 5_000,

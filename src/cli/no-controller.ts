@@ -15,13 +15,11 @@ const NOT_INSTALLED =
 export async function warnWithoutController(
   { process: cli, settings, kubectl }: Session,
   signal: AbortSignal,
+  warn = (text: string): void => void process.stderr.write(`${text}\n`),
 ): Promise<void> {
   const client = createClient(cli, { signal })
   // SUC uses the same Lease, so a leader is no evidence of Drover.
-  if (!(await isInstalled(client, settings.namespace))) {
-    process.stderr.write(`${NOT_INSTALLED}\n`)
-    return
-  }
+  if (!(await isInstalled(client, settings.namespace))) return warn(NOT_INSTALLED)
   const checkLeader = createLeaderCheck(client, cli.clock, settings, {
     distrustClock: false,
     kubectl,
@@ -37,5 +35,5 @@ export async function warnWithoutController(
   const missing = await findNotice()
   if (missing === undefined) return
   const [what, command] = missing.run?.[0] ?? []
-  process.stderr.write(`${missing.text}. ${what}: ${command}\n`)
+  warn(`${missing.text}. ${what}: ${command}`)
 }

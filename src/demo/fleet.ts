@@ -56,9 +56,7 @@ export async function fleetDemo(
     channels.set(ring, ringChannel(members, { tolerate: 0, log: silentLog }, signal))
     follows = ring
   }
-  channels.set('upstream', {
-    answer: (method, path) => answerChannel(upstream, method, path),
-  })
+  channels.set('upstream', { answer: (method, path) => answerChannel(upstream, method, path) })
   const fleet = fleetOf(clusters, clock, settings)
   const prefixes = () => ({ command: 'drover', kubectl: 'kubectl' })
   const rows = poll<Row>(fleet, rowReader(fleet, settings, prefixes), signal)

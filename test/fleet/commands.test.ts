@@ -1,6 +1,6 @@
 /** The built command, with a kubeconfig of several clusters that are served over HTTP. */
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
@@ -153,7 +153,9 @@ test('a write lists its targets, asks, and reports a partial failure', async () 
   expect([asked.code, asked.err]).toEqual([2, expect.stringContaining('Add --yes to confirm')])
   expect(asked.out.split('\n').map((line) => line.split('.')[0])).toEqual([
     'shop-1: Plan all will be paused',
+    'shop-1: warning: Drover is not installed in this cluster',
     'shop-2: Plan all will be paused',
+    'shop-2: warning: Drover is not installed in this cluster',
     'new: error: Plan "all" not found in namespace cattle-system',
     'This changes 2 of 3 clusters; 0 unchanged, 1 failed',
     '',
@@ -180,6 +182,26 @@ test('a write lists its targets, asks, and reports a partial failure', async () 
     err: expect.stringContaining('nothing to approve'),
   })
 }, 120_000)
+
+test('a credential plugin that hangs is named and ended after the timeout', async () => {
+  const [file, pid] = [join(folder, 'sso'), join(folder, 'pid')]
+  const args = ['-c', `echo $$ >> ${pid}; exec sleep 600`]
+  const config = {
+    clusters: [{ name: 'a', cluster: { server: silent.url.replace('http:', 'https:') } }],
+    users: [{ name: 'a', user: { exec: { command: '/bin/sh', args, interactiveMode: 'Never' } } }],
+    contexts: [{ name: 'a', context: { cluster: 'a', user: 'a' } }],
+  }
+  writeFileSync(file, JSON.stringify(config))
+  const { clusters } = await json(`status --context a* --timeout 3s --kubeconfig ${file}`)
+  expect(clusters[0].text).toMatch(/credential plugin: the plugin did not finish within 3 s/)
+  // One process was started. It is gone, or only waits to be reaped.
+  const commands = readFileSync(pid, 'utf8')
+    .match(/\d+/g)
+    ?.map((one) => `/proc/${one}/cmdline`)
+  expect(commands?.map((path) => (existsSync(path) ? readFileSync(path, 'utf8') : ''))).toEqual([
+    '',
+  ])
+}, 60_000)
 
 test('check and report cover every cluster', async () => {
   const check = await drover(`check --to ${v('35.1')} ${PATIENT} --context broken,shop-1`)

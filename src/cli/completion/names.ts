@@ -35,7 +35,8 @@ async function namesInCluster(
   line: CommandLine,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  const session = await openSession(line, signal, { silent: true, search: what === 'plan' })
+  const options = { pluginMs: DEADLINE_MS, search: what === 'plan' }
+  const session = await openSession(line, signal, options)
   try {
     const namespace = encodeURIComponent(session.settings.namespace)
     const path = {

@@ -9,6 +9,7 @@ import { stripControlCharacters } from '../../view/terminal-format.ts'
 import { type CommandLine, UsageError } from '../command-line.ts'
 import { confirm } from '../confirm.ts'
 import type { Session } from '../connect.ts'
+import { warnWithoutController } from '../no-controller.ts'
 import { outputFormat, printResult } from '../output.ts'
 import { openFleet } from './contexts.ts'
 import { exitCodeOf, inEachCluster, WORKERS } from './each-cluster.ts'
@@ -17,7 +18,7 @@ interface Outcome {
   readonly cluster: string
   readonly session?: Session
   readonly changes: readonly ChangeResult[]
-  /** Why the action does not apply to a Plan, as when no wave awaits approval. */
+  /** Why the action does not apply to a Plan, or has no effect without a controller. */
   readonly notes?: readonly string[]
   /** Why the cluster is left out. */
   readonly error?: string
@@ -26,7 +27,12 @@ interface Outcome {
 type Propose = (session: Session, targets: Targets) => Promise<readonly ChangeResult[]>
 
 /** Plan by Plan, because clusters differ in which of them the action applies to. */
-async function proposeIn(session: Session, targets: Targets, propose: Propose) {
+async function proposeIn(
+  session: Session,
+  targets: Targets,
+  propose: Propose,
+  signal: AbortSignal,
+) {
   const [changes, notes]: [ChangeResult[], string[]] = [[], []]
   const each =
     'names' in targets ? [...new Set(targets.names)].map((name) => ({ names: [name] })) : [targets]
@@ -37,6 +43,8 @@ async function proposeIn(session: Session, targets: Targets, propose: Propose) {
       if (codeOf(error) !== 'Usage') throw error
       notes.push(messageOf(error))
     }
+  if (changes.length > 0)
+    await warnWithoutController(session, signal, (text) => notes.push(`warning: ${text}`))
   return { session, changes, notes }
 }
 
@@ -53,10 +61,10 @@ export async function actOnFleet(
   const stream = output === 'text' ? process.stdout : process.stderr
   const say = (text: string): void => void stream.write(`${stripControlCharacters(text)}\n`)
   const tell = ({ cluster, changes, error, notes = [] }: Outcome): void => {
-    const texts = [error && `error: ${error}`, ...notes, ...changes.map(({ message }) => message)]
+    const texts = [error && `error: ${error}`, ...changes.map(({ message }) => message), ...notes]
     for (const text of texts) if (text) say(`${cluster}: ${text}`)
   }
-  const work = (session: Session) => proposeIn(session, targets, propose)
+  const work = (session: Session) => proposeIn(session, targets, propose, signal)
   let outcomes: Outcome[] = (await inEachCluster(openFleet(line, signal), work, signal)).map(
     ({ name: cluster, value, failure }) => ({
       cluster,

@@ -1,6 +1,5 @@
 /** Turns `--context` with several names or a pattern into a fleet. */
 import pLimit from 'p-limit'
-import { withDeadline } from '../../base/abort.ts'
 import { systemClock } from '../../base/clock.ts'
 import { DroverError } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
@@ -14,7 +13,6 @@ import { durationOf } from '../flag-values.ts'
 
 /** Each connection may run a credential plugin. */
 const CONNECTING = 16
-const CONNECT_MS = 30_000
 const MAX_CLUSTERS = 2_000
 
 const knownTo = (line: CommandLine): { files: readonly string[]; names: readonly string[] } => {
@@ -78,10 +76,11 @@ export function openFleet(line: CommandLine, signal: AbortSignal): OpenFleet {
       ? line
       : { ...line, values: { ...line.values, context: name }, lists: { context: [name] } }
   const open = async (name: string): Promise<Session> => {
-    const connect = () => openSession(lineOf(name), signal, { silent: true, search: false })
-    const session =
-      sessions.get(name) ??
-      (await limit(() => withDeadline(systemClock, CONNECT_MS, signal, connect)))
+    const connect = () => {
+      signal.throwIfAborted()
+      return openSession(lineOf(name), signal, { pluginMs: timeoutMs, search: false })
+    }
+    const session = sessions.get(name) ?? (await limit(connect))
     sessions.set(name, session)
     return session
   }

@@ -2,8 +2,8 @@
  * The `auth-provider` of a kubeconfig, such as `oidc`. The official client runs it, and is loaded
  * only when needed because of its size.
  */
-import type { Clock } from '../../base/clock.ts'
 import type { Credential } from './credential-plugin.ts'
+import type { PluginHost } from './exec-plugin.ts'
 import type { KubeconfigUser } from './kubeconfig-file.ts'
 
 /** The official client does not say when a token expires, but returns a cached one until then. */
@@ -16,7 +16,7 @@ const TIMEOUT_MS = 60_000
  */
 export async function createAuthProvider(
   read: () => KubeconfigUser | undefined,
-  clock: Clock,
+  { clock, pluginMs = TIMEOUT_MS }: PluginHost,
 ): Promise<(wasRefused: boolean) => Promise<Credential>> {
   const { KubeConfig } = await import('./official-kubeconfig.ts')
   const load = (): InstanceType<typeof KubeConfig> => {
@@ -37,10 +37,8 @@ export async function createAuthProvider(
     if (wasRefused) config = load()
     const options: { cert?: unknown; key?: unknown; headers?: Record<string, unknown> } = {}
     const timer = new AbortController()
-    const late = clock.sleep(TIMEOUT_MS, timer.signal).then(() => {
-      throw new Error(
-        `the kubeconfig's auth-provider did not respond within ${TIMEOUT_MS / 1000} s`,
-      )
+    const late = clock.sleep(pluginMs, timer.signal).then(() => {
+      throw new Error(`the kubeconfig's auth-provider did not respond within ${pluginMs / 1000} s`)
     })
     await Promise.race([config.applyToHTTPSOptions(options), late]).finally(() => timer.abort())
     const { cert, key, headers } = options

@@ -37,6 +37,7 @@ export interface ConfigOptions
   readonly preferServiceAccount?: boolean
   /** For the prompts of credential plugins. */
   readonly terminal?: Terminal
+  readonly pluginMs?: number
 }
 
 export interface Connection {

@@ -22,6 +22,8 @@ export interface PluginHost {
   readonly env: Env
   /** Default: plugins get no input, and their messages appear only in errors. */
   readonly terminal?: Terminal | undefined
+  /** Replaces the default timeout. A failure of the first run is then not retried. */
+  readonly pluginMs?: number
 }
 
 const TIMEOUT_MS = 60_000
@@ -72,7 +74,11 @@ export async function runExecPlugin(
   })
   try {
     return credentialIn(
-      await outputOf(child, interactive ? INTERACTIVE_TIMEOUT_MS : TIMEOUT_MS, host),
+      await outputOf(
+        child,
+        interactive ? INTERACTIVE_TIMEOUT_MS : (host.pluginMs ?? TIMEOUT_MS),
+        host,
+      ),
     )
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw error

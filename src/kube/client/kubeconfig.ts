@@ -64,14 +64,14 @@ async function startPlugin(
   if (!exec && !user?.['auth-provider']) return undefined
   const fetch = exec
     ? () => runExecPlugin(exec, cluster, authorityOf(cluster), host)
-    : await createAuthProvider(() => readKubeconfig(files, name).user, host.clock)
+    : await createAuthProvider(() => readKubeconfig(files, name).user, host)
   const plugin = createCredentialPlugin(fetch, host.clock)
   try {
     await plugin.token()
   } catch (error) {
     // Requests are retried, and would prompt the user again after a failed or canceled login. Other
     // failures may be temporary.
-    if (exec && isInteractive(exec, host))
+    if (host.pluginMs !== undefined || (exec && isInteractive(exec, host)))
       throw new DroverError('Kubeconfig', messageOf(error), { retry: 'never', cause: error })
   }
   return plugin
