@@ -1,6 +1,7 @@
 /** The Plans of the documentation and those that Rancher writes, applied with kubectl. */
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
+import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import { afterEach, expect } from '@jest/globals'
 import { parse } from 'yaml'
@@ -138,15 +139,17 @@ testNeeding('all-nodes')(
     await upgraded(c, { namespace, account, server: 'rke2-master-plan', agent: 'rke2-worker-plan' })
 
     const KUBECONFIG = await c.plane.kubeconfig('admin')
+    // Without a home, kubectl puts its cache in the working directory.
+    const env = { KUBECONFIG, HOME: dirname(KUBECONFIG) }
     const shell = (script: string) =>
-      promisify(execFile)('sh', ['-ec', `${tools}\n${script}`], { env: { KUBECONFIG } })
+      promisify(execFile)('sh', ['-ec', `${tools}\n${script}`], { env })
     const tools = `kubectl() { '${c.plane.binary}' kubectl "$@"; }; drover() { '${process.execPath}' dist/main.js "$@"; }`
     // The manual's override, without its first line, which needs the chart's Deployment.
     const [override] = snippets('docs/fleets.md', read('docs/fleets.md')).filter(({ text }) =>
       text.includes('create configmap rancher-config'),
     )
     const { stdout } = await shell(override?.text.replace(/^.*\n/, '') ?? 'false')
-    expect(stdout).toMatch(/is the leader/i)
+    expect(stdout).toMatch(/^Leader: .*Plans: 2/m)
     expect((await shell('drover status')).stdout).toContain('rke2-worker-plan')
     // Rancher applies the same ConfigMap with a key of its own, and later without it.
     const config = {
