@@ -43,9 +43,11 @@ export function toleratesTaint(toleration: Toleration, taint: Taint): boolean {
   return toleration.operator === 'Exists' || (toleration.value ?? '') === (taint.value ?? '')
 }
 
-/** Returns the first taint that keeps the pod from being scheduled to the node. */
-export function keptOutBy(pod: Pod, node: Node): Taint | undefined {
-  return node.spec?.taints?.find(
+export const CORDON: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }
+
+/** Returns the first taint that keeps the pod off the node. A cordon counts without its taint. */
+export function keptOutBy(pod: Pod, { spec }: Node): Taint | undefined {
+  return [...(spec?.taints ?? []), ...(spec?.unschedulable ? [CORDON] : [])].find(
     (taint) => taint.effect !== 'PreferNoSchedule' && !tolerates(pod.spec?.tolerations, taint),
   )
 }

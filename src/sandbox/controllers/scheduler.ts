@@ -3,7 +3,7 @@ import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../client.ts'
 import { keyOf, PODS, type Stored } from '../kinds.ts'
 import type { WorkQueue } from '../work-queue.ts'
-import { keptOutBy, pinnedTo, selects, wantsNode } from './matching.ts'
+import { CORDON, keptOutBy, pinnedTo, selects, wantsNode } from './matching.ts'
 import { isTerminal, type ControllerContext } from './context.ts'
 
 /** Pods with another schedulerName are ignored. */
@@ -67,16 +67,9 @@ class Scheduler {
       if (after === undefined && before !== undefined)
         this.order.splice(this.order.indexOf(before.metadata.name), 1)
       if (
-        after === undefined ||
-        (before !== undefined &&
-          before.spec === after.spec &&
-          before.metadata.labels === after.metadata.labels)
-      )
-        return
-      if (
         before === undefined ||
-        differs(before.spec?.taints, after.spec?.taints) ||
-        differs(before.metadata.labels, after.metadata.labels)
+        differs(before.spec, after?.spec) ||
+        differs(before.metadata.labels, after?.metadata.labels)
       )
         this.retry(after)
     })
@@ -192,8 +185,7 @@ class Scheduler {
     for (const node of this.candidates(pin)) {
       const taint = keptOutBy(pod, node)
       if (!wantsNode(pod, node)) refuse("node(s) didn't match Pod's node affinity/selector")
-      else if (taint?.key === 'node.kubernetes.io/unschedulable')
-        refuse('node(s) were unschedulable')
+      else if (taint?.key === CORDON.key) refuse('node(s) were unschedulable')
       else if (taint !== undefined)
         refuse(`node(s) had untolerated taint {${taint.key}: ${taint.value ?? ''}}`)
       else if (this.repelled(pod, node)) refuse("node(s) didn't match pod anti-affinity rules")

@@ -39,6 +39,24 @@ describe('scheduler', () => {
     await it.sandbox.stop()
   })
 
+  test('a cordoned node takes no pod while its taint is missing', async () => {
+    const it = await bench({ servers: 1, agents: 1 })
+    const patch = (spec) =>
+      it.sandbox.finish(it.client.patch(NODES, undefined, 'agent-1', { spec }))
+    await patch({ unschedulable: true })
+    await createPod(it, 'waits', { containers: [image], affinity: pinned('agent-1').affinity })
+    for (let i = 0; i < 10; i++) {
+      await patch({ taints: null })
+      await it.sandbox.run(() => false, 1000)
+    }
+    expect(podOf(it.sandbox, 'waits')?.spec?.nodeName).toBeUndefined()
+
+    await patch({ unschedulable: null, taints: null })
+    await it.sandbox.run(() => false, 1000)
+    expect(podOf(it.sandbox, 'waits')?.spec?.nodeName).toBe('agent-1')
+    await it.sandbox.stop()
+  })
+
   test('a pod for a label that no node has waits until one gets it', async () => {
     const it = await bench({ servers: 1, agents: 1 })
     await createPod(it, 'choosy', { containers: [image], nodeSelector: { disk: 'fast' } })
