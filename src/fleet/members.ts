@@ -18,7 +18,7 @@ import { DEFAULT_NAMESPACE, findNamespace } from '../view/find-namespace.ts'
 export const POLL_MS = 10_000
 
 /** How many clusters are read at once. With more, TLS handshakes would use up their timeouts. */
-const CONCURRENCY = 150
+const CONCURRENCY = 300
 
 export interface Member {
   readonly name: string
