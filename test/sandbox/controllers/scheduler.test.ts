@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
+import type { JsonObject } from '../../../src/base/json.ts'
 import { NODES, PODS } from '../../../src/sandbox/kinds.ts'
 import { bench, conditionOf, createPod, pinned, podOf, podsOf } from '../cluster/helpers.ts'
 
@@ -41,10 +42,13 @@ describe('scheduler', () => {
 
   test('a cordoned node takes no pod while its taint is missing', async () => {
     const it = await bench({ servers: 1, agents: 1 })
-    const patch = (spec) =>
+    const patch = (spec: JsonObject) =>
       it.sandbox.finish(it.client.patch(NODES, undefined, 'agent-1', { spec }))
     await patch({ unschedulable: true })
-    await createPod(it, 'waits', { containers: [image], affinity: pinned('agent-1').affinity })
+    await createPod(it, 'waits', {
+      containers: [image],
+      affinity: pinned('agent-1').affinity ?? {},
+    })
     for (let i = 0; i < 10; i++) {
       await patch({ taints: null })
       await it.sandbox.run(() => false, 1000)
