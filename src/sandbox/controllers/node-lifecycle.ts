@@ -2,13 +2,12 @@ import type { Node, NodeCondition, Pod, Taint } from 'kubernetes-types/core/v1.d
 import { formatTime } from '../../base/clock.ts'
 import { NODES, PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
-import { toleratesTaint } from './matching.ts'
+import { CORDON, toleratesTaint } from './matching.ts'
 import { isTerminal, type ControllerContext } from './context.ts'
 
-const UNSCHEDULABLE = 'node.kubernetes.io/unschedulable'
 const NOT_READY = 'node.kubernetes.io/not-ready'
 const UNREACHABLE = 'node.kubernetes.io/unreachable'
-const MANAGED_TAINTS = [UNSCHEDULABLE, NOT_READY, UNREACHABLE]
+const MANAGED_TAINTS = [CORDON.key, NOT_READY, UNREACHABLE]
 
 /** Calls the listener with the name of a node whenever its kubelet has renewed its Lease. */
 export type Heartbeats = (listener: (node: string) => void) => void
@@ -100,7 +99,7 @@ export function startNodeLifecycle(
   async function taint(node: Stored<Node>): Promise<void> {
     const status = readyOf(node)?.status
     const wanted: Taint[] = []
-    if (node.spec?.unschedulable === true) wanted.push({ key: UNSCHEDULABLE, effect: 'NoSchedule' })
+    if (node.spec?.unschedulable === true) wanted.push(CORDON)
     if (status === 'Unknown')
       wanted.push(
         { key: UNREACHABLE, effect: 'NoSchedule' },
