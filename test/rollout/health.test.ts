@@ -420,6 +420,14 @@ describe('a soak', () => {
     expect(play({ minutes: 0, policy: withoutSoak }).memory.blocked).toBeUndefined()
   })
 
+  test('forgets a version that is no longer blocked, but not because the policy is invalid', () => {
+    const blocking = { release: { ...policy.release, block: ['v1.33.9'] } }
+    const after = (next: object) =>
+      play({ minutes: 2, policy: blocking, change: [1, next] }).memory.blocked
+    expect(after(policy)).toEqual([])
+    expect(after({ release: { soak: 'soon' } })).toEqual(['v1.33.9'])
+  })
+
   test('has no end while the policy is invalid', () => {
     const typo = { ...policy, windows: [{ start: '1:00', end: '2:00', timeZone: 'Mars/Olympus' }] }
     const ends = [3, 5].map((minutes) => {
