@@ -81,7 +81,7 @@ const REPLACED = {
       `            {{- if .Values.channel.contexts }}
             - --kubeconfig=/etc/drover-ring/kubeconfig
             - {{ printf "--context=%s" .Values.channel.contexts | quote }}
-            - --tolerate={{ .Values.channel.tolerate }}
+            - --tolerate={{ .Values.channel.tolerate | default 0 }}
             {{- else }}
             - --namespace={{ include "drover.namespace" . }}
             {{- end }}`,
@@ -116,7 +116,7 @@ function writeTemplates(from, to, value) {
       if (text.search(pattern) < 0) throw new Error(`${from}/${file} does not contain ${pattern}`)
       text = text.replace(pattern, template)
     }
-    if (value !== undefined) text = `{{- if .Values.${value}.enabled }}\n${text}{{- end }}\n`
+    if (value !== undefined) text = `{{- if (.Values.${value}).enabled }}\n${text}{{- end }}\n`
     write(
       `charts/drover/${to}/${file}`,
       `{{- /* Written by tools/write-manifests.js from ${from}/${file}. */}}\n${text}`,

@@ -3,6 +3,7 @@
  * stay compatible with.
  */
 import { execFileSync } from 'node:child_process'
+import { copyFileSync, existsSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { messageOf } from '../../src/base/errors.ts'
 import { root } from '../kubernetes/root.ts'
@@ -23,6 +24,8 @@ async function record(commit: string): Promise<void> {
   const surface = await recordSurface(release)
   writeSurface(folder, surface)
   await recordStored(release, folder)
+  const values = join(release, 'charts/drover/values.yaml')
+  if (existsSync(values)) copyFileSync(values, join(folder, 'values.yaml'))
   const counts = KINDS.map((kind) => `  ${kind}: ${surface[kind].length}\n`)
   process.stdout.write(`Recorded ${commit} in ${relative(root, folder)}\n${counts.join('')}`)
 }

@@ -1,5 +1,5 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/admission/machines.yaml. */}}
-{{- if .Values.admission.enabled }}
+{{- if (.Values.admission).enabled }}
 # Root on a node can use the credentials of its kubelet, and those of the user that all nodes share:
 # system:rke2-controller or system:k3s-controller.
 apiVersion: admissionregistration.k8s.io/v1

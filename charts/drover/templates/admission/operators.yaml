@@ -1,5 +1,5 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/admission/operators.yaml. */}}
-{{- if .Values.admission.enabled }}
+{{- if (.Values.admission).enabled }}
 # Users who can patch Plans but not create them can change only drover.io/ annotations. That is
 # enough to pause, resume, approve, retry and abort. Without this policy, permission to patch Plans
 # grants root access to every node. Finalizers and owner references are not restricted, because the

@@ -1,5 +1,5 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/admission/plan-images.yaml. */}}
-{{- if .Values.admission.enabled }}
+{{- if (.Values.admission).enabled }}
 # Plans can run only the upgrade images listed here, and only with their
 # standard commands. Existing Plans keep running.
 apiVersion: admissionregistration.k8s.io/v1

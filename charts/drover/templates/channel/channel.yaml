@@ -1,5 +1,5 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/channel/channel.yaml. */}}
-{{- if .Values.channel.enabled }}
+{{- if (.Values.channel).enabled }}
 # The channel is reachable from other clusters, so it shares nothing with the controller. It has
 # its own ServiceAccount, which may only list Plans, and none of the labels of the controller's pods.
 apiVersion: v1
@@ -95,7 +95,7 @@ spec:
             {{- if .Values.channel.contexts }}
             - --kubeconfig=/etc/drover-ring/kubeconfig
             - {{ printf "--context=%s" .Values.channel.contexts | quote }}
-            - --tolerate={{ .Values.channel.tolerate }}
+            - --tolerate={{ .Values.channel.tolerate | default 0 }}
             {{- else }}
             - --namespace={{ include "drover.namespace" . }}
             {{- end }}

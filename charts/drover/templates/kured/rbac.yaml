@@ -1,5 +1,5 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/kured/rbac.yaml. */}}
-{{- if .Values.kured.enabled }}
+{{- if (.Values.kured).enabled }}
 # kured's lock is an annotation on its DaemonSet. Anyone who can patch this DaemonSet has root
 # access to every node. If the DaemonSet is not kube-system/kured, change the namespaces and the
 # name here, and set DROVER_KURED.

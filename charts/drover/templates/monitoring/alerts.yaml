@@ -1,5 +1,5 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/monitoring/alerts.yaml. */}}
-{{- if .Values.monitoring.enabled }}
+{{- if (.Values.monitoring).enabled }}
 # One alert for each situation that needs an operator. `runbook` points to Drover's documentation.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

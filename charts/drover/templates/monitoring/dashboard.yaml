@@ -1,5 +1,5 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/monitoring/dashboard.yaml. */}}
-{{- if .Values.monitoring.enabled }}
+{{- if (.Values.monitoring).enabled }}
 # Grafana's sidecar loads dashboards from ConfigMaps with this label.
 apiVersion: v1
 kind: ConfigMap

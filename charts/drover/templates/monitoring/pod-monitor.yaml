@@ -1,5 +1,5 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/monitoring/pod-monitor.yaml. */}}
-{{- if .Values.monitoring.enabled }}
+{{- if (.Values.monitoring).enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

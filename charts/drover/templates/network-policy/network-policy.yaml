@@ -1,5 +1,5 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/network-policy/network-policy.yaml. */}}
-{{- if .Values.networkPolicy.enabled }}
+{{- if (.Values.networkPolicy).enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
