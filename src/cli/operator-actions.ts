@@ -19,7 +19,9 @@ import {
   type PlannedChange,
   planChanges,
   type Proposal,
+  warningsOf,
 } from '../operations/apply-changes.ts'
+import { NOT_SET } from '../operations/holds.ts'
 import type { Targets } from '../operations/subjects.ts'
 import { stripControlCharacters } from '../view/terminal-format.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from './command-line.ts'
@@ -38,8 +40,9 @@ export function actionCommand(name: ActionName): CommandModule {
       continueWithoutReader()
       if (name === 'release' && isReleaseAll(line)) return releaseAll(line, signal)
       const targets = targetsOf(name, line)
-      // The controller reads this value as "not paused" or "not on hold".
-      if (line.values['reason'] === 'false') throw invalidValue('reason', 'false', 'another text')
+      // It would end every pause or hold, without a confirmation.
+      if (line.values['reason'] === NOT_SET && !('names' in targets))
+        throw invalidValue('reason', NOT_SET, 'another text')
       const action: Action = ACTIONS[name]
       if (action.kind === 'plan' && (await isFleet(line))) {
         const propose = (session: Session, some: Targets) => {
@@ -125,6 +128,8 @@ async function performIn(
   const isEmpty = planned.every(({ outcome }) => outcome === 'Unchanged')
   const previewed = dryRun || needsConfirmation || isEmpty
   const printer = createPrinter(session, bulk !== undefined, notes)
+  for (const warning of warningsOf(planned))
+    process.stderr.write(`${stripControlCharacters(warning)}\n`)
   if (previewed) {
     for (const entry of planned) printer.entry(entry, true)
     printer.bulkKubectl(planned, 'Planned')

@@ -17,7 +17,7 @@ import type { PlanStatus } from '../api/plan.ts'
 import { DroverError } from '../base/errors.ts'
 import { plural } from '../base/text.ts'
 import { stripControlCharacters } from '../view/terminal-format.ts'
-import { isAborted, isSet, NO_REASON, reasonOf } from './holds.ts'
+import { isAborted, isSet, NO_REASON, NOT_SET, reasonOf } from './holds.ts'
 
 /** The Plan or node that an action applies to. */
 export interface Subject {
@@ -38,6 +38,8 @@ export interface Change {
   readonly result: string
   /** Null removes an annotation. Empty if there is nothing to change. */
   readonly annotations: Readonly<Record<string, string | null>>
+  /** Why the change may not do what the operator expects. Printed before it is made. */
+  readonly warning?: string
 }
 
 export interface Input {
@@ -89,6 +91,14 @@ const isPausedByAll = (value = ''): boolean => value === BY_ALL || value.startsW
 export const JOBS_FINISH = 'Upgrade Jobs that are already running will finish.'
 
 function pause({ name, annotations }: Subject, { reason, bulk, command }: Input): Change {
+  if (reason === NOT_SET) {
+    return {
+      effect: `Plan ${name} will not be paused.`,
+      result: `Plan ${name} is not paused.`,
+      annotations: { [ANNOTATION_PAUSED]: NOT_SET },
+      warning: `--reason false does not pause Plan ${name}, and ends an earlier pause. To pause it, run: ${command} pause ${name}`,
+    }
+  }
   const before = annotations[ANNOTATION_PAUSED]
   // A pause by name must outlast `resume --all`, so it takes over a pause by `--all`.
   const takesOver = !bulk && isPausedByAll(before)
@@ -225,23 +235,27 @@ function approve({ name, annotations, status, waves }: Subject, input: Input): C
       'To approve a wave (a group of nodes) in advance, pass its name with --wave',
     )
   }
-  if (waves?.includes(wave) === false) {
-    throw notApplicable(
-      `Plan ${name} has no wave ${JSON.stringify(wave)}`,
-      waves.length === 0
-        ? 'Waves are defined in a RolloutPolicy'
-        : `Its waves are: ${waves.join(', ')}`,
-    )
-  }
   // Approvals for other versions no longer have any effect.
   const earlier = (annotations[ANNOTATION_APPROVE] ?? '')
     .split(',')
     .filter((value) => value.trim().startsWith(hash))
-  const { selected = 0, done = 0 } = status.nodeCounts ?? {}
-  return {
-    effect: `Plan ${name} will continue after wave "${wave}", with ${selected - done} of ${selected} nodes left to upgrade.`,
+  const approval = {
     result: `Wave "${wave}" of Plan ${name} is approved.`,
     annotations: { [ANNOTATION_APPROVE]: [...new Set([...earlier, `${hash}/${wave}`])].join(',') },
+  }
+  // A pipeline may approve a wave before it applies the policy.
+  if (waves?.includes(wave) === false) {
+    const known = waves.length === 0 ? '' : ` Its waves are: ${waves.join(', ')}`
+    return {
+      ...approval,
+      effect: `Wave "${wave}" of Plan ${name} will be approved in advance.`,
+      warning: `Plan ${name} has no wave "${wave}", so the approval has no effect until a RolloutPolicy defines it.${known}`,
+    }
+  }
+  const { selected = 0, done = 0 } = status.nodeCounts ?? {}
+  return {
+    ...approval,
+    effect: `Plan ${name} will continue after wave "${wave}", with ${selected - done} of ${selected} nodes left to upgrade.`,
   }
 }
 
@@ -294,6 +308,14 @@ function abort({ name, annotations, status }: Subject, { command }: Input): Chan
 }
 
 function hold({ name, annotations }: Subject, { reason, bulk, command }: Input): Change {
+  if (reason === NOT_SET) {
+    return {
+      effect: `Node ${name} will not be on hold.`,
+      result: `Node ${name} is not on hold.`,
+      annotations: { [ANNOTATION_HOLD]: NOT_SET },
+      warning: `--reason false does not hold node ${name}, and ends an earlier hold. To hold it, run: ${command} hold ${name}`,
+    }
+  }
   const before = annotations[ANNOTATION_HOLD]
   if (isSet(before) && (bulk || reason === undefined || reason === before))
     return unchanged(`Node ${name} is already on hold${describeReason(before)}.`)

@@ -36,6 +36,11 @@ export const plannedChange = (change: PlannedChange): ChangeResult => ({
   message: change.effect,
 })
 
+export const warningsOf = (planned: readonly ChangeResult[]): string[] =>
+  planned.flatMap(({ change }) =>
+    change.warning === undefined ? [] : `warning: ${change.warning}`,
+  )
+
 /** Each can take 30 seconds, so a dead API server must not be tried once for every node. */
 const MAX_UNANSWERED = 3
 

@@ -36,8 +36,11 @@ export interface Inventory {
 /** The value of the pause and hold annotations when no reason is given. */
 export const NO_REASON = 'true'
 
+/** The value that the controller reads as "not paused" or "not on hold". */
+export const NOT_SET = 'false'
+
 /** Whether a pause or hold annotation with this value applies. */
-export const isSet = (value: string | undefined): boolean => (value ?? 'false') !== 'false'
+export const isSet = (value: string | undefined): boolean => (value ?? NOT_SET) !== NOT_SET
 
 export const reasonOf = (value: string | undefined): string | undefined =>
   isSet(value) && value !== NO_REASON && value !== '' ? value : undefined

@@ -78,6 +78,24 @@ test(
   TIMEOUT_MS,
 )
 
+test.each([
+  ['pause', 'plans', PAUSED, 'Plan a is not paused.'],
+  ['hold', 'nodes', HOLD, 'Node a is not on hold.'],
+] as const)(
+  '%s --reason false sets that value, and warns that it stops nothing',
+  async (verb, resource, annotation, result) => {
+    await cluster.addPlan('a')
+    await cluster.addNode('a')
+
+    const { code, out, err } = await drover(verb, 'a', '--reason', 'false')
+
+    expect([code, out.split('\n')[0]]).toEqual([0, result])
+    expect(err).toMatch(`warning: --reason false does not ${verb}`)
+    expect(annotations(resource, 'a')).toEqual({ [annotation]: 'false' })
+  },
+  TIMEOUT_MS,
+)
+
 test(
   'retry with nothing to retry succeeds and writes nothing',
   async () => {
@@ -195,7 +213,7 @@ test.each([
   ['hold', ['-l', ','], 'must not be empty'],
   ['hold', ['a', '-l', 'x=y'], 'cannot be used with names'],
   ['hold', ['-l', 'x=y', '-l', 'z'], 'only once'],
-  ['hold', ['a', '--reason', 'false'], 'invalid value "false" for --reason'],
+  ['hold', ['-l', 'x=y', '--reason', 'false'], 'invalid value "false" for --reason'],
   ['pause', ['a', '--all'], 'cannot be used with names'],
 ] as const)('%s %j is refused', async (name, argv, message) => {
   const running = actionCommand(name).run(lineOf(name, argv), new AbortController().signal)

@@ -49,19 +49,20 @@ story('retry writes for a failed gate', {}, async (s) => {
   await expectRetryWhilePaused(s)
 })
 
-story('approve accepts only the waves that the Plan has', {}, async (s) => {
+story('approve warns of a wave that the Plan does not have', {}, async (s) => {
   await s.begin()
   await s.apply(agents({}, { 'drover.io/paused': 'true' }))
   await s.until('the version is resolved', () => s.hash() !== '')
   const approve = (wave: string) => planAction(s, 'approve', 'agents', wave)
-  await expect(approve('canary')).rejects.toThrow('Plan agents has no wave "canary"')
+  expect((await approve('canary')).change).toMatchObject({
+    annotations: { 'drover.io/approve': `${s.hash().slice(0, 8)}/canary` },
+    warning: expect.stringContaining('Plan agents has no wave "canary"'),
+  })
 
   const expectOnlyCanary = async (): Promise<void> => {
-    expect((await approve('canary')).outcome).toBe('Planned')
-    await expect(approve('canery')).rejects.toMatchObject({
-      code: 'Usage',
-      hint: 'Its waves are: canary',
-    })
+    const { outcome, change } = await approve('canary')
+    expect([outcome, change.warning]).toEqual(['Planned', undefined])
+    expect((await approve('canery')).change.warning).toContain('Its waves are: canary')
   }
   s.crash()
   await s.apply(policy({ waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }))

@@ -3,7 +3,7 @@ import pLimit from 'p-limit'
 import { codeOf, messageOf } from '../../base/errors.ts'
 import { plural } from '../../base/text.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { applyChanges, type ChangeResult } from '../../operations/apply-changes.ts'
+import { applyChanges, type ChangeResult, warningsOf } from '../../operations/apply-changes.ts'
 import type { Targets } from '../../operations/subjects.ts'
 import { stripControlCharacters } from '../../view/terminal-format.ts'
 import { type CommandLine, UsageError } from '../command-line.ts'
@@ -43,6 +43,7 @@ async function proposeIn(
       if (codeOf(error) !== 'Usage') throw error
       notes.push(messageOf(error))
     }
+  notes.push(...warningsOf(changes))
   if (changes.length > 0)
     await warnWithoutController(session, signal, (text) => notes.push(`warning: ${text}`))
   return { session, changes, notes }
