@@ -83,7 +83,7 @@ export const BLOCKER_REASONS = {
     endedBy: 'cluster',
     description:
       "a chart or workload in kube-system is not ready yet, and the RolloutPolicy's " +
-      'spec.health.onDegraded is Stop',
+      'spec.health.onDegraded is Stop; or a Plan with a soak has not read kube-system yet',
   },
   Excluded: {
     endedBy: 'time',

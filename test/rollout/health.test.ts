@@ -290,6 +290,44 @@ test.each([
   expect(status.leadingHold?.reason === 'ClusterSettling').toBe(waits)
 })
 
+describe('a Plan with a soak waits for its baseline', () => {
+  const first = {
+    pulled: true,
+    policy: { release: { soak: '1h' } },
+    health: null,
+    nodes: () => [aNode('a')],
+  }
+
+  test('for five minutes, and says so', () => {
+    const { status } = play({ ...first, minutes: 4, faults: () => undefined })
+    expect([status.nodeCounts?.inFlight, status.leadingHold?.reason]).toEqual([
+      0,
+      'ClusterSettling',
+    ])
+  })
+
+  test('but no longer', () => {
+    const { status } = play({ ...first, minutes: 5, faults: () => undefined })
+    expect([status.nodeCounts?.inFlight, status.health?.state]).toEqual([1, 'Unknown'])
+  })
+
+  test('and starts once it knows what was broken before', () => {
+    const faults = (minute: number) => (minute < 2 ? undefined : [fault()])
+    const { status, memory } = play({ ...first, minutes: 2, faults })
+    expect(status.nodeCounts?.inFlight).toBe(1)
+    expect(memory.health?.baseline).toEqual({ 'Deployment/dns': 'all' })
+  })
+
+  test.each([
+    ['it has no soak', { policy: {}, health: WATCH }],
+    ['it has a baseline', { health: { ...WATCH, baseline: {} } }],
+    ['it lacks the permission', { health: { ...WATCH, refused: true } }],
+  ])('unless %s', (_name, script) => {
+    const { status } = play({ ...first, ...script, minutes: 0, faults: () => undefined })
+    expect(status.nodeCounts?.inFlight).toBe(1)
+  })
+})
+
 describe('with Stop, after a change of version', () => {
   const OTHER = 'v1.33.5+rke2r1'
   const other = aNode('c', { kubeletVersion: OTHER, labels: done('c').labels })

@@ -1,6 +1,6 @@
 /**
- * When a Plan looks at the cluster's health and what it sees, and the guard for the policy's
- * `health.onDegraded: Stop`. `status/health.ts` draws the conclusions and persists them.
+ * When a Plan looks at the cluster's health and what it sees, and the guards that depend on it.
+ * `status/health.ts` draws the conclusions and persists them.
  */
 import type { HealthState } from '../../api/memory.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
@@ -131,6 +131,21 @@ function isStoppedByHealth(rollout: Rollout): boolean {
   )
 }
 
+const AWAITING_ADD_ONS = 'waiting for the state of the workloads in kube-system'
+
+/**
+ * Without a baseline from before the first node, an add-on that was already broken would keep the
+ * version from qualifying. Under `Stop`, `requireClusterHealthy` waits for the same read.
+ */
+export const requireBaselineForSoak: PlanGuard = (rollout, reconcile) => {
+  const { health } = rollout.state
+  if (rollout.rules.release.soakMs === undefined || health?.target !== targetOf(rollout))
+    return undefined
+  if (health.baseline !== undefined || health.refused) return undefined
+  if (!wouldInstall(rollout) || stops(rollout) || isUnreadable(rollout, reconcile)) return undefined
+  return blocker('ClusterSettling', AWAITING_ADD_ONS)
+}
+
 export const requireClusterHealthy: PlanGuard = (rollout, reconcile) => {
   const { health } = rollout.state
   if (rollout.rules.health.onDegraded !== 'Stop' || health?.target !== targetOf(rollout))
@@ -145,7 +160,7 @@ export const requireClusterHealthy: PlanGuard = (rollout, reconcile) => {
   // Otherwise many nodes would start before a fault has lasted long enough to count.
   const { addOns, findings } = lookAt(rollout, health, reconcile)
   if (addOns.is === 'awaited' || (addOns.is === 'failed' && !isUnreadable(rollout, reconcile)))
-    return blocker('ClusterSettling', 'waiting for the state of the workloads in kube-system')
+    return blocker('ClusterSettling', AWAITING_ADD_ONS)
   const recent = findings.find(
     ({ id, standing }) => standing !== 'Explained' && isStopping(id, health, rollout),
   )

@@ -29,7 +29,7 @@ import { beginWatch, MAX_LISTED, takeBaseline } from './baseline.ts'
 import type { Progress } from './progress.ts'
 import { advanceSoak, isFinished, soakEnd, withRevocations } from './soak.ts'
 
-/** Longest time that the first claim waits for the baseline. */
+/** Longest time that the first claim waits for the baseline without a blocker that says so. */
 const BASELINE_WAIT_MS = 5_000
 
 /** How often `activeAt` is renewed while nodes are in progress. */
