@@ -18,6 +18,8 @@ export function channelReader({
 
   return {
     maxPauseMs: 300_000,
+    // A Plan's first answer counts at once, so it must not be one from before the Plan was pinned.
+    brief: true,
     async read({ about: url, latestVersion }) {
       clusterID ??= await readClusterID(client).catch((error: unknown) => {
         log.debug('cannot read the cluster ID, querying the release channel without it', { error })

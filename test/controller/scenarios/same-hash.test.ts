@@ -96,7 +96,8 @@ describe('the same hash', () => {
       await s.annotatePlan('agents', { 'drover.io/paused': null })
       await s.until('complete at the pin', () => s.complete('agents'))
       latest = NEWER
-      await s.wait(24 * 60 * MINUTE)
+      // Less than the polling interval, so the answer from before the pin has not expired.
+      await s.wait(5 * MINUTE)
       await s.patchPlan('agents', { version: null })
       await s.wait(30 * SECOND)
       await s.until(
