@@ -152,7 +152,7 @@ export async function* measureCheck(bundle: Shipped): AsyncGenerator<Figure> {
     )
       throw new Error(`the check is incomplete: ${JSON.stringify({ counts, notChecked })}`)
     const name = `check of ${NODES} nodes and ${PODS} pods`
-    yield { name, measured: wallMs / 1000, unit: ' s', limit: 10 }
+    yield { name, measured: wallMs / 1000, unit: ' s', timing: 'Time' }
     yield { name: `${name}, CPU`, measured: cpuMs / 1000, unit: ' s CPU' }
     yield { name: `${name}, memory`, measured: peakMB, unit: ' MB', limit: 300 }
     yield { name: 'size of a pod', measured: JSON.stringify(pod(0)).length / 1000, unit: ' KB' }

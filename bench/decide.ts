@@ -21,7 +21,6 @@ export const NODES = 5_000
 export const IN_FLIGHT = 50
 const SERVERS = 5
 const DONE = 1_000
-const LIMIT_MS = 20
 /**
  * The first runs are slower, because the code is still being compiled, by threads whose CPU time
  * counts too. That takes about 60 runs.
@@ -97,7 +96,7 @@ export function measureDecide(): Figure[] {
       name: `decide over ${NODES} nodes, ${DONE} done, ${IN_FLIGHT} in flight`,
       measured: cpuOf(rollingWorld(), 'Upgrading', IN_FLIGHT),
       unit: ' ms CPU',
-      limit: LIMIT_MS,
+      timing: 'Time',
     },
     // One node is enough for the check, because only a limited number of held candidates is
     // reported by name.
@@ -105,7 +104,7 @@ export function measureDecide(): Figure[] {
       name: `decide over ${NODES} nodes, every candidate held by a gate`,
       measured: cpuOf(heldWorld(), 'Pending', 1),
       unit: ' ms CPU',
-      limit: LIMIT_MS,
+      timing: 'Time',
     },
   ]
 }

@@ -7,6 +7,12 @@ export interface Figure {
   readonly unit: string
   /** Highest value that is allowed. Undefined = for information only. */
   readonly limit?: number
+  /**
+   * A `Time` has no limit, and is compared with the figure of the same name in the last release, so
+   * a new figure becomes one after its first release. A `Ratio` of two times is measured again if it
+   * exceeds its limit.
+   */
+  readonly timing?: 'Time' | 'Ratio'
 }
 
 /** A value that was not measured (NaN) counts as exceeding its limit. */

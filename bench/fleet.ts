@@ -48,7 +48,7 @@ export async function* measureFleet(shipped: Shipped): AsyncGenerator<Figure> {
     if (!stdout.includes(`${CLUSTERS} clusters: ${SILENT} unreachable, ${CLUSTERS - SILENT} done`))
       throw new Error(`drover status printed: ${stdout.slice(-300)}`)
     const name = `status of ${CLUSTERS} clusters, ${SILENT} of them silent`
-    yield { name, measured: wallMs / 1000, unit: ' s', limit: 10 }
+    yield { name, measured: wallMs / 1000, unit: ' s', timing: 'Time' }
     yield { name: `${name}, memory`, measured: peakMB, unit: ' MB', limit: 300 }
 
     const args = [...all, '--tolerate', String(SILENT)]
@@ -63,7 +63,7 @@ export async function* measureFleet(shipped: Shipped): AsyncGenerator<Figure> {
         name: `${of}, time for 2000 requests`,
         measured: (2 * LOAD_MS) / count,
         unit: ' s',
-        limit: 1,
+        timing: 'Time',
       }
       yield {
         name: `${of}, requests served`,

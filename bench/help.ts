@@ -4,7 +4,6 @@ import { type Figure, median } from './figure.ts'
 import type { Shipped } from './shipped.ts'
 
 const RUNS = 21
-const LIMIT_MS = 150
 
 export async function* measureHelp({ bundle }: Shipped): AsyncGenerator<Figure> {
   const help: number[] = []
@@ -18,7 +17,7 @@ export async function* measureHelp({ bundle }: Shipped): AsyncGenerator<Figure> 
     name: `drover --help, median of ${RUNS}`,
     measured: median(help),
     unit: ' ms',
-    limit: LIMIT_MS,
+    timing: 'Time',
   }
 }
 

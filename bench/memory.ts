@@ -14,7 +14,6 @@ export interface MemoryBench {
   readonly restMs: number
   readonly limits: {
     readonly restMB: number
-    readonly restCpu?: number
     readonly rolloutMB?: number
   }
   /** Upgrade all nodes afterwards. */
@@ -61,7 +60,7 @@ export async function* measureMemory(shipped: Shipped, bench: MemoryBench): Asyn
       name: `CPU over ${restMs / 1000} s at rest, ${title}`,
       measured: rest.cpuPercent,
       unit: ' % of a core',
-      ...limit(limits.restCpu),
+      timing: 'Time',
     }
     if (bench.rollout) yield* measureRollout(sandbox, controller, bench)
   } finally {

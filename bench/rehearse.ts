@@ -79,7 +79,7 @@ export function* measureRehearsal(): Generator<Figure> {
     name: `end of a rollout on ${MANY_NODES} nodes`,
     measured: forEnd,
     unit: ' s CPU',
-    limit: 2,
+    timing: 'Time',
   }
 
   const snapshot = largeSnapshot()
@@ -87,7 +87,7 @@ export function* measureRehearsal(): Generator<Figure> {
   if (upgrades.length !== NODES)
     throw new Error(`${upgrades.length} of ${NODES} nodes were rehearsed`)
   const what = `rehearsal of ${NODES} nodes and ${PODS} pods`
-  yield { name: what, measured: seconds, unit: ' s CPU', limit: 10 }
+  yield { name: what, measured: seconds, unit: ' s CPU', timing: 'Time' }
   yield {
     name: `${what}, memory`,
     measured: process.resourceUsage().maxRSS / 1024,

@@ -27,8 +27,6 @@ const SIZES: readonly Size[] = [
 ]
 
 const MAX_RATIO = 12
-/** Just under 2 s. */
-const MAX_EXPLAIN_MS = 1_999
 
 /** At every size, several Plans have yet to upgrade this node. */
 const EXPLAINED = 'agent-99'
@@ -115,7 +113,7 @@ export async function* measureScale(shipped: Shipped): AsyncGenerator<Figure> {
     name: 'drover explain node, 1000 nodes and 200 Plans, from start to exit',
     measured,
     unit: ' ms',
-    limit: MAX_EXPLAIN_MS,
+    timing: 'Time',
   }
 }
 
@@ -143,6 +141,7 @@ export function growth(name: string, cpuMs: readonly number[]): Figure[] {
         measured: to.ms / from.ms,
         unit: ' times the CPU',
         limit: MAX_RATIO,
+        timing: 'Ratio' as const,
       })),
   )
   return [

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { cacheFolder } from '../kubernetes/cache.ts'
 import { root } from '../kubernetes/root.ts'
+import { recordedReleases } from './recordings.ts'
 
 const STEP_MS = 10 * 60_000
 
@@ -20,24 +21,31 @@ async function run(cwd: string, command: string, ...args: string[]): Promise<str
   return stdout.trim()
 }
 
+function hashOf(commit: string): Promise<string> {
+  return run(root, 'git', 'rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`).catch(
+    (cause: unknown) => {
+      throw new Error(
+        `${commit} is not a commit of this repository. In a shallow clone, run: git fetch --unshallow`,
+        { cause },
+      )
+    },
+  )
+}
+
+/** The newest of the recorded releases. */
+export async function lastRelease(): Promise<string> {
+  const commits = recordedReleases().map(({ commit }) => commit)
+  const hashes = await Promise.all(commits.map(hashOf))
+  const newest = await run(root, 'git', 'rev-list', '--topo-order', '--max-count=1', ...hashes)
+  return newest.slice(0, 7)
+}
+
 /**
  * Returns a folder with the commit's files, its packages and its `dist/main.js`. The folder is
  * outside the checkout, and is built once.
  */
 export async function buildRelease(commit: string): Promise<string> {
-  const hash = await run(
-    root,
-    'git',
-    'rev-parse',
-    '--verify',
-    '--end-of-options',
-    `${commit}^{commit}`,
-  ).catch((cause: unknown) => {
-    throw new Error(
-      `${commit} is not a commit of this repository. In a shallow clone, run: git fetch --unshallow`,
-      { cause },
-    )
-  })
+  const hash = await hashOf(commit)
   const cache = cacheFolder()
   const folder = join(cache, `release-${hash.slice(0, 16)}`)
   if (existsSync(folder)) return folder
