@@ -38,6 +38,7 @@ export const NAMESPACE = 'system-upgrade'
 /** The controller's service account in `manifests/`. */
 export const DROVER = `system:serviceaccount:${NAMESPACE}:drover`
 export const PLANS = `/apis/upgrade.cattle.io/v1/namespaces/${NAMESPACE}/plans`
+export const LEASE = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases/system-upgrade-controller`
 export const JOBS = `/apis/batch/v1/namespaces/${NAMESPACE}/jobs`
 
 export interface ClusterOptions extends ControlPlaneOptions {

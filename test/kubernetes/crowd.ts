@@ -9,14 +9,16 @@
  * each value in `--min-ready 0s,10s`. A table compares them.
  */
 import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
 import { parseCpuMs, parseKilobytes } from '../../bench/controller-process.ts'
 import { exceeded, type Figure, line } from '../../bench/figure.ts'
 import { startOf } from '../../bench/shipped.ts'
 import { systemClock } from '../../src/base/clock.ts'
 import { buildRelease } from '../compatibility/build-release.ts'
 import { auditEntries } from './audit.ts'
-import { agentPlan, type Cluster, DROVER, NEW, OLD, startCluster } from './cluster.ts'
+import { agentPlan, type Cluster, DROVER, LEASE, NEW, OLD, startCluster } from './cluster.ts'
 import { MACHINES, type MachineReport, runMachines, startCrowd } from './crowd-machines.ts'
 import { judgeLog } from './judge.ts'
 import { root } from './root.ts'
@@ -62,6 +64,8 @@ interface Cost {
   readonly seconds: number
   /** For each node, except watches, Leases and Events. */
   readonly requests: number
+  /** Of the controller, during the rollout. */
+  readonly cpuSeconds: number
 }
 
 async function main(): Promise<boolean> {
@@ -105,6 +109,7 @@ function compare(before: Cost, now: Cost): readonly string[] {
     row('seconds in a slot, median', ({ slot }) => slot.median),
     row('seconds in a slot, mean', ({ slot }) => slot.mean),
     row('seconds for the Plan', ({ seconds }) => seconds),
+    row('CPU seconds, controller', ({ cpuSeconds }) => cpuSeconds),
     row('API requests a node', ({ requests }) => requests),
   ]
 }
@@ -162,7 +167,7 @@ async function rollOut(
   cluster: Cluster,
   { nodes, concurrency, minReady, folder }: Settings,
 ): Promise<Cost> {
-  const { flags, env } = startOf(readFileSync(`${root}Dockerfile`, 'utf8'))
+  const { flags, env } = startOf(readFileSync(join(folder, 'Dockerfile'), 'utf8'))
   const controller = await cluster.controller({
     flags,
     folder,
@@ -172,7 +177,7 @@ async function rollOut(
     readFileSync(`/proc/${controller.child.pid}/${file}`, 'utf8')
   const megabytes = (field: string): number => parseKilobytes(read('status'), field) * 1.024e-3
   await cluster.until('the controller leads', async () =>
-    controller.output().includes('"msg":"started leading"'),
+    Boolean((await cluster.api.get<Lease>(LEASE)).spec?.holderIdentity),
   )
   await systemClock.sleep(REST_MS)
   const before = { cpuMs: parseCpuMs(read('stat')), mb: megabytes('VmRSS'), wall: Date.now() }
@@ -224,7 +229,7 @@ async function rollOut(
     { name: 'RSS through the rollout, highest', measured: highest, unit: ' MB', limit: PEAK_MB },
     { name: 'RSS since the start, highest', measured: megabytes('VmHWM'), unit: ' MB' },
   ]
-  return { figures, slot, seconds, requests: perNode }
+  return { figures, slot, seconds, requests: perNode, cpuSeconds: cpu }
 }
 
 /**

@@ -8,14 +8,12 @@ import type { Program } from '../../src/sandbox/machines/model.ts'
 import { buildRelease } from '../compatibility/build-release.ts'
 import { exceptInPullPods } from '../compatibility/pull-pods.ts'
 import { recordedReleases } from '../compatibility/recordings.ts'
-import { type Cluster, type Controller, NAMESPACE, NEW, startCluster } from './cluster.ts'
+import { type Cluster, type Controller, LEASE, NAMESPACE, NEW, startCluster } from './cluster.ts'
 import { freeDrain, hangInDrain, hangInUpgrade } from './hang.ts'
 import { leftovers } from './leftovers.ts'
 import { lacking } from './needs.ts'
 import { root } from './root.ts'
 import { createScenario, type Gate, type Scenario } from './scenario.ts'
-
-const LEASE = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases/system-upgrade-controller`
 
 /** Includes the first build of a release. */
 const HANDOVER_MS = 20 * 60_000
