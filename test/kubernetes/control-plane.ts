@@ -14,7 +14,6 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
@@ -24,6 +23,7 @@ import { silentLog } from '../../src/base/log.ts'
 import { createHttpsTransport, type HttpsTransport } from '../../src/kube/client/https-transport.ts'
 import { buildKube } from './binary.ts'
 import { installPackaged, PACKAGED } from './packaged.ts'
+import { reservePorts } from './ports.ts'
 
 /** The user of all requests that the cluster itself needs. */
 export const ADMIN = 'admin'
@@ -129,7 +129,8 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
   const binary = await (packaged === undefined ? buildKube() : installPackaged(packaged))
   const folder = mkdtempSync(join(tmpdir(), 'drover-kubernetes-'))
   const at = (name: string): string => join(folder, name)
-  const [clientPort, peerPort, freePort, controllerPort, schedulerPort] = await freePorts(5)
+  const reserved = await reservePorts()
+  const [clientPort, peerPort, freePort, controllerPort, schedulerPort] = reserved.ports
   const apiPort = options.port ?? freePort
   const etcdUrl = `http://127.0.0.1:${clientPort}`
   const address = options.address ?? '127.0.0.1'
@@ -349,6 +350,7 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
       for (const transport of transports.values()) transport.close()
       // Nothing here needs a clean shutdown, and the API server's takes long.
       await Promise.all([...programs.keys()].map((program) => end(program, 'SIGKILL')))
+      await reserved.release()
       rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
     },
   }
@@ -398,19 +400,4 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
     throw error
   }
   return plane
-}
-
-/** Returns unused ports. They are reserved at the same time, so that all differ. */
-async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = Array.from({ length: count }, () => createServer())
-  const ports = servers.map(
-    (server) =>
-      new Promise<number>((resolve, reject) => {
-        server.once('error', reject)
-        server.listen(0, '127.0.0.1', () => resolve((server.address() as { port: number }).port))
-      }),
-  )
-  const found = await Promise.all(ports)
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))))
-  return found
 }
