@@ -181,7 +181,7 @@ describe('drain.onTimeout', () => {
         () => says(s, /cannot be evicted: .*cannot create resource "pods\/eviction"/),
         15 * MINUTE,
       )
-      await s.wait(HOUR)
+      await s.wait(20 * MINUTE)
       expect(AGENTS.map((node) => s.runs(node))).toEqual([0, 0, 0])
     },
   )

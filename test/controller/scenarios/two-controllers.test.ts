@@ -25,7 +25,7 @@ const inUpgrade = (s: Story) =>
   AGENTS.find((node) => s.record(node).work?.startedAt !== undefined && s.runs(node) > 0)
 
 /** Lets the rollout finish, and checks that never more than one node is cordoned. */
-async function toTheEnd(s: Story): Promise<void> {
+async function toTheEnd(s: Story, untilJobsExpireMs = 20 * MINUTE): Promise<void> {
   let most = 0
   await s.until(
     'all is done',
@@ -35,7 +35,7 @@ async function toTheEnd(s: Story): Promise<void> {
     },
     2 * HOUR,
   )
-  await s.wait(20 * MINUTE)
+  await s.wait(untilJobsExpireMs)
   expect(most).toBe(1)
   expect(AGENTS.map((node) => [node, replaced(s, node), s.cordons(node)])).toEqual(
     AGENTS.map((node) => [node, 1, 1]),
@@ -60,9 +60,10 @@ async function toTheEnd(s: Story): Promise<void> {
 async function dyingAt(n: number, side: 'crashBefore' | 'crashAfter'): Promise<boolean> {
   const world = await createWorld({ cluster: agentsOnly, seed: n })
   const s = storyOf(world)
+  const env = { SYSTEM_UPGRADE_JOB_TTL_SECONDS_AFTER_FINISH: '120' }
   let writes = 0
   const doomed: Spawned = s.sandbox.spawn(
-    (process, signal) => runController(process, settingsFor(), signal),
+    (process, signal) => runController(process, settingsFor(env), signal),
     {
       name: 'doomed',
       user: CONTROLLER,
@@ -84,9 +85,9 @@ async function dyingAt(n: number, side: 'crashBefore' | 'crashAfter'): Promise<b
     }
     const died = !doomed.alive
     doomed.crash()
-    await s.begin('drover-2')
+    await s.begin('drover-2', env)
     await s.apply(agents())
-    await toTheEnd(s)
+    await toTheEnd(s, 4 * MINUTE)
     return died
   } finally {
     doomed.crash()
