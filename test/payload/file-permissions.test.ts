@@ -59,18 +59,19 @@ describe('a program called k3s that an unprivileged user starts', () => {
     const own = process.getuid?.() ?? 0
     const user = own === 0 ? NOBODY : own
     const file = join(folder, 'k3s')
-    copyFileSync(process.execPath, file)
+    // Not Node.js, whose copy may not find its shared libraries.
+    copyFileSync('/bin/sh', file)
     chmodSync(file, 0o755)
     // The name is a line of /proc/<pid>/status, where the user is read.
     writeFileSync(
       join(folder, 'server'),
-      `require('fs').writeFileSync('/proc/self/comm', '\\nUid:\\t0\\t0\\t0'); console.log('ready'); setInterval(() => {}, 1000)`,
+      String.raw`printf '\nUid:\t0\t0\t0' >/proc/self/comm && echo ready && read line`,
     )
     const child = spawn(file, ['server'], {
       argv0: 'k3s',
       cwd: folder,
       env: {},
-      stdio: ['ignore', 'pipe', 'inherit'],
+      stdio: ['pipe', 'pipe', 'inherit'],
       uid: user,
     })
     try {
