@@ -1,6 +1,8 @@
 // Jest runs the TypeScript sources as ES modules (NODE_OPTIONS=--experimental-vm-modules, set by
 // tools/task.js). swc only strips types; `npm run check` runs the compiler.
-export default {
+import { PROJECTS } from './test/projects.js'
+
+const shared = {
   testEnvironment: '<rootDir>/test/environment.js',
   roots: ['<rootDir>/test'],
   testMatch: ['**/*.test.ts'],
@@ -11,6 +13,10 @@ export default {
       { jsc: { parser: { syntax: 'typescript' }, target: 'es2022' }, module: { type: 'es6' } },
     ],
   },
+}
+
+export default {
+  projects: PROJECTS.map((project) => ({ ...shared, ...project })),
   // By default Jest leaves one core idle, which is half of the capacity when there are two.
   maxWorkers: '100%',
   // In ESM mode a worker keeps about 20 MB per test file (jest#14605); restart workers before that

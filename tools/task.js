@@ -17,66 +17,9 @@ const HELM_TESTS = 'test/helm/'
 const PAGE_TESTS = 'test/page/'
 /** The ways to install the command. They build it from a fresh clone. */
 const INSTALL_TESTS = 'test/install/'
-/** Tests against Kubernetes' own API server and controllers. */
-const KUBERNETES_TESTS = 'test/kubernetes/'
-/** They wait for up to 20 minutes, so they run only when they are named. */
-const LONG_TESTS = ['test/kubernetes/quiet.test.ts', 'test/kubernetes/rings.test.ts']
-/** Tests with real kubelets and containers. */
-const NODES_TESTS = 'test/nodes/'
-/**
- * Whole rollouts on virtual time, whole suites and processes, real sockets and real time, thousands
- * of random cases, and the sandbox. They take longer than all other tests together, so
- * `npm run check` leaves them out.
- */
-const WHOLE = [
-  'test/bench/',
-  'test/cli/interruptions',
-  'test/cli/logs',
-  'test/cli/main',
-  'test/cli/operator-actions',
-  'test/cli/plugin',
-  'test/cli/read-files-process',
-  'test/cli/watchdog',
-  'test/compatibility/',
-  'test/contract/',
-  'test/controller/notifier',
-  'test/controller/rbac',
-  'test/controller/rollout',
-  'test/controller/scenarios/',
-  'test/controller/stop',
-  'test/demo/fleet',
-  'test/demo/upgrade',
-  'test/fleet/commands',
-  'test/docs/supply-chain',
-  'test/real-plans/',
-  'test/rehearsal/releases',
-  'test/upgrade/',
-  'test/gitops/',
-  'test/kube/client/',
-  'test/manifests/release',
-  'test/operations/node-logs',
-  'test/operations/report',
-  'test/operations/subjects',
-  'test/payload/crash',
-  'test/payload/kill',
-  'test/payload/linux-host',
-  'test/payload/lock',
-  'test/payload/manual-rollback',
-  'test/payload/pull',
-  'test/payload/standby',
-  'test/payload/static-pods',
-  'test/payload/supervise',
-  'test/payload/upgrade',
-  'test/rehearsal/',
-  'test/rollout/policy/lead',
-  'test/rollout/window',
-  'test/sandbox/',
-  'test/simulation/every-crash',
-  'test/simulation/realistic',
-  'test/simulation/run',
-  'test/vectors/',
-  'test/view/terminal',
-]
+/** The projects in test/projects.js that `npm test` runs, and the others that need only Node. */
+const QUICK = ['unit', 'compatibility', 'promises']
+const SLOW = ['scenarios', 'process']
 
 const tasks = {
   build: {
@@ -99,7 +42,14 @@ const tasks = {
     help: 'record a release for the compatibility tests: record-release -- COMMIT',
     run: (args) => start(program('test/compatibility/record.ts', 'record-release'), args),
   },
-  test: { help: 'the test suite; needs nothing but Node', run: testAll },
+  test: {
+    help: 'the unit and compatibility tests, and a rollout for each promise; needs nothing but Node',
+    run: (args) => jestProjects(args, QUICK, SLOW),
+  },
+  'test:scenarios': {
+    help: 'all other rollouts, and the tests of whole processes; needs nothing but Node',
+    run: (args) => jestProjects(args, SLOW, QUICK),
+  },
   'test:kubectl': {
     help: 'the tests that drive the sandbox with the real kubectl',
     run: testKubectl,
@@ -186,20 +136,10 @@ async function jest(args) {
   return exec(process.execPath, command, { NODE_OPTIONS: options })
 }
 
-function testAll(args, ...without) {
-  return jest([
-    ...args,
-    '--testPathIgnorePatterns',
-    '/node_modules/',
-    KUBECTL_TESTS,
-    PROMTOOL_TESTS,
-    HELM_TESTS,
-    PAGE_TESTS,
-    INSTALL_TESTS,
-    KUBERNETES_TESTS,
-    NODES_TESTS,
-    ...without,
-  ])
+/** Runs the tests of `projects`. Tests that are named may also be in `others`. */
+function jestProjects(args, projects, others = []) {
+  const named = args.some((arg) => !arg.startsWith('-'))
+  return jest([...args, '--selectProjects', ...projects, ...(named ? others : [])])
 }
 
 async function testKubectl(args, folder = KUBECTL_TESTS) {
@@ -254,16 +194,9 @@ async function testKubernetes(args) {
     await build(PRODUCT)
     return start(program('test/kubernetes/crowd.ts', 'crowd'), args)
   }
-  const named = args.some((arg) => !arg.startsWith('-'))
   // All test files share the one cluster that was given, so they run one after the other.
   const serial = process.env.DROVER_TEST_KUBECONFIG ? ['--runInBand'] : []
-  return jest([
-    ...args,
-    ...serial,
-    ...(named
-      ? []
-      : ['--testPathPatterns', KUBERNETES_TESTS, '--testPathIgnorePatterns', ...LONG_TESTS]),
-  ])
+  return jestProjects([...args, ...serial], ['kubernetes'], ['kubernetes-long'])
 }
 
 async function check(args) {
@@ -284,7 +217,7 @@ async function check(args) {
     format: () => exec(bin('biome'), ['format', '--error-on-warnings', '.']),
     unused: () => exec(bin('knip'), ['--no-progress']),
     // For programs that run `npm test` as well.
-    ...(args.includes('--without-tests') ? {} : { tests: () => testAll(args, ...WHOLE) }),
+    ...(args.includes('--without-tests') ? {} : { tests: () => jestProjects(args, ['unit']) }),
   }
   const failed = []
   for (const [name, step] of Object.entries(steps)) {

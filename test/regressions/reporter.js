@@ -1,6 +1,6 @@
 /**
  * Checks after each run of jest that every test named in complaints.yaml has run, if its file ran.
- * In a run of all tests, each file must have run, too.
+ * In a run of whole projects, each of their files must have run, too.
  *
  * complaints.test.ts checks complaints.yaml itself.
  */
@@ -44,12 +44,11 @@ export default class ComplaintsReporter {
         .map(({ testFilePath }) => relative(root, testFilePath))
         .filter((file) => !ran.has(file)),
     )
-    const ignored = [...contexts]
-      .flatMap(({ config }) => config.testPathIgnorePatterns)
-      .map((pattern) => new RegExp(pattern))
+    const isInProject = (file, { config }) =>
+      !config.testPathIgnorePatterns.some((pattern) => new RegExp(pattern).test(`${root}/${file}`))
     const some = this.#isPartial()
     const expected = (file) =>
-      !some && !broken.has(file) && !ignored.some((pattern) => pattern.test(`${root}/${file}`))
+      !some && !broken.has(file) && [...contexts].some((project) => isInProject(file, project))
     const complaints = parse(readFileSync(new URL('complaints.yaml', import.meta.url), 'utf8'))
     const problems = judge(complaints, ran, expected)
     if (problems.length === 0) return
