@@ -1,24 +1,81 @@
-# Runs and counts the steps of .ci/run and .ci/full, which source this file.
+# Selects, runs and counts the steps of the scripts in this folder, which source this file.
 set -u -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
-unset UPDATE_DOCS DROVER_TEST_KUBECONFIG DROVER_TEST_KUBERNETES DROVER_TEST_SEED
+unset UPDATE_DOCS DROVER_TEST_KUBECONFIG DROVER_TEST_KUBERNETES DROVER_TEST_SEED DROVER_TEST_FULL_YEAR DROVER_BENCH_MEASURE_ONLY
 
+script=$(basename "$0")
 cache=$PWD/.cache/ci
-results=$cache/results/$(basename "$0")
-rm -rf "$results"
-mkdir -p "$results"
-steps=()
+results=$cache/results/$script
 
 # Ends a step that hangs. It is far above what any step needs, so that a slow machine gives the same result as a fast one.
 HANG_SECONDS=3600
 
 note() { printf '\n=== %s\n' "$*"; }
 
-# Runs a command and writes `PASSED FAILED` to NAME.count. The output goes to a file, because
-# a pipe would stay open while processes that a killed step left behind still run.
-execute() { # NAME COMMAND…
-  local name=$1 started=$SECONDS code
-  shift
+refuse() {
+  printf '%s\n' "$@" >&2
+  exit 2
+}
+
+contains() { # WORD WORD…
+  local word
+  for word in "${@:2}"; do [ "$word" = "$1" ] && return; done
+  return 1
+}
+
+# Covers the names and contents of all files that Git does not ignore, committed or not.
+tree_hash() {
+  git ls-files -z --cached --others --exclude-standard | sort -zu | { xargs -0 sha256sum -- 2>/dev/null || true; } | sha256sum
+}
+
+has_passed() { grep -qs ' 0$' "$results/$1.count"; }
+
+# Reads the script's arguments, once it has listed its steps in `steps`. Results are kept only for the tree that they are from.
+choose_steps() { # [--resume | STEP…]
+  local name tree usage="usage: bash .ci/$script [--resume | STEP...]"
+  chosen=("${steps[@]}")
+  if [ "$*" = --help ]; then
+    printf '%s\n' "$usage" "The steps are: ${steps[*]}"
+    exit 0
+  fi
+  # Without Git, no two runs count as the same tree.
+  tree=$(tree_hash) || tree=unknown-$$
+  if [ "$*" = --resume ]; then
+    [ -f "$results/tree" ] || refuse "There is no run to resume. Run: bash .ci/$script"
+    [ "$(<"$results/tree")" = "$tree" ] ||
+      refuse "Files have changed since the last run, so its results no longer count. Run all steps, or name some: bash .ci/$script $(not_passed)"
+    return
+  fi
+  for name; do
+    contains "$name" "${steps[@]}" || refuse "There is no step \"$name\". The steps are: ${steps[*]}" "$usage"
+  done
+  chosen=()
+  for name in "${steps[@]}"; do
+    if [ $# -eq 0 ] || contains "$name" "$@"; then chosen+=("$name"); fi
+  done
+  grep -qsxF -- "$tree" "$results/tree" || rm -rf "$results"
+  for name in "${chosen[@]}"; do rm -f "$results/$name".{count,json,log,seconds}; done
+  mkdir -p "$results"
+  echo "$tree" >"$results/tree"
+}
+
+not_passed() {
+  local name
+  for name in "${chosen[@]}"; do has_passed "$name" || echo "$name"; done | xargs
+}
+
+# Whether a step is chosen and has yet to pass.
+is_due() { contains "$1" "${chosen[@]}" && ! has_passed "$1"; }
+
+# Runs a step if it is due, and writes what COUNTER prints, `PASSED FAILED`, to NAME.count. The output goes
+# to a file, because a pipe would stay open while processes that a killed step left behind still run.
+execute() { # COUNTER NAME COMMAND…
+  local counter=$1 name=$2 started=$SECONDS code
+  shift 2
+  # This may be a background job, whose exit would not fail the run.
+  contains "$name" "${steps[@]}" || echo "$name" >>"$results/unlisted"
+  is_due "$name" || return 0
+  rm -f "$results/$name.json"
   note "$name: $*"
   timeout --kill-after=15 "$HANG_SECONDS" "$@" </dev/null >"$results/$name.log" 2>&1
   code=$?
@@ -26,20 +83,21 @@ execute() { # NAME COMMAND…
   [ "$code" -eq 124 ] && echo "$name did not end within $HANG_SECONDS s"
   echo "=== $name: exit code $code after $((SECONDS - started)) s"
   echo "$((SECONDS - started))" >"$results/$name.seconds"
-  if [ "$code" -eq 0 ]; then echo 1 0; else echo 0 1; fi >"$results/$name.count"
-  return "$code"
+  "$counter" "$name" "$code" >"$results/$name.count" || echo 0 1 >"$results/$name.count"
+  has_passed "$name"
 }
 
 # A step that counts as one test.
-step() { # NAME COMMAND…
-  steps+=("$1")
-  execute "$@"
-}
+step() { execute count_exit_code "$@"; } # NAME COMMAND…
+
+count_exit_code() { [ "$2" -eq 0 ] && echo 1 0; }
 
 # A step that runs Jest. Each test counts, and a skipped or todo test counts as failed.
 jest_step() { # NAME SCRIPT [FILE…]
-  local name=$1 report=$results/$1.json
-  step "$name" npm run "$2" -- "${@:3}" --ci --json --outputFile="$report"
+  execute count_jest_report "$1" npm run "$2" -- "${@:3}" --ci --json --outputFile="$results/$1.json"
+}
+
+count_jest_report() {
   node -e '
     const [report, code] = process.argv.slice(1)
     const r = JSON.parse(require("node:fs").readFileSync(report, "utf8"))
@@ -48,30 +106,43 @@ jest_step() { # NAME SCRIPT [FILE…]
     if (r.numTotalTests === 0) console.error("there were no tests")
     const failed = r.numFailedTests + left + r.numRuntimeErrorTestSuites
     console.log(`${r.numPassedTests} ${Math.max(failed, code !== "0" || r.numTotalTests === 0 ? 1 : 0)}`)
-  ' "$report" "$?" >"$results/$name.count" || echo 0 1 >"$results/$name.count"
+  ' "$results/$1.json" "$2"
 }
 
 # A step that runs another script and takes over the counts from its last line.
-script_step() { # NAME COMMAND…
-  step "$@"
-  [[ $(tail -n 1 "$results/$1.log") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]] &&
-    echo "${BASH_REMATCH[1]} ${BASH_REMATCH[2]}" >"$results/$1.count"
+script_step() { execute count_last_line "$@"; } # NAME COMMAND…
+
+count_last_line() {
+  [[ $(tail -n 1 "$results/$1.log") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]] && echo "${BASH_REMATCH[1]} ${BASH_REMATCH[2]}"
 }
 
-# Prints the time of each step, the failures, and `N passed, N failed`. Fails if a step failed or left no result.
+# Gives the rest of a background job only the processor time that other steps leave over.
+use_spare_time() { renice -n 19 -p "$BASHPID" >/dev/null; }
+
+# Prints the time of each chosen step, the failures, and `N passed, N failed`. Fails if a step failed or left no result.
 summarize() {
   local name passed=0 failed=0 good bad
   note "summary after $SECONDS s"
-  for name in "${steps[@]}"; do
-    read -r good bad <"$results/$name.count" || { good=0 && bad=1; }
+  for name in "${chosen[@]}"; do
+    if [ ! -s "$results/$name.count" ]; then
+      echo "NOT RUN $name"
+      failed=$((failed + 1))
+      continue
+    fi
+    read -r good bad <"$results/$name.count"
     passed=$((passed + good))
     failed=$((failed + bad))
-    printf '%-22s %5s s %6s ok\n' "$name" "$(cat "$results/$name.seconds")" "$good"
+    printf '%-22s %5s s %6s ok\n' "$name" "$(<"$results/$name.seconds")" "$good"
     [ "$bad" -eq 0 ] && continue
     # For readers who see only the end of a long log.
     echo "FAILED $name ($bad)"
     grep -E 'EXCEEDED|^ *(✕|●)|FAILED|SURVIVED|^ *replay:' "$results/$name.log" | sort -u | head -6
   done
+  if [ -f "$results/unlisted" ]; then
+    echo "FAILED: missing from the list of steps in .ci/$script: $(sort -u "$results/unlisted" | xargs)"
+    failed=$((failed + 1))
+  fi
+  [ "${#chosen[@]}" -eq "${#steps[@]}" ] || echo "This covers ${#chosen[@]} of ${#steps[@]} steps."
   echo "$passed passed, $failed failed"
   [ "$failed" -eq 0 ]
 }

@@ -1,12 +1,33 @@
 # Installs the programs that the tests need. A program that cannot be installed fails the tests that need it, with a message.
 
-# Exact versions, so that the result does not depend on the machine. Debian's kubectl is too old for `kubectl wait --for=jsonpath`.
-install_kubectl_and_helm() {
-  note "installing kubectl and helm from conda-forge"
+install_from_conda_forge() { # FOLDER PACKAGE=VERSION…
+  note "installing ${*:2} from conda-forge"
   micromamba create --yes --quiet --override-channels --channel conda-forge --root-prefix "${XDG_CACHE_HOME:-$HOME/.cache}/drover/micromamba" \
-    --prefix "$cache/conda" kubernetes-client=1.34.3 kubernetes-helm=4.1.3 </dev/null &&
-    ln -sf "$cache/conda/bin/kubectl" "$cache/conda/bin/helm" "$cache/bin/"
+    --prefix "$cache/$1" "${@:2}" </dev/null
 }
+
+install_programs() { # FOLDER PACKAGE=VERSION…
+  install_from_conda_forge "$@" && ln -sf "$cache/$1"/bin/* "$cache/bin/"
+}
+
+# Exact versions, so that the result does not depend on the machine. Debian's kubectl is too old for `kubectl wait --for=jsonpath`.
+install_test_programs() {
+  install_programs conda kubernetes-client=1.34.3 kubernetes-helm=4.1.3 actionlint=1.7.12 shellcheck=0.11.0
+}
+
+# Has the major version of the images.
+SHIPPED_NODE=26.10.0
+
+# If that Node.js cannot be installed, the step does not run, which fails the run.
+on_shipped_node() { # KIND-OF-STEP NAME …
+  local node=$cache/node-$SHIPPED_NODE/bin/node
+  is_due "$2" || return 0
+  [ -x "$node" ] || install_from_conda_forge "node-$SHIPPED_NODE" "nodejs=$SHIPPED_NODE"
+  "$node" --version && PATH=${node%/*}:$PATH "$@"
+}
+
+# Every task installs missing npm packages, but two cannot do that at the same time.
+install_npm_packages() { node --input-type=module -e "import { install } from './tools/build.js'; await install()"; }
 
 # On a machine that never ran `apt-get update`, no packages are known.
 apt_get() { DEBIAN_FRONTEND=noninteractive apt-get -q "$@" || { apt-get -q update && DEBIAN_FRONTEND=noninteractive apt-get -q "$@"; }; }

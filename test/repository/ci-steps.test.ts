@@ -2,11 +2,11 @@
  * How `.ci/run` and `.ci/full` count: a step that fails, skips a test or leaves no result must fail
  * the run.
  */
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, test } from '@jest/globals'
+import { afterAll, beforeEach, describe, expect, test } from '@jest/globals'
 
 const folder = mkdtempSync(join(tmpdir(), 'drover-ci-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -17,23 +17,83 @@ const NPM =
   '#!/bin/sh\nfor last; do :; done\n[ -z "$REPORT" ] || echo "$REPORT" >"${last#*=}"\nexit "$CODE"\n'
 writeFileSync(join(folder, 'bin/npm'), NPM, { mode: 0o755 })
 
-function run(steps: string, env: Record<string, string> = {}) {
-  const { status, stdout } = spawnSync('bash', ['-c', `source .ci/steps.sh; ${steps}; summarize`], {
+writeFileSync(join(folder, '.gitignore'), '.cache\n')
+execFileSync('git', ['init', '--quiet'], { cwd: folder })
+beforeEach(() => rmSync(join(folder, '.cache'), { recursive: true, force: true }))
+
+function runScript(names: string, steps: string, args: string[], env: Record<string, string>) {
+  const script = `source .ci/steps.sh; steps=(${names}); choose_steps "$@"; ${steps}; summarize`
+  const { status, stdout, stderr } = spawnSync('bash', ['--norc', '-c', script, 'full', ...args], {
     cwd: folder,
     encoding: 'utf8',
     env: { PATH: `${folder}/bin:${process.env['PATH']}`, ...env },
   })
-  return [stdout.trim().split('\n').at(-1), status]
+  const ran = [...stdout.matchAll(/^=== (\w+): exit code/gm)].map(([, name]) => name)
+  return { ran, last: stdout.trim().split('\n').at(-1), status, stderr }
+}
+
+function run(names: string, steps: string, env: Record<string, string> = {}) {
+  const { last, status } = runScript(names, steps, [], env)
+  return [last, status]
 }
 
 test.each([
-  ['step a true; step b true', '2 passed, 0 failed', 0],
-  ['step a false; step b true', '1 passed, 1 failed', 1],
-  ['step a true; script_step b echo 7 passed, 2 failed', '8 passed, 2 failed', 1],
-  ['script_step a false', '0 passed, 1 failed', 1],
-  ['steps+=(a b); execute a true & wait', '1 passed, 1 failed', 1],
-])('%s', (steps, line, code) => {
-  expect(run(steps)).toEqual([line, code])
+  ['a b', 'step a true; step b true', '2 passed, 0 failed', 0],
+  ['a b', 'step a false; step b true', '1 passed, 1 failed', 1],
+  ['a b', 'step a true; script_step b echo 7 passed, 2 failed', '8 passed, 2 failed', 1],
+  ['a', 'script_step a false', '0 passed, 1 failed', 1],
+  ['a b', 'step a true & wait', '1 passed, 1 failed', 1],
+  ['a', 'step a true; step b true & wait', '1 passed, 1 failed', 1],
+])('steps %s: %s', (names, steps, line, code) => {
+  expect(run(names, steps)).toEqual([line, code])
+})
+
+describe('choosing steps', () => {
+  const withB = (command: string, ...args: string[]) =>
+    runScript('a b c', `step a true; step b ${command}; step c true`, args, {})
+
+  test('named steps run alone and count once', () => {
+    expect(withB('false', 'c', 'a', 'a')).toMatchObject({
+      ran: ['a', 'c'],
+      last: '2 passed, 0 failed',
+    })
+  })
+
+  test('without --resume, an earlier pass does not count', () => {
+    withB('true')
+    expect(withB('false')).toMatchObject({ ran: ['a', 'b', 'c'], status: 1 })
+  })
+
+  test('--resume repeats the failed step, and counts all', () => {
+    withB('false')
+    expect(withB('false', '--resume')).toMatchObject({ ran: ['b'], last: '2 passed, 1 failed' })
+    expect(withB('true', '--resume')).toMatchObject({ ran: ['b'], last: '3 passed, 0 failed' })
+  })
+
+  test('--resume continues a run that was killed', () => {
+    withB('sh -c "kill -9 $$"')
+    expect(withB('true', '--resume')).toMatchObject({ ran: ['b', 'c'], last: '3 passed, 0 failed' })
+  })
+
+  test('results of another tree never count', () => {
+    withB('false')
+    writeFileSync(join(folder, 'edited'), '')
+    expect(withB('true', '--resume')).toMatchObject({
+      ran: [],
+      status: 2,
+      stderr: expect.stringMatching(/^Files have changed.*bash .ci\/full b\n$/),
+    })
+    withB('true', 'b')
+    expect(withB('true', '--resume').ran).toEqual(['a', 'c'])
+  })
+
+  test.each([
+    ['d', 'There is no step "d". The steps are: a b c'],
+    ['--resume', 'There is no run to resume'],
+  ])('%s is refused', (argument, message) => {
+    const stderr = expect.stringContaining(message)
+    expect(withB('true', argument)).toMatchObject({ ran: [], status: 2, stderr })
+  })
 })
 
 const PASSED = {
@@ -64,5 +124,5 @@ test.each([
   ['there is no report', undefined, 0, '0 passed, 1 failed'],
 ])('a Jest step in which %s', (_, report, code, line) => {
   const env = { REPORT: JSON.stringify(report) ?? '', CODE: String(code) }
-  expect(run('jest_step a test', env)).toEqual([line, line.endsWith(' 0 failed') ? 0 : 1])
+  expect(run('a', 'jest_step a test', env)).toEqual([line, line.endsWith(' 0 failed') ? 0 : 1])
 })
