@@ -24,4 +24,6 @@ jobs:
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
+      # The workspace belongs to the runner's user, so Git refuses it to root. The checkout action's own exception ends with its step.
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: bash .ci/run

@@ -8,8 +8,14 @@ on:
 permissions: {}
 
 jobs:
+  scan:
+    uses: ./.github/workflows/scan.yaml
+    permissions:
+      contents: read
+
   # The tests on real nodes need root and cgroup v1, which GitHub's own machines do not have. `.ci/full` lists what else the runner needs.
   test:
+    needs: scan
     runs-on: [self-hosted, linux, cgroup-v1]
     timeout-minutes: 150
     permissions:

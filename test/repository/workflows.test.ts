@@ -52,14 +52,24 @@ const jobsOf = (name: string) => (parse(readFileSync(`${FOLDER}/${name}`, 'utf8'
 const commandsOf = (job: Job | undefined) => job?.steps.flatMap(({ run }) => run ?? [])
 
 test('every change runs the gate, and a release is built and published only after the full run', () => {
-  expect(commandsOf(jobsOf('ci.yaml')['gate'])).toEqual(['bash .ci/run'])
+  expect(commandsOf(jobsOf('ci.yaml')['gate'])).toEqual([
+    'git config --system --add safe.directory "$GITHUB_WORKSPACE"',
+    'bash .ci/run',
+  ])
   const release = jobsOf('release.yaml')
   expect(commandsOf(release['test'])).toEqual(['bash .ci/full'])
   expect(Object.entries(release).map(([name, { needs }]) => [name, needs])).toEqual([
-    ['test', undefined],
+    ['scan', undefined],
+    ['test', 'scan'],
     ['executables', 'test'],
     ['try', 'executables'],
     ['build', 'try'],
     ['publish', 'build'],
   ])
+})
+
+test.each(['Dockerfile', 'payload/Dockerfile'])('the gate runs the Node.js of %s', (file) => {
+  const tested = /^SHIPPED_NODE=(\d+)\./m.exec(readFileSync('.ci/tools.sh', 'utf8'))?.[1]
+  const images = readFileSync(file, 'utf8').matchAll(/^ARG \w+=\S*node(?:js|:)(\d+)/gm)
+  expect(new Set([...images].map(([, major]) => major))).toEqual(new Set([tested]))
 })
