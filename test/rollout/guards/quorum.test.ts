@@ -1,6 +1,9 @@
 /** Which servers may be away while another one is upgraded. */
 import { describe, expect, test } from '@jest/globals'
-import { requireEtcdQuorumByHeartbeats } from '../../../src/rollout/guards/quorum.ts'
+import {
+  requireEtcdQuorumByHeartbeats,
+  requireOneServerAtATime,
+} from '../../../src/rollout/guards/quorum.ts'
 import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import type { NodeView, ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
@@ -163,4 +166,19 @@ describe('servers are upgraded one at a time', () => {
     const own = aWorld({ nodes: [wanted, ...five] }).staticPods.filter(({ node }) => node !== 's0')
     expect(heldWhile({}, own)).toEqual([[], [], []])
   })
+})
+
+test('two servers that are claimed again after a failure wait until one is released', () => {
+  const plan = aPlan('p', { concurrency: 2 }, { status: { applying: ['s0', 's1'] } })
+  const past = { [PLAN]: aFailure(plan, { hash: 'earlier' }) }
+  const nodes = ['s0', 's1'].map((name) =>
+    aServer(name, { record: aRecord(name, { work: aWork(plan), past }) }),
+  )
+  const reconcile = createReconcile(aWorld({ plans: [plan], nodes }))
+  readPlans(reconcile)
+  const rollout = reconcile.rollouts.get(PLAN)!
+  expect(nodes.map((node) => requireOneServerAtATime(rollout, node, reconcile))).toMatchObject([
+    { reason: 'ControlPlaneBusy', blockedBy: 'Node//s1' },
+    { reason: 'ControlPlaneBusy', blockedBy: 'Node//s0' },
+  ])
 })

@@ -2,6 +2,14 @@
 import { describe, expect, test } from '@jest/globals'
 import { nodeView } from '../../../src/controller/watch/views.ts'
 import { decide } from '../../../src/rollout/decide.ts'
+import {
+  outdatedServer,
+  requireSupportedSkew,
+  warnAboutOfflineNodes,
+} from '../../../src/rollout/guards/skew.ts'
+import { readPlans } from '../../../src/rollout/plans/read.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { Rollout } from '../../../src/rollout/reconcile/rollout.ts'
 import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { allBlockers } from '../../../src/rollout/recheck.ts'
 import { actions, aNode, aPlan, aPolicy, aServer, aWorld, NOW, remembering } from '../build.ts'
@@ -157,4 +165,105 @@ describe('a node that has been offline for seven days blocks nothing and causes 
     }
     expect(nodeView(node)?.silentSince).toBe(expected)
   })
+})
+
+/** A rollout to v1.32, for calls that no other guard precedes. */
+function rolloutOn(nodes: readonly NodeView[], more: Parameters<typeof aWorld>[0] = {}) {
+  const reconcile = createReconcile(aWorld({ plans: [planFor(32)], nodes, ...more }))
+  readPlans(reconcile)
+  return { reconcile, rollout: reconcile.rollouts.get('system-upgrade/p')! }
+}
+
+test.each<[string, readonly NodeView[], Partial<Rollout>]>([
+  ['a server and itself', [server('s', 28)], {}],
+  [
+    'a server of unknown version and an agent',
+    [server('s', 31, { kubeletVersion: '' }), agent('a', 28)],
+    {},
+  ],
+  [
+    'a server and an agent of unknown version',
+    [server('s', 31), agent('a', 28, { kubeletVersion: '' })],
+    {},
+  ],
+  [
+    'an agent and a target that is no version',
+    [server('s', 31), agent('a', 28)],
+    { version: 'latest' },
+  ],
+])('there is no skew between %s', (_what, nodes, changes) => {
+  const { reconcile, rollout } = rolloutOn(nodes)
+  expect(requireSupportedSkew({ ...rollout, ...changes }, nodes[0]!, reconcile)).toBeUndefined()
+})
+
+test.each<[string, Partial<Rollout>, string]>([
+  ['closes the gap', {}, 'wait until Plan agents has upgraded a'],
+  ['does not upgrade Kubernetes', { kubernetes: false }, 'upgrade a first'],
+  ['does not select the node', { selected: new Map() }, 'upgrade a first'],
+  ['has no version yet', { version: '' }, 'upgrade a first'],
+  ["stays at the node's minor version", { version: release(28) }, 'upgrade a first'],
+])('the remedy when another Plan %s', (_what, changes, remedy) => {
+  const agents = aPlan('agents', { version: release(31) })
+  const nodes = [server('s', 31), agent('a', 28)]
+  const { reconcile, rollout } = rolloutOn(nodes, { plans: [planFor(32), agents] })
+  reconcile.rollouts.set(agents.key, { ...reconcile.rollouts.get(agents.key)!, ...changes })
+  expect(requireSupportedSkew(rollout, nodes[0]!, reconcile)?.message).toContain(remedy)
+})
+
+test('an outdated server without a role label is found only among all servers', () => {
+  const { reconcile } = rolloutOn([server('w', 31, { unlabeledRoles: ['controlPlane'] })])
+  expect(outdatedServer(release(32), reconcile, 'all')?.name).toBe('w')
+  expect(outdatedServer(release(32), reconcile, 'labeled')).toBeUndefined()
+})
+
+describe('the warning about offline nodes', () => {
+  const behind = [server('s', 31), agent('off', 28, offline(30))]
+  const warn = (
+    { reconcile, rollout }: ReturnType<typeof rolloutOn>,
+    changes: Partial<Rollout> = {},
+  ) => {
+    warnAboutOfflineNodes({ ...rollout, ...changes }, reconcile)
+    return reconcile.decision()
+  }
+
+  test('is not repeated in the next reconcile', () => {
+    const first = warn(rolloutOn(behind))
+    const timers = new Map([...first.timers].map((key) => [key, NOW]))
+    expect(actions(first, 'event')).toMatchObject([{ reason: 'OfflineNodesIgnored' }])
+    expect(actions(warn(rolloutOn(behind, { timers })), 'event')).toEqual([])
+  })
+
+  test.each<[string, readonly NodeView[], Partial<Rollout>]>([
+    ['a Plan that does not upgrade Kubernetes', behind, { kubernetes: false }],
+    ['a target that is no version', behind, { version: 'latest' }],
+    ['a Plan without a hash', behind, { hash: '' }],
+    ['an old agent when only agents are left', [agent('a', 31), agent('off', 28, offline(30))], {}],
+    [
+      'a server one minor behind when only servers are left',
+      [server('s', 31), server('off', 31, offline(30))],
+      {},
+    ],
+  ])('is not given for %s', (_what, nodes, changes) => {
+    expect(actions(warn(rolloutOn(nodes), changes), 'event')).toEqual([])
+  })
+})
+
+test("old agents do not go before the servers' Plan when both Plans have the same version", () => {
+  const servers = aPlan('p', {
+    version: release(32),
+    nodeSelector: { matchLabels: { role: 'server' } },
+  })
+  const agents = aPlan('agents', {
+    version: release(32),
+    nodeSelector: { matchLabels: { role: 'agent' } },
+    prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'p'] },
+  })
+  const nodes = [
+    server('s', 32, { labels: { role: 'server' } }),
+    server('etcd', 31, { labels: { role: 'server' }, controlPlane: false, etcd: true }),
+    agent('a', 28, { labels: { role: 'agent' } }),
+  ]
+  expect(allBlockers(aWorld({ plans: [servers, agents], nodes }), agents.key, 'a')).toMatchObject([
+    { reason: 'WaitingForPlan' },
+  ])
 })

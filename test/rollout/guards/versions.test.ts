@@ -124,3 +124,18 @@ test('versionPath.allow allows exactly the steps that it names', () => {
   const another = aPlan('p', { version: 'v1.33.5+rke2r1' })
   expect(held([at('v1.34.0+rke2r1')], remembering(another), { policies })).toHaveLength(1)
 })
+
+describe('the step to etcd 3.6', () => {
+  const next = aPlan('p', { version: 'v1.34.1+rke2r1' })
+  const tooOld = [expect.stringMatching(/^EtcdTooOld: .* but s runs/)]
+
+  test('is allowed on a single member that is at most an hour younger than other nodes', () => {
+    expect(held([server(NEW, { createdAt: 3_600_000 }), at(NEW)], next)).toEqual([])
+    expect(held([server(NEW, { createdAt: 3_600_001 }), at(NEW)], next)).toEqual(tooOld)
+  })
+
+  test('is blocked by an old member, also after one of unknown version', () => {
+    const ready = aServer('a', { kubeletVersion: 'v1.33.99+rke2r1' })
+    expect(held([ready, aServer('b', { kubeletVersion: '' }), server(NEW)], next)).toEqual(tooOld)
+  })
+})
