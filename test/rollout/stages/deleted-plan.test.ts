@@ -15,6 +15,7 @@ import {
   aServer,
   aWork,
   aWorld,
+  NEW,
   NOW,
 } from '../build.ts'
 
@@ -117,4 +118,13 @@ test('nothing is concluded from a failed read, or while the Job exists', () => {
     says: undefined,
     patches: [],
   })
+})
+
+test('an upgraded node is verified at once only if its Job is known to be gone', () => {
+  const given = { node: aNode('a', { kubeletVersion: NEW }), work: idle(0) }
+  const read: Answer<'job'> = { at: NOW.mono, ok: true, value: { state: 'Unknown', pods: [] } }
+  expect(visit(given).says).toBeUndefined()
+  expect(visit({ ...given, read }).says).toBe(
+    'monitoring the node for 120 s after the last upgrade pod ended',
+  )
 })

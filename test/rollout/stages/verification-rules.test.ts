@@ -3,20 +3,29 @@
  * then.
  */
 import { describe, expect, test } from '@jest/globals'
+import { FIELD_MANAGER } from '../../../src/api/names.ts'
 import type { Work } from '../../../src/api/record.ts'
 import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import type { JobView, NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
-import { failIfOverdue, hasReachedTarget } from '../../../src/rollout/stages/verification-rules.ts'
+import {
+  changedVersion,
+  controlPlaneProblem,
+  failIfOverdue,
+  hasHeartbeatSince,
+  hasReachedTarget,
+} from '../../../src/rollout/stages/verification-rules.ts'
 import { requireSoaked } from '../../../src/rollout/stages/soaking.ts'
 import type { StartedUpgrade } from '../../../src/rollout/stages/stage.ts'
-import { requireVerified } from '../../../src/rollout/stages/verifying.ts'
+import { requireEndGatesAndHooks, requireVerified } from '../../../src/rollout/stages/verifying.ts'
 import { requireUpgraded } from '../../../src/rollout/stages/upgrading.ts'
 import {
+  actions as actionsOf,
   answers,
   aJob,
   aNode,
   aPlan,
+  aPolicy,
   aPulled,
   aRecord,
   aServer,
@@ -533,4 +542,209 @@ describe('a soak', () => {
       expect(lost(timeoutMs, during)).toEqual(['Soaking', 'Verifying', 540_000])
     },
   )
+})
+
+/** Everything that the stage decides. */
+function decisionOf(stage: typeof failIfOverdue, given: Given) {
+  const { started, pass } = begun(given)
+  const report = stage(started, pass)
+  return { ...pass.decision(), message: report?.blockers[0]?.message }
+}
+
+describe('evidence of an upgrade', () => {
+  test('needs no boot ID unless a reboot is required', () => {
+    expect(hasReachedTarget(begun({ node: { bootID: '' } }).started)).toBe(true)
+  })
+
+  test('includes a changed version only for a Kubernetes upgrade that Drover started', () => {
+    expect(changedVersion(aWork(plan))).toBe(true)
+    expect(changedVersion(aWork(plan, { kubernetes: false }))).toBe(false)
+    expect(changedVersion(aWork(plan, { adopted: true }))).toBe(false)
+  })
+
+  test('does not include the control plane when the Plan disrupts nothing', () => {
+    const { started, pass } = begun({
+      node: { controlPlane: true },
+      away: true,
+      work: { disruptive: false },
+    })
+    expect(controlPlaneProblem(started, pass)).toBeUndefined()
+  })
+
+  test("is requested from the node's Lease when no heartbeat is known", () => {
+    const { started, pass } = begun({})
+    expect(hasHeartbeatSince(started.node, pass, 0)).toBe(false)
+    expect(pass.decision().questions).toMatchObject([{ kind: 'heartbeat', about: 'a' }])
+  })
+
+  test('includes a heartbeat from after the time of an announced reboot', () => {
+    const given = {
+      work: { reboot: { bootID: 'boot-1', seconds: 60 } },
+      facts: { 'verified k boot-1': 60_000 },
+    }
+    expect(decisionOf(requireVerified, given).message).toBe(
+      'waiting for a new heartbeat from the node',
+    )
+    expect(decisionOf(requireVerified, { ...given, beat: true }).message).toBeUndefined()
+  })
+})
+
+describe('the time left for an upgrade that has just started', () => {
+  const left = (given: Given) =>
+    outcome(failIfOverdue, { ...given, work: { startedAt: ago(0), ...given.work } })
+  const script: Given = { node: { ready: 'False' }, work: { kubernetes: false } }
+  const endless = { complete: false, deadlineSeconds: undefined }
+  const policies = [aPolicy({ verify: { timeout: '5m' } })]
+  const failed = { complete: false, failed: { reason: 'DeadlineExceeded', message: '' } }
+
+  test.each<[string, Given, number | undefined]>([
+    ['an active Job on a Ready node', { job: { complete: false } }, 600_000 + 2 * timeoutMs],
+    ['a deleted Job on an upgraded node', { job: undefined }, timeoutMs],
+    [
+      'a deleted Job on a node that is not Ready',
+      { job: undefined, node: { kubeletVersion: OLD, ready: 'False' } },
+      timeoutMs,
+    ],
+    [
+      'a failed Job on a node that is not Ready',
+      { job: failed, beat: true, node: { kubeletVersion: OLD, ready: 'False' } },
+      timeoutMs,
+    ],
+    [
+      'a pending reboot',
+      { work: { reboot: { bootID: 'boot-1', seconds: 60 } } },
+      60_000 + timeoutMs,
+    ],
+    ['a completed reboot', { work: { reboot: { bootID: 'boot-0', seconds: 60 } } }, timeoutMs],
+    ['an active script without a deadline', { ...script, job: endless }, undefined],
+    [
+      'a complete script without a deadline',
+      { ...script, job: { ...endless, complete: true } },
+      3_600_000,
+    ],
+    [
+      'a script that only a policy limits',
+      { ...script, job: endless, world: { policies } },
+      300_000,
+    ],
+  ])('with %s', (_what, given, expected) => {
+    expect(left(given)).toEqual({ left: expected })
+  })
+
+  const job = { complete: false, suspend: true, suspended: true }
+  const back = { node: { kubeletVersion: OLD }, job, beat: true, facts: { 'back k': minReadyMs } }
+
+  test.each<[string, Given, number]>([
+    ['it is not confirmed', { job: { ...job, suspended: false } }, timeoutMs],
+    ['the Job was resumed', { job: { ...job, suspend: false } }, 600_000 + 2 * timeoutMs],
+    ['the Job is a script', { work: { kubernetes: false } }, timeoutMs],
+    ['the node is at the target', { node: { kubeletVersion: NEW } }, timeoutMs],
+    ['the node is not Ready', { node: { kubeletVersion: OLD, ready: 'False' } }, timeoutMs],
+  ])('is not cut short by a suspension if %s', (_what, given, expected) => {
+    expect(left({ ...back, ...given })).toEqual({ left: expected })
+  })
+
+  test("is none when a script fails, even if its version equals the kubelet's", () => {
+    expect(left({ job: failed, work: { kubernetes: false } })).toMatch(/^JobFailed: Job /)
+  })
+})
+
+describe('the record of a failure', () => {
+  const failureOf = (given: Given) =>
+    actionsOf(decisionOf(failIfOverdue, given), 'patchNode')[0]?.record.past?.[P]
+
+  test("does not blame the kubelet's version for a script", () => {
+    expect(failureOf({ work: { kubernetes: false } })).toMatchObject({ reason: 'JobFailed' })
+  })
+
+  test("contains the pod's log", () => {
+    const world = {
+      answers: answers('log', [['uid-pod-0', { at: 0, ok: true, value: 'disk full' }]]),
+    }
+    expect(failureOf({ pods: [{ ranContainer: true }], world })).toMatchObject({ log: 'disk full' })
+  })
+
+  test('notes that the node was lost before any container ran, even if it has returned', () => {
+    expect(decisionOf(failIfOverdue, { node: { ready: 'Unknown' } }).timers).toContain('lost k')
+    expect(failureOf({ facts: { 'lost k': 1000 } })).toMatchObject({
+      lost: { jobUID: 'uid-job', from: OLD },
+    })
+  })
+
+  test.each([true, false])('keeps the cordon only if a container ran: %s', (ranContainer) => {
+    const { started, pass } = begun({
+      node: { ready: 'False', unschedulable: true, cordonOwner: FIELD_MANAGER },
+      pods: [{ ranContainer }],
+      world: { policies: [aPolicy({ failure: { uncordonOnFailure: 'IfUnchanged' } })] },
+    })
+    const cordon = { plan: P, at: ago(0) }
+    const node = { ...started.node, record: aRecord('a', { work: started.work, cordon }) }
+    failIfOverdue({ ...started, node }, pass)
+    const cordons = actionsOf(pass.decision(), 'patchNode').map(({ record }) => record.cordon)
+    expect(cordons).toEqual([ranContainer ? cordon : undefined])
+  })
+})
+
+describe('a pod that is left on a verified node', () => {
+  const decided = (given: Given) =>
+    decisionOf(requireVerified, {
+      pods: [{}],
+      work: { startedAt: ago(60_000) },
+      facts: { 'verified k boot-1': minReadyMs },
+      ...given,
+    })
+
+  test('is not waited for indefinitely after its Job has ended', () => {
+    expect(decided({}).wakeAt).toBe(NOW.mono + timeoutMs)
+  })
+
+  test('is stopped with its Job while it is Pending', () => {
+    const decision = decided({ job: { complete: false }, pods: [{ phase: 'Pending' }] })
+    expect(actionsOf(decision, 'endJob')).toHaveLength(1)
+  })
+
+  test.each([
+    [61, NOW.mono + 1000],
+    [60, undefined],
+    [undefined, undefined],
+  ])('requests a reconcile only for a future deadline: %s s', (deadlineSeconds, wakeAt) => {
+    expect(decided({ job: { complete: false, deadlineSeconds } }).wakeAt).toBe(wakeAt)
+  })
+
+  test.each<[string, Given['job']]>([
+    ['suspended', { complete: false, suspend: true, deadlineSeconds: 3600 }],
+    ['deleted', undefined],
+  ])('causes no write to an overdue Job that is already %s', (_what, job) => {
+    expect(decided({ job, facts: {}, work: { startedAt: ago(3_600_000) } })).toMatchObject({
+      steps: [],
+      message: 'pod pod-0 of the upgrade Job is still running',
+    })
+  })
+})
+
+describe('gates at NodeEnd', () => {
+  const object = {
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    namespace: 'x',
+    name: 'y',
+    expect: [{ path: '.data.ok', operator: 'eq', value: 'yes' }],
+  }
+  const world = { policies: [aPolicy({ gates: [{ name: 'g', at: ['NodeEnd'], object }] })] }
+
+  test('start a wait, which ends with their result rather than at a time', () => {
+    const decision = decisionOf(requireEndGatesAndHooks, { world, work: { gated: true } })
+    expect(decision.message).toContain('waiting for gate "g"')
+    expect(decision.timers).toContain('waitsForEnd k')
+    expect(decision.wakeAt).toBeUndefined()
+  })
+
+  test.each<[string, Given]>([
+    ['the node has passed them', { world, work: { gated: true, provenAt: ago(0) } }],
+    ['they have been removed', { work: { gated: true } }],
+  ])('start no wait once %s', (_what, given) => {
+    const decision = decisionOf(requireEndGatesAndHooks, given)
+    expect(decision.message).toBeUndefined()
+    expect(decision.timers).not.toContain('waitsForEnd k')
+  })
 })
