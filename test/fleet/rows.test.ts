@@ -15,25 +15,23 @@ test('each cluster gets a row, trouble first, and one that hangs takes only the 
     states.map((state) => [state, state]),
   )
   const lines = [...drawFleet(view(), WIDE), ...drawSummary(view(), WIDE)]
-  expect(lines.map((line) => line.replace(/(until|since) .*/, '$1 TIME'))).toMatchInlineSnapshot(`
-[
-  "CLUSTER           STATE              VERSION         TARGET          NODES  DETAILS",
-  "Failed            Failed             v1.33.4+rke2r1  v1.33.5+rke2r1  1/3    The upgrade of agent-2 failed",
-  "Degraded          Degraded           v1.33.4+rke2r1  v1.33.4+rke2r1  3/3    Job kube-system/helm-install-dns has failed.",
-  "Stalled           Stalled            v1.33.4+rke2r1  v1.33.5+rke2r1  1/3    Rancher has disabled Plan all",
-  "Unreachable       Unreachable        -               -               -      No response within 5s",
-  "Warning           Warning            v1.33.4+rke2r1  v1.33.4+rke2r1  3/3    The channel has not returned a release since TIME",
-  "AwaitingApproval  Awaiting approval  v1.33.4+rke2r1  v1.33.5+rke2r1  1/3    Plan all finished a wave of nodes and needs approval to continue",
-  "Paused            Paused             v1.33.4+rke2r1  v1.33.4+rke2r1  3/3    Plan all is paused",
-  "Upgrading         Upgrading          v1.33.4+rke2r1  v1.33.5+rke2r1  1/3",
-  "Waiting           Waiting            v1.33.4+rke2r1  v1.33.5+rke2r1  1/3    The maintenance window is closed until TIME",
-  "Soaking           Soaking            v1.33.4+rke2r1  v1.33.4+rke2r1  3/3    v1.33.4+rke2r1 is soaking until TIME",
-  "Done              Done               v1.33.4+rke2r1  v1.33.4+rke2r1  3/3",
-  "NoPlans           No Plans           v1.33.4+rke2r1  -               -      No Plans in namespace system-upgrade",
-  "12 clusters: 1 failed, 1 degraded, 1 stalled, 1 unreachable, 1 warning, 1 awaiting approval, 1 paused, 1 upgrading, 1 waiting, 1 soaking, 1 done, 1 with no Plans",
-  "Versions: 11 on v1.33.4+rke2r1, 1 unknown",
-]
-`)
+  expect(lines.map((line) => line.replace(/(until|since) .*/, '$1 TIME'))).toEqual([
+    'CLUSTER           STATE              VERSION         TARGET          NODES  DETAILS',
+    'Failed            Failed             v1.33.4+rke2r1  v1.33.5+rke2r1  1/3    The upgrade of agent-2 failed',
+    'Degraded          Degraded           v1.33.4+rke2r1  v1.33.4+rke2r1  3/3    Job kube-system/helm-install-dns has failed.',
+    'Stalled           Stalled            v1.33.4+rke2r1  v1.33.5+rke2r1  1/3    Rancher has disabled Plan all',
+    'Unreachable       Unreachable        -               -               -      No response within 5s',
+    'Warning           Warning            v1.33.4+rke2r1  v1.33.4+rke2r1  3/3    The channel has not returned a release since TIME',
+    'AwaitingApproval  Awaiting approval  v1.33.4+rke2r1  v1.33.5+rke2r1  1/3    Plan all finished a wave of nodes and needs approval to continue',
+    'Paused            Paused             v1.33.4+rke2r1  v1.33.4+rke2r1  3/3    Plan all is paused',
+    'Upgrading         Upgrading          v1.33.4+rke2r1  v1.33.5+rke2r1  1/3',
+    'Waiting           Waiting            v1.33.4+rke2r1  v1.33.5+rke2r1  1/3    The maintenance window is closed until TIME',
+    'Soaking           Soaking            v1.33.4+rke2r1  v1.33.4+rke2r1  3/3    v1.33.4+rke2r1 is soaking until TIME',
+    'Done              Done               v1.33.4+rke2r1  v1.33.4+rke2r1  3/3',
+    'NoPlans           No Plans           v1.33.4+rke2r1  -               -      No Plans in namespace system-upgrade',
+    '12 clusters: 1 failed, 1 degraded, 1 stalled, 1 unreachable, 1 warning, 1 awaiting approval, 1 paused, 1 upgrading, 1 waiting, 1 soaking, 1 done, 1 with no Plans',
+    'Versions: 11 on v1.33.4+rke2r1, 1 unknown',
+  ])
   expect(view().clusters[0]?.run?.[0]?.[1]).toBe('drover --context Failed retry all')
 })
 
