@@ -95,7 +95,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: "uncordonIf(how === 'Release',",
     replace: 'uncordonIf(false,',
     breaks: ['1 policy given back'],
-    seeds: [69],
+    seeds: [1174],
   },
   {
     name: 'quarantine ends by itself',
@@ -103,7 +103,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: "return entry.how === 'Quarantine'",
     replace: 'return false',
     breaks: ['1 policy given back'],
-    seeds: [78],
+    seeds: [3915],
   },
   {
     name: 'batch pods are evicted at once',
@@ -152,7 +152,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'rules.kured && disruptive',
     replace: 'rules.kured && !disruptive',
     breaks: ['1 policy kured'],
-    seeds: [127],
+    seeds: [2254],
   },
   {
     name: 'any etcd snapshot will do',
