@@ -14,7 +14,7 @@ export interface WorkersOptions<Result> {
    */
   readonly worker: readonly [string, ...string[]]
   readonly jobs: number
-  /** Seeds of simulations, or mutants. */
+  /** Seeds of simulations. */
   readonly numbers: Iterable<number>
   /** The longest time for one of them, in milliseconds. */
   readonly limitMs: number

@@ -1,21 +1,47 @@
 /** The switches that points.ts adds to the code. */
 
-/** The name of the global function that tells the code whether a mutant is on. */
-export const SWITCH = 'mutantIsOn'
+/** The name under which the code finds its `Switches`. */
+export const SWITCHES = 'mutantSwitches'
 
-/** Ids of the mutants whose code has run since this was last cleared. */
-export const reached = new Set<number>()
+/**
+ * A test that takes more steps is in an endless loop. Steps are counted because a time limit would
+ * depend on the machine's load.
+ */
+export const MAX_STEPS = 5_000_000
 
-let on: number | undefined
+export class Switches {
+  /** Switch calls and loop iterations of the current test. */
+  steps = 0
+  /** The mutants that could have changed the current test. */
+  reached = new Set<number>()
+  private readonly on: number | undefined
 
-export const switchOn = (id: number | undefined): void => {
-  on = id
+  constructor(on?: number) {
+    this.on = on
+  }
+
+  isOn(id: number): boolean {
+    this.step()
+    if (this.on === undefined) this.reached.add(id)
+    return id === this.on
+  }
+
+  /** A test in which the condition has the forced value anyway does not reach the mutant. */
+  force(id: number, forced: boolean, condition: unknown): unknown {
+    return Boolean(condition) !== forced && this.isOn(id) ? forced : condition
+  }
+
+  step(): void {
+    this.steps += 1
+    this.requireStepsLeft()
+  }
+
+  requireStepsLeft(): void {
+    if (this.steps > MAX_STEPS) throw new Error(`the test took more than ${MAX_STEPS} steps`)
+  }
+
+  reset(): void {
+    this.steps = 0
+    this.reached = new Set()
+  }
 }
-
-Object.assign(globalThis, {
-  [SWITCH]: (id: number): boolean => {
-    // Only the first run, without a mutant, tells which tests reach what.
-    if (on === undefined) reached.add(id)
-    return id === on
-  },
-})

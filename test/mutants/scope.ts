@@ -1,0 +1,42 @@
+/** Which code gets generated mutants, and which tests may catch them. */
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { root } from './bundle.ts'
+
+/** The mutants of `src/FOLDER` are tried on the tests in `test/FOLDER`. */
+export const FOLDERS: readonly string[] = ['rollout', 'payload', 'fleet']
+
+/**
+ * Beginnings of paths. These need a browser, real processes or real time. A mutant of the Linux
+ * adapters could also signal or delete the wrong thing on the machine that runs it.
+ */
+const EXCLUDED_PATHS: readonly string[] = [
+  'src/fleet/page/',
+  'src/payload/linux-',
+  'test/fleet/commands.test.ts',
+  'test/payload/air-gap.test.ts',
+  'test/payload/dockerfile.test.ts',
+  'test/payload/kill.test.ts',
+  'test/payload/linux-host.test.ts',
+  'test/payload/lock.test.ts',
+  'test/payload/zombies.test.ts',
+]
+
+/** Tests with a real process or socket, in files whose other tests have none. */
+export const EXCLUDED_TESTS: ReadonlySet<string> = new Set([
+  'is seen as what it is in the real process table, whatever name it gives itself',
+  'over HTTP: answers, records who asked, and moves when told',
+])
+
+export const sourcesOf = (folder: string): readonly string[] => filesIn(`src/${folder}`, '.ts')
+
+export const testFilesOf = (folder: string): readonly string[] =>
+  filesIn(`test/${folder}`, '.test.ts')
+
+function filesIn(folder: string, ending: string): readonly string[] {
+  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+    .map((file) => `${folder}/${file}`)
+    .filter((file) => file.endsWith(ending))
+    .filter((file) => !EXCLUDED_PATHS.some((beginning) => file.startsWith(beginning)))
+    .toSorted()
+}

@@ -1,0 +1,40 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from '@jest/globals'
+import { newSurvivors, parseSurvivors, staleEntries } from './survivors.ts'
+
+const mutant = { file: 'src/a.ts', name: "f: never true: a === '#'" }
+const entry = { ...mutant, kind: 'gap', reason: 'Untested.' }
+const survived = { ...mutant, id: 0, line: 7, isCaught: false }
+const caught = { ...survived, isCaught: true }
+
+test('a listed survivor and an unlisted catch are accepted', () => {
+  const trials = [survived, { ...caught, name: 'other' }]
+  expect(newSurvivors(trials, [entry])).toEqual([])
+  expect(staleEntries(trials, [entry])).toEqual([])
+})
+
+test('a new survivor is printed with an entry that is valid once it has a reason', () => {
+  const [message = ''] = newSurvivors([survived], [{ ...entry, file: 'src/b.ts' }])
+  expect(message).toMatch(/^SURVIVED {2}src\/a.ts:7: /)
+  const pasted = message.slice(message.indexOf('\n'))
+  expect(() => parseSurvivors(pasted)).toThrow('reason')
+  expect(parseSurvivors(pasted.replace('""', 'Untested.'))).toEqual([entry])
+})
+
+test('an entry is stale when its mutant is caught or gone', () => {
+  expect(staleEntries([caught], [entry])).toEqual([expect.stringContaining('a test catches it')])
+  expect(staleEntries([], [entry])).toEqual([expect.stringContaining('no such mutant')])
+})
+
+test.each([
+  ['listed twice', [entry, entry]],
+  ['kind', [{ ...entry, kind: 'harmless' }]],
+  ['core file', [{ ...entry, file: 'src/rollout/guards/quorum.ts' }]],
+])('an invalid list is refused: %s', (problem, entries) => {
+  expect(() => parseSurvivors(JSON.stringify(entries))).toThrow(problem)
+})
+
+test('the committed list is valid', () => {
+  const text = readFileSync(new URL('survivors.yaml', import.meta.url), 'utf8')
+  expect(() => parseSurvivors(text)).not.toThrow()
+})

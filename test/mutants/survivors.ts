@@ -1,0 +1,60 @@
+/** Compares the mutants that survived with the list in survivors.yaml. */
+import { parse, stringify } from 'yaml'
+import { z } from 'zod'
+import type { Identity, Point } from './points.ts'
+import { CORE_FILES } from './selection.ts'
+
+export const SURVIVORS_FILE = 'test/mutants/survivors.yaml'
+
+export interface Trial extends Point {
+  readonly isCaught: boolean
+}
+
+const entrySchema = z.strictObject({
+  file: z.string(),
+  name: z.string(),
+  kind: z.enum(['equivalent', 'wording', 'scenario', 'gap']),
+  reason: z.string().min(1),
+})
+
+export type Survivor = z.infer<typeof entrySchema>
+
+const keyOf = ({ file, name }: Identity): string => `${file}: ${name}`
+
+export function parseSurvivors(text: string): readonly Survivor[] {
+  const { data, error } = z.array(entrySchema).safeParse(parse(text))
+  if (error !== undefined) throw new Error(`${SURVIVORS_FILE}: ${z.prettifyError(error)}`)
+  const keys = new Set<string>()
+  for (const entry of data) {
+    const key = keyOf(entry)
+    if (keys.has(key)) throw new Error(`${key} is listed twice; remove one entry`)
+    if (CORE_FILES.has(entry.file) && entry.kind !== 'equivalent')
+      throw new Error(`${key} is in a core file and not equivalent; write a test that catches it`)
+    keys.add(key)
+  }
+  return data
+}
+
+export function unlisted(trials: readonly Trial[], listed: readonly Identity[]): Trial[] {
+  const known = new Set(listed.map(keyOf))
+  return trials.filter((trial) => !trial.isCaught && !known.has(keyOf(trial)))
+}
+
+/** Returns a message for each survivor that is not listed, with an entry to paste. */
+export function newSurvivors(trials: readonly Trial[], listed: readonly Identity[]): string[] {
+  return unlisted(trials, listed).map(({ file, line, name }) => {
+    const entry = stringify([{ file, name, kind: 'gap', reason: '' }], { lineWidth: 0 })
+    return `SURVIVED  ${file}:${line}: write a test, or add this to ${SURVIVORS_FILE}:\n${entry}`
+  })
+}
+
+/** Returns a message for each entry whose mutant did not survive. */
+export function staleEntries(trials: readonly Trial[], listed: readonly Identity[]): string[] {
+  const byKey = new Map(trials.map((trial) => [keyOf(trial), trial]))
+  return listed.map(keyOf).flatMap((key) => {
+    const trial = byKey.get(key)
+    if (trial?.isCaught === false) return []
+    const problem = trial === undefined ? 'no such mutant is chosen' : 'a test catches it'
+    return [`STALE     ${key}: ${problem}; remove it from ${SURVIVORS_FILE}`]
+  })
+}

@@ -1,0 +1,518 @@
+# Generated mutants that no test catches. `npm run mutants` fails on a missing or stale entry.
+# The kinds and reasons are model-labelled, from reading the code.
+#
+# equivalent  Behavior does not change. The only kind allowed in the core files of selection.ts.
+# wording     Only the text of a message changes.
+# scenario    A test elsewhere, named in the reason, was seen to fail with the mutant.
+# gap         A test is missing. "No test" means none of the in-process tests of the mutant's own
+#             folder: scenarios and simulations were not tried.
+
+- file: src/fleet/channel.ts
+  name: "ringChannel: always true: name !== undefined"
+  kind: equivalent
+  reason: The pattern does not match the text "undefined".
+
+- file: src/fleet/members.ts
+  name: "locatePlans: always true: !isForbidden(error)"
+  kind: gap
+  reason: No test is forbidden to list Plans in the likely namespace.
+
+- file: src/fleet/pages.ts
+  name: "fleetSite: never true: entry === undefined"
+  kind: gap
+  reason: No test opens a cluster's page.
+
+- file: src/fleet/pages.ts
+  name: "fleetSite: left out: followed.delete(name)"
+  kind: gap
+  reason: No test opens a cluster's page, so none lets it expire.
+
+- file: src/fleet/rows.ts
+  name: "versionsOf: always true: one"
+  kind: gap
+  reason: No test has a missing or empty version among those of a row.
+
+- file: src/payload/cgroup-v1.ts
+  name: "checkCgroups: always true: verdict.cause === undefined"
+  kind: wording
+  reason: The refusal suggests a new drop-in instead of correcting the setting. Its reason is the same.
+
+- file: src/payload/elf.ts
+  name: "architectureOf: never true: head[3] !== 0x46"
+  kind: gap
+  reason: No test has a file whose magic number is wrong only in its fourth byte.
+
+- file: src/payload/find-service.ts
+  name: "dataDirSeen: always true: native"
+  kind: gap
+  reason: No test has a child of the service in a container whose path looks like RKE2's data directory.
+
+- file: src/payload/home.ts
+  name: "ensureHome: never true: unit === undefined"
+  kind: gap
+  reason: No test calls it for an RKE2 service without a unit.
+
+- file: src/payload/journal.ts
+  name: "lockMachine: bound moved: clock.mono() >= nextLogAt"
+  kind: gap
+  reason: No test checks when the wait for the lock is logged. The mutant logs it one poll later.
+
+- file: src/payload/prepare.ts
+  name: "prepare: never true: inPlace"
+  kind: gap
+  reason: No test has a release in place for which checking its version against itself changes the result.
+
+- file: src/payload/prepare.ts
+  name: "snapshotOf: bound moved: clock.wall() - at < FRESH_MS"
+  kind: gap
+  reason: No test has a snapshot that is exactly as old as the limit.
+
+- file: src/payload/processes.ts
+  name: "userOf: never true: ids === null"
+  kind: gap
+  reason: No test has a process that ends before its user is read.
+
+- file: src/payload/run.ts
+  name: "failure: never true: log === ''"
+  kind: gap
+  reason: No test checks that a failure's result omits an empty log.
+
+- file: src/payload/runtime-archive.ts
+  name: "placeRuntimeArchive: left out: say(`exported ${name} to ${archive}`)"
+  kind: wording
+  reason: Only a log line about the export is missing.
+
+- file: src/payload/upgrade.ts
+  name: "install: always true: from === ''"
+  kind: wording
+  reason: The message omits the old version. The result's `from` field still has it.
+
+- file: src/rollout/guards/failures.ts
+  name: "drainTimeoutOf: never true: work?.plan === rollout.key"
+  kind: gap
+  reason: No test has a record of a drain timeout on a node that the Plan has claimed again.
+
+- file: src/rollout/guards/findings.ts
+  name: "addOnFindings: always true: available > 0"
+  kind: gap
+  reason: No test checks that a node which left later does not explain an add-on with no available replica.
+
+- file: src/rollout/guards/findings.ts
+  name: "addOnFindings: bound moved: available > 0"
+  kind: gap
+  reason: No test checks that a node which left later does not explain an add-on with no available replica.
+
+- file: src/rollout/guards/gates.ts
+  name: "checkGate: bound moved: age > pollMs + LATE_MS"
+  kind: gap
+  reason: No test has a gate result that is exactly as old as the limit.
+
+- file: src/rollout/guards/gates.ts
+  name: "unmetPlanEndGates: always true: gate.onTimeout === 'Continue'"
+  kind: gap
+  reason: No test evaluates a PlanEnd gate whose onTimeout is not Continue.
+
+- file: src/rollout/guards/gates.ts
+  name: "unmetPlanEndGates: negated: gate.timeoutMs !== undefined"
+  kind: gap
+  reason: No test evaluates a PlanEnd gate with onTimeout Continue.
+
+- file: src/rollout/guards/health.ts
+  name: "followsOthers: always true: rollout.state.health?.target !== targetOf(rollout)"
+  kind: gap
+  reason: No test checks that a Plan with its own health record for the target stops following others.
+
+- file: src/rollout/guards/health.ts
+  name: "pollOf: never true: isSoaking || health.state === 'Degraded'"
+  kind: gap
+  reason: No test checks how often add-ons are read during a soak or in a degraded cluster.
+
+- file: src/rollout/guards/node-eligibility.ts
+  name: "requireJobNameFree: always true: job !== undefined"
+  kind: equivalent
+  reason: Without a Job, `owner` is undefined, which the next operand checks.
+
+- file: src/rollout/guards/skew.ts
+  name: "planThatCatchesUp: never true: to === undefined"
+  kind: equivalent
+  reason: It is only called after requireSupportedSkew has parsed the same version.
+
+- file: src/rollout/guards/skew.ts
+  name: "outdatedServer: always true: among === 'labeled'"
+  kind: equivalent
+  reason: It bypasses a cache whose inputs do not change during a reconcile.
+
+- file: src/rollout/guards/skew.ts
+  name: "warnAboutOfflineNodes: never true: silent.length === 0"
+  kind: equivalent
+  reason: Without silent nodes `ignored` is empty, and the function returns there.
+
+- file: src/rollout/guards/waves.ts
+  name: "withReplacements: always true: !isDone(rollout, node)"
+  kind: gap
+  reason: No test checks that an upgraded node stays in its wave when it goes offline.
+
+- file: src/rollout/guards/waves.ts
+  name: "leadsAgents: always true: kubernetes"
+  kind: gap
+  reason: No test checks that servers keep to their waves in a Plan that does not upgrade Kubernetes.
+
+- file: src/rollout/guards/waves.ts
+  name: "waveBlocker: never true: wave.doneAt === undefined"
+  kind: gap
+  reason: No test checks the blocker of a wave whose nodes are done but whose end is not recorded yet.
+
+- file: src/rollout/guards/windows.ts
+  name: "requireCalendarOpen: never true: now.opensAt === undefined || next === undefined"
+  kind: gap
+  reason: No test runs this guard with a calendar that never opens again.
+
+- file: src/rollout/guards/windows.ts
+  name: "requireCalendarOpen: never true: now.opensAt === undefined (2)"
+  kind: equivalent
+  reason: "`next` is undefined whenever `opensAt` is, and the next operand checks it."
+
+- file: src/rollout/plans/ask-channel.ts
+  name: "askChannel: bound moved: minor >= named.minor"
+  kind: gap
+  reason: No test checks that no second channel is asked when the servers already run the channel's minor version.
+
+- file: src/rollout/plans/ask-channel.ts
+  name: "askChannel: never true: !earlier.ok"
+  kind: gap
+  reason: No test lacks an answer from the earlier minor version's channel.
+
+- file: src/rollout/plans/peers.ts
+  name: "startedVersion: never true: reconcile.nodesInSlots(key).some((node) => { const { work, past } = recordOf(node) return ((work?.plan === key ? work : past?.[key])?.hash ?? hash) === hash })"
+  kind: gap
+  reason: No test checks that a claim alone, before any node is done, marks a version as started.
+
+- file: src/rollout/plans/peers.ts
+  name: "startedVersion: never true: hash !== '' && reconcile.once(`started ${key}`, hasStarted)"
+  kind: gap
+  reason: No test depends on the started version, which becomes the channel's floor.
+
+- file: src/rollout/plans/resolve-channel.ts
+  name: "resolveChannel: never true: lacksRules (3)"
+  kind: gap
+  reason: No test resolves a channel after the policy with its release rules was removed.
+
+- file: src/rollout/plans/resolve-channel.ts
+  name: "atDistance: never true: known.version === undefined"
+  kind: gap
+  reason: No test checks that a new Plan takes over the sightings of its peers.
+
+- file: src/rollout/plans/resolve-channel.ts
+  name: "atDistance: negated: other.behind === behind"
+  kind: gap
+  reason: No test has a new Plan with a peer that already follows the same channel.
+
+- file: src/rollout/plans/resolve-channel.ts
+  name: "silenceOf: never true: silentSince !== undefined"
+  kind: gap
+  reason: No test has a failing channel whose silence is already stored.
+
+- file: src/rollout/plans/resolve-channel.ts
+  name: "clusterIDFor: never true: known.clusterID !== undefined || rules.release.staggerMs === 0"
+  kind: gap
+  reason: No test checks that the cluster's ID is not read when it is stored or not needed.
+
+- file: src/rollout/plans/resolve-channel.ts
+  name: "followSteps: never true: track.answer !== undefined"
+  kind: gap
+  reason: No test checks that an intermediate version's track is kept while its channel does not answer.
+
+- file: src/rollout/plans/sightings.ts
+  name: "trimmed: never true: track.seen === undefined"
+  kind: gap
+  reason: No test trims a track without sightings.
+
+- file: src/rollout/plans/target-version.ts
+  name: "nodesBelow: never true: plan?.metadata.namespace !== reconcile.cluster.settings.namespace"
+  kind: gap
+  reason: No test steps through minor versions beside a Plan that is unreadable or in another namespace.
+
+- file: src/rollout/plans/target-version.ts
+  name: "nodesBelow: never true: version"
+  kind: gap
+  reason: No test has another stepping Plan whose own version is classified differently from the caller's target.
+
+- file: src/rollout/policy/rules.ts
+  name: "gateFaults: always true: check.kind === 'prometheus'"
+  kind: gap
+  reason: No test checks that a gate's invalid selector makes the policy unusable.
+
+- file: src/rollout/reconcile/orphan.ts
+  name: "orphanWait: negated: view.plan === undefined"
+  kind: gap
+  reason: No test checks this wait for work whose Plan is still listed with the same UID.
+
+- file: src/rollout/reconcile/reconcile.ts
+  name: "createReconcile: bound moved: mono < next"
+  kind: equivalent
+  reason: At equal times it assigns the value that `next` already has.
+
+- file: src/rollout/stages/adopt.ts
+  name: "adopt: always true: adoptsCordon"
+  kind: gap
+  reason: No test checks that adoption records no cordon when SUC has not cordoned the node.
+
+- file: src/rollout/stages/cordon.ts
+  name: "withoutKubectlCordon: never true: work.kubectl === undefined"
+  kind: gap
+  reason: No test checks that work without a `kubectl` key does not gain one here.
+
+- file: src/rollout/stages/deleted-plan.ts
+  name: "completeForeignJob: never true: read?.ok === true"
+  kind: gap
+  reason: No test reads the pods of a Job in another namespace to find that it succeeded.
+
+- file: src/rollout/stages/drain/evict.ts
+  name: "evictPods: left out: reconcile.wakeAt(retryAt)"
+  kind: gap
+  reason: No test depends on the reconcile that is requested for the retry of a refused eviction.
+
+- file: src/rollout/stages/drain/list-pods.ts
+  name: "listDrainPods: bound moved: limits.at < view.at - BUDGETS_MAX_LAG_MS"
+  kind: gap
+  reason: No test has budgets that lag behind the pods by exactly the limit.
+
+- file: src/rollout/stages/drain/skip.ts
+  name: "onlyRestartsService: always true: kubernetesUpgrade && rebootSeconds === undefined"
+  kind: gap
+  reason: No test asks whether a script or a Plan that announces a reboot may skip the drain.
+
+- file: src/rollout/stages/draining.ts
+  name: "reconsiderSkippedDrain: always true: !skipsDrain(visit.rollout, visit.node, reconcile)"
+  kind: gap
+  reason: No test visits a claimed node whose drain stays skipped.
+
+- file: src/rollout/stages/draining.ts
+  name: "requireDrained: left out: reconcile.step(`undrained ${node.name}`, [nodeEvent(node, rollout.key, 'Normal', 'DrainSkipped', message)])"
+  kind: gap
+  reason: No test reaches the DrainSkipped event.
+
+- file: src/rollout/stages/draining.ts
+  name: "requireDrained: always true: reconcile.timers.isNew('drainIncomplete', claim)"
+  kind: gap
+  reason: No test checks that the DrainIncomplete warning is not repeated.
+
+- file: src/rollout/stages/image-pull.ts
+  name: "isPodAccepted: negated: reason === found.reason"
+  kind: gap
+  reason: No test has a failed dry run on a Plan that already has a blocker.
+
+- file: src/rollout/stages/jobs/apply-job.ts
+  name: "withAttempt: never true: attempt.claim === undefined"
+  kind: gap
+  reason: It adds an annotation with the value undefined, which no test tells from a missing one.
+
+- file: src/rollout/stages/outcomes.ts
+  name: "fail: always true: job.uid === work.jobUID"
+  kind: gap
+  reason: No test fails a script's node with a complete Job other than the recorded one.
+
+- file: src/rollout/stages/outcomes.ts
+  name: "releaseUndrained: always true: how === 'Release'"
+  kind: wording
+  reason: The DrainTimeout event of a quarantined node says that it is postponed. Its record and cordon are the same.
+
+- file: src/rollout/stages/pick-nodes.ts
+  name: "occupySlot: never true: again.has(node)"
+  kind: gap
+  reason: No test depends on the count of free slots for retries in a Plan without a policy.
+
+- file: src/rollout/stages/preflight.ts
+  name: "requirePrepared: always true: (left.deleting || job.ending?.failed !== undefined)"
+  kind: gap
+  reason: No test has an ended prepare Job whose pod is neither finished nor being deleted.
+
+- file: src/rollout/stages/preflight.ts
+  name: "requirePrepared: negated: job.ending?.failed !== undefined"
+  kind: gap
+  reason: No test has an ended prepare Job whose pod is neither finished nor being deleted.
+
+- file: src/rollout/stages/preflight.ts
+  name: "requireCordoned: always true: released === undefined"
+  kind: gap
+  reason: No test checks that the work is not recorded again after a blocked node is released.
+
+- file: src/rollout/stages/upgrading.ts
+  name: "awaitJobInWatch: always true: read.value.pods.length === 0"
+  kind: gap
+  reason: No test has a Job that this leader never saw, that is gone, and whose pods remain.
+
+- file: src/rollout/stages/verification-rules.ts
+  name: "hasHeartbeatSince: always true: after !== undefined"
+  kind: equivalent
+  reason: "`undefined >= since` is false too."
+
+- file: src/rollout/stages/verifying.ts
+  name: "requireNodeEndGates: never true: retryAt !== undefined"
+  kind: equivalent
+  reason: Only checkGate sets `retryAt` on a gate, and it has requested a reconcile for that time.
+
+- file: src/rollout/stages/verifying.ts
+  name: "requireNodeEndGates: left out: reconcile.wakeAtWall(retryAt)"
+  kind: equivalent
+  reason: Only checkGate sets `retryAt` on a gate, and it has requested a reconcile for that time.
+
+- file: src/rollout/stages/verifying.ts
+  name: "requireAfterHooks: never true: after.length === 0"
+  kind: equivalent
+  reason: Without hooks there are no blockers, and the next check returns undefined too.
+
+- file: src/rollout/status/announcements.ts
+  name: "withdrawnReleases: negated: version === rollout.version"
+  kind: gap
+  reason: No test checks the announcement of a withdrawn intermediate version.
+
+- file: src/rollout/status/announcements.ts
+  name: "silentChannel: never true: !hasCome(since + SILENCE_MS, reconcile)"
+  kind: gap
+  reason: No test has a stored silence that is still too short to announce.
+
+- file: src/rollout/status/baseline.ts
+  name: "takeBaseline: never true: known.some(({ problems }) => problems?.includes(id))"
+  kind: gap
+  reason: No test depends on a known problem alone to keep an add-on out of a new baseline.
+
+- file: src/rollout/status/baseline.ts
+  name: "takeBaseline: never true: ongoing.some(({ late }) => late)"
+  kind: gap
+  reason: No test takes a baseline with faults while another rollout has a late one.
+
+- file: src/rollout/status/conditions.ts
+  name: "planStatus: never true: health === undefined"
+  kind: gap
+  reason: It adds the key `health` with the value undefined, which no test tells from a missing one.
+
+- file: src/rollout/status/conditions.ts
+  name: "resolvedCondition: always true: spec.version !== undefined"
+  kind: gap
+  reason: No test checks that LatestResolved has the reason Channel for a Plan without a version.
+
+- file: src/rollout/status/conditions.ts
+  name: "steppingText: never true: first?.reason === 'Stepping'"
+  kind: wording
+  reason: The condition's message gains the progress as a prefix. Its status and reason are the same.
+
+- file: src/rollout/status/conditions.ts
+  name: "kstatusConditions: always true: !stuck"
+  kind: gap
+  reason: No test checks that a stuck Plan keeps its kstatus conditions while it waits for a window.
+
+- file: src/rollout/status/durations.ts
+  name: "rememberDuration: always true: plan.spec.window === undefined"
+  kind: gap
+  reason: No test checks that durations are stored for a Plan whose only window is `spec.window`.
+
+- file: src/rollout/status/health.ts
+  name: "assessHealth: bound moved: now - activeAt >= ACTIVE_MS"
+  kind: gap
+  reason: No test checks `activeAt` exactly at its refresh interval.
+
+- file: src/rollout/status/health.ts
+  name: "assessHealth: never true: look.addOns.is === 'refused' && !current.refused"
+  kind: gap
+  reason: No test is refused the list of add-ons, so none sees the warning.
+
+- file: src/rollout/status/health.ts
+  name: "assessHealth: always true: !current.refused"
+  kind: gap
+  reason: No test is refused the list of add-ons, so none checks that it warns only once.
+
+- file: src/rollout/status/health.ts
+  name: "judge: always true: episodes === 0"
+  kind: gap
+  reason: No test checks that another problem during a counted episode starts no new episode.
+
+- file: src/rollout/status/health.ts
+  name: "judge: never true: message === undefined && !isRead && before.state !== 'Degraded'"
+  kind: gap
+  reason: No test checks that the health state stays as it is while the add-ons are unread.
+
+- file: src/rollout/status/health.ts
+  name: "judge: always true: message === undefined"
+  kind: gap
+  reason: No test checks that the health state becomes Unknown when the add-ons cannot be read.
+
+- file: src/rollout/status/health.ts
+  name: "judge: always true: !isRead (2)"
+  kind: gap
+  reason: No test checks the change from Unknown to Healthy once the add-ons are read.
+
+- file: src/rollout/status/notifications.ts
+  name: "notificationsOf: always true: selected > 0"
+  kind: gap
+  reason: No test reaches RolloutComplete with a Plan that selects no node.
+
+- file: src/rollout/status/plan-state.ts
+  name: "writePlanState: always true: record.work?.plan !== rollout.key"
+  kind: gap
+  reason: No test has a node on the adoption list that has the Plan's work but no cordon of SUC.
+
+- file: src/rollout/status/policy.ts
+  name: "warnOnce: never true: spec.drain.engine === undefined"
+  kind: gap
+  reason: No test checks that a policy without `drain.engine` gets no DeprecatedField warning.
+
+- file: src/rollout/status/soak.ts
+  name: "advanceSoak: bound moved: now - checkedAt >= recordingMs(soakMs)"
+  kind: gap
+  reason: No test checks `checkedAt` exactly at the recording interval.
+
+- file: src/rollout/status/soak.ts
+  name: "beginSoak: never true: from !== undefined"
+  kind: gap
+  reason: No test checks that an upgraded node which is down when the soak begins is not excused.
+
+- file: src/rollout/status/soak.ts
+  name: "beginSoak: always true: isWell"
+  kind: gap
+  reason: No test begins a soak in an unhealthy cluster.
+
+- file: src/rollout/status/soak.ts
+  name: "beginSoak: never true: offline.length === 0"
+  kind: gap
+  reason: No test checks that a soak stores no empty `offline` list.
+
+- file: src/rollout/status/upcoming.ts
+  name: "upcomingOf: never true: !(channel.lacksRules || hasReleaseRules(rules.release))"
+  kind: gap
+  reason: No test checks that a Plan without release rules lists no upcoming releases.
+
+- file: src/rollout/status/upcoming.ts
+  name: "upcomingOf: always true: rollout.hash !== '' && wouldInstall(rollout)"
+  kind: gap
+  reason: No test checks that an installed target is not listed as upcoming.
+
+- file: src/rollout/status/upcoming.ts
+  name: "upcomingOf: always true: outlook === undefined"
+  kind: gap
+  reason: No test checks the entries of `status.upcoming`.
+
+- file: src/rollout/status/upcoming.ts
+  name: "outlookOf: negated: release.version !== targetOf(rollout)"
+  kind: gap
+  reason: No test checks which blockers hold back an upcoming release that is newer than the target.
+
+- file: src/rollout/status/upcoming.ts
+  name: "outlookOf: bound moved: opensAt <= wall"
+  kind: gap
+  reason: No test checks that a release which can start now is not listed as upcoming.
+
+- file: src/rollout/status/upcoming.ts
+  name: "firstClaimFrom: negated: version === targetOf(rollout)"
+  kind: gap
+  reason: No test checks that an urgent start lifts the window only for the target in `status.upcoming`.
+
+- file: src/rollout/status/write.ts
+  name: "eventsOf: always true: changed"
+  kind: gap
+  reason: No test checks that the Validated event is not repeated while the condition is unchanged.
+
+- file: src/rollout/status/write.ts
+  name: "eventsOf: always true: condition.reason === 'Complete'"
+  kind: gap
+  reason: No test checks that a new version does not repeat the event of an unchanged, incomplete Plan.
