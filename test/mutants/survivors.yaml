@@ -433,11 +433,6 @@
   reason: No test checks that the health state stays as it is while the add-ons are unread.
 
 - file: src/rollout/status/health.ts
-  name: "judge: always true: message === undefined"
-  kind: gap
-  reason: No test checks that the health state becomes Unknown when the add-ons cannot be read.
-
-- file: src/rollout/status/health.ts
   name: "judge: always true: !isRead (2)"
   kind: gap
   reason: No test checks the change from Unknown to Healthy once the add-ons are read.
