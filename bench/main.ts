@@ -58,8 +58,12 @@ async function measureBoth(part: Part): Promise<Figure[]> {
   const release = await lastRelease()
   const printed = measureRelease(part, await buildRelease(release))
   if (part.release === 'Before') await printed
-  const figures = await measureCheckout(part).finally(() => printed)
-  return withRatios(figures, release, await printed)
+  try {
+    return withRatios(await measureCheckout(part), release, await printed)
+  } finally {
+    // After a failure too, because the release would disturb the next part.
+    await printed
+  }
 }
 
 /** Prints the figures of a part. Returns true if no limit is exceeded. */
