@@ -286,7 +286,12 @@ async function furnish(id: string, server: boolean, kured: boolean): Promise<voi
       apiVersion: 'drover.io/v1alpha1',
       kind: 'RolloutPolicy',
       metadata: { name: 'servers', namespace: id },
-      spec: { planNames: [`serves-${id}`], etcdSnapshot: { policy: 'Require' } },
+      spec: {
+        planNames: [`serves-${id}`],
+        etcdSnapshot: { policy: 'Require' },
+        // Otherwise the only server would be busy for two minutes, in case a reboot follows.
+        verify: { reboot: 'Off' },
+      },
     },
     {
       apiVersion: 'drover.io/v1alpha1',
