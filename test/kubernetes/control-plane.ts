@@ -149,7 +149,8 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
   /** Starts a program. Its output goes to a file with its name. */
   function start(program: string, flags: readonly string[]): void {
     const output = openSync(at(`${program}.log`), 'a')
-    const env = { PATH: process.env['PATH'], HOME: folder, KUBE_DIE_WITH_PARENT: '1' }
+    // GOGC trades memory for CPU time, which limits how many tests can run at once.
+    const env = { PATH: process.env['PATH'], HOME: folder, KUBE_DIE_WITH_PARENT: '1', GOGC: '300' }
     const child = spawn(binary, [program, ...flags], {
       cwd: folder,
       stdio: ['ignore', output, output],
