@@ -38,6 +38,10 @@ choose_steps() { # [--resume | STEP…]
     printf '%s\n' "$usage" "The steps are: ${steps[*]}"
     exit 0
   fi
+  # The background jobs of a killed run hold the lock too, because they would still write results.
+  mkdir -p "${results%/*}"
+  exec 9>"$results.lock"
+  flock --nonblock 9 || refuse "Another run of .ci/$script is in progress in this checkout. Wait for it, or end its processes."
   # Without Git, no two runs count as the same tree.
   tree=$(tree_hash) || tree=unknown-$$
   if [ "$*" = --resume ]; then
@@ -77,7 +81,7 @@ execute() { # COUNTER NAME COMMAND…
   is_due "$name" || return 0
   rm -f "$results/$name.json"
   note "$name: $*"
-  timeout --kill-after=15 "$HANG_SECONDS" "$@" </dev/null >"$results/$name.log" 2>&1
+  timeout --kill-after=15 "$HANG_SECONDS" "$@" </dev/null >"$results/$name.log" 2>&1 9>&-
   code=$?
   cat "$results/$name.log"
   [ "$code" -eq 124 ] && echo "$name did not end within $HANG_SECONDS s"

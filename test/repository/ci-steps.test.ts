@@ -75,6 +75,11 @@ describe('choosing steps', () => {
     expect(withB('true', '--resume')).toMatchObject({ ran: ['b', 'c'], last: '3 passed, 0 failed' })
   })
 
+  test('a second run is refused while the first is in progress', () => {
+    const { stderr } = runScript('a', '(choose_steps); step a true', [], {})
+    expect(stderr).toContain('Another run of .ci/full is in progress')
+  })
+
   test('results of another tree never count', () => {
     withB('false')
     writeFileSync(join(folder, 'edited'), '')
