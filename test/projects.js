@@ -45,6 +45,8 @@ const PATHS = {
   scenarios: [
     'controller/scenarios/',
     'demo/',
+    'gitops/',
+    'payload/crash.',
     'real-plans/',
     'rehearsal/',
     'simulation/found.',
@@ -53,12 +55,18 @@ const PATHS = {
   ],
   // These start many child processes, or wait in real time.
   process: [
+    'cli/before-install.',
+    'cli/connect.',
     'cli/connection-hints.',
     'cli/interruptions.',
     'cli/main.',
     'cli/operator-actions.',
     'cli/plugin.',
+    'cli/read-files-process.',
+    'cli/release-all.',
     'cli/status.',
+    'cli/watchdog.',
+    'docs/supply-chain.',
     'fleet/commands.',
     'manifests/release.',
     'payload/kill.',

@@ -118,7 +118,8 @@ describe('a bad Plan beside a good one', () => {
         30 * SECOND,
       )
       await s.until('the good one is done', () => s.complete('good'))
-      await s.wait(HOUR)
+      // The health check ends within 28 minutes.
+      await s.wait(30 * MINUTE)
       const before = requests(s)
       await s.wait(HOUR)
       expect(requests(s) - before).toBeLessThanOrEqual(4)
