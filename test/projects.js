@@ -71,15 +71,22 @@ const PATHS = {
     'manifests/release.',
     'payload/kill.',
     'payload/lock.',
+    'repository/ci-steps.',
   ],
   unit: [''],
 }
 
 /**
+ * The last folder named `test` in a path. Jest would put `<rootDir>` into the pattern unescaped, so
+ * nothing would match in a checkout such as `drover (1)`.
+ */
+const TEST_FOLDER = '/test/(?!(?:.*/)?test/)'
+
+/**
  * @param {string} path
  * @returns {string}
  */
-const patternOf = (path) => `<rootDir>/test/${path.replaceAll('.', '\\.')}`
+const patternOf = (path) => `${TEST_FOLDER}${path.replaceAll('.', '\\.')}`
 
 /** @type {readonly { displayName: string, testPathIgnorePatterns: string[] }[]} */
 export const PROJECTS = Object.entries(PATHS).map(([displayName, paths], index) => {

@@ -47,7 +47,7 @@ const tasks = {
     run: (args) => jestProjects(args, QUICK, SLOW),
   },
   'test:scenarios': {
-    help: 'all other rollouts, and the tests of whole processes; needs nothing but Node',
+    help: 'all other rollouts, and the tests of whole processes',
     run: (args) => jestProjects(args, SLOW, QUICK),
   },
   'test:kubectl': {

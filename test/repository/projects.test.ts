@@ -5,15 +5,23 @@ import { PROJECTS, PROMISES } from '../projects.js'
 const files = readdirSync('test', { recursive: true, encoding: 'utf8' }).filter((file) =>
   file.endsWith('.test.ts'),
 )
-const projectsOf = (file: string) =>
+const projectsOf = (file: string, root = '/drover') =>
   PROJECTS.filter(({ testPathIgnorePatterns }) =>
-    testPathIgnorePatterns.every((pattern) => !new RegExp(pattern).test(`<rootDir>/test/${file}`)),
+    testPathIgnorePatterns.every((pattern) => !new RegExp(pattern).test(`${root}/test/${file}`)),
   ).map(({ displayName }) => displayName)
 
 test('every test file is in exactly one project, and no project is empty', () => {
   expect(files.filter((file) => projectsOf(file).length !== 1)).toEqual([])
-  expect(new Set(files.flatMap(projectsOf)).size).toBe(PROJECTS.length)
+  expect(new Set(files.flatMap((file) => projectsOf(file))).size).toBe(PROJECTS.length)
 })
+
+test.each(['/drover (1)', '/c++/drover', '/test', '/test/helm'])(
+  'a checkout in %s has the same projects',
+  (root) => {
+    expect(projectsOf('base/json.test.ts', root)).toEqual(['unit'])
+    expect(projectsOf('nodes/quorum.test.ts', root)).toEqual(['nodes'])
+  },
+)
 
 test('every promise in the README has a file in the project promises', () => {
   const promised = readFileSync('README.md', 'utf8').matchAll(/^\d+\. \*\*(.+?)\.\*\*/gm)
