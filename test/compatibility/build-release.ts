@@ -21,7 +21,7 @@ async function run(cwd: string, command: string, ...args: string[]): Promise<str
   return stdout.trim()
 }
 
-function hashOf(commit: string): Promise<string> {
+export function resolveCommit(commit: string): Promise<string> {
   return run(root, 'git', 'rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`).catch(
     (cause: unknown) => {
       throw new Error(
@@ -35,7 +35,7 @@ function hashOf(commit: string): Promise<string> {
 /** The newest of the recorded releases. */
 export async function lastRelease(): Promise<string> {
   const commits = recordedReleases().map(({ commit }) => commit)
-  const hashes = await Promise.all(commits.map(hashOf))
+  const hashes = await Promise.all(commits.map(resolveCommit))
   const newest = await run(root, 'git', 'rev-list', '--topo-order', '--max-count=1', ...hashes)
   return newest.slice(0, 7)
 }
@@ -45,7 +45,7 @@ export async function lastRelease(): Promise<string> {
  * outside the checkout, and is built once.
  */
 export async function buildRelease(commit: string): Promise<string> {
-  const hash = await hashOf(commit)
+  const hash = await resolveCommit(commit)
   const cache = cacheFolder()
   const folder = join(cache, `release-${hash.slice(0, 16)}`)
   if (existsSync(folder)) return folder

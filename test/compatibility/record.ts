@@ -2,12 +2,11 @@
  * `npm run record-release -- COMMIT`: builds a released commit and records what later code has to
  * stay compatible with.
  */
-import { execFileSync } from 'node:child_process'
 import { copyFileSync, existsSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { messageOf } from '../../src/base/errors.ts'
 import { root } from '../kubernetes/root.ts'
-import { buildRelease } from './build-release.ts'
+import { buildRelease, resolveCommit } from './build-release.ts'
 import { RELEASES } from './recordings.ts'
 import { recordStored } from './stored/record.ts'
 import { recordSurface } from './surface/record.ts'
@@ -15,11 +14,7 @@ import { KINDS, writeSurface } from './surface/surface.ts'
 
 async function record(commit: string): Promise<void> {
   const release = await buildRelease(commit)
-  const hash = execFileSync(
-    'git',
-    ['rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`],
-    { cwd: root, encoding: 'utf8' },
-  )
+  const hash = await resolveCommit(commit)
   const folder = join(RELEASES, hash.slice(0, 7))
   const surface = await recordSurface(release)
   writeSurface(folder, surface)

@@ -444,3 +444,12 @@ export function aReadyWorld(
     answers: new Map([...ready.answers, ...empty, ...(more.answers ?? [])]),
   })
 }
+
+/** The `object` of a gate, for tests in which it does not matter what the gate checks. */
+export const OBJECT_CHECK = {
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  namespace: 'x',
+  name: 'y',
+  expect: [{ path: '.data.ok', operator: 'eq', value: 'yes' }],
+}

@@ -34,16 +34,10 @@ import {
   planHolds,
   pulledAndTried,
   remembering,
+  OBJECT_CHECK as object,
 } from './build.ts'
 
 const PLAN = 'system-upgrade/p'
-const object = {
-  apiVersion: 'v1',
-  kind: 'ConfigMap',
-  namespace: 'x',
-  name: 'y',
-  expect: [{ path: '.data.ok', operator: 'eq', value: 'yes' }],
-}
 const gate = (at: readonly string[], more: object = {}) => ({ name: 'g', at, object, ...more })
 const ready = (
   view: KnownPlan,

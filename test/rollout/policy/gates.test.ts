@@ -32,18 +32,12 @@ import {
   planHolds,
   pulledAndTried,
   remembering,
+  OBJECT_CHECK as object,
 } from '../build.ts'
 
 const PLAN = 'system-upgrade/p'
 const MINUTE = 60_000
 
-const object = {
-  apiVersion: 'v1',
-  kind: 'ConfigMap',
-  namespace: 'x',
-  name: 'y',
-  expect: [{ path: '.data.ok', operator: 'eq', value: 'yes' }],
-}
 const gate = (at: readonly string[], more: object = {}) => ({ name: 'g', at, object, ...more })
 
 function ready(

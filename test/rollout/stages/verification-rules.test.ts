@@ -35,6 +35,7 @@ import {
   NOW,
   OLD,
   settings,
+  OBJECT_CHECK as object,
 } from '../build.ts'
 
 const P = 'system-upgrade/p'
@@ -723,13 +724,6 @@ describe('a pod that is left on a verified node', () => {
 })
 
 describe('gates at NodeEnd', () => {
-  const object = {
-    apiVersion: 'v1',
-    kind: 'ConfigMap',
-    namespace: 'x',
-    name: 'y',
-    expect: [{ path: '.data.ok', operator: 'eq', value: 'yes' }],
-  }
   const world = { policies: [aPolicy({ gates: [{ name: 'g', at: ['NodeEnd'], object }] })] }
 
   test('start a wait, which ends with their result rather than at a time', () => {
