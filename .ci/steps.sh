@@ -7,7 +7,7 @@ script=$(basename "$0")
 cache=$PWD/.cache/ci
 results=$cache/results/$script
 
-# Ends a step that hangs. It is far above what any step needs, so that a slow machine gives the same result as a fast one.
+# Ends a step that hangs. The steps that use spare time come closest, because their wait for the processor counts.
 HANG_SECONDS=3600
 
 note() { printf '\n=== %s\n' "$*"; }
@@ -140,7 +140,7 @@ summarize() {
     [ "$bad" -eq 0 ] && continue
     # For readers who see only the end of a long log.
     echo "FAILED $name ($bad)"
-    grep -E 'EXCEEDED|^ *(✕|●)|FAILED|SURVIVED|^ *replay:' "$results/$name.log" | sort -u | head -6
+    grep -E 'EXCEEDED|^ *(✕|●)|FAILED|SURVIVED|^STALE|^ *replay:' "$results/$name.log" | sort -u | head -6
   done
   if [ -f "$results/unlisted" ]; then
     echo "FAILED: missing from the list of steps in .ci/$script: $(sort -u "$results/unlisted" | xargs)"

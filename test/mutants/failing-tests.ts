@@ -6,6 +6,9 @@ import { bundle, type Changed, root } from './bundle.ts'
 
 const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
+/** Ends the whole run when Jest hangs. It never decides a verdict. */
+const GIVE_UP_MS = 1_800_000
+
 /** The names of the tests that fail, among those whose names have one of the `beginnings`. */
 export async function failingTests(
   file: string,
@@ -26,8 +29,12 @@ export async function failingTests(
   const pattern = beginnings.map((name) => `^${name.replace(/\W/g, '\\$&')}`).join('|')
   const child = spawn(process.execPath, ['--experimental-vm-modules', ...jest, '-t', pattern], {
     stdio: ['ignore', 'pipe', 'ignore'],
+    timeout: GIVE_UP_MS,
+    killSignal: 'SIGKILL',
   })
-  const report = JSON.parse(await text(child.stdout)) as JestReport
+  const output = await text(child.stdout)
+  if (child.killed) throw new Error(`${file} did not end within ${GIVE_UP_MS / 1000} s`)
+  const report = JSON.parse(output) as JestReport
   const results = report.testResults.flatMap(({ assertionResults }) => assertionResults)
   if (results.length === 0)
     throw new Error(`${file} cannot be run: ${report.testResults[0]?.message ?? 'it has no tests'}`)
