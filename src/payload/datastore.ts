@@ -8,14 +8,16 @@ import { includesEtcd36 } from '../api/etcd-version.ts'
 import { minorsBetween, parseVersion } from '../api/version.ts'
 import type { MachineFiles } from './host.ts'
 import type { Journal } from './journal.ts'
-import { manifestOf, STATIC_PODS } from './static-pods.ts'
+import { manifestOf } from './static-pods.ts'
 
 /**
  * RKE2 runs etcd and the API server as static pods. Changed manifests are the first sign that the
  * new version has taken them over.
  */
 export function datastoreFingerprint(machine: MachineFiles, dataDir: string): string {
-  const manifests = STATIC_PODS.map((pod) => machine.text(manifestOf(dataDir, pod)) ?? '')
+  const manifests = ['etcd', 'kube-apiserver'].map(
+    (pod) => machine.text(manifestOf(dataDir, pod)) ?? '',
+  )
   const sum = createHash('sha256').update(manifests.join('\0')).digest('hex').slice(0, 16)
   return `${etcdMinor(manifests[0] ?? '')}/${sum}`
 }

@@ -49,6 +49,8 @@ const schema = z.object({
   images: z.array(z.string()),
   /** Why the upgrade failed. */
   why: z.string().optional(),
+  /** The lines of the service's log that explain `why`. */
+  log: z.string().optional(),
   /**
    * Set when the payload cannot roll back: commands to do so by hand. Kept here because an
    * unreachable node's logs cannot be read.

@@ -10,7 +10,7 @@ import type { MachineFiles } from './host.ts'
 import { type Journal, STATE_FOLDER, writeAtomically } from './journal.ts'
 import { discard, previousOf, readPrevious } from './replace.ts'
 
-const INSTRUCTIONS_FILE = `${STATE_FOLDER}/rollback.txt`
+export const INSTRUCTIONS_FILE = `${STATE_FOLDER}/rollback.txt`
 /** The time of the swap is recorded in whole seconds. */
 const ROUNDING_MS = 1000
 
