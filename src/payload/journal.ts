@@ -45,6 +45,8 @@ const schema = z.object({
   datastore: z.string().optional(),
   /** The server's static pods before the upgrade, which have to run again after it. */
   staticPods: z.array(z.enum(STATIC_PODS)).optional(),
+  /** What was healthy before the upgrade; see baseline.ts. Earlier payloads do not record it. */
+  baseline: z.object({ pods: z.array(z.string()), unitActive: z.boolean() }).optional(),
   /** Image tarballs that the payload placed, for this release and earlier ones. */
   images: z.array(z.string()),
   /** Why the upgrade failed. */
@@ -118,8 +120,17 @@ export function withTried(journal: Journal, reason: Reason, why: string): Journa
 /** Writes a temporary file, syncs it and renames it: a crash leaves the old text or the new one. */
 export function writeAtomically(machine: MachineFiles, path: string, text: string): void {
   const next = `${path}.next`
-  machine.write(next, text)
-  machine.rename(next, path)
+  try {
+    machine.write(next, text)
+    machine.rename(next, path)
+  } catch (error) {
+    try {
+      machine.remove(next)
+    } catch {
+      // The next write replaces it.
+    }
+    throw error
+  }
   machine.sync(posix.dirname(path))
 }
 

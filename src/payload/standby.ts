@@ -5,16 +5,12 @@
  */
 import { messageOf } from '../base/errors.ts'
 import { currentJournal } from './current-journal.ts'
-import { findServiceOf } from './find-service.ts'
 import type { Host } from './host.ts'
 import { type Journal, lockMachine, STATE_FOLDER, tryWriteJournal } from './journal.ts'
 import type { PayloadOptions, Run } from './options.ts'
 import { Refusal } from './refusal.ts'
-import { restoreOldRelease } from './rollback.ts'
-import { runsInstalledBinary } from './running-binary.ts'
-import { removeRuntimeArchive } from './runtime-archive.ts'
 import { supervise } from './supervise.ts'
-import { removeRollbackInstructions } from './manual-rollback.ts'
+import { undoSwap } from './undo-swap.ts'
 
 /** A standby creates this file when it has started, and the payload removes it. */
 const READY = `${STATE_FOLDER}/standby.ready`
@@ -142,34 +138,4 @@ async function conclude(host: Host, run: Run, journal: Journal): Promise<void> {
     await undoSwap(host, run, (await currentJournal(host.machine)) ?? journal)
     throw error
   }
-}
-
-/**
- * Puts the old binary back while the old process still runs, so that the next reboot does not start
- * a release that nothing verifies.
- */
-async function undoSwap(host: Host, run: Run, journal: Journal): Promise<boolean> {
-  const { say } = run
-  const service = findServiceOf(host, journal.binary)
-  if (
-    journal.phase === 'roll-back' ||
-    service === undefined ||
-    (await runsInstalledBinary(host, service))
-  )
-    return false
-  if (journal.from.sha256 === '') {
-    say(
-      'the upgrade was interrupted before the service was restarted, and cannot be undone because the previous binary is unknown; the next upgrade pod will continue it',
-    )
-    return true
-  }
-  const { restartAt: _, ...rest } = journal
-  tryWriteJournal(host, run, { ...rest, phase: 'replace' })
-  await restoreOldRelease(host, journal)
-  removeRollbackInstructions(host.machine)
-  removeRuntimeArchive(host, journal.dataDir, say)
-  say(
-    `the upgrade was interrupted before the service was restarted; restored the previous binary (${journal.from.version})`,
-  )
-  return true
 }
