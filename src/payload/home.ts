@@ -5,6 +5,7 @@
 import { posix } from 'node:path'
 import type { Service } from './find-service.ts'
 import type { Host } from './host.ts'
+import { discard } from './replace.ts'
 
 /** Returns the file that HOME was added to; undefined when it was not needed or not possible. */
 export async function ensureHome({ machine }: Host, service: Service): Promise<string | undefined> {
@@ -21,14 +22,19 @@ export async function ensureHome({ machine }: Host, service: Service): Promise<s
   const text = machine.text(path)
   if (text !== undefined && /^HOME=/m.test(text)) return undefined
   const next = `${path}.drover-next`
-  machine.write(
-    next,
-    `${text === undefined || text === '' || text.endsWith('\n') ? (text ?? '') : `${text}\n`}HOME=/root\n`,
-  )
-  if (text === undefined) machine.setMode(next, 0o644)
-  else await machine.keepAttributes(path, next)
-  machine.sync(next)
-  machine.rename(next, path)
+  try {
+    machine.write(
+      next,
+      `${text === undefined || text === '' || text.endsWith('\n') ? (text ?? '') : `${text}\n`}HOME=/root\n`,
+    )
+    if (text === undefined) machine.setMode(next, 0o644)
+    else await machine.keepAttributes(path, next)
+    machine.sync(next)
+    machine.rename(next, path)
+  } catch (error) {
+    discard(machine, next)
+    throw error
+  }
   machine.sync(posix.dirname(path))
   return path
 }

@@ -60,7 +60,14 @@ export interface MachineFiles extends ReadFiles {
    * SHA-256 of what was written.
    */
   copyIn(imagePath: string, path: string): Promise<string>
-  /** Creates or overwrites a file, mode 0600, and syncs it. */
+  /**
+   * Copies a file of the machine, which may change meanwhile, to a new file with mode 0600, without
+   * syncing it.
+   */
+  copy(from: string, to: string): Promise<void>
+  /** Creates a symbolic link. Fails when the path exists. */
+  symlink(target: string, path: string): void
+  /** Creates or overwrites a file, mode 0600, and syncs it. Throws unless all was written. */
   write(path: string, text: string): void
   /** Copies owner, mode, extended attributes and, on a machine with SELinux, the context. */
   keepAttributes(from: string, to: string): Promise<void>
@@ -86,6 +93,16 @@ export interface RunResult {
 
 /** The function that releases a lock, or the name of the payload that holds it. */
 export type LockResult = { readonly release: () => void } | { readonly owner: string }
+
+export interface GrpcCall {
+  /** For example `https://10.0.0.2:2379`. */
+  readonly origin: string
+  readonly method: string
+  readonly message: Uint8Array
+  /** Certificates and key in PEM format, and the name that the server's certificate must have. */
+  readonly tls: Readonly<Record<'ca' | 'cert' | 'key' | 'servername', string>>
+  readonly timeoutMs: number
+}
 
 export interface Host {
   readonly clock: Clock
@@ -126,9 +143,11 @@ export interface Host {
   ): Promise<RunResult>
   /**
    * Returns the status of a GET request to an address of this machine; undefined when there is no
-   * answer within a few seconds.
+   * answer within a few seconds. Like the kubelet's probes, it accepts any certificate.
    */
   httpStatus(url: string): Promise<number | undefined>
+  /** Resolves with the response message. Rejects when the call fails or times out. */
+  callGrpc(call: GrpcCall): Promise<Uint8Array>
   /** Returns true when a process accepts connections on this port of the machine. */
   accepts(port: number): Promise<boolean>
   /**

@@ -84,10 +84,17 @@ export function machineFiles(
       )
       return hash.digest('hex')
     },
+    copy: (from, to) =>
+      pipeline(
+        fs.createReadStream(locate(from), { highWaterMark: CHUNK }),
+        fs.createWriteStream(entry(to), { flags: 'wx', mode: 0o600 }),
+      ),
+    symlink: (target, path) => fs.symlinkSync(target, entry(path)),
     write(path, text) {
       const file = fs.openSync(entry(path), 'w', 0o600)
       try {
-        fs.writeSync(file, text)
+        // Unlike writeSync, this continues after a short write, and so reports a full disk.
+        fs.writeFileSync(file, text)
         fs.fsyncSync(file)
       } finally {
         fs.closeSync(file)

@@ -3,7 +3,8 @@
  * sockets.
  */
 import * as fs from 'node:fs'
-import { get } from 'node:http'
+import { get as getHttp } from 'node:http'
+import { get as getHttps } from 'node:https'
 import { connect } from 'node:net'
 import type { Clock } from '../base/clock.ts'
 import { codeOf } from '../base/errors.ts'
@@ -11,6 +12,7 @@ import { ownCommand } from '../base/executable.ts'
 import type { Host } from './host.ts'
 import { runProgram } from './linux-exec.ts'
 import { fileReader, machineFiles } from './linux-files.ts'
+import { callGrpc } from './linux-grpc.ts'
 import { acquireLock } from './linux-lock.ts'
 import { startDetached, startUnit } from './linux-detach.ts'
 
@@ -58,13 +60,16 @@ export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions)
       runProgram(clock, where === 'image' ? path : machine.path(path), args, name, timeoutMs),
     httpStatus: (url) =>
       new Promise((resolve) => {
-        const request = get(url, { timeout: RESPONSE_MS, agent: false }, (response) => {
+        const get = url.startsWith('https:') ? getHttps : getHttp
+        const options = { timeout: RESPONSE_MS, agent: false, rejectUnauthorized: false }
+        const request = get(url, options, (response) => {
           response.resume()
           resolve(response.statusCode)
         })
         request.on('timeout', () => request.destroy())
         request.on('error', () => resolve(undefined))
       }),
+    callGrpc: (call) => callGrpc(clock, call),
     async accepts(port) {
       for (const address of ['127.0.0.1', '::1']) if (await connects(address, port)) return true
       return false
@@ -73,8 +78,9 @@ export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions)
       try {
         fs.writeFileSync(terminationMessage, text)
       } catch (error) {
-        // Outside a container this file does not exist. The line is on standard output too.
-        if (!['ENOENT', 'EACCES', 'EROFS'].includes(codeOf(error))) throw error
+        // Outside a container this file does not exist, and a full disk must not change the exit
+        // code. The line is on standard output too.
+        if (!['ENOENT', 'EACCES', 'EROFS', 'ENOSPC', 'EDQUOT'].includes(codeOf(error))) throw error
       }
     },
   }

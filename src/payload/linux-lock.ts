@@ -53,7 +53,7 @@ function lockFile(path: string, owner: string): LockResult {
   if (status === 0) {
     try {
       fs.ftruncateSync(file)
-      fs.writeSync(file, owner)
+      fs.writeFileSync(file, owner)
     } catch {
       // The name is only for the logs of others, and a rollback needs the lock also when the disk
       // is full.

@@ -64,8 +64,13 @@ export async function placeRuntimeArchive(
     machine.sync(folder)
     // RKE2 updates this list only when it downloads the image. Otherwise the old image would stay
     // pinned in containerd instead of the new.
-    if (machine.stat(runtimeList(dataDir)) !== undefined)
-      machine.write(runtimeList(dataDir), `${name}\n`)
+    if (machine.stat(runtimeList(dataDir)) !== undefined) {
+      // Not `writeAtomically`, whose temporary file would be directly in `agent/images`.
+      machine.write(partial, `${name}\n`)
+      await machine.keepAttributes(runtimeList(dataDir), partial)
+      machine.rename(partial, runtimeList(dataDir))
+      machine.sync(imagesFolder(dataDir))
+    }
     say(`exported ${name} to ${archive}`)
   } catch (error) {
     say(

@@ -68,6 +68,9 @@ export interface Program {
     | 'touch'
     | 'stumbling'
     | 'bad flag'
+    | 'never ready'
+  /** RKE2: the pod that rejects a flag with `bad flag`. Default: the API server. */
+  readonly breaks?: StaticPod
   /** RKE2: tag of its etcd image. Two releases may have the same one. */
   readonly etcd?: string
   /** K3s: hash of the program that it unpacks. */
@@ -106,7 +109,37 @@ export function imagesOf({
   }
 }
 
-export type StaticPod = 'etcd' | 'kube-apiserver'
+/** The liveness probes of the pods that RKE2 starts last (RKE2, pkg/podtemplate). */
+const LATE_PROBES = {
+  'kube-controller-manager': 'https://127.0.0.1:10257/healthz',
+  'kube-scheduler': 'https://127.0.0.1:10259/livez',
+  'cloud-controller-manager': 'https://127.0.0.1:10258/healthz',
+  'kube-proxy': 'http://127.0.0.1:10256/livez',
+}
+type LatePod = keyof typeof LATE_PROBES
+export type StaticPod = 'etcd' | 'kube-apiserver' | LatePod
+const isLate = (pod: StaticPod): pod is LatePod => pod in LATE_PROBES
+const commOf = (pod: StaticPod): string => pod.slice(0, 15)
+
+const rejectsFlag = (pod: StaticPod, { behaviour, breaks = 'kube-apiserver' }: Program): boolean =>
+  behaviour === 'bad flag' && pod === breaks
+
+function probeOf(pod: StaticPod): string {
+  if (!isLate(pod)) return ''
+  const { protocol, port, pathname } = new URL(LATE_PROBES[pod])
+  const scheme = protocol.slice(0, -1).toUpperCase()
+  return `    livenessProbe:\n      httpGet: {host: localhost, path: ${pathname}, port: ${port}, scheme: ${scheme}}\n`
+}
+
+/** The log of a Kubernetes component that rejects a flag. */
+const REJECTED_FLAG = [
+  'Error: unknown flag: --old-flag',
+  'Usage:',
+  ...Array<string>(500).fill('      --some-flag string   What it does.'),
+  '',
+]
+  .map((line) => `2025-07-16T10:00:00.123456789Z stderr F ${line}\n`)
+  .join('')
 const RKE2_DATA = '/var/lib/rancher/rke2'
 const REGISTRY = 'index.docker.io/'
 /**
@@ -146,6 +179,8 @@ export function createMachine() {
   const timers: { at: number; run: () => void }[] = []
   let service: (ServiceSpec & { pid?: number; starts: number }) | undefined
   let kubelet: number | undefined
+  /** The process that has notified systemd. */
+  let ready: number | undefined
   const state = {
     /** The steps so far that changed something. */
     steps: [] as string[],
@@ -172,6 +207,20 @@ export function createMachine() {
     stopped: false,
     /** RKE2's static pods on this machine. */
     pods: [] as StaticPod[],
+    /** Pods that the configuration disables from the next start on. */
+    disabled: [] as StaticPod[],
+    /** Pods that exit at once with every release. */
+    broken: [] as StaticPod[],
+    /** Pods that run, but fail their probe. */
+    unresponsive: [] as StaticPod[],
+    /** Images that the configuration sets. */
+    pinned: {} as Partial<Record<StaticPod, string>>,
+    /** How long the service needs to become ready once its API server is, in milliseconds. */
+    readyMs: 0,
+    /** With `simple`, the unit is active as soon as its process runs. */
+    unitType: 'notify' as 'notify' | 'simple',
+    /** Answers gRPC calls; see etcd.ts. */
+    grpc: undefined as Host['callGrpc'] | undefined,
     /** Prefix of the images in their manifests. */
     registry: REGISTRY,
     /** Images that containerd has. */
@@ -184,6 +233,8 @@ export function createMachine() {
     importMs: 0,
     /** The arguments of the standbys that were started. A test runs them itself. */
     standbys: [] as (readonly string[])[],
+    /** Called when the service has a new process. */
+    onStart: undefined as ((pid: number, about: Program) => void) | undefined,
     /** Called after each wait. */
     onTime: undefined as (() => void) | undefined,
   }
@@ -306,6 +357,19 @@ export function createMachine() {
     makeFolders(posix.dirname(path))
   }
 
+  function copyData(data: string | undefined, path: string): string {
+    if (data === undefined) throw failure('ENOENT')
+    if (entries.has(path)) throw failure('EEXIST')
+    step(`create ${path}`)
+    const inode = { ...inodeOf(''), onDisk: '', attributes: 'root 0600' }
+    put(path, { inode })
+    inode.data = data.slice(0, data.length / 2)
+    step(`half of ${path}`)
+    inode.data = data
+    step(`copied ${path}`)
+    return sha256(data)
+  }
+
   const machine: MachineFiles = {
     ...read(machineData),
     list(path) {
@@ -362,18 +426,12 @@ export function createMachine() {
       alive(),
       state.readOnly.some((root) => `${folder}/`.startsWith(`${root}/`)) ? 'EROFS' : undefined
     ),
-    async copyIn(imagePath, path) {
-      const data = imageFiles.get(imagePath)
-      if (data === undefined) throw failure('ENOENT')
+    copyIn: async (imagePath, path) => copyData(imageFiles.get(imagePath), path),
+    copy: async (from, to) => void copyData(inodeAt(from)?.data, to),
+    symlink(target, path) {
+      step(`symlink ${path}`)
       if (entries.has(path)) throw failure('EEXIST')
-      step(`create ${path}`)
-      const inode = { ...inodeOf(''), onDisk: '', attributes: 'root 0600' }
-      put(path, { inode })
-      inode.data = data.slice(0, data.length / 2)
-      step(`half of ${path}`)
-      inode.data = data
-      step(`copied ${path}`)
-      return sha256(data)
+      put(path, { link: target })
     },
     write(path, text) {
       step(`write ${path}`)
@@ -530,6 +588,7 @@ export function createMachine() {
       environ: spec.environ ?? 'PATH=/usr/bin:/bin\0',
     })
     spec.pid = pid
+    state.onStart?.(pid, about)
     if (spec.child !== undefined) {
       addProcess({
         ...spec.place,
@@ -553,7 +612,18 @@ export function createMachine() {
     if (about.behaviour === 'stumbling' && state.stumbled++ < STUMBLES)
       later(500, () => endService(pid))
     if (about.behaviour === 'hang' || about.behaviour === 'orphan') return
-    later(MANIFESTS_MS, () => writeManifests(pid, about))
+    for (const pod of [...state.disabled, 'kube-proxy' as const]) {
+      entries.delete(manifestOf(pod))
+      procs.delete(podOf(pod).proc?.pid ?? 0)
+    }
+    later(MANIFESTS_MS, () =>
+      writeManifests(
+        pid,
+        about,
+        state.pods.filter((pod) => !isLate(pod)),
+      ),
+    )
+    later(KUBELET_MS + state.importMs, () => becomeReady(pid, about))
     later(RECONCILE_MS, () => reconcile(pid))
     later(KUBELET_MS + state.importMs, () =>
       startKubelet(pid, unpacked !== undefined, about.behaviour),
@@ -572,7 +642,7 @@ export function createMachine() {
           cmdline: 'kubelet\0',
         })
     const own = kubelet
-    later(SYNC_MS, () => syncPods(own, behaviour))
+    later(SYNC_MS, () => syncPods(own))
     if (behaviour !== 'flapping') return
     later(6000, () => {
       procs.delete(own)
@@ -582,13 +652,33 @@ export function createMachine() {
 
   const manifestOf = (pod: StaticPod): string => `${RKE2_DATA}/agent/pod-manifests/${pod}.yaml`
 
-  function writeManifests(pid: number, about: Program): void {
+  /** Until RKE2 is ready, the old copies of the late pods run and match their old manifests. */
+  function becomeReady(pid: number, about: Program): void {
+    if (!procs.has(pid) || about.behaviour === 'never ready') return
+    const awaited = state.pods.filter((pod) => !isLate(pod) && !state.disabled.includes(pod))
+    if (awaited.some((pod) => answering(pod) !== podOf(pod).image))
+      return later(500, () => becomeReady(pid, about))
+    later(state.readyMs, () => {
+      if (procs.has(pid)) ready = pid
+      writeManifests(pid, about, state.pods.filter(isLate))
+    })
+  }
+
+  function imageOf(pod: StaticPod, about: Program): string {
+    if (pod === 'cloud-controller-manager')
+      return 'rancher/rke2-cloud-provider:v1.33.1-build20250516'
+    return imagesOf(about)[pod === 'etcd' ? 'etcd' : 'kube-apiserver']
+  }
+
+  function writeManifests(pid: number, about: Program, pods: readonly StaticPod[]): void {
     if (!procs.has(pid)) return
-    for (const pod of state.pods) {
-      const spec = `spec:\n  containers:\n  - command:\n    - ${pod}\n    image: ${state.registry}${imagesOf(about)[pod]}\n    name: ${pod}\n`
+    if (pods.includes('etcd')) makeFolders(`${RKE2_DATA}/server/db/etcd/member/wal`)
+    for (const pod of pods.filter((name) => !state.disabled.includes(name))) {
+      const flag = rejectsFlag(pod, about) ? '    - --old-flag\n' : ''
+      const spec = `spec:\n  containers:\n  - command:\n    - ${pod}\n${flag}    image: ${state.registry}${state.pinned[pod] ?? imageOf(pod, about)}\n${probeOf(pod)}    name: ${pod}\n`
       const uid = createHash('md5').update(spec).digest('hex')
       const text = `apiVersion: v1\nkind: Pod\nmetadata:\n  name: ${pod}\n  namespace: kube-system\n  uid: ${uid}\n${spec}`
-      put(manifestOf(pod), { inode: inodeOf(text) })
+      if (inodeAt(manifestOf(pod))?.data !== text) put(manifestOf(pod), { inode: inodeOf(text) })
     }
   }
 
@@ -596,7 +686,7 @@ export function createMachine() {
   function podOf(pod: StaticPod) {
     const text = inodeAt(manifestOf(pod))?.data ?? ''
     const uid = /uid: (\w+)/.exec(text)?.[1] ?? ''
-    const proc = [...procs.values()].find(({ comm }) => comm === pod)
+    const proc = [...procs.values()].find(({ comm }) => comm === commOf(pod))
     return {
       uid,
       image: /image: (\S+)/.exec(text)?.[1] ?? '',
@@ -613,7 +703,7 @@ export function createMachine() {
   }
 
   /** The kubelet ends the old pod first, then it pulls the image of the new one. */
-  function syncPods(own: number, behaviour: Program['behaviour']): void {
+  function syncPods(own: number): void {
     if (!procs.has(own)) return
     for (const pod of state.pods) {
       const { uid, image, proc, fits } = podOf(pod)
@@ -621,15 +711,19 @@ export function createMachine() {
       if (proc !== undefined) procs.delete(proc.pid)
       if (!state.images.has(image)) {
         if (!state.missing.includes(image)) later(state.pullMs, () => state.images.add(image))
-      } else if (pod === 'kube-apiserver' && behaviour === 'bad flag') {
-        const line = '2025-07-16T10:00:00.123456789Z stderr F Error: unknown flag: --old-flag\n'
-        put(`/var/log/pods/kube-system_${pod}-node-1_${uid}/${pod}/0.log`, { inode: inodeOf(line) })
+      } else if (
+        state.broken.includes(pod) ||
+        inodeAt(manifestOf(pod))?.data.includes('--old-flag')
+      ) {
+        put(`/var/log/pods/kube-system_${pod}-node-1_${uid}/${pod}/0.log`, {
+          inode: inodeOf(REJECTED_FLAG),
+        })
       } else {
         // The kubelet mounts this file into each container.
         const mountinfo = `812 790 8:2 /var/lib/kubelet/pods/${uid}/containers/${pod}/1a2b3c4d /dev/termination-log rw - ext4 /dev/sda2 rw\n`
         addProcess({
           parent: 1,
-          comm: pod,
+          comm: commOf(pod),
           exe: `/usr/local/bin/${pod}`,
           cmdline: `${pod}\0`,
           mountinfo,
@@ -638,13 +732,14 @@ export function createMachine() {
         })
       }
     }
-    later(1000, () => syncPods(own, behaviour))
+    later(1000, () => syncPods(own))
   }
 
   /** Returns the image of a static pod that answers. */
   function answering(pod: StaticPod): string | undefined {
     const { proc, fits, image } = podOf(pod)
     if (proc === undefined || (ticks() - proc.startTicks) * 10 < POD_MS) return undefined
+    if (state.unresponsive.includes(pod)) return undefined
     if (pod === 'kube-apiserver' && state.pods.includes('etcd') && answering('etcd') === undefined)
       return undefined
     return fits ? image : 'of the old manifest'
@@ -734,6 +829,7 @@ export function createMachine() {
         known.effect?.()
         return { code: known.code, stdout: known.stdout, stderr: known.stderr ?? '' }
       }
+      if (command[1] === 'etcd-snapshot') return { code: 0, stdout: '', stderr: '' }
       if (text.startsWith(`${RKE2_DATA}/bin/crictl --config ${RKE2_DATA}/agent/etc/crictl.yaml `))
         return crictl(command, timeoutMs)
       if (text.startsWith(`${RKE2_DATA}/bin/kubectl get --raw=/readyz `)) {
@@ -770,10 +866,10 @@ export function createMachine() {
         // RKE2 exits with an error when it is stopped.
         const active = state.stopped
           ? 'failed'
-          : service?.pid === undefined
+          : service?.pid === undefined || (state.unitType === 'notify' && ready !== service.pid)
             ? 'activating'
             : 'active'
-        const stdout = `Restart=always\nRestartUSec=5s\nActiveState=${active}\nJob=\nStartLimitIntervalUSec=10s\nStartLimitBurst=5\n`
+        const stdout = `Type=${state.unitType}\nRestart=always\nRestartUSec=5s\nActiveState=${active}\nJob=\nStartLimitIntervalUSec=10s\nStartLimitBurst=5\n`
         return { code: 0, stdout, stderr: '' }
       }
       if (text.startsWith('systemctl reset-failed')) return { code: 0, stdout: '', stderr: '' }
@@ -797,6 +893,10 @@ export function createMachine() {
       }
     },
     httpStatus: async (url) => {
+      if (/:1025[6-9]\//.test(url)) {
+        const pod = state.pods.filter(isLate).find((name) => LATE_PROBES[name] === url)
+        return pod !== undefined && answering(pod) !== undefined ? 200 : undefined
+      }
       if (url.includes(':2381/')) {
         return url === 'http://127.0.0.1:2381/health?serializable=true' &&
           answering('etcd') !== undefined
@@ -807,6 +907,11 @@ export function createMachine() {
       if (behaviour === 'orphan') return 200 // The old release's kubelet is still running.
       if (kubelet === undefined || !procs.has(kubelet)) return undefined
       return behaviour === 'mute' ? 500 : 200
+    },
+    async callGrpc(call) {
+      alive()
+      if (state.grpc === undefined) throw failure('ECONNREFUSED')
+      return await state.grpc(call)
     },
     accepts: async () => false,
     leaveMessage: (text) => void state.messages.push(text),
@@ -859,6 +964,7 @@ export function createMachine() {
     adopt(spec: ServiceSpec, pid: number, kubeletPid: number): void {
       service = { ...spec, pid, starts: 1 }
       kubelet = kubeletPid
+      ready = pid
     },
     /** Only the payload's process was killed; the machine keeps running. */
     revive(): void {
