@@ -93,6 +93,8 @@ export function payloadOptions(
     rollback: !flag('no-rollback'),
     standby: !flag('no-standby'),
     snapshot: oneOf('snapshot', text('snapshot') ?? 'on', ['on', 'off'] as const) === 'on',
+    quorumCheck: !flag('no-quorum-check'),
+    quorumWaitMs: time('quorum-wait', DEFAULTS.quorumWaitMs),
     stableMs: time('stable', DEFAULTS.stableMs),
     timeoutMs: time('timeout', DEFAULTS.timeoutMs),
     maxWaitMs: time('max-wait', DEFAULTS.maxWaitMs),

@@ -1,17 +1,31 @@
 /**
  * One observation of a service that is starting: how far it has come, and what is still missing.
  */
-import { findServiceOf } from './find-service.ts'
+import type { Baseline } from './baseline.ts'
+import { findServiceOf, type Service } from './find-service.ts'
 import type { Host } from './host.ts'
-import { identityOf, listProcesses } from './processes.ts'
+import type { Journal } from './journal.ts'
+import { identityOf, listProcesses, type Process } from './processes.ts'
 import { childrenOf } from './restart.ts'
 import { runsInstalledBinary } from './running-binary.ts'
-import { podResponds, staticPodProcess, type StaticPod } from './static-pods.ts'
+import {
+  hasManifest,
+  LATE_PODS,
+  lagsBehindApiServer,
+  podResponds,
+  STATIC_PODS,
+  staticPodProcess,
+  type StaticPod,
+} from './static-pods.ts'
+import { hasReportedReady, isUnitActive } from './unit-state.ts'
 
 export interface Expected {
   readonly binary: string
   readonly dataDir: string
-  /** Static pods that must run as in their manifests, and answer. */
+  readonly phase?: Journal['phase']
+  /** Its static pods must run as in their manifests, and answer. */
+  readonly baseline?: Baseline | undefined
+  /** The pods to verify when no baseline was recorded. */
   readonly staticPods?: readonly StaticPod[] | undefined
   /** Identity (pid/start) of the old process, which does not count. */
   readonly before: string | undefined
@@ -34,7 +48,15 @@ export interface Observation {
   readonly problem: string
   /** The static pod that is missing. */
   readonly pod?: StaticPod
+  /**
+   * Pods whose manifest is missing or has another release's image, although nothing else is wrong.
+   * Either RKE2 is about to write it, or the configuration wants it so.
+   */
+  readonly unsettled?: readonly StaticPod[]
 }
+
+/** The checks up to a responding kubelet. */
+export const SERVICE_CHECKS = 4
 
 const KUBELET_PORT = 10250
 const HEALTH = ['http://127.0.0.1:10248/healthz', 'http://[::1]:10248/healthz']
@@ -45,7 +67,7 @@ export async function observe(
   expected: Expected,
   known: Map<string, boolean>,
 ): Promise<Observation> {
-  const { binary, before, dataDir, staticPods = [] } = expected
+  const { binary, before } = expected
   const service = findServiceOf(host, binary)
   if (service === undefined)
     return {
@@ -82,17 +104,60 @@ export async function observe(
     return incomplete(2, `process ${pid} has not started the kubelet yet`)
   if (!(await kubeletResponds(host))) return incomplete(3, 'the kubelet is not responding yet')
   const identities = [identity, kubelet === undefined ? '' : identityOf(kubelet)]
-  let passed = 4
-  for (const pod of staticPods) {
-    const process = staticPodProcess(host.machine, dataDir, pod, processes)
+  return await observeComponents(host, expected, service, processes, identities)
+}
+
+/** Observes what starts after the kubelet. */
+async function observeComponents(
+  host: Host,
+  { dataDir, phase, baseline, staticPods = [] }: Expected,
+  service: Service,
+  processes: readonly Process[],
+  serviceIdentities: readonly string[],
+): Promise<Observation> {
+  const { machine } = host
+  const required: readonly string[] = baseline?.pods ?? staticPods
+  const release = phase === 'roll-back' ? 'restored' : 'new'
+  const identities = [...serviceIdentities]
+  const unsettled: StaticPod[] = []
+  let checksPassed = SERVICE_CHECKS
+  const observation = (problem: string): Observation => ({
+    old: false,
+    identities: identities.join(' '),
+    checksPassed,
+    problem,
+  })
+  const failureOf = async (pod: StaticPod): Promise<Observation | undefined> => {
+    const process = staticPodProcess(machine, dataDir, pod, processes)
     if (process === undefined)
-      return { ...incomplete(passed, `the new ${pod} pod is not running`), pod }
+      return { ...observation(`the ${release} ${pod} pod is not running`), pod }
+    checksPassed++
     if (!(await podResponds(host, dataDir, pod)))
-      return { ...incomplete(passed + 1, `the new ${pod} pod is not responding`), pod }
+      return { ...observation(`the ${release} ${pod} pod is not responding`), pod }
+    checksPassed++
     identities.push(identityOf(process))
-    passed += 2
+    return undefined
   }
-  return { old: false, identities: identities.join(' '), checksPassed: passed, problem: '' }
+  for (const pod of STATIC_PODS.filter((name) => required.includes(name))) {
+    // RKE2 does not become ready without one of these, unless it is disabled.
+    if (!hasManifest(machine, dataDir, pod) && (await hasReportedReady(host, service))) continue
+    const failure = await failureOf(pod)
+    if (failure !== undefined) return failure
+  }
+  if (baseline?.unitActive === true) {
+    if (!(await isUnitActive(host, service)))
+      return observation('the systemd unit is not active yet')
+    checksPassed++
+  }
+  for (const pod of LATE_PODS.filter((name) => required.includes(name))) {
+    // At its start, RKE2 removes the manifests of disabled components (pkg/rke2/rke2_linux.go), and
+    // always that of kube-proxy, which it writes again unless a server says that it is disabled.
+    const isMissing = !hasManifest(machine, dataDir, pod)
+    if (isMissing || lagsBehindApiServer(machine, dataDir, pod)) unsettled.push(pod)
+    const failure = isMissing ? undefined : await failureOf(pod)
+    if (failure !== undefined) return failure
+  }
+  return { ...observation(''), unsettled }
 }
 
 async function kubeletResponds(host: Host): Promise<boolean> {

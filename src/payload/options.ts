@@ -19,8 +19,12 @@ export interface PayloadOptions {
   readonly rollback: boolean
   /** Start a standby before the binary is replaced. */
   readonly standby: boolean
-  /** `prepare` takes an etcd snapshot on servers. */
+  /** `prepare` takes an etcd snapshot, and `upgrade` backs up SQLite. */
   readonly snapshot: boolean
+  /** Ask etcd before the restart whether it keeps its quorum. */
+  readonly quorumCheck: boolean
+  /** How long to wait for enough healthy etcd members. Default 2 min. */
+  readonly quorumWaitMs: number
   /** How long the service must stay healthy. Default 10 s. */
   readonly stableMs: number
   /**
@@ -61,6 +65,8 @@ export const DEFAULTS: PayloadOptions = {
   rollback: true,
   standby: true,
   snapshot: true,
+  quorumCheck: true,
+  quorumWaitMs: 120_000,
   stableMs: 10_000,
   timeoutMs: 240_000,
   maxWaitMs: 900_000,

@@ -30,6 +30,7 @@ export const EXIT_CODES = {
   WritableByOthers: 32,
   ManualIntervention: 33,
   CgroupV1: 34,
+  EtcdQuorum: 35,
 } as const
 
 export type Reason = keyof typeof EXIT_CODES
@@ -37,7 +38,13 @@ export type Reason = keyof typeof EXIT_CODES
 /**
  * After these, a new pod with the same release may succeed. All others need manual action first.
  */
-export const RETRYABLE: readonly Reason[] = ['Failed', 'Busy', 'Interrupted', 'NotRunning']
+export const RETRYABLE: readonly Reason[] = [
+  'Failed',
+  'Busy',
+  'Interrupted',
+  'NotRunning',
+  'EtcdQuorum',
+]
 
 /** Ends the payload; `runPayload` turns it into the result and the exit code. */
 export class Refusal extends Error {

@@ -32,6 +32,15 @@ const POLLING = new RegExp(
   ].join('|'),
 )
 
+/**
+ * What a good start logs too, such as one line for each image and tag: the level `info` and below
+ * of logrus, zap and klog.
+ */
+const INFORMATION =
+  /^(?:time="[^"]*" )?level=(?:info|debug)\b|^\{"level":"(?:info|debug)"|^(?:INFO|DEBU)\[|^I\d{4} /
+/** RKE2 and K3s log some failures at the level `info`. */
+const TROUBLE = /\b(?:failed|unable|cannot|error)[ :]/i
+
 /** K3s, pkg/cli/server/server.go and pkg/cli/agent/agent.go. */
 const STARTING = /Starting (?:rke2|k3s) (?:agent )?(v[^\s"]+)/
 
@@ -67,7 +76,9 @@ export async function serviceLog(
 }
 
 function selectLines(log: string): string {
-  const lines = ofLastRelease(log.split('\n').filter((line) => line.trim() !== ''))
+  const all = ofLastRelease(log.split('\n').filter((line) => line.trim() !== ''))
+  // The last line says how far a service has come that hangs without an error.
+  const lines = all.filter((line, index) => !isRoutine(line) || index === all.length - 1)
   const withoutPolling = lines.filter((line) => severityOf(line) === 'fatal' || !POLLING.test(line))
   // Without an error, what the service waits for is the best hint: such a line may end with "this
   // server is not a member of the etcd cluster".
@@ -76,6 +87,9 @@ function selectLines(log: string): string {
     : lines
   return excerptOf(collapseRepeats(useful).join('\n'), LIMITS)
 }
+
+const isRoutine = (line: string): boolean =>
+  INFORMATION.test(line) && ![STARTING, POLLING, TROUBLE].some((pattern) => pattern.test(line))
 
 /**
  * Drops what an earlier release logged, such as the errors of its shutdown. All starts of the last

@@ -1,16 +1,31 @@
 /**
- * RKE2 runs etcd and the API server as static pods. Their containers survive a restart of the
- * service. The new kubelet replaces them only after it has reported its version, and much later
+ * RKE2 runs the control plane and kube-proxy as static pods. Their containers survive a restart of
+ * the service. The new kubelet replaces them only after it has reported its version, and much later
  * when it has to pull their images.
  */
+import * as z from 'zod'
 import type { Distribution } from '../api/version.ts'
 import { messageOf } from '../base/errors.ts'
+import { severityOf, shortenLine } from '../base/log-excerpt.ts'
 import type { Role } from './find-service.ts'
 import type { Host, MachineFiles } from './host.ts'
 import type { Process } from './processes.ts'
+import { readYamlEntries } from './yaml-file.ts'
 
+/** The pods that RKE2 starts first. Stored journals and fingerprints depend on this exact list. */
 export const STATIC_PODS = ['etcd', 'kube-apiserver'] as const
-export type StaticPod = (typeof STATIC_PODS)[number]
+/**
+ * RKE2 writes their manifests once the API server is ready, which it notices up to a minute late
+ * (RKE2, pkg/executor/staticpod/staticpod.go).
+ */
+export const LATE_PODS = [
+  'kube-controller-manager',
+  'kube-scheduler',
+  'cloud-controller-manager',
+  'kube-proxy',
+] as const
+type EarlyPod = (typeof STATIC_PODS)[number]
+export type StaticPod = EarlyPod | (typeof LATE_PODS)[number]
 
 const ETCD_HEALTH = [
   'http://127.0.0.1:2381/health?serializable=true',
@@ -19,9 +34,25 @@ const ETCD_HEALTH = [
 const KUBECTL_MS = 5000
 const POD_LOGS = '/var/log/pods'
 const MAX_CAUSE = 300
+/** The usage text that follows a rejected flag can have 100 kB. */
+const LOG_BYTES = 256 * 1024
+/** The kernel truncates process names. */
+const MAX_COMM = 15
+
+const httpGet = z.object({
+  scheme: z.string().optional(),
+  port: z.number(),
+  path: z.string().startsWith('/'),
+})
+const probedSpec = z.object({
+  containers: z.array(z.object({ livenessProbe: z.object({ httpGet }) })),
+})
 
 export const manifestOf = (dataDir: string, pod: string): string =>
   `${dataDir}/agent/pod-manifests/${pod}.yaml`
+
+export const hasManifest = (machine: MachineFiles, dataDir: string, pod: StaticPod): boolean =>
+  machine.stat(manifestOf(dataDir, pod)) !== undefined
 
 interface Installation {
   readonly distribution: Distribution
@@ -29,13 +60,13 @@ interface Installation {
   readonly dataDir: string
 }
 
-/** Returns the static pods of this machine: a server may have only etcd, or only the API server. */
+/** Returns those of `STATIC_PODS` that this machine has: a server may have only one of them. */
 export function staticPodsOf(
   machine: MachineFiles,
   { distribution, role, dataDir }: Installation,
-): StaticPod[] {
+): EarlyPod[] {
   if (distribution !== 'rke2' || role !== 'server') return []
-  return STATIC_PODS.filter((pod) => machine.stat(manifestOf(dataDir, pod)) !== undefined)
+  return STATIC_PODS.filter((pod) => hasManifest(machine, dataDir, pod))
 }
 
 /**
@@ -56,7 +87,8 @@ export function staticPodProcess(
   const folder = `/pods/${uidOf(manifest)}`
   return processes.find(
     ({ comm, pid }) =>
-      comm === pod && (machine.text(`/proc/${pid}/mountinfo`) ?? '').includes(folder),
+      comm === pod.slice(0, MAX_COMM) &&
+      (machine.text(`/proc/${pid}/mountinfo`) ?? '').includes(folder),
   )
 }
 
@@ -64,14 +96,44 @@ export function staticPodProcess(
 export const imageOf = (machine: MachineFiles, dataDir: string, pod: StaticPod): string =>
   /image: *"?([^\s"]+)/.exec(machine.text(manifestOf(dataDir, pod)) ?? '')?.[1] ?? ''
 
+/**
+ * Returns true when the manifest names another tag of the API server's image. Either RKE2 has not
+ * rewritten it yet, or the configuration selects that image. The file's age does not tell, because
+ * RKE2 leaves an unchanged manifest alone.
+ */
+export function lagsBehindApiServer(
+  machine: MachineFiles,
+  dataDir: string,
+  pod: StaticPod,
+): boolean {
+  const own = imageOf(machine, dataDir, pod)
+  const apiServer = imageOf(machine, dataDir, 'kube-apiserver')
+  return own !== apiServer && withoutTag(own) === withoutTag(apiServer)
+}
+
+const withoutTag = (image: string): string => image.replace(/:[^:/]+$/, '')
+
 const uidOf = (manifest: string): string => /^ {2}uid: "?([0-9a-f]+)/m.exec(manifest)?.[1] ?? ''
 
 /** Makes the same request as the pod's own probes. The API server rejects anonymous requests. */
 export async function podResponds(host: Host, dataDir: string, pod: StaticPod): Promise<boolean> {
-  if (pod === 'etcd') {
-    for (const url of ETCD_HEALTH) if ((await host.httpStatus(url)) === 200) return true
-    return false
-  }
+  if (pod === 'kube-apiserver') return await apiServerResponds(host, dataDir)
+  const urls = pod === 'etcd' ? ETCD_HEALTH : livenessUrls(host.machine, dataDir, pod)
+  for (const url of urls) if ((await host.httpStatus(url)) === 200) return true
+  return urls.length === 0
+}
+
+/** The paths differ between releases. Returns none for a pod without an HTTP probe. */
+function livenessUrls(machine: MachineFiles, dataDir: string, pod: StaticPod): readonly string[] {
+  const spec = new Map(readYamlEntries(machine, manifestOf(dataDir, pod))).get('spec')
+  const container = probedSpec.safeParse(spec).data?.containers[0]
+  if (container === undefined) return []
+  const { scheme, port, path } = container.livenessProbe.httpGet
+  const protocol = scheme === 'HTTPS' ? 'https' : 'http'
+  return ['127.0.0.1', '[::1]'].map((address) => `${protocol}://${address}:${port}${path}`)
+}
+
+async function apiServerResponds(host: Host, dataDir: string): Promise<boolean> {
   const tls = `${dataDir}/server/tls`
   const command = [
     `${dataDir}/bin/kubectl`,
@@ -93,21 +155,34 @@ export const wasStarted = (machine: MachineFiles, dataDir: string, pod: StaticPo
   lastLogOf(machine, dataDir, pod) !== undefined
 
 /**
- * Returns the last line that the pod's container has logged, or which image was not started. Never
+ * Returns the error that the pod's container has logged, or which image was not started. Never
  * throws.
  */
 export function failureCauseOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string {
   try {
-    if (machine.stat(manifestOf(dataDir, pod)) === undefined)
+    if (!hasManifest(machine, dataDir, pod))
       return `RKE2 has not written ${manifestOf(dataDir, pod)}`
     const log = lastLogOf(machine, dataDir, pod)
     if (log === undefined)
       return `no container with image ${imageOf(machine, dataDir, pod)} has been started`
-    const line = (machine.tail(log, MAX_CAUSE * 4) ?? '').trimEnd().split('\n').at(-1) ?? ''
-    return line.replace(/^\S+ (?:stdout|stderr) [FP] /, '').slice(0, MAX_CAUSE)
+    return shortenLine(errorLineOf(machine.tail(log, LOG_BYTES) ?? ''), MAX_CAUSE)
   } catch (error) {
     return `cannot read the pod's log: ${messageOf(error)}`
   }
+}
+
+/** The last line is the last choice, because usage text or a stack trace may follow the error. */
+function errorLineOf(log: string): string {
+  const lines = log
+    .split('\n')
+    .map((line) => line.replace(/^\S+ (?:stdout|stderr) [FP] /, ''))
+    .filter((line) => line.trim() !== '')
+  return (
+    lines.findLast((line) => severityOf(line) === 'fatal') ??
+    lines.findLast((line) => severityOf(line) === 'error') ??
+    lines.at(-1) ??
+    'its log is empty'
+  )
 }
 
 function lastLogOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string | undefined {

@@ -6,6 +6,7 @@ import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { currentJournal } from './current-journal.ts'
 import { datastoreChange } from './datastore.ts'
+import { quorumRefusal, quorumRisk } from './etcd-quorum.ts'
 import { findServiceOf } from './find-service.ts'
 import type { Host } from './host.ts'
 import { interventionIn } from './intervention.ts'
@@ -19,7 +20,8 @@ import { rollBack } from './rollback.ts'
 import { runsInstalledBinary } from './running-binary.ts'
 import { removeRuntimeArchive } from './runtime-archive.ts'
 import { serviceLog } from './service-log.ts'
-import { restoreCommand } from './manual-rollback.ts'
+import { undoSwap } from './undo-swap.ts'
+import { INSTRUCTIONS_FILE, restoreCommand } from './manual-rollback.ts'
 
 const MAX_TRIES = 5
 const RETRY_MS = 2000
@@ -48,12 +50,13 @@ export async function supervise(host: Host, run: Run, journal: Journal): Promise
 
 async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Journal> {
   await requireNoIntervention(host, run, found)
-  if (found.phase === 'roll-back') return await rollBack(host, run, found, '')
+  if (found.phase === 'roll-back') return await rollBack(host, run, found, found.log ?? '')
   const service = findServiceOf(host, found.binary)
   const before =
     service === undefined || (await runsInstalledBinary(host, service))
       ? undefined
       : identityOf(service.main)
+  if (before !== undefined) await requireQuorum(host, run, found)
   const now = formatTime(host.clock.wall())
   const needsRestart = before !== undefined || service === undefined
   // The new program may have run since an earlier restart, and written to the datastore.
@@ -98,6 +101,16 @@ export function verifyNewRelease(
   )
 }
 
+/** Does not wait, because the new binary is in place. The next pod waits before it swaps again. */
+async function requireQuorum(host: Host, run: Run, journal: Journal): Promise<void> {
+  const risk = await quorumRisk(host, run, journal)
+  if (risk === undefined) return
+  run.say(risk)
+  if (await undoSwap(host, run, journal)) throw quorumRefusal(risk)
+  // The supervisor starts the new release anyway, so the next try has to verify it.
+  throw new Error('the service exited during the quorum check')
+}
+
 /**
  * An operator who is restoring the machine must not see the service restarted or the binary
  * changed.
@@ -125,7 +138,7 @@ async function fail(
   const why = `${journal.to.version} failed to start: ${problem}`
   run.say(why)
   if (journal.from.sha256 === '' || !run.options.rollback) {
-    recordFailure(host, run, { ...journal, why }, 'NotProven')
+    recordFailure(host, run, { ...journal, why, log }, 'NotProven')
     const reason =
       journal.from.sha256 === ''
         ? 'the upgrade was not rolled back because the previous version is unknown'
@@ -134,10 +147,10 @@ async function fail(
   }
   const touched = datastoreChange(machine, journal, goneAt)
   if (touched === undefined)
-    return await rollBack(host, run, { ...journal, phase: 'roll-back', why }, log)
+    return await rollBack(host, run, { ...journal, phase: 'roll-back', why, log }, log)
   const wayBack = restoreCommand(machine, journal)
-  recordFailure(host, run, { ...journal, why, wayBack }, 'DatastoreTouched')
+  recordFailure(host, run, { ...journal, why, log, wayBack }, 'DatastoreTouched')
   // Long messages are truncated where they are displayed, but the end of the log is not.
-  const message = `${why}; cannot roll back automatically because ${touched}. To roll back manually: ${wayBack}`
+  const message = `${why}; cannot roll back automatically because ${touched}. To roll back manually, follow ${INSTRUCTIONS_FILE} on the machine`
   throw new Refusal('DatastoreTouched', message, `${log}\nto roll back manually: ${wayBack}`)
 }

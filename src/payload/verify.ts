@@ -5,7 +5,7 @@
 import { messageOf } from '../base/errors.ts'
 import type { Host } from './host.ts'
 import { replacementDetector } from './intervention.ts'
-import { type Expected, type Observation, observe } from './observe.ts'
+import { type Expected, type Observation, observe, SERVICE_CHECKS } from './observe.ts'
 import type { PayloadOptions } from './options.ts'
 import { progressDetector } from './progress.ts'
 import { failureCauseOf } from './static-pods.ts'
@@ -31,10 +31,19 @@ export interface Verification {
 /** Short enough to see most processes that exit at once. */
 const POLL_MS = 200
 /**
- * Used while nothing is missing, because each probe of the API server starts a program. A restart
- * between two polls is still noticed, because the new process has a different identity.
+ * Used once the kubelet responds, because asking the API server or systemd starts a program. A
+ * restart between two polls is still noticed, because the new process has a different identity.
  */
-const STABLE_POLL_MS = 1000
+const SLOW_POLL_MS = 1000
+/**
+ * How long an otherwise healthy RKE2 gets to write a manifest, before the configuration counts as
+ * the reason. It has needed up to 75 s after the API server was ready. The configuration itself
+ * cannot tell: agents learn it from the servers, and scripts can add arguments.
+ */
+const SETTLE_MS = 120_000
+
+const settleMsOf = ({ unsettled = [] }: Observation): number =>
+  unsettled.length === 0 ? 0 : SETTLE_MS
 
 /**
  * Rejects only when the signal aborts. An observation that fails is repeated: only `maxWaitMs`
@@ -66,7 +75,14 @@ export async function verifyService(
       problem = seen.problem
       goneAt = seen.old ? undefined : (goneAt ?? clock.wall())
       const verdict = verdictOn(seen)
+      if (verdict?.ok === true)
+        for (const pod of seen.unsettled ?? [])
+          say(
+            `RKE2 has not updated the ${pod} pod; assuming that the configuration disables it or sets its image`,
+          )
       if (verdict !== undefined) return { ...verdict, goneAt }
+      // Waiting for a manifest must not use up the time that its pod has to start.
+      if (settleMsOf(seen) > 0) progressAt += clock.mono() - observedAt
       if (hasProgressed(seen)) progressAt = clock.mono()
     } catch (error) {
       problem = `cannot inspect the machine: ${messageOf(error)}`
@@ -89,7 +105,8 @@ export async function verifyService(
         goneAt,
       }
     }
-    await clock.sleep(problem === '' ? STABLE_POLL_MS : POLL_MS, signal)
+    const isKubeletUp = seen !== undefined && seen.checksPassed >= SERVICE_CHECKS
+    await clock.sleep(isKubeletUp ? SLOW_POLL_MS : POLL_MS, signal)
   }
 }
 
@@ -116,12 +133,14 @@ function healthTracker(
   let firstAt: number | undefined
   let crashes = 0
   let stable: { readonly identities: string; readonly since: number } | undefined
-  return ({ identities, problem }) => {
+  return (seen) => {
+    const { identities, problem } = seen
     const now = clock.mono()
     // Service and kubelet together: a service that keeps restarting its kubelet is not stable.
     if (problem !== '') stable = undefined
     else if (stable?.identities !== identities) stable = { identities, since: now }
-    if (stable !== undefined && now - stable.since >= stableMs) return { ok: true, problem: '' }
+    if (stable !== undefined && now - stable.since >= Math.max(stableMs, settleMsOf(seen)))
+      return { ok: true, problem: '' }
     const ended = known.size - (known.has(identities.split(' ')[0] ?? '') ? 1 : 0)
     if (known.size > 0) firstAt ??= now
     // Count only when a process has ended, because the current one may still become stable.

@@ -68,3 +68,19 @@ test('a panic is reported although a long stack trace follows it', async () => {
   expect(lines[0]).toBe('panic: assignment to entry in nil map')
   expect(lines.filter((line) => !/^panic: |^example\.org\/p+\.Run\(\)/.test(line))).toEqual([])
 })
+
+test('what a good start logs too is left out, except for the last line', async () => {
+  const routine = [
+    logged(1, 'info', 'Tagged docker.io/rancher/hardened-etcd:v3.6.7'),
+    logged(2, 'info', 'Imported images from /images/core.tar in 2s'),
+    'INFO[0003] Running kubelet --fail-swap-on=false',
+    'I0101 00:00:04.000000 1 shared_informer.go:356] Caches are synced',
+    '{"level":"info","msg":"serving client traffic"}',
+  ]
+  const kept = [
+    logged(5, 'warning', 'Unknown flag --old found in config.yaml'),
+    logged(6, 'info', 'Failed to set annotations on node s1'),
+    logged(7, 'info', 'Pulling image docker.io/rancher/hardened-kubernetes:v1.34.3'),
+  ]
+  expect(await excerpt([...routine, ...kept])).toEqual(kept)
+})

@@ -42,7 +42,12 @@ export const PAYLOAD: Omit<Command, 'load'> = {
     ),
     flag(
       '--snapshot on|off',
-      'Whether the "prepare" command takes an etcd snapshot. Defaults to on.',
+      'Whether the "prepare" command takes an etcd snapshot, and "upgrade" backs up SQLite. Defaults to on.',
+    ),
+    flag('--no-quorum-check', 'Restart an etcd member even if etcd would lose its quorum.'),
+    flag(
+      '--quorum-wait TIME',
+      'How long to wait until enough other etcd members are healthy for this one to restart. Defaults to 2m.',
     ),
     flag(
       '--stable TIME',
