@@ -4,11 +4,11 @@
  */
 import type { Host } from './host.ts'
 import type { Run } from './options.ts'
+import { podResponds } from './pod-probes.ts'
 import { listProcesses, startedAt } from './processes.ts'
 import {
   hasManifest,
   LATE_PODS,
-  podResponds,
   STATIC_PODS,
   type StaticPod,
   staticPodProcess,

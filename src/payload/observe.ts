@@ -5,6 +5,7 @@ import type { Baseline } from './baseline.ts'
 import { findServiceOf, type Service } from './find-service.ts'
 import type { Host } from './host.ts'
 import type { Journal } from './journal.ts'
+import { podResponds } from './pod-probes.ts'
 import { identityOf, listProcesses, type Process } from './processes.ts'
 import { childrenOf } from './restart.ts'
 import { runsInstalledBinary } from './running-binary.ts'
@@ -12,7 +13,6 @@ import {
   hasManifest,
   LATE_PODS,
   lagsBehindApiServer,
-  podResponds,
   STATIC_PODS,
   staticPodProcess,
   type StaticPod,

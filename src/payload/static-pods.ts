@@ -3,14 +3,12 @@
  * the service. The new kubelet replaces them only after it has reported its version, and much later
  * when it has to pull their images.
  */
-import * as z from 'zod'
 import type { Distribution } from '../api/version.ts'
 import { messageOf } from '../base/errors.ts'
 import { severityOf, shortenLine } from '../base/log-excerpt.ts'
 import type { Role } from './find-service.ts'
-import type { Host, MachineFiles } from './host.ts'
+import type { MachineFiles } from './host.ts'
 import type { Process } from './processes.ts'
-import { readYamlEntries } from './yaml-file.ts'
 
 /** The pods that RKE2 starts first. Stored journals and fingerprints depend on this exact list. */
 export const STATIC_PODS = ['etcd', 'kube-apiserver'] as const
@@ -27,26 +25,12 @@ export const LATE_PODS = [
 type EarlyPod = (typeof STATIC_PODS)[number]
 export type StaticPod = EarlyPod | (typeof LATE_PODS)[number]
 
-const ETCD_HEALTH = [
-  'http://127.0.0.1:2381/health?serializable=true',
-  'http://[::1]:2381/health?serializable=true',
-]
-const KUBECTL_MS = 5000
 const POD_LOGS = '/var/log/pods'
 const MAX_CAUSE = 300
 /** The usage text that follows a rejected flag can have 100 kB. */
 const LOG_BYTES = 256 * 1024
 /** The kernel truncates process names. */
 const MAX_COMM = 15
-
-const httpGet = z.object({
-  scheme: z.string().optional(),
-  port: z.number(),
-  path: z.string().startsWith('/'),
-})
-const probedSpec = z.object({
-  containers: z.array(z.object({ livenessProbe: z.object({ httpGet }) })),
-})
 
 export const manifestOf = (dataDir: string, pod: string): string =>
   `${dataDir}/agent/pod-manifests/${pod}.yaml`
@@ -114,38 +98,6 @@ export function lagsBehindApiServer(
 const withoutTag = (image: string): string => image.replace(/:[^:/]+$/, '')
 
 const uidOf = (manifest: string): string => /^ {2}uid: "?([0-9a-f]+)/m.exec(manifest)?.[1] ?? ''
-
-/** Makes the same request as the pod's own probes. The API server rejects anonymous requests. */
-export async function podResponds(host: Host, dataDir: string, pod: StaticPod): Promise<boolean> {
-  if (pod === 'kube-apiserver') return await apiServerResponds(host, dataDir)
-  const urls = pod === 'etcd' ? ETCD_HEALTH : livenessUrls(host.machine, dataDir, pod)
-  for (const url of urls) if ((await host.httpStatus(url)) === 200) return true
-  return urls.length === 0
-}
-
-/** The paths differ between releases. Returns none for a pod without an HTTP probe. */
-function livenessUrls(machine: MachineFiles, dataDir: string, pod: StaticPod): readonly string[] {
-  const spec = new Map(readYamlEntries(machine, manifestOf(dataDir, pod))).get('spec')
-  const container = probedSpec.safeParse(spec).data?.containers[0]
-  if (container === undefined) return []
-  const { scheme, port, path } = container.livenessProbe.httpGet
-  const protocol = scheme === 'HTTPS' ? 'https' : 'http'
-  return ['127.0.0.1', '[::1]'].map((address) => `${protocol}://${address}:${port}${path}`)
-}
-
-async function apiServerResponds(host: Host, dataDir: string): Promise<boolean> {
-  const tls = `${dataDir}/server/tls`
-  const command = [
-    `${dataDir}/bin/kubectl`,
-    'get',
-    '--raw=/readyz',
-    '--server=https://localhost:6443',
-    `--certificate-authority=${tls}/server-ca.crt`,
-    `--client-certificate=${tls}/client-kube-apiserver.crt`,
-    `--client-key=${tls}/client-kube-apiserver.key`,
-  ]
-  return (await host.runOnMachine(command, KUBECTL_MS)).code === 0
-}
 
 /**
  * Returns true when a container of the pod that the manifest describes has been started, even if it
