@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto'
 import { includesEtcd36 } from '../api/etcd-version.ts'
 import { minorsBetween, parseVersion } from '../api/version.ts'
+import { type Datastore, findDatastore } from './find-datastore.ts'
 import type { MachineFiles } from './host.ts'
 import type { Journal } from './journal.ts'
 import { manifestOf } from './static-pods.ts'
@@ -53,14 +54,17 @@ export function datastoreChange(
       ? `${to.version} includes etcd 3.6, which has already written to the cluster's datastore`
       : undefined
   }
-  if (journal.externalDatastore)
+  const storage = datastoreOf(machine, journal)
+  if (storage.kind === 'External')
     return `${to.version} may already have written to the external datastore`
-  if (!hasLocalDatastore(machine, dataDir))
+  if (storage.kind !== 'Etcd' && storage.kind !== 'SQLite')
     return `${to.version} may already have written to the cluster's datastore, which is not on this machine`
-  const files = ['state.db', 'state.db-wal'].map(
-    (name) => machine.stat(`${dataDir}/server/db/${name}`)?.modifiedAt ?? 0,
+  const files = storage.kind === 'SQLite' ? [storage.file, `${storage.file}-wal`] : []
+  // With a new `cluster-init` in its configuration, K3s moves from SQLite to etcd when it starts.
+  const written = Math.max(
+    ...files.map((file) => machine.stat(file)?.modifiedAt ?? 0),
+    etcdWrittenAt(machine, dataDir),
   )
-  const written = Math.max(...files, etcdWrittenAt(machine, dataDir))
   return written >= goneAt
     ? `${to.version} has already written to the cluster's datastore`
     : undefined
@@ -73,14 +77,23 @@ function etcdWrittenAt(machine: MachineFiles, dataDir: string): number {
   return Math.max(...files.map((name) => machine.stat(`${member}/${name}`)?.modifiedAt ?? 0))
 }
 
-/**
- * Returns false when the datastore is on other servers, or external and configured where the
- * payload cannot look (such as a script).
- */
-export function hasLocalDatastore(machine: MachineFiles, dataDir: string): boolean {
-  return ['etcd', 'state.db'].some(
-    (name) => machine.stat(`${dataDir}/server/db/${name}`) !== undefined,
-  )
+/** The journal of an earlier payload says only whether an external endpoint was set. */
+export function datastoreOf(
+  machine: MachineFiles,
+  journal: Pick<Journal, 'storage' | 'distribution' | 'role' | 'dataDir' | 'externalDatastore'>,
+): Datastore {
+  if (journal.storage !== undefined) return journal.storage
+  const datastoreSettings = {
+    sqlitePath: undefined,
+    etcdDisabled: false,
+    joins: false,
+    complete: true,
+  }
+  return findDatastore(machine, {
+    ...journal,
+    configuration: { ...journal, datastoreSettings },
+    processes: [],
+  })
 }
 
 /** Returns the minor version of the etcd image in the manifest, such as `v3.5`. */

@@ -7,6 +7,7 @@ import { posix } from 'node:path'
 import * as z from 'zod'
 import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { datastoreSchema } from './find-datastore.ts'
 import type { Host, MachineFiles } from './host.ts'
 import type { Run } from './options.ts'
 import { type Reason, Refusal } from './refusal.ts'
@@ -19,6 +20,9 @@ const LOCK = `${STATE_FOLDER}/lock`
 const MAX_TRIED = 20
 
 const release = z.object({ version: z.string(), sha256: z.string() })
+const backup = z.object({ path: z.string(), takenAt: z.string() })
+
+export type Backup = Readonly<z.infer<typeof backup>>
 
 const schema = z.object({
   v: z.literal(1),
@@ -34,9 +38,15 @@ const schema = z.object({
   binary: z.string(),
   dataDir: z.string(),
   externalDatastore: z.boolean(),
+  /** The datastore before the upgrade. Earlier payloads do not record it; see `datastoreOf`. */
+  storage: datastoreSchema.optional(),
+  /** The copy of the SQLite database from before the swap. */
+  backup: backup.optional(),
   snapshots: z.string(),
   /** See `Configuration` in service-config.ts. */
   restoreFlags: z.array(z.string()).optional(),
+  configFile: z.string().optional(),
+  supervisorPort: z.number().optional(),
   from: release,
   to: release,
   /** When the restart was requested. The new program may have been running since. */
@@ -58,6 +68,8 @@ const schema = z.object({
    * unreachable node's logs cannot be read.
    */
   wayBack: z.string().optional(),
+  /** The failure that the standby found. The attempt's next pod reports it. */
+  standbyVerdict: z.object({ reason: z.string(), message: z.string() }).optional(),
   startedAt: z.string(),
   updatedAt: z.string(),
   /** Failed attempts on this machine, by the release's checksum. */

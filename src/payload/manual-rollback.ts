@@ -1,22 +1,29 @@
 /**
- * The commands that roll a server back by hand. They are kept on the machine, because they are
- * needed when no API server answers.
+ * The steps that roll a cluster back by hand. They are kept on each server, because they are needed
+ * when no API server answers.
  */
-import { posix } from 'node:path'
 import { formatTime } from '../base/clock.ts'
-import { shellQuote } from '../base/text.ts'
-import { hasLocalDatastore } from './datastore.ts'
+import { datastoreOf } from './datastore.ts'
+import type { Datastore } from './find-datastore.ts'
 import type { MachineFiles } from './host.ts'
-import { type Journal, STATE_FOLDER, writeAtomically } from './journal.ts'
-import { discard, previousOf, readPrevious } from './replace.ts'
+import { type Backup, type Journal, STATE_FOLDER, writeAtomically } from './journal.ts'
+import { discard, readPrevious } from './replace.ts'
+import {
+  rejoinServer,
+  removeRejoinSettings,
+  restartOldAgent,
+  restoreServer,
+  startOldServer,
+  stopServer,
+} from './rollback-commands.ts'
 
 export const INSTRUCTIONS_FILE = `${STATE_FOLDER}/rollback.txt`
 /** The time of the swap is recorded in whole seconds. */
 const ROUNDING_MS = 1000
 
-interface Snapshot {
-  readonly path: string
-  readonly takenAt: number
+interface Step {
+  readonly text: readonly string[]
+  readonly command: string
 }
 
 /**
@@ -25,24 +32,35 @@ interface Snapshot {
  */
 export function writeRollbackInstructions(machine: MachineFiles, journal: Journal): void {
   if (journal.role !== 'server') return
-  const { from, to, binary, updatedAt } = journal
-  const snapshot = snapshotBefore(machine, journal, Number.POSITIVE_INFINITY)
+  const { from, to, binary, phase, startedAt } = journal
+  const datastore = datastoreOf(machine, journal)
+  const before = phase === 'replace' ? Number.POSITIVE_INFINITY : swappedAt(machine, journal)
+  const backup = backupBefore(machine, journal, datastore, before)
+  const steps: readonly Step[] = [
+    ...serverSteps(journal, datastore, backup?.path),
+    {
+      text: ['On every agent: put the old release back if it was upgraded, and restart it.'],
+      command: restartOldAgent(journal),
+    },
+    ...cleanupSteps(journal, datastore),
+  ]
   const lines = [
-    `At ${updatedAt}, Drover began to upgrade ${binary} from ${from.version} to ${to.version}.`,
-    `The state of that upgrade is in ${STATE_FOLDER}/journal.json.`,
+    `At ${startedAt}, Drover began to upgrade ${binary} from ${from.version} to ${to.version}.`,
+    `The state of that upgrade, and the cause of a failure, are in ${STATE_FOLDER}/journal.json.`,
     '',
-    `Before you roll this server back to ${from.version}, check these points:`,
+    `These steps roll the cluster back to ${from.version}.`,
+    `Restoring the datastore undoes all changes to the cluster since ${backup?.takenAt ?? 'the backup was taken'}.`,
+    ...cautions(journal, datastore),
+    'Run each command as root, and finish each step on all its machines before the next one.',
+    'Replace text in angle brackets. On other machines, adapt paths and service names that differ.',
     '',
-    `- If this was not the first server to be upgraded to ${to.version}, restore the datastore on the server that was upgraded first instead.`,
-    '  Snapshots from servers that were upgraded later already contain data written by the new version.',
-    `- If "${binary} --version" reports ${from.version}, omit the mv command below. Otherwise, check that the backup ${previousOf(binary)} exists.`,
-    `- Restoring the datastore undoes all changes to the cluster since ${snapshot === undefined ? 'the backup was taken' : formatTime(snapshot.takenAt)}.`,
-    '',
-    'Then run these commands. Text in angle brackets is a step that you have to take yourself.',
-    '',
-    `  ${commandsWith(machine, journal, snapshot)}`,
-    '',
-    'After the restore, the other servers must rejoin the cluster: see docs/manual-rollback.md in the Drover repository.',
+    ...steps.flatMap(({ text, command }, index) => [
+      `${index + 1}. ${text.join('\n')}`,
+      '',
+      `  ${command}`,
+      '',
+    ]),
+    `${steps.length + 1}. Set the version of the Plans back to ${from.version}, also in Git or Rancher. The restored Plans may still request ${to.version}.`,
   ]
   writeAtomically(machine, INSTRUCTIONS_FILE, `${lines.join('\n')}\n`)
 }
@@ -51,92 +69,112 @@ export function writeRollbackInstructions(machine: MachineFiles, journal: Journa
 export const removeRollbackInstructions = (machine: MachineFiles): void =>
   discard(machine, INSTRUCTIONS_FILE)
 
-/** Returns the commands for a manual restore, with descriptions of steps that have no command. */
+/** Returns the commands for this server, with descriptions of steps that have no command. */
 export function restoreCommand(machine: MachineFiles, journal: Journal): string {
-  // A later snapshot may contain what the new release has written.
-  const record = readPrevious(machine, journal.binary)
-  const swappedAt =
-    Date.parse(record?.installed.sha256 === journal.to.sha256 ? record.at : '') ||
-    Date.parse(journal.updatedAt)
-  return commandsWith(machine, journal, snapshotBefore(machine, journal, swappedAt + ROUNDING_MS))
+  const datastore = datastoreOf(machine, journal)
+  const backup = backupBefore(machine, journal, datastore, swappedAt(machine, journal))
+  const command = restoreServer(journal, datastore, backup?.path)
+  // Only SQLite rules out other servers.
+  return datastore.kind === 'SQLite'
+    ? command
+    : `<stop every other server> && ${command} && <continue with step 3 of ${INSTRUCTIONS_FILE}>`
 }
 
-function commandsWith(
-  machine: MachineFiles,
-  journal: Journal,
-  snapshot: Snapshot | undefined,
-): string {
-  const { binary, distribution, role, supervisor, unit } = journal
-  const service =
-    unit?.replace(/\.service$/, '') ?? (distribution === 'k3s' ? 'k3s' : `rke2-${role}`)
-  const serviceCommand = (verb: 'stop' | 'start'): string =>
-    supervisor === 'openrc'
-      ? `rc-service ${service} ${verb}`
-      : `systemctl ${verb} ${shellQuote(service)}`
-  const killAll = shellQuote(`${posix.dirname(binary)}/${distribution}-killall.sh`)
-  return [
-    serviceCommand('stop'),
-    // K3s' script fails at its last step on a machine without iptables, and its datastore has
-    // stopped with the service.
-    distribution === 'k3s' ? `{ ${killAll} || true; }` : killAll,
-    `mv ${shellQuote(previousOf(binary))} ${shellQuote(binary)}`,
-    restoreStep(machine, journal, snapshot),
-    serviceCommand('start'),
-  ].join(' && ')
-}
-
-/**
- * A shell rejects a line with a step in angle brackets, so pasting it cannot start the old release
- * on the new data.
- */
-function restoreStep(
-  machine: MachineFiles,
-  journal: Journal,
-  snapshot: Snapshot | undefined,
-): string {
-  const {
-    binary,
-    dataDir,
-    distribution,
-    externalDatastore,
-    staticPods,
-    restoreFlags = [],
-  } = journal
-  const database = `${dataDir}/server/db`
-  if (externalDatastore || (distribution === 'k3s' && !hasLocalDatastore(machine, dataDir)))
-    return '<restore the backup of the external datastore>'
-  if (
-    machine.stat(`${database}/etcd`) === undefined &&
-    machine.stat(`${database}/state.db`) !== undefined
-  ) {
-    return `<restore your backup of ${database}>`
+function cautions({ to }: Journal, { kind }: Datastore): readonly string[] {
+  switch (kind) {
+    case 'Etcd':
+    case 'EtcdElsewhere':
+      return [
+        `Use this file from the etcd server that was upgraded first, if any: snapshots of later ones contain data written by ${to.version}.`,
+      ]
+    case 'Unknown':
+      return [
+        'Drover found no datastore on this server and assumes an external one. If other servers run etcd, use this file from the one that was upgraded first.',
+      ]
+    default:
+      return []
   }
-  if (distribution === 'rke2' && staticPods?.includes('etcd') === false)
-    return '<restore an etcd snapshot on a server that runs etcd>'
-  const flags = [
-    ...restoreFlags,
-    ...(dataDir === `/var/lib/rancher/${distribution}` ? [] : [`--data-dir=${dataDir}`]),
-  ].map(shellQuote)
-  const path = snapshot === undefined ? '<SNAPSHOT>' : shellQuote(snapshot.path)
-  return [
-    shellQuote(binary),
-    'server',
-    ...flags,
-    '--cluster-reset',
-    `--cluster-reset-restore-path=${path}`,
-  ].join(' ')
 }
 
-/** Returns the newest snapshot on the machine that was taken before the given time. */
-function snapshotBefore(
+function serverSteps(
+  journal: Journal,
+  datastore: Datastore,
+  backup: string | undefined,
+): readonly Step[] {
+  const stop = (where: string): Step => ({
+    text: [
+      `On ${where}: stop the service and its pods.`,
+      'Servers that keep running accept changes that are then lost.',
+    ],
+    command: stopServer(journal),
+  })
+  const restore: Step = {
+    text: [
+      'On this server: put the old release back, restore the datastore and start the service.',
+    ],
+    command: restoreServer(journal, datastore, backup),
+  }
+  const reset = (where: string): Step => ({
+    text: [
+      `On ${where}: put the old release back, restore the snapshot and start the service.`,
+      "If the service's command line has flags such as --node-name or --node-ip, add them before --cluster-reset.",
+    ],
+    command: restoreServer(journal, { kind: 'Etcd' }, backup),
+  })
+  const rejoin: Step = {
+    text: [
+      'On every other server: join the restored server, one at a time. ADDRESS is its IP address or name (IPv6 in square brackets).',
+      "If the service's command line has --server, change that to the restored server first.",
+      'Never start a server without its db folder unless it points to the restored server: it would found a new, empty cluster.',
+    ],
+    command: rejoinServer(journal),
+  }
+  const start: Step = {
+    text: ['On every other server: put the old release back if it was upgraded, and start it.'],
+    command: startOldServer(journal),
+  }
+  switch (datastore.kind) {
+    case 'SQLite':
+      return [restore]
+    case 'Etcd':
+      return [stop('every other server'), reset('this server'), rejoin]
+    case 'EtcdElsewhere':
+      return [stop('every server'), reset('one server that runs etcd'), rejoin]
+    default:
+      return [stop('every other server'), restore, start]
+  }
+}
+
+function cleanupSteps(journal: Journal, { kind }: Datastore): readonly Step[] {
+  if (kind !== 'Etcd' && kind !== 'EtcdElsewhere') return []
+  return [
+    {
+      text: ['On every other server: once it has joined, remove the settings of step 3.'],
+      command: removeRejoinSettings(journal),
+    },
+  ]
+}
+
+/** A later snapshot may contain what the new release has written. */
+function swappedAt(machine: MachineFiles, { binary, to, updatedAt }: Journal): number {
+  const record = readPrevious(machine, binary)
+  const recorded = Date.parse(record?.installed.sha256 === to.sha256 ? record.at : '')
+  return (recorded || Date.parse(updatedAt)) + ROUNDING_MS
+}
+
+/** Returns the backup of SQLite, or the newest etcd snapshot from before the given time. */
+function backupBefore(
   machine: MachineFiles,
-  { snapshots: folder }: Journal,
+  { snapshots: folder, backup }: Journal,
+  { kind }: Datastore,
   time: number,
-): Snapshot | undefined {
-  return (machine.list(folder) ?? [])
+): Backup | undefined {
+  if (kind !== 'Etcd') return backup
+  const newest = (machine.list(folder) ?? [])
     .map((name) => ({ path: `${folder}/${name}`, stat: machine.stat(`${folder}/${name}`) }))
     .flatMap(({ path, stat }) =>
-      stat?.kind === 'file' && stat.modifiedAt < time ? [{ path, takenAt: stat.modifiedAt }] : [],
+      stat?.kind === 'file' && stat.modifiedAt < time ? [{ path, at: stat.modifiedAt }] : [],
     )
-    .toSorted((a, b) => b.takenAt - a.takenAt)[0]
+    .toSorted((a, b) => b.at - a.at)[0]
+  return newest === undefined ? undefined : { path: newest.path, takenAt: formatTime(newest.at) }
 }

@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import type { Version } from '../api/version.ts'
 import { architectureOf } from './elf.ts'
 import type { Service } from './find-service.ts'
-import type { Host } from './host.ts'
+import type { Host, MachineFiles } from './host.ts'
 import { imagesFolder } from './images.ts'
 import { Refusal } from './refusal.ts'
 import type { Release } from './release.ts'
@@ -103,12 +103,18 @@ function checkFolder({ machine }: Host, folder: string, bytes: number): void {
       : 'make the directory writable, or move the RKE2 installation to /opt/rke2'
     throw new Refusal('ReadOnly', `cannot write to ${folder} (${code}); ${advice}`)
   }
+  const problem = missingSpace(machine, folder, bytes)
+  if (problem !== undefined) throw new Refusal('NoSpace', problem)
+}
+
+/** Returns why this many bytes do not fit into the folder; undefined when they do. */
+export function missingSpace(
+  machine: MachineFiles,
+  folder: string,
+  bytes: number,
+): string | undefined {
   const free = machine.freeBytes(folder)
-  if (free < bytes + RESERVE) {
-    const [needed, left] = [bytes + RESERVE, free].map((size) => Math.ceil(size / MIB))
-    throw new Refusal(
-      'NoSpace',
-      `not enough disk space in ${folder}: ${left} MiB free, ${needed} MiB needed`,
-    )
-  }
+  if (free >= bytes + RESERVE) return undefined
+  const [needed, left] = [bytes + RESERVE, free].map((size) => Math.ceil(size / MIB))
+  return `not enough disk space in ${folder}: ${left} MiB free, ${needed} MiB needed`
 }

@@ -2,11 +2,12 @@
  * `drover payload prepare`: runs `upgrade`'s checks before the node is cordoned and snapshots a
  * server's etcd. Changes nothing else.
  */
-import { posix } from 'node:path'
 import { checkArchitecture, checkTarget } from './prechecks.ts'
 import { checkCgroups } from './cgroup-v1.ts'
 import { currentJournal } from './current-journal.ts'
-import { onlyService, findServices, type Service } from './find-service.ts'
+import { takeEtcdSnapshot } from './etcd-snapshot.ts'
+import { findDatastore } from './find-datastore.ts'
+import { onlyService, findServices } from './find-service.ts'
 import type { Host } from './host.ts'
 import type { Run, Success } from './options.ts'
 import { checkPrograms } from './file-permissions.ts'
@@ -15,15 +16,13 @@ import { pullImages } from './pull.ts'
 import { readRelease } from './release.ts'
 import { Refusal } from './refusal.ts'
 import { runsInstalledBinary } from './running-binary.ts'
+import { checkBackupSpace } from './sqlite-backup.ts'
 import { refuseIfAlreadyTried } from './target.ts'
 import { checkPlanVersion, checkVersionChange, nameOf, versionOf } from './versions.ts'
 
-const SNAPSHOT_MS = 300_000
-/** A younger snapshot is reused, so that a retry of the Job does not take another one. */
-const FRESH_MS = 3_600_000
-
 /** @throws Refusal */
-export async function prepare(host: Host, { options, say }: Run): Promise<Success> {
+export async function prepare(host: Host, run: Run): Promise<Success> {
+  const { options, say } = run
   const { machine } = host
   const release = await readRelease(host, options.folder)
   const service = onlyService(findServices(host), options.unit)
@@ -78,60 +77,18 @@ export async function prepare(host: Host, { options, say }: Run): Promise<Succes
     await checkTarget(host, service, release, to, options)
   }
   await pullImages(host, service, release, say)
-  const snapshot = options.snapshot
-    ? await snapshotOf(host, service, options.planHash, say)
-    : undefined
+  const datastore = options.snapshot ? findDatastore(machine, service) : undefined
+  // `upgrade` takes this backup, so that Plans without `prepare` get one too.
+  if (datastore?.kind === 'SQLite') {
+    const { dataDir } = service.configuration
+    checkBackupSpace(machine, { file: datastore.file, dataDir }, release.size)
+  }
+  const snapshot =
+    datastore?.kind === 'Etcd' ? await takeEtcdSnapshot(host, run, service) : undefined
   return {
     result: 'Prepared',
     message: `ready for ${to.text}`,
     ...versions,
     ...(snapshot === undefined ? {} : { snapshot }),
   }
-}
-
-/**
- * Returns the snapshot's name; undefined on machines without their own etcd.
- * @throws Refusal `SnapshotFailed`
- */
-async function snapshotOf(
-  host: Host,
-  service: Service,
-  planHash: string,
-  say: (text: string) => void,
-): Promise<string | undefined> {
-  const { machine, clock } = host
-  const { dataDir, snapshots: folder } = service.configuration
-  if (service.role !== 'server' || machine.stat(`${dataDir}/server/db/etcd`) === undefined)
-    return undefined
-  const name = `drover-${planHash.slice(0, 8) || 'manual'}`
-  const taken = () =>
-    (machine.list(folder) ?? [])
-      .filter((file) => file.startsWith(`${name}-`))
-      .map((file) => ({ file, at: machine.stat(`${folder}/${file}`)?.modifiedAt ?? 0 }))
-  const fresh = taken().find(({ at }) => clock.wall() - at < FRESH_MS)
-  if (fresh !== undefined) {
-    say(`reusing the recent etcd snapshot ${fresh.file}`)
-    return fresh.file
-  }
-  const command = [service.binary, 'etcd-snapshot', 'save', '--name', name]
-  if (dataDir !== `/var/lib/rancher/${service.distribution}`) command.push('--data-dir', dataDir)
-  const { code, stdout, stderr } = await host.runOnMachine(command, SNAPSHOT_MS)
-  if (code !== 0) {
-    const last = `${stdout}\n${stderr}`.trim().split('\n').slice(-5).join('\n')
-    throw new Refusal(
-      'SnapshotFailed',
-      `cannot take an etcd snapshot: ${command.join(' ')} ${code === undefined ? 'could not be run' : `exited with code ${code}`}; set DROVER_PAYLOAD_SNAPSHOT=off to upgrade without one`,
-      last,
-    )
-  }
-  const file =
-    taken().toSorted((a, b) => b.at - a.at)[0]?.file ?? savedName(`${stdout}\n${stderr}`) ?? name
-  say(`etcd snapshot ${file} saved`)
-  return file
-}
-
-/** Only the program's output names snapshots that are stored in S3 or elsewhere. */
-function savedName(output: string): string | undefined {
-  const name = /[Ss]napshot (\S+) saved/.exec(output)?.[1]
-  return name === undefined ? undefined : posix.basename(name)
 }

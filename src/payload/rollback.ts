@@ -7,6 +7,7 @@ import { findServiceOf } from './find-service.ts'
 import type { Host } from './host.ts'
 import { placedName, removeImages } from './images.ts'
 import { type Journal, recordFailure, tryWriteJournal } from './journal.ts'
+import { alignK3sLinks } from './k3s-links.ts'
 import type { Run } from './options.ts'
 import { identityOf } from './processes.ts'
 import { verifyService } from './verify.ts'
@@ -34,7 +35,7 @@ export async function rollBack(
   const { binary, from, why = '' } = journal
   tryWriteJournal(host, run, journal)
   const end = (reason: 'RolledBack' | 'RollbackFailed', message: string, text: string): never => {
-    recordFailure(host, run, journal, reason)
+    recordFailure(host, run, { ...journal, log: text }, reason)
     throw new Refusal(reason, message, text)
   }
   try {
@@ -42,6 +43,7 @@ export async function rollBack(
   } catch (error) {
     return end('RollbackFailed', `${why}; cannot restore ${from.version}: ${messageOf(error)}`, log)
   }
+  await alignK3sLinks(host, run, journal)
   say(`restored the previous binary (${from.version})`)
   const service = findServiceOf(host, binary)
   let before: string | undefined
@@ -55,6 +57,8 @@ export async function rollBack(
     say,
     UNSTOPPABLE,
   )
+  // The new release may still have been unpacking itself when the binary was restored.
+  await alignK3sLinks(host, run, journal)
   if (verification.ok) {
     removeRollbackInstructions(host.machine)
     return end('RolledBack', `${why}; rolled back to ${from.version}, which is running`, log)

@@ -3,11 +3,19 @@
  * may still run.
  */
 import { type Service, UNPACKED } from './find-service.ts'
-import type { Host } from './host.ts'
+import type { Host, MachineFiles } from './host.ts'
 import { startedAt } from './processes.ts'
 
 /** The K3s binary embeds the archive that it unpacks, under a name that contains its checksum. */
 const EMBEDDED_ARCHIVE = /[0-9a-f]{64}\.tar\.(?:zst|xz|gz)/
+
+/** Returns the archive's checksum, which is also the name of the folder that it is unpacked to. */
+export async function embeddedArchiveOf(
+  machine: MachineFiles,
+  binary: string,
+): Promise<string | undefined> {
+  return (await machine.find(binary, EMBEDDED_ARCHIVE))?.slice(0, 64)
+}
 
 /** Returns true when the running program is the one in the file. */
 export async function runsInstalledBinary(
@@ -26,9 +34,9 @@ export async function runsInstalledBinary(
       return false // The process ended while it was read.
     }
   }
-  const embedded = await machine.find(binary, EMBEDDED_ARCHIVE)
+  const embedded = await embeddedArchiveOf(machine, binary)
   const unpacked = UNPACKED.exec(main.exe)?.[1]
-  if (embedded !== undefined) return embedded.slice(0, 64) === unpacked
+  if (embedded !== undefined) return embedded === unpacked
   // The file does not name what it unpacks, so only the times can be compared.
   const [file, started] = [machine.stat(binary), startedAt(machine, main)]
   return file !== undefined && started !== undefined && started >= file.modifiedAt

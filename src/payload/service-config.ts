@@ -76,8 +76,13 @@ function unquoted(command: string): readonly string[] {
 
 export interface Configuration {
   readonly dataDir: string
-  /** True when the server uses a database other than the embedded one. */
+  /** Undefined when it is the default one. */
+  readonly configFile: string | undefined
+  /** True when `datastore-endpoint` names a database other than SQLite. See find-datastore.ts. */
   readonly externalDatastore: boolean
+  readonly datastoreSettings: DatastoreSettings
+  /** K3s: the port for joining and for snapshots. Undefined when no setting changes it. */
+  readonly supervisorPort: number | undefined
   /** Folder of the server's etcd snapshots. */
   readonly snapshots: string
   /**
@@ -92,6 +97,19 @@ export interface Configuration {
   readonly restoreFlags?: string[] | undefined
   readonly kubelet: KubeletSettings
 }
+
+interface DatastoreSettings {
+  /** The path in an SQLite endpoint, which may be empty or relative. Undefined without one. */
+  readonly sqlitePath: string | undefined
+  readonly etcdDisabled: boolean
+  /** True when `server` is set. */
+  readonly joins: boolean
+  /** False when the service may have settings that cannot be seen. */
+  readonly complete: boolean
+}
+
+/** kine, pkg/drivers/sqlite/sqlite.go. The rest is a path or a `file:` URI, with options. */
+const SQLITE_ENDPOINT = /^(?:sqlite|litestream)(?::\/\/)?(?:file:)?([^?]*)/
 
 interface KubeletSettings {
   /** True for a server with `disable-agent`, which runs no kubelet. */
@@ -117,10 +135,11 @@ export interface CommandLine {
 export function readConfiguration(
   machine: MachineFiles,
   distribution: Distribution,
-  { words, complete }: CommandLine,
+  { words: written, complete }: CommandLine,
   environment: Readonly<Record<string, string>>,
   dataDirSeen: string | undefined,
 ): Configuration {
+  const words = expandVariables(written, environment)
   const prefix = distribution.toUpperCase()
   // Here the variable overrides the flag (`findConfigFileFlag` in K3s' pkg/configfilearg).
   const file =
@@ -137,10 +156,21 @@ export function readConfiguration(
     environment[`${prefix}_${name.toUpperCase().replaceAll('-', '_')}`] ??
     textOf(config[name])
   const datastore = setting('datastore-endpoint') ?? ''
+  const sqlitePath = SQLITE_ENDPOINT.exec(datastore)?.[1]
+  const isOn = (name: string): boolean =>
+    words.includes(`--${name}`) || /^(?:1|t|true)$/i.test(String(setting(name) ?? config[name]))
+  // K3s, pkg/cli/server/server.go. RKE2 has neither setting.
+  const supervisorPort = [
+    setting('supervisor-port') ?? config['supervisor-port'],
+    flag(words, '--https-listen-port') ?? config['https-listen-port'],
+  ]
+    .map(Number)
+    .find((port) => port > 0)
+  const configFile = file === `/etc/rancher/${distribution}/config.yaml` ? undefined : file
   // A reset is refused while `server` is set, and with `etcd-s3` it looks for the snapshot in the
   // bucket. Flags override the configuration file (K3s, pkg/cli/server and pkg/configfilearg).
   const restoreFlags = [
-    ...(file === `/etc/rancher/${distribution}/config.yaml` ? [] : [`--config=${file}`]),
+    ...(configFile === undefined ? [] : [`--config=${file}`]),
     ...(textOf(config['server']) === undefined ? [] : ['--server=']),
     ...(String(config['etcd-s3']) === 'true' ? ['--etcd-s3=false'] : []),
   ]
@@ -148,18 +178,28 @@ export function readConfiguration(
     (name) => setting(name) !== undefined,
   )
   const ownKubelet = ['kubelet-path', 'runtime-image'].find((name) => setting(name) !== undefined)
-  const unknown = [
+  const hidden = [
     !complete && "the service's arguments come from a script or a variable",
     /^https?:/.test(file) && "the service's configuration comes from a URL",
     invalid !== undefined && `${invalid} cannot be parsed`,
-    ownKubelet !== undefined && `${ownKubelet} selects another kubelet`,
   ].find((reason) => reason !== false)
-  const disableAgent = words.includes('--disable-agent') || setting('disable-agent')
+  const unknown =
+    hidden ?? (ownKubelet === undefined ? undefined : `${ownKubelet} selects another kubelet`)
   const data = dataDir ?? dataDirSeen ?? `/var/lib/rancher/${distribution}`
   return {
     ...(restoreFlags.length === 0 ? {} : { restoreFlags }),
     dataDir: data,
-    externalDatastore: datastore !== '' && !datastore.startsWith('sqlite'),
+    configFile,
+    externalDatastore: datastore !== '' && sqlitePath === undefined,
+    datastoreSettings: {
+      sqlitePath,
+      etcdDisabled: isOn('disable-etcd'),
+      joins:
+        (flag(words, '--server', '-s') ?? environment[`${prefix}_URL`] ?? config['server']) !==
+        undefined,
+      complete: hidden === undefined,
+    },
+    supervisorPort: distribution === 'k3s' ? supervisorPort : undefined,
     snapshots:
       flag(words, '--etcd-snapshot-dir') ??
       textOf(config['etcd-snapshot-dir']) ??
@@ -168,13 +208,25 @@ export function readConfiguration(
       ? undefined
       : (setting('system-default-registry') ?? 'index.docker.io'),
     kubelet: {
-      disabled: /^(?:1|t|true)$/i.test(String(disableAgent ?? config['disable-agent'])),
+      disabled: isOn('disable-agent'),
       args: [config['kubelet-arg'] ?? [], flagValues(words, '--kubelet-arg', '-kubelet-arg')]
         .flat()
         .flatMap((arg) => textOf(arg)?.replace(/^--/, '') ?? []),
       unknown,
     },
   }
+}
+
+/** systemd splits `$NAME` into words, and inserts a name in braces as it is (systemd.service(5)). */
+function expandVariables(
+  words: readonly string[],
+  environment: Readonly<Record<string, string>>,
+): readonly string[] {
+  return words.flatMap((word) =>
+    /^\$\w+$/.test(word)
+      ? unquoted(environment[word.slice(1)] ?? word)
+      : word.replaceAll(/\$\{(\w+)\}/g, (whole, name: string) => environment[name] ?? whole),
+  )
 }
 
 /**

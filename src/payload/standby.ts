@@ -6,7 +6,8 @@
 import { messageOf } from '../base/errors.ts'
 import { currentJournal } from './current-journal.ts'
 import type { Host } from './host.ts'
-import { type Journal, lockMachine, STATE_FOLDER, tryWriteJournal } from './journal.ts'
+import { type Journal, lockMachine, readJournal, STATE_FOLDER, tryWriteJournal } from './journal.ts'
+import { alignK3sLinks } from './k3s-links.ts'
 import type { PayloadOptions, Run } from './options.ts'
 import { Refusal } from './refusal.ts'
 import { supervise } from './supervise.ts'
@@ -128,14 +129,23 @@ async function conclude(host: Host, run: Run, journal: Journal): Promise<void> {
   // The Job may have been stopped on purpose, so the standby makes no restart that the payload had
   // not decided on.
   if (journal.restartAt === undefined && (await undoSwap(host, run, journal))) return
+  await alignK3sLinks(host, run, journal)
   try {
     const verified = await supervise(host, run, journal)
     tryWriteJournal(host, run, { ...verified, phase: 'done' })
     run.say(`Upgraded: ${journal.to.version} is running`)
   } catch (error) {
     if (error instanceof Refusal && error.reason !== 'Failed')
-      return run.say(`${error.reason}: ${error.message}`)
+      return recordVerdict(host, run, error)
     await undoSwap(host, run, (await currentJournal(host.machine)) ?? journal)
     throw error
   }
+}
+
+function recordVerdict(host: Host, run: Run, { reason, message, log = '' }: Refusal): void {
+  if (log !== '') run.say(`from the service's log:\n${log}`)
+  run.say(`${reason}: ${message}`)
+  const journal = readJournal(host.machine)
+  if (journal?.phase === 'failed')
+    tryWriteJournal(host, run, { ...journal, standbyVerdict: { reason, message } })
 }

@@ -2,6 +2,7 @@
 import { findServiceOf } from './find-service.ts'
 import type { Host } from './host.ts'
 import { type Journal, tryWriteJournal } from './journal.ts'
+import { alignK3sLinks } from './k3s-links.ts'
 import type { Run } from './options.ts'
 import { restoreOldRelease } from './rollback.ts'
 import { runsInstalledBinary } from './running-binary.ts'
@@ -30,6 +31,7 @@ export async function undoSwap(host: Host, run: Run, journal: Journal): Promise<
   const { restartAt: _, ...rest } = journal
   tryWriteJournal(host, run, { ...rest, phase: 'replace' })
   await restoreOldRelease(host, journal)
+  await alignK3sLinks(host, run, journal)
   removeRollbackInstructions(host.machine)
   removeRuntimeArchive(host, journal.dataDir, say)
   say(

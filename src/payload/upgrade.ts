@@ -11,7 +11,8 @@ import { datastoreFingerprint } from './datastore.ts'
 import { ensureHome } from './home.ts'
 import type { Host } from './host.ts'
 import { placedPaths, placeImages, removeSuperseded } from './images.ts'
-import { type Journal, lockMachine, writeJournal } from './journal.ts'
+import { type Backup, type Journal, lockMachine, writeJournal } from './journal.ts'
+import { alignK3sLinks } from './k3s-links.ts'
 import type { Run, Success } from './options.ts'
 import { checkPrograms } from './file-permissions.ts'
 import { describePod, type PodAttempt, readAttempt } from './pod-info.ts'
@@ -23,6 +24,7 @@ import { readPrevious, replaceBinary } from './replace.ts'
 import { runsInstalledBinary } from './running-binary.ts'
 import { placeRuntimeArchive } from './runtime-archive.ts'
 import { serviceLog } from './service-log.ts'
+import { backUpSqlite } from './sqlite-backup.ts'
 import { startStandby } from './standby.ts'
 import { staticPodsOf } from './static-pods.ts'
 import { verifyNewRelease, supervise } from './supervise.ts'
@@ -63,6 +65,7 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   const plan = await planWork(host, run, release, target)
   if (plan.stale && target.service !== undefined)
     await pullImages(host, target.service, release, say)
+  const backup = await ensureBackup(host, run, release, target, plan, journal)
   run.signal.throwIfAborted()
   const now = formatTime(host.clock.wall())
   const next: Journal = {
@@ -71,6 +74,9 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
     planHash: options.planHash,
     phase: 'replace',
     ...journalFieldsOf(target),
+    // A new release that keeps exiting may not have its database open.
+    storage: (resuming && !plan.stale ? journal.storage : undefined) ?? target.storage,
+    backup,
     from: plan.from ?? (resuming ? journal.from : UNKNOWN),
     to: { version: plan.to, sha256: release.sha256 },
     ...(resuming && !plan.stale && journal.restartAt !== undefined
@@ -117,6 +123,21 @@ async function finishRollBack(
   return await currentJournal(host.machine)
 }
 
+/** Backs up SQLite while the old release runs. Afterwards, the backup from that time counts. */
+async function ensureBackup(
+  host: Host,
+  run: Run,
+  release: Release,
+  { storage, dataDir }: Target,
+  { running, to }: WorkPlan,
+  journal: Journal | undefined,
+): Promise<Backup | undefined> {
+  if (running === undefined || running === to)
+    return journal?.to.sha256 === release.sha256 ? journal.backup : undefined
+  if (storage.kind !== 'SQLite' || !run.options.snapshot) return undefined
+  return await backUpSqlite(host, run, { file: storage.file, dataDir }, running, release.size)
+}
+
 function journalFieldsOf({
   distribution,
   role,
@@ -127,6 +148,8 @@ function journalFieldsOf({
   externalDatastore,
   snapshots,
   restoreFlags,
+  configFile,
+  supervisorPort,
 }: Target) {
   return {
     distribution,
@@ -138,6 +161,8 @@ function journalFieldsOf({
     externalDatastore,
     snapshots,
     restoreFlags,
+    configFile,
+    supervisorPort,
   }
 }
 
@@ -149,6 +174,8 @@ interface WorkPlan {
   readonly inPlace: boolean
   /** True when the running program is not the new file. */
   readonly stale: boolean
+  /** The version of that program; undefined when none runs, or the new file does. */
+  readonly running: string | undefined
 }
 
 /** Runs all checks and changes nothing. */
@@ -186,10 +213,11 @@ async function planWork(
   const current = running ?? onDisk
   if (service !== undefined && current !== undefined)
     checkCgroups(machine, service, current, to, say)
+  const found = { to: to.text, inPlace, stale, running: stale ? current?.text : undefined }
   if (inPlace) {
     const record = readPrevious(machine, binary)
     const from = record?.installed.sha256 === release.sha256 ? record.previous : undefined
-    return { to: to.text, from, inPlace, stale }
+    return { ...found, from }
   }
   const from = onDisk ?? running
   if (from === undefined) {
@@ -199,7 +227,7 @@ async function planWork(
     )
   }
   if (service !== undefined) await checkTarget(host, service, release, to, options)
-  return { to: to.text, from: { version: from.text, sha256: fileSum }, inPlace, stale }
+  return { ...found, from: { version: from.text, sha256: fileSum } }
 }
 
 /** The new release was installed and running before this attempt, so only its health is checked. */
@@ -240,8 +268,8 @@ async function install(
   await placeImages(host, journal.dataDir, release.images, plan.to)
   if (plan.stale && target.service !== undefined)
     await placeRuntimeArchive(host, target.service, release, say)
+  if (journal.from.version !== '') writeRollbackInstructions(machine, journal)
   if (!plan.inPlace) {
-    writeRollbackInstructions(machine, journal)
     say(`replacing ${journal.from.version} with ${plan.to}`)
     await replaceBinary(host, journal.binary, release.path, {
       v: 1,
@@ -252,6 +280,7 @@ async function install(
     })
     recordPhase('restart')
   }
+  await alignK3sLinks(host, run, journal)
   const file =
     plan.stale && target.service !== undefined
       ? await ensureHome(host, target.service).catch(() => undefined)
