@@ -25,6 +25,12 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
   const { options, say } = run
   const { machine } = host
   const release = await readRelease(host, options.folder)
+  if (!options.force)
+    refuseIfAlreadyTried(
+      await currentJournal(machine),
+      release,
+      readAttempt(host.image, options.podInfo),
+    )
   const service = onlyService(findServices(host), options.unit)
   say(
     `found ${service.distribution} ${service.role}, ${service.binary}${service.unit === undefined ? '' : `, ${service.unit.name}`}`,
@@ -36,12 +42,6 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
       `the machine runs ${service.distribution}, but the upgrade image contains ${release.distribution}`,
     )
   }
-  if (!options.force)
-    refuseIfAlreadyTried(
-      await currentJournal(machine),
-      release,
-      readAttempt(host.image, options.podInfo),
-    )
   checkArchitecture(host, service, release)
   const program = nameOf(service.binary)
   const to = await versionOf(host, 'image', release.path, program)

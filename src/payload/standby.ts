@@ -62,6 +62,7 @@ function flagsOf({
   downMs,
   maxCrashes,
   rollback,
+  quorumCheck,
 }: PayloadOptions): readonly string[] {
   const times = {
     stable: stableMs,
@@ -74,6 +75,7 @@ function flagsOf({
     ...Object.entries(times).map(([name, ms]) => `--${name}=${ms}ms`),
     `--max-crashes=${maxCrashes}`,
     ...(rollback ? [] : ['--no-rollback']),
+    ...(quorumCheck ? [] : ['--no-quorum-check']),
   ]
 }
 

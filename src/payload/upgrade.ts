@@ -5,9 +5,11 @@
  */
 import { formatTime } from '../base/clock.ts'
 import { checkArchitecture, checkTarget } from './prechecks.ts'
+import { observeBaseline } from './baseline.ts'
 import { checkCgroups } from './cgroup-v1.ts'
 import { currentJournal } from './current-journal.ts'
 import { datastoreFingerprint } from './datastore.ts'
+import { waitForQuorum } from './etcd-quorum.ts'
 import { ensureHome } from './home.ts'
 import type { Host } from './host.ts'
 import { placedPaths, placeImages, removeSuperseded } from './images.ts'
@@ -65,6 +67,11 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   const plan = await planWork(host, run, release, target)
   if (plan.stale && target.service !== undefined)
     await pullImages(host, target.service, release, say)
+  if (plan.stale && !plan.inPlace) await waitForQuorum(host, run, target)
+  // Once the new release has run, what is broken may be its fault.
+  const recorded = journal?.to.sha256 === release.sha256 ? journal.baseline : undefined
+  const wasRestarted = !plan.stale || (resuming && journal.restartAt !== undefined)
+  const baseline = wasRestarted ? recorded : await observeBaseline(host, run, target)
   const backup = await ensureBackup(host, run, release, target, plan, journal)
   run.signal.throwIfAborted()
   const now = formatTime(host.clock.wall())
@@ -77,6 +84,7 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
     // A new release that keeps exiting may not have its database open.
     storage: (resuming && !plan.stale ? journal.storage : undefined) ?? target.storage,
     backup,
+    baseline,
     from: plan.from ?? (resuming ? journal.from : UNKNOWN),
     to: { version: plan.to, sha256: release.sha256 },
     ...(resuming && !plan.stale && journal.restartAt !== undefined
