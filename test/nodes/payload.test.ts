@@ -322,7 +322,7 @@ describe('the payload on a server, prepared before its cordon', () => {
       }
       expect(journal).toMatchObject({ phase: 'failed', tried: [{ reason: 'DatastoreTouched' }] })
       expect(journal.wayBack).toContain(
-        '/usr/local/bin/rke2-killall.sh && mv /usr/local/bin/rke2.drover-previous /usr/local/bin/rke2 &&',
+        'then mv /usr/local/bin/rke2.drover-previous /usr/local/bin/rke2; fi &&',
       )
       const restored = /--cluster-reset-restore-path=(\S+)/.exec(journal.wayBack ?? '')?.[1] ?? ''
       expect(restored).toBe(`${DATASTORE}/snapshots/${snapshots(machine)[0]}`)

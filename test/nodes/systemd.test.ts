@@ -155,7 +155,7 @@ test(
 
       const rolledBack = await invocationOf(machine)
       expect(await planFailure(server)).toContain('RolledBack')
-      expect(await results(server)).toEqual(['AlreadyTried'])
+      expect(await results(server)).toEqual(['RolledBack'])
       await expectOldRelease(server)
       expect(await invocationOf(machine)).toBe(rolledBack)
     }),
@@ -174,7 +174,9 @@ test(
 
       const [snapshot] = readdirSync(machine.path(SNAPSHOTS))
       const commands =
-        /^ +(systemctl stop .*)$/m.exec(textOf(machine, '/var/lib/drover/rollback.txt'))?.[1] ?? ''
+        /^ +(systemctl stop .* --cluster-reset .*)$/m.exec(
+          textOf(machine, '/var/lib/drover/rollback.txt'),
+        )?.[1] ?? ''
       expect(commands).toContain(`--cluster-reset-restore-path=${SNAPSHOTS}/${snapshot} `)
       await server.restore(commands)
       const restored = await invocationOf(machine)

@@ -1,56 +1,13 @@
 /** K3s: a launcher that unpacks the actual program, a single process, and a datastore inside it. */
 import { describe, expect, test } from '@jest/globals'
 import { carry, run } from './kit.ts'
-import { createMachine, type Machine, type Program, program } from './machine.ts'
-
-const BINARY = '/usr/local/bin/k3s'
-const OLD = 'v1.33.4+k3s1'
-const [A, B] = ['a'.repeat(64), 'b'.repeat(64)]
-
-function k3s(
-  about: Partial<Program> = {},
-  environ = 'PATH=/usr/local/bin:/usr/bin\0',
-  openrc = false,
-): Machine {
-  const machine = createMachine()
-  const exe = openrc ? '/sbin/init' : '/usr/lib/systemd/systemd'
-  machine.addProcess({
-    pid: 1,
-    parent: 0,
-    comm: openrc ? 'init' : 'systemd',
-    exe,
-    cmdline: '/sbin/init\0',
-    startTicks: 1,
-  })
-  machine.file(BINARY, program({ version: OLD, carries: A, ...about }))
-  machine.file(
-    '/etc/systemd/system/k3s.service',
-    '[Service]\nExecStart=/usr/local/bin/k3s \\\n    server \\\n',
-  )
-  machine.file('/var/lib/rancher/k3s/server/db/state.db', 'rows').modifiedAt -= 3_600_000
-  const parent = openrc
-    ? machine.addProcess({
-        parent: 1,
-        comm: 'supervise-daemon',
-        exe: '/sbin/supervise-daemon',
-        cmdline: 'supervise-daemon\0k3s\0',
-      })
-    : 1
-  const cmdline = '/usr/local/bin/k3s server\0\0\0'
-  machine.serve({
-    binary: BINARY,
-    cmdline,
-    parent,
-    environ,
-    ...(openrc ? {} : { unit: 'k3s.service' }),
-  })
-  return machine
-}
+import { B, BINARY, k3sMachine, OLD } from './k3s-machine.ts'
+import type { Machine, Program } from './machine.ts'
 
 const file = (machine: Machine) => machine.inodeAt(BINARY)?.data
 
 test('the launcher is replaced, and what runs afterwards is what the new one carries', async () => {
-  const machine = k3s()
+  const machine = k3sMachine()
   const next = carry(machine, { version: 'v1.33.5+k3s1', carries: B }, 'k3s')
 
   expect((await run(machine)).result).toMatchObject({
@@ -66,7 +23,7 @@ test('the launcher is replaced, and what runs afterwards is what the new one car
 })
 
 test('the launcher is new and the old program runs: restarted', async () => {
-  const machine = k3s()
+  const machine = k3sMachine()
   machine.file(BINARY, carry(machine, { version: 'v1.33.5+k3s1', carries: B }, 'k3s'))
 
   expect((await run(machine)).result.result).toBe('Upgraded')
@@ -81,40 +38,40 @@ describe('a new minor version that does not stay', () => {
   })
 
   test('and has not written to the datastore goes back', async () => {
-    const machine = k3s()
+    const machine = k3sMachine()
     carry(machine, next('flaky'), 'k3s')
     expect((await run(machine)).result.result).toBe('RolledBack')
   })
 
   test('and has: it stays, and the way back is said', async () => {
-    const machine = k3s()
+    const machine = k3sMachine()
     carry(machine, next('touch'), 'k3s')
     const { result } = await run(machine)
     expect(result).toMatchObject({
       result: 'DatastoreTouched',
       message: expect.stringContaining("has already written to the cluster's datastore"),
     })
-    // This datastore is an SQLite file, which has no snapshots.
     expect(result.log).toContain(
-      'to roll back manually: systemctl stop k3s && { /usr/local/bin/k3s-killall.sh || true; } && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s && ' +
-        '<restore your backup of /var/lib/rancher/k3s/server/db> && systemctl start k3s',
+      `to roll back manually: db=/var/lib/rancher/k3s/server/db/state.db && backup=/var/lib/rancher/k3s/server/db/drover-backups/drover-${OLD}-1700000002.db && `,
     )
   })
 
   test('and has, under OpenRC, with an etcd of its own: the way back is that of OpenRC and of etcd', async () => {
-    const machine = k3s({}, undefined, true)
-    machine.folder('/var/lib/rancher/k3s/server/db/etcd')
+    const machine = k3sMachine({ datastore: 'etcd', openrc: true })
     machine.file('/var/lib/rancher/k3s/server/db/snapshots/drover-one', '')
     carry(machine, next('touch'), 'k3s')
-    expect((await run(machine)).result.log).toContain(
-      'to roll back manually: rc-service k3s stop && { /usr/local/bin/k3s-killall.sh || true; } && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s && ' +
-        '/usr/local/bin/k3s server --cluster-reset --cluster-reset-restore-path=/var/lib/rancher/k3s/server/db/snapshots/drover-one && ' +
+    const { log } = (await run(machine)).result
+    expect(log).toContain(
+      'to roll back manually: <stop every other server> && rc-service k3s stop && { /usr/local/bin/k3s-killall.sh || true; } && ',
+    )
+    expect(log).toContain(
+      '/usr/local/bin/k3s server --cluster-reset --cluster-reset-restore-path=/var/lib/rancher/k3s/server/db/snapshots/drover-one && ' +
         'rc-service k3s start',
     )
   })
 
   test('and has, before a payload that died: its successor knows', async () => {
-    const machine = k3s()
+    const machine = k3sMachine()
     carry(machine, next('touch'), 'k3s')
     const stop = new AbortController()
     machine.state.onTime = () => {
@@ -135,7 +92,7 @@ describe('a new minor version that does not stay', () => {
   })
 
   test('what the old one wrote while it stopped is none of the new one', async () => {
-    const machine = k3s({ behaviour: 'deaf' })
+    const machine = k3sMachine({ about: { behaviour: 'deaf' } })
     const pid = machine.service?.pid
     const db = machine.inodeAt('/var/lib/rancher/k3s/server/db/state.db')
     carry(machine, next('flaky'), 'k3s')
@@ -147,18 +104,22 @@ describe('a new minor version that does not stay', () => {
   })
 
   test('with an external datastore nobody can see it: it stays', async () => {
-    const machine = k3s({}, 'PATH=/usr/local/bin\0K3S_DATASTORE_ENDPOINT=postgres://db\0')
+    const machine = k3sMachine({
+      datastore: 'elsewhere',
+      environ: 'K3S_DATASTORE_ENDPOINT=postgres://db\0',
+    })
     carry(machine, next('flaky'), 'k3s')
     expect((await run(machine)).result).toMatchObject({
       result: 'DatastoreTouched',
-      message: expect.stringMatching(
-        /may already have written to the external datastore.*<restore the backup of the external datastore> && systemctl start k3s$/,
+      message: expect.stringContaining('may already have written to the external datastore'),
+      log: expect.stringContaining(
+        '<restore the backup of the external datastore> && systemctl start k3s',
       ),
     })
   })
 
   test('a patch goes back even so', async () => {
-    const machine = k3s()
+    const machine = k3sMachine()
     carry(machine, { version: 'v1.33.5+k3s1', carries: B, behaviour: 'touch' }, 'k3s')
     expect((await run(machine)).result.result).toBe('RolledBack')
   })
@@ -174,7 +135,10 @@ describe('a patch release that does not stay', () => {
     ['v1.33.9', 'v1.33.10', 'written', 'RolledBack'],
     ['v1.33.11', 'v1.33.12', 'written', 'RolledBack'],
   ])('from %s to %s, with etcd %s: %s', async (from, to, etcd, expected) => {
-    const machine = k3s({ version: `${from}+k3s1` })
+    const machine = k3sMachine({
+      about: { version: `${from}+k3s1` },
+      datastore: etcd === 'absent' ? 'sqlite' : 'etcd',
+    })
     if (etcd !== 'absent') machine.file(ETCD, 'keys').modifiedAt -= 3_600_000
     const behaviour = etcd === 'absent' ? 'touch' : 'flaky'
     const next = carry(machine, { version: `${to}+k3s1`, carries: B, behaviour }, 'k3s')

@@ -238,6 +238,17 @@ describe('the way back', () => {
     expect(readJournal(machine.host.machine)?.wayBack).toContain(`${SNAPSHOTS}/before &&`)
   })
 
+  test('names the same snapshot after another pod has continued the upgrade', async () => {
+    const machine = server()
+    machine.file(`${SNAPSHOTS}/before`, '')
+    await runAndKill(machine, () => restarted(machine))
+    machine.advance(5000)
+    machine.file(`${SNAPSHOTS}/scheduled`, '')
+
+    expect(await resultOf(machine)).toBe('DatastoreTouched')
+    expect(wayBack(machine)).toContain(`${SNAPSHOTS}/before &&`)
+  })
+
   test('quotes names for the shell', async () => {
     const machine = server()
     machine.file(`${SNAPSHOTS}/it's $(here)`, '')
@@ -249,12 +260,12 @@ describe('the way back', () => {
   })
 
   test('has the flags that the configuration makes necessary', async () => {
-    const machine = server()
+    const machine = server({ version: NEW })
     machine.file(
       '/etc/rancher/rke2/config.yaml',
       'server: https://server-1:9345\netcd-s3: true\ndata-dir: /data\n',
     )
-    machine.file('/data/agent/pod-manifests/etcd.yaml', '')
+    machine.folder('/data/server/db/etcd/member/wal')
     await resultOf(machine)
 
     expect(wayBack(machine)).toContain(
@@ -266,8 +277,8 @@ describe('the way back', () => {
     [
       'has no etcd',
       ['kube-apiserver'],
-      '',
-      '<restore an etcd snapshot on a server that runs etcd>',
+      'disable-etcd: true\nserver: https://etcd-1:9345',
+      '=<SNAPSHOT>',
     ],
     ['has no snapshot', ['etcd'], '', '=<SNAPSHOT>'],
     [
@@ -283,7 +294,7 @@ describe('the way back', () => {
       machine.file('/etc/rancher/rke2/config.yaml', config)
       carry(machine, { version: NEW })
       await resultOf(machine)
-      const commands = /systemctl stop .*/.exec(wayBack(machine) ?? '')?.[0] ?? ''
+      const commands = /systemctl stop .* start .*/.exec(wayBack(machine) ?? '')?.[0] ?? ''
 
       expect(commands).toContain(step)
       // With -n, the shell only parses the line.

@@ -5,11 +5,7 @@ import { type Machine, program } from './machine.ts'
 const SNAPSHOTS = '/var/lib/rancher/rke2/server/db/snapshots'
 const HASH = { planHash: '0123456789abcdef' }
 
-function server(): Machine {
-  const machine = rke2Machine('server')
-  machine.folder('/var/lib/rancher/rke2/server/db/etcd')
-  return machine
-}
+const server = (): Machine => rke2Machine('server')
 
 /** `rke2 etcd-snapshot save` creates a file whose name starts with the given name. */
 function snapshots(machine: Machine, code = 0): void {
@@ -144,6 +140,7 @@ describe('etcd snapshot of a server', () => {
 
     expect(result).toMatchObject({
       result: 'SnapshotFailed',
+      message: expect.stringContaining("SNAPSHOT=off in the Plan's spec.prepare.envs"),
       log: expect.stringContaining('no etcd leader'),
     })
     expect(code).toBe(24)
@@ -153,9 +150,9 @@ describe('etcd snapshot of a server', () => {
   })
 
   test('is left out without an etcd, and on agents', async () => {
-    const without = rke2Machine('server')
+    const without = rke2Machine('server', OLD, ['kube-apiserver'])
     const agent = rke2Machine()
-    agent.folder('/var/lib/rancher/rke2/server/db/etcd')
+    agent.folder('/var/lib/rancher/rke2/server/db/etcd/member/wal')
     for (const machine of [without, agent]) {
       carry(machine, { version: NEW })
       expect((await run(machine, 'prepare', HASH)).result.snapshot).toBeUndefined()
@@ -178,7 +175,7 @@ describe('etcd snapshot of a server', () => {
   test('knows the data directory, and a name that only the output tells', async () => {
     const machine = server()
     machine.file('/etc/rancher/rke2/config.yaml', 'data-dir: /srv/rke2\n')
-    machine.folder('/srv/rke2/server/db/etcd')
+    machine.folder('/srv/rke2/server/db/etcd/member/wal')
     machine.state.programs.set(`${BINARY} etcd-snapshot`, {
       code: 0,
       stdout: 'Snapshot on-s3-1 saved.\n',

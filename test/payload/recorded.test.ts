@@ -408,9 +408,10 @@ test('k3s-wrapper: a datastore that is not on the machine is not taken for an un
 
   expect((await run(machine)).result).toMatchObject({
     result: 'DatastoreTouched',
-    message: expect.stringMatching(
-      /may already have written to the cluster's datastore, which is not on this machine.*<restore the backup of the external datastore> && /,
+    message: expect.stringContaining(
+      "may already have written to the cluster's datastore, which is not on this machine",
     ),
+    log: expect.stringContaining('<restore the backup of the external datastore> && '),
   })
 })
 

@@ -121,7 +121,7 @@ describe('the commands for a manual rollback', () => {
   test("name RKE2's default service when the unit is unknown", async () => {
     const { files, journal } = await upgraded('server')
     expect(restoreCommand(files, { ...journal, unit: undefined })).toMatch(
-      /^systemctl stop rke2-server /,
+      /^<stop every other server> && systemctl stop rke2-server /,
     )
   })
 

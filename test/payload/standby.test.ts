@@ -47,8 +47,9 @@ async function killedAt(about: Program, step: number) {
   machine.state.faultAt = step
   await expect(run(machine, 'upgrade', QUICK)).rejects.toThrow()
   machine.revive()
+  const hadVerdict = journal(machine)?.phase === 'failed'
   await runStandby(machine)
-  return { machine, next }
+  return { machine, next, hadVerdict }
 }
 
 const BAD: Program = { version: NEW, behaviour: 'bad flag' }
@@ -59,7 +60,7 @@ describe('whichever step the payload is killed at after the swap', () => {
   test.each(badSteps)(
     'a release whose API server does not start, step %i, %s: the old release runs and answers',
     async (step) => {
-      const { machine } = await killedAt(BAD, step)
+      const { machine, hadVerdict } = await killedAt(BAD, step)
 
       expect([installed(machine), running(machine)]).toEqual([OLD_FILE, OLD_FILE])
       expect(machine.answering('kube-apiserver')).toContain(
@@ -73,7 +74,7 @@ describe('whichever step the payload is killed at after the swap', () => {
           : { phase: 'replace', tried: [] },
       )
       expect((await run(machine, 'upgrade', QUICK)).result.result).toBe(
-        tried ? 'AlreadyTried' : 'RolledBack',
+        hadVerdict ? 'AlreadyTried' : 'RolledBack',
       )
     },
   )

@@ -37,7 +37,7 @@ describe('a good release', () => {
       'rke2.drover-previous.json',
     ])
     expect(machine.service?.starts).toBe(2)
-    expect(machine.state.ran.slice(-2)).toEqual([
+    expect(machine.state.ran.filter((command) => /^systemctl (?!show)/.test(command))).toEqual([
       'systemctl reset-failed rke2-agent.service',
       'systemctl restart --no-block rke2-agent.service',
     ])
@@ -357,10 +357,12 @@ describe('servers', () => {
     expect(result).toMatchObject({ result: 'DatastoreTouched', final: true })
     expect(code).toBe(22)
     const wayBack =
-      'systemctl stop rke2-server && /usr/local/bin/rke2-killall.sh && mv /usr/local/bin/rke2.drover-previous /usr/local/bin/rke2 && ' +
+      '<stop every other server> && systemctl stop rke2-server && /usr/local/bin/rke2-killall.sh && ' +
+      'if /usr/local/bin/rke2 --version | grep -qwF v1.34.1+rke2r1; then mv /usr/local/bin/rke2.drover-previous /usr/local/bin/rke2; fi && ' +
       '/usr/local/bin/rke2 server --cluster-reset --cluster-reset-restore-path=/backup/drover-one && ' +
-      'systemctl start rke2-server'
-    expect(result.message).toContain(`To roll back manually: ${wayBack}`)
+      'systemctl start rke2-server && <continue with step 3 of /var/lib/drover/rollback.txt>'
+    expect(result.message).toContain('To roll back manually, follow /var/lib/drover/rollback.txt')
+    expect(result.log).toContain(`to roll back manually: ${wayBack}`)
     // The journal also keeps it, because the message cannot be read from the pod while the kubelet
     // is down.
     expect(journal(machine)).toMatchObject({

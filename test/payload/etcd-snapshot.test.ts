@@ -1,0 +1,57 @@
+import { expect, test } from '@jest/globals'
+import { B, BINARY, DB, type K3sSetup, k3sMachine } from './k3s-machine.ts'
+import { carry, run } from './kit.ts'
+import type { Machine } from './machine.ts'
+
+const SAVE = `${BINARY} etcd-snapshot save --name drover-01234567`
+const DELETE = `${BINARY} etcd-snapshot delete`
+
+async function commandsOfPrepare(machine: Machine): Promise<readonly string[]> {
+  carry(machine, { version: 'v1.33.5+k3s1', carries: B }, 'k3s')
+  expect((await run(machine, 'prepare', { planHash: '0123456789' })).result.result).toBe('Prepared')
+  return machine.state.ran.filter((command) => command.includes('etcd-snapshot'))
+}
+
+test.each<K3sSetup>([
+  { config: 'https-listen-port: 7443' },
+  { config: 'https-listen-port: 1', args: '--https-listen-port 7443' },
+  { config: 'https-listen-port: 1\nsupervisor-port: 7443' },
+  { config: 'https-listen-port: 7443\nsupervisor-port: 0' },
+  { environ: 'K3S_SUPERVISOR_PORT=7443\0' },
+])('the command gets the port of %j', async (setup) => {
+  expect(await commandsOfPrepare(k3sMachine({ ...setup, datastore: 'etcd' }))).toEqual([
+    `${SAVE} --etcd-server https://127.0.0.1:7443`,
+  ])
+})
+
+test('a release that does not know --etcd-server is asked without it', async () => {
+  const machine = k3sMachine({ datastore: 'etcd', config: 'https-listen-port: 7443' })
+  const stderr = 'flag provided but not defined: -etcd-server'
+  machine.state.programs.set(`${SAVE} --etcd-server`, { code: 1, stdout: '', stderr })
+  expect((await commandsOfPrepare(machine)).at(-1)).toBe(SAVE)
+})
+
+test.each([0, 1])(
+  "only this server's older snapshots by Drover are removed (exit code %i)",
+  async (code) => {
+    const machine = k3sMachine({ datastore: 'etcd' })
+    const expired = ['drover-01234567-node-1-30', 'drover-ffffffff-node-1-9.zip']
+    const kept = [
+      'drover-aaaaaaaa-node-1-50',
+      'drover-manual-node-1-40',
+      'drover-01234567-node-1-20',
+      'drover-ffffffff-node-2-1',
+      'drover-mine-node-1-1',
+      'my-drover-ffffffff-node-1-1',
+      'drover-ffffffff-node-1-1.keep',
+      'etcd-snapshot-node-1-1',
+    ]
+    for (const name of [...expired, ...kept])
+      machine.file(`${DB}/snapshots/${name}`, '').modifiedAt = 0
+    const effect = (): void => void machine.file(`${DB}/snapshots/drover-01234567-node-1-60`, '')
+    machine.state.programs.set(SAVE, { code: 0, stdout: '', effect })
+    machine.state.programs.set(DELETE, { code, stdout: '' })
+
+    expect(await commandsOfPrepare(machine)).toEqual([SAVE, `${DELETE} ${expired.join(' ')}`])
+  },
+)
