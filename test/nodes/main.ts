@@ -1,142 +1,15 @@
-/**
- * `npm run test:nodes [-- JEST ARGUMENTS]`: runs jest as process 1 in temporary namespaces. When
- * jest or this process ends, for whatever reason, the kernel ends every process in them and removes
- * their mounts and network links.
- *
- * A killed run leaves a folder and empty cgroups, which the next run removes.
- */
-import { execFileSync, spawn } from 'node:child_process'
-import { existsSync, mkdtempSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { root } from '../kubernetes/root.ts'
-import { CGROUP_VARIABLE, DEPLOYMENT_TEST, FOLDER_VARIABLE, layout } from './layout.ts'
-import { removeMachine } from './machine.ts'
-import { CGROUPS, missing } from './needs.ts'
+/** `npm run test:nodes [-- JEST ARGUMENTS]` */
+import { runIsolated, say, type Suite } from './isolated-jest.ts'
+import { DEPLOYMENT_TEST } from './layout.ts'
 import { prepare } from './prepare.ts'
 
-const NAME = /^drover-nodes-(\d+)(?:-|$)/
-
-const say = (text: string): void => void process.stderr.write(`nodes: ${text}\n`)
-
-process.exit(await main(process.argv.slice(2)))
-
-async function main(args: readonly string[]): Promise<number> {
-  const lacking = missing()
-  if (lacking.length > 0) {
-    say(`these tests run real kubelets and need ${lacking.join('; ')}`)
-    return 1
-  }
-  await sweep((pid) => existsSync(`/proc/${pid}`))
-  const folder = mkdtempSync(join(tmpdir(), `drover-nodes-${process.pid}-`))
-  try {
-    const started = Date.now()
-    await prepare(layout(folder), chosen(args).includes(DEPLOYMENT_TEST), say)
-    say(
-      `programs, releases and images are ready after ${((Date.now() - started) / 1000).toFixed(1)} s`,
-    )
-    return await world(folder, args)
-  } catch (error) {
-    say(error instanceof Error ? error.message : String(error))
-    return 1
-  } finally {
-    if (process.env['KEEP'] === undefined)
-      await sweep((pid) => pid !== process.pid && existsSync(`/proc/${pid}`))
-    else say(`kept: ${folder}`)
-  }
+const suite: Suite = {
+  project: 'nodes',
+  programs: ['buildah', 'helm', 'openssl'],
+  prepare(paths, files) {
+    const needsDockerfiles = files.some((file) => file.endsWith(DEPLOYMENT_TEST))
+    return prepare(paths, needsDockerfiles, say)
+  },
 }
 
-/** The command that runs the tests. */
-function jest(args: readonly string[]): readonly string[] {
-  const named = args.some((arg) => !arg.startsWith('-'))
-  return [
-    join(root, 'node_modules/jest/bin/jest.js'),
-    '--runInBand',
-    ...args,
-    ...(named ? [] : ['--testPathPatterns', 'test/nodes/']),
-  ]
-}
-
-/** The paths of the test files that the arguments choose, one a line. */
-function chosen(args: readonly string[]): string {
-  // With these, jest would write the list into the report.
-  const others = args.filter((arg) => !/^--(?:json|outputFile)\b/.test(arg))
-  return execFileSync(process.execPath, [...jest(others), '--listTests'], {
-    cwd: root,
-    encoding: 'utf8',
-  })
-}
-
-function world(folder: string, args: readonly string[]): Promise<number> {
-  const namespaces = [
-    '--pid',
-    '--mount',
-    '--net',
-    '--ipc',
-    '--uts',
-    '--fork',
-    '--kill-child',
-    '--mount-proc',
-  ]
-  const child = spawn(
-    'setpriv',
-    ['--pdeathsig', 'KILL', 'unshare', ...namespaces, process.execPath, ...jest(args)],
-    {
-      cwd: root,
-      stdio: 'inherit',
-      env: {
-        ...process.env,
-        TMPDIR: folder,
-        [FOLDER_VARIABLE]: folder,
-        [CGROUP_VARIABLE]: `drover-nodes-${process.pid}`,
-        NODE_OPTIONS:
-          `${process.env['NODE_OPTIONS'] ?? ''} --experimental-vm-modules --disable-warning=ExperimentalWarning`.trim(),
-      },
-    },
-  )
-  // Process 1 of a namespace ignores signals that it does not handle.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-    process.on(signal, () => child.kill('SIGKILL'))
-  return new Promise((resolve, reject) => {
-    child.once('error', reject)
-    child.once('exit', (code) => resolve(code ?? 130))
-  })
-}
-
-/** Removes what earlier runs left that are no longer alive. */
-async function sweep(alive: (pid: number) => boolean): Promise<void> {
-  const dead = (name: string): boolean => {
-    const pid = NAME.exec(name)?.[1]
-    return pid !== undefined && !alive(Number(pid))
-  }
-  for (const tree of readdirSync(CGROUPS)) {
-    if (!existsSync(join(CGROUPS, tree, 'cgroup.procs'))) continue
-    for (const name of readdirSync(join(CGROUPS, tree)).filter(dead))
-      await removeCgroup(join(CGROUPS, tree, name))
-  }
-  for (const name of readdirSync(tmpdir()).filter(dead)) {
-    const { folder, machines } = layout(join(tmpdir(), name))
-    for (const machine of existsSync(machines) ? readdirSync(machines) : [])
-      removeMachine(join(machines, machine))
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
-  }
-}
-
-/** The last processes of a namespace may need a moment to end, so removal is retried. */
-async function removeCgroup(folder: string): Promise<void> {
-  for (let attempt = 0; ; attempt += 1) {
-    try {
-      removeTree(folder)
-      return
-    } catch (error) {
-      if (attempt >= 50) return say(`cannot remove ${folder}: ${String(error)}`)
-      await new Promise((resolve) => setTimeout(resolve, 100))
-    }
-  }
-}
-
-function removeTree(folder: string): void {
-  for (const entry of readdirSync(folder, { withFileTypes: true }))
-    if (entry.isDirectory()) removeTree(join(folder, entry.name))
-  rmdirSync(folder)
-}
+process.exit(await runIsolated(suite, process.argv.slice(2)))

@@ -5,16 +5,13 @@ import { delimiter, join } from 'node:path'
 
 const PROGRAMS = [
   'apt-get',
-  'buildah',
   'chattr',
   'dpkg-deb',
   'flock',
   'go',
-  'helm',
   'ip',
   'ldd',
   'nsenter',
-  'openssl',
   'setpriv',
   'tar',
   'unshare',
@@ -24,10 +21,12 @@ const CONTROLLERS = ['cpu', 'cpuacct', 'cpuset', 'devices', 'freezer', 'memory',
 export const CGROUPS = '/sys/fs/cgroup'
 
 /** The missing requirements. Empty when everything is there. */
-export function missing(): readonly string[] {
+export function missing(morePrograms: readonly string[]): readonly string[] {
   if (process.platform !== 'linux') return ['Linux']
   if (process.getuid?.() !== 0) return ['root']
-  const programs = PROGRAMS.filter((name) => !onPath(name)).map((name) => `${name} on the PATH`)
+  const programs = [...PROGRAMS, ...morePrograms]
+    .filter((name) => !onPath(name))
+    .map((name) => `${name} on the PATH`)
   const go = /go(\d+)\.(\d+)/.exec(spawnSync('go', ['version'], { encoding: 'utf8' }).stdout ?? '')
   const old = go !== null && Number(go[1]) === 1 && Number(go[2]) < 26 ? ['Go 1.26 or newer'] : []
   const controllers = CONTROLLERS.filter((name) => !writable(join(CGROUPS, name, 'cgroup.procs')))

@@ -2,7 +2,6 @@
  * Builds what the nodes consist of: programs, releases, images. The first run needs the network;
  * the tests do not.
  */
-import { execFileSync } from 'node:child_process'
 import {
   chmodSync,
   copyFileSync,
@@ -10,14 +9,14 @@ import {
   readdirSync,
   rmSync,
   statSync,
-  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { buildKube } from '../kubernetes/binary.ts'
 import { root } from '../kubernetes/root.ts'
 import { buildImages } from './built-images.ts'
+import { busybox, payloadRuntime } from './image-roots.ts'
 import { writeImages } from './image.ts'
 import {
   APISERVER_IMAGE,
@@ -33,7 +32,8 @@ import {
   TOOLS_IMAGE,
   UPSTREAM_IMAGE,
 } from './layout.ts'
-import { packaged, place, placeLibraries, unpackPackages, whereIs } from './programs.ts'
+import { buildMachineProgram } from './machine-programs.ts'
+import { packaged, place, placeLibraries, unpackPackages } from './programs.ts'
 import { sha256 } from './sum.ts'
 import { prepareSystemd } from './systemd.ts'
 
@@ -48,7 +48,6 @@ const NODE_PROGRAMS = [
   'runc',
 ]
 const FOREIGN_ARCHITECTURE = process.arch === 'x64' ? 'arm64' : 'amd64'
-const BUILD_MS = 300_000
 
 /** `dockerfiles`: also build the images of the Dockerfiles. */
 export async function prepare(
@@ -70,55 +69,14 @@ export async function prepare(
     packages,
   )
   prepareSystemd(paths.systemd, packages)
-  build('boot', paths.boot)
+  buildMachineProgram('boot', paths.boot)
   for (const release of RELEASES) buildRelease(release, paths.release(release))
   images(paths, packages, dockerfiles)
 }
 
-/** Creates a root folder that contains a shell. */
-function busybox(packages: string, folder: string): void {
-  const program = packaged(packages, 'busybox')
-  mkdirSync(join(folder, 'bin'), { recursive: true })
-  for (const name of ['etc', 'opt', 'root', 'tmp'])
-    mkdirSync(join(folder, name), { recursive: true })
-  copyFileSync(program, join(folder, 'bin/busybox'))
-  chmodSync(join(folder, 'bin/busybox'), 0o755)
-  for (const name of execFileSync(program, ['--list'], { encoding: 'utf8' }).trim().split('\n')) {
-    if (name !== 'busybox') symlinkSync('busybox', join(folder, 'bin', name))
-  }
-  writeFileSync(
-    join(folder, 'etc/passwd'),
-    'root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/false\n',
-  )
-  writeFileSync(join(folder, 'etc/group'), 'root:x:0:\n')
-}
-
-function build(
-  program: 'boot' | 'rke2',
-  file: string,
-  values: Readonly<Record<string, string>> = {},
-  env: Readonly<Record<string, string>> = {},
-): void {
-  const flags = [
-    '-s',
-    '-w',
-    ...Object.entries(values).map(([name, value]) => `-X main.${name}=${value}`),
-  ].join(' ')
-  execFileSync(
-    'go',
-    ['build', '-buildvcs=false', '-trimpath', '-ldflags', flags, '-o', file, `./${program}`],
-    {
-      cwd: join(root, 'test/nodes/machine'),
-      env: { ...process.env, CGO_ENABLED: '0', GOFLAGS: '', GOWORK: 'off', ...env },
-      timeout: BUILD_MS,
-      stdio: ['ignore', 'pipe', 'inherit'],
-    },
-  )
-}
-
 function buildRelease({ version, fault }: Release, file: string): void {
   const env: Record<string, string> = fault === 'foreign' ? { GOARCH: FOREIGN_ARCHITECTURE } : {}
-  build(
+  buildMachineProgram(
     'rke2',
     file,
     { version, fault: fault === 'foreign' || fault === 'truncated' ? '' : (fault ?? '') },
@@ -200,15 +158,4 @@ function carry(paths: Layout, release: Release, folder: string): string {
   writeFileSync(join(folder, 'opt/SHA256SUMS'), `${sha256(file)}  rke2\n`)
   if (release.fault === 'truncated') truncateSync(file, Math.floor(statSync(file).size / 2))
   return folder
-}
-
-/**
- * What payload/Dockerfile takes from its base image: Node.js, and the programs that can do what
- * Node.js cannot. Copied from this machine, so that no registry is needed.
- */
-function payloadRuntime(folder: string, packages: string): void {
-  const programs = [process.execPath, ...['cp', 'flock', 'nsenter'].map(whereIs)]
-  mkdirSync(join(folder, 'usr/bin'), { recursive: true })
-  for (const program of programs) copyFileSync(program, join(folder, 'usr/bin', basename(program)))
-  placeLibraries(programs, folder, packages)
 }

@@ -1,7 +1,8 @@
 /** A read-only registry on the bridge, which the machines use in place of every other registry. */
-import { existsSync, readFileSync } from 'node:fs'
+import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
 import { BRIDGE_ADDRESS, REGISTRY_PORT } from './layout.ts'
 
@@ -33,9 +34,10 @@ export async function startRegistry(folder: string): Promise<Registry> {
     { method, url = '' }: IncomingMessage,
     response: ServerResponse,
   ): Promise<void> => {
+    if (url.split('?')[0] === '/v2/') return void response.end()
     // `ns` is the registry that the image's name has.
     const [, name, kind, reference = '', host] =
-      /^\/v2\/(.+)\/(manifests|blobs)\/([^?]+)\?ns=(.+)/.exec(url) ?? []
+      /^\/v2\/(.+)\/(manifests|blobs)\/([^?]+)\?ns=(?:index\.)?(.+)/.exec(url) ?? []
     const image = `${host}/${name}:${reference}`
     const named = manifests.find(({ annotations = {} }) =>
       Object.values(annotations).includes(image),
@@ -44,16 +46,17 @@ export async function startRegistry(folder: string): Promise<Registry> {
     const file = join(folder, 'blobs', digest.replace(':', '/'))
     if (digest === '' || !existsSync(file)) return void response.writeHead(404).end()
     if (kind === 'blobs') await setTimeout(delayMs, undefined, { ref: false })
-    const content = readFileSync(file)
     response.writeHead(200, {
       'content-type':
         kind === 'blobs'
           ? 'application/octet-stream'
-          : (JSON.parse(content.toString()) as Manifest).mediaType,
-      'content-length': content.length,
+          : (JSON.parse(readFileSync(file, 'utf8')) as Manifest).mediaType,
+      'content-length': statSync(file).size,
       'docker-content-digest': digest,
     })
-    response.end(method === 'HEAD' ? undefined : content)
+    if (method === 'HEAD') return void response.end()
+    // A machine may stop in the middle of a download.
+    pipeline(createReadStream(file, { highWaterMark: 1024 * 1024 }), response, () => {})
   }
   const server = createServer((request, response) => void serve(request, response))
   await new Promise<void>((resolve) => server.listen(REGISTRY_PORT, BRIDGE_ADDRESS, resolve))

@@ -21,7 +21,8 @@ import {
   layout,
   type Release,
 } from './layout.ts'
-import { createBridge, type Machine, type MachineSpec, startMachine } from './machine.ts'
+import { type Machine, type MachineSpec, startMachine } from './machine.ts'
+import { createBridge } from './network.ts'
 
 /** Node names whose kubelets have tokens. Each test takes the next ones. */
 const NAMES = Array.from({ length: 40 }, (_, i) => `node-${i + 1}`)

@@ -3,7 +3,8 @@
 //
 //	boot NAME ADDRESS/BITS GATEWAY CGROUP ROOT SERVER|AGENT
 //
-// BOOT_PROGRAMS is the folder of containerd and the kubelet, BOOT_RESTART_SECONDS the pause before the service is restarted.
+// BOOT_PROGRAMS is the folder of containerd and the kubelet, unless the machine brings its own.
+// BOOT_RESTART_SECONDS is the pause before the service is restarted.
 // boot prints the process ID of the machine's process 1 and runs until that ends. When boot is killed, so is the machine.
 package main
 
@@ -127,9 +128,11 @@ func (m machine) inside() {
 	m.devices()
 	mount("tmpfs", r+"/run", "tmpfs", 0, "mode=755")
 	mount("tmpfs", r+"/tmp", "tmpfs", 0, "")
-	programs := r + "/var/lib/rancher/rke2/bin"
-	mount(os.Getenv("BOOT_PROGRAMS"), programs, "", syscall.MS_BIND, "")
-	check(syscall.Mount("", programs, "", syscall.MS_BIND|syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
+	if source := os.Getenv("BOOT_PROGRAMS"); source != "" {
+		programs := r + "/var/lib/rancher/rke2/bin"
+		mount(source, programs, "", syscall.MS_BIND, "")
+		check(syscall.Mount("", programs, "", syscall.MS_BIND|syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
+	}
 	// The kubelet would set these for the whole host. Here it finds the values that it wants.
 	check(os.MkdirAll(r+"/run/sysctl", 0o755))
 	for key, value := range map[string]string{"vm/overcommit_memory": "1", "vm/panic_on_oom": "0", "kernel/panic": "10",
