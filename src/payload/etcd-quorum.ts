@@ -4,13 +4,13 @@
  */
 import { messageOf } from '../base/errors.ts'
 import { shortenLine } from '../base/log-excerpt.ts'
+import { datastoreOf } from './datastore.ts'
 import { type EtcdMember, listEtcdMembers, type MemberList } from './etcd-members.ts'
 import type { Host } from './host.ts'
-import type { Journal } from './journal.ts'
 import type { Run } from './options.ts'
 import { Refusal } from './refusal.ts'
 
-type Installation = Pick<Journal, 'role' | 'dataDir'>
+type Installation = Parameters<typeof datastoreOf>[1]
 
 const LOCAL_ORIGINS = ['https://127.0.0.1:2379', 'https://[::1]:2379']
 const POLL_MS = 2000
@@ -47,10 +47,11 @@ export const quorumRefusal = (risk: string): Refusal =>
 export async function quorumRisk(
   host: Host,
   { options, say }: Run,
-  { role, dataDir }: Installation,
+  installation: Installation,
 ): Promise<string | undefined> {
-  if (!options.quorumCheck || role !== 'server') return undefined
-  if (host.machine.stat(`${dataDir}/server/db/etcd/member/wal`) === undefined) return undefined
+  if (!options.quorumCheck || datastoreOf(host.machine, installation).kind !== 'Etcd')
+    return undefined
+  const { dataDir } = installation
   let local: MemberList
   try {
     local = await askLocalMember(host, dataDir)

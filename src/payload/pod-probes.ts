@@ -1,23 +1,14 @@
 /** Asks a static pod of RKE2 whether it is healthy. */
-import * as z from 'zod'
 import type { Host, MachineFiles } from './host.ts'
 import { manifestOf, type StaticPod } from './static-pods.ts'
-import { readYamlEntries } from './yaml-file.ts'
 
 const ETCD_HEALTH = [
   'http://127.0.0.1:2381/health?serializable=true',
   'http://[::1]:2381/health?serializable=true',
 ]
 const KUBECTL_MS = 5000
-
-const httpGet = z.object({
-  scheme: z.string().optional(),
-  port: z.number(),
-  path: z.string().startsWith('/'),
-})
-const probedSpec = z.object({
-  containers: z.array(z.object({ livenessProbe: z.object({ httpGet }) })),
-})
+/** The key and the lines that are indented further. Parsing YAML at each poll would cost more. */
+const LIVENESS_PROBE = /^( +)livenessProbe:\n(?:\1 .*\n)+/m
 
 /** Makes the same request as the pod's own probes. The API server rejects anonymous requests. */
 export async function podResponds(host: Host, dataDir: string, pod: StaticPod): Promise<boolean> {
@@ -29,11 +20,11 @@ export async function podResponds(host: Host, dataDir: string, pod: StaticPod): 
 
 /** The paths differ between releases. Returns none for a pod without an HTTP probe. */
 function livenessUrls(machine: MachineFiles, dataDir: string, pod: StaticPod): readonly string[] {
-  const spec = new Map(readYamlEntries(machine, manifestOf(dataDir, pod))).get('spec')
-  const container = probedSpec.safeParse(spec).data?.containers[0]
-  if (container === undefined) return []
-  const { scheme, port, path } = container.livenessProbe.httpGet
-  const protocol = scheme === 'HTTPS' ? 'https' : 'http'
+  const probe = LIVENESS_PROBE.exec(machine.text(manifestOf(dataDir, pod)) ?? '')?.[0] ?? ''
+  const port = / port: (\d+)/.exec(probe)?.[1]
+  const path = / path: (\/\S*)/.exec(probe)?.[1]
+  if (port === undefined || path === undefined) return []
+  const protocol = probe.includes('scheme: HTTPS') ? 'https' : 'http'
   return ['127.0.0.1', '[::1]'].map((address) => `${protocol}://${address}:${port}${path}`)
 }
 

@@ -166,7 +166,8 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   'src/payload/linux-detach.ts': ['node:child_process', 'node:events', 'node:fs'],
   'src/payload/linux-exec.ts': ['node:child_process'],
   'src/payload/linux-files.ts': ['node:fs', 'node:stream/promises'],
-  'src/payload/linux-host.ts': ['node:fs', 'node:http', 'node:net'],
+  'src/payload/linux-grpc.ts': ['node:http2', 'node:tls'],
+  'src/payload/linux-host.ts': ['node:fs', 'node:http', 'node:https', 'node:net'],
   'src/payload/linux-lock.ts': ['node:child_process', 'node:fs', 'node:net'],
   // A sandbox can run in real time, and its caller has no clock to pass.
   'src/sandbox/cluster.ts': ['systemClock'],
