@@ -128,7 +128,8 @@ function probeOf(pod: StaticPod): string {
   if (!isLate(pod)) return ''
   const { protocol, port, pathname } = new URL(LATE_PROBES[pod])
   const scheme = protocol.slice(0, -1).toUpperCase()
-  return `    livenessProbe:\n      httpGet: {host: localhost, path: ${pathname}, port: ${port}, scheme: ${scheme}}\n`
+  const fields = ['host: localhost', `path: ${pathname}`, `port: ${port}`, `scheme: ${scheme}`]
+  return `    livenessProbe:\n      failureThreshold: 8\n      httpGet:\n${fields.map((field) => `        ${field}\n`).join('')}`
 }
 
 /** The log of a Kubernetes component that rejects a flag. */

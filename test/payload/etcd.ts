@@ -1,0 +1,56 @@
+/** An etcd cluster for the machine in memory, whose first member runs on that machine. */
+import type { Machine } from './machine.ts'
+
+/**
+ * `isolated`: runs, but has no contact with a majority. `replaced`: another member has its address.
+ */
+export type MemberState = 'up' | 'down' | 'isolated' | 'learner' | 'unstarted' | 'replaced'
+
+export const ETCD_TLS = '/var/lib/rancher/rke2/server/tls/etcd'
+
+function varint(value: bigint): number[] {
+  return value < 128n ? [Number(value)] : [Number(value % 128n) + 128, ...varint(value / 128n)]
+}
+const integer = (field: number, value: bigint): number[] => [field * 8, ...varint(value)]
+function delimited(field: number, value: string | number[]): number[] {
+  return [field * 8 + 2, ...varint(BigInt(value.length)), ...Buffer.from(value)]
+}
+
+/** As numbers, these IDs would all be equal. */
+const idOf = (index: number): bigint => 2n ** 63n + BigInt(index)
+const urlOf = (index: number): string => `https://e${index + 1}.test:2379`
+
+function encodeMember(state: MemberState, index: number): number[] {
+  const published = [...delimited(2, `e${index + 1}`), ...delimited(4, urlOf(index))]
+  return delimited(2, [
+    ...integer(1, idOf(index)),
+    ...(state === 'unstarted' ? [] : published),
+    ...(state === 'learner' ? integer(5, 1n) : []),
+  ])
+}
+
+export function serveEtcd(
+  machine: Machine,
+  statesNow: () => readonly MemberState[],
+  loopback = '127.0.0.1',
+): void {
+  for (const name of ['server-ca.crt', 'client.crt', 'client.key'])
+    machine.file(`${ETCD_TLS}/${name}`, name)
+  machine.state.grpc = async ({ origin, method, message, tls }) => {
+    if (
+      [tls.ca, tls.cert, tls.key, tls.servername].join() !==
+      'server-ca.crt,client.crt,client.key,localhost'
+    )
+      throw new Error('bad certificate')
+    if (method !== '/etcdserverpb.Cluster/MemberList') throw new Error('unknown method')
+    const states = statesNow()
+    const index =
+      origin === `https://${loopback}:2379` ? 0 : states.findIndex((_, at) => urlOf(at) === origin)
+    const state = states[index] ?? 'down'
+    if (state === 'down') throw new Error(`connect ECONNREFUSED ${new URL(origin).host}`)
+    if (state === 'isolated' && message.join() === '8,1')
+      throw new Error('no response\n within 5 s')
+    const header = delimited(1, integer(2, idOf(state === 'replaced' ? 0 : index)))
+    return Uint8Array.from([...header, ...states.flatMap(encodeMember)])
+  }
+}
