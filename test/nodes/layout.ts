@@ -10,10 +10,11 @@ export interface Release {
   /**
    * The release's defect. `crash`: ends at start. `touch`: ends after it has taken over a server's
    * datastore. `hang`: runs but starts nothing. `flag`: runs, but a real API server refuses one of
-   * its flags and crash-loops. `foreign`: is built for another architecture. `truncated`: images
-   * contain only a part of the file.
+   * its flags and crash-loops. `late-flag`: the same for the controller manager and kube-proxy.
+   * `foreign`: is built for another architecture. `truncated`: images contain only a part of the
+   * file.
    */
-  readonly fault?: 'crash' | 'touch' | 'hang' | 'flag' | 'foreign' | 'truncated'
+  readonly fault?: 'crash' | 'touch' | 'hang' | 'flag' | 'late-flag' | 'foreign' | 'truncated'
 }
 
 export const OLD: Release = { version: 'v1.36.3+rke2r1' }
@@ -25,6 +26,7 @@ export const HANGING: Release = { version: 'v1.36.8+rke2r1', fault: 'hang' }
 export const TOUCHING: Release = { version: 'v1.37.0+rke2r1', fault: 'touch' }
 export const BAD_FLAG_PATCH: Release = { version: 'v1.36.9+rke2r1', fault: 'flag' }
 export const BAD_FLAG_MINOR: Release = { version: 'v1.37.1+rke2r1', fault: 'flag' }
+export const BAD_LATE_FLAG: Release = { version: 'v1.36.10+rke2r1', fault: 'late-flag' }
 export const RELEASES: readonly Release[] = [
   OLD,
   NEW,
@@ -35,6 +37,7 @@ export const RELEASES: readonly Release[] = [
   TOUCHING,
   BAD_FLAG_PATCH,
   BAD_FLAG_MINOR,
+  BAD_LATE_FLAG,
 ]
 
 /** The release's version as an image tag. */

@@ -34,6 +34,7 @@ import {
 } from './layout.ts'
 import { buildMachineProgram } from './machine-programs.ts'
 import { packaged, place, placeLibraries, unpackPackages } from './programs.ts'
+import { POD_NAMES } from './static-pods.ts'
 import { sha256 } from './sum.ts'
 import { prepareSystemd } from './systemd.ts'
 
@@ -91,7 +92,7 @@ function images(paths: Layout, packages: string, dockerfiles: boolean): void {
   mkdirSync(paths.images, { recursive: true })
   const pods = join(work, 'static-pods')
   for (const folder of ['bin', 'www']) mkdirSync(join(pods, folder), { recursive: true })
-  for (const name of ['etcd', 'kube-apiserver']) {
+  for (const name of POD_NAMES) {
     copyFileSync(join(root, 'test/nodes/static-pod.sh'), join(pods, 'bin', name))
     chmodSync(join(pods, 'bin', name), 0o755)
   }

@@ -1,13 +1,18 @@
-/**
- * Static pods of a server: etcd and the API server, with the names and labels that RKE2 gives them.
- */
+/** Static pods, with the names and labels that RKE2 gives them. */
 import { APISERVER_IMAGE, ETCD_IMAGE } from './layout.ts'
+
+export const POD_NAMES = [
+  'etcd',
+  'kube-apiserver',
+  'kube-controller-manager',
+  'kube-proxy',
+] as const
 
 export type StaticPod = ReturnType<typeof staticPod>
 
 /** `mounts`: paths of the machine that the container sees at the same place. */
 export function staticPod(
-  name: 'etcd' | 'kube-apiserver',
+  name: (typeof POD_NAMES)[number],
   image: string,
   container: object,
   mounts: readonly string[] = [],
@@ -39,4 +44,16 @@ export function staticPod(
 export const STAND_INS: readonly StaticPod[] = [
   staticPod('etcd', ETCD_IMAGE, { command: ['etcd'] }),
   staticPod('kube-apiserver', APISERVER_IMAGE, { command: ['kube-apiserver'] }),
+]
+
+const latePod = (name: (typeof POD_NAMES)[number], port: number): StaticPod =>
+  staticPod(name, APISERVER_IMAGE, {
+    command: [name, '--known-flag'],
+    livenessProbe: { httpGet: { host: '127.0.0.1', port, path: '/health' } },
+  })
+
+/** Pods that the machine's `rke2` starts well after the API server. Agents run only kube-proxy. */
+export const LATE_STAND_INS: readonly StaticPod[] = [
+  latePod('kube-controller-manager', 10257),
+  latePod('kube-proxy', 10256),
 ]

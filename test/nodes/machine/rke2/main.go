@@ -5,7 +5,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"crypto/md5"
 	"errors"
 	"fmt"
 	"io"
@@ -22,7 +21,8 @@ import (
 )
 
 // Set by the linker. The fault is the release's defect: `crash` ends at once, `touch` ends after it has rewritten the manifests of etcd and
-// the API server, `hang` starts nothing, `flag` gives the API server a flag that it refuses. Empty for a good release.
+// the API server, `hang` starts nothing, `flag` gives the API server a flag that it refuses, `late-flag` does that to the
+// controller manager and kube-proxy. Empty for a good release.
 var (
 	version = "v0.0.0+rke2r0"
 	fault   = ""
@@ -80,10 +80,8 @@ func run(role string, flags []string) error {
 	case "hang":
 		time.Sleep(1000 * time.Hour)
 	}
-	if role == "server" {
-		if err := manifests(); err != nil {
-			return err
-		}
+	if err := earlyManifests(role); err != nil {
+		return err
 	}
 	if fault == "touch" {
 		return errors.New("this release crashes after it took over the datastore")
@@ -106,9 +104,13 @@ func run(role string, flags []string) error {
 	if err := start(kubelet, ended); err != nil {
 		return err
 	}
-	if systemd != "" {
-		go notify(systemd, role)
-	}
+	go func() {
+		if err := lateManifests(role); err != nil {
+			ended <- err
+		} else if systemd != "" {
+			notify(systemd, role)
+		}
+	}()
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
 	select {
@@ -123,9 +125,7 @@ func run(role string, flags []string) error {
 // notify tells systemd that the service has started. On a server that is when its API server is ready, so the unit of a server whose API
 // server crashes stays "activating" (SdNotify in k3s, pkg/cli/server/server.go).
 func notify(address, role string) {
-	for role == "server" && exec.Command(data+"bin/kubectl", "get", "--raw=/readyz").Run() != nil {
-		time.Sleep(time.Second)
-	}
+	awaitAPIServer(role)
 	connection, err := net.Dial("unixgram", address)
 	if err == nil {
 		defer connection.Close()
@@ -136,36 +136,10 @@ func notify(address, role string) {
 	}
 }
 
-// manifests writes what a server has on its disk: the folder of its datastore, and this release's manifests of its static pods. The old pods
-// run on until the new kubelet has read the manifests. As the real program does, it derives a pod's UID from its specification, so the kubelet
-// replaces only pods that a release has changed.
-func manifests() error {
-	if err := os.MkdirAll(data+"server/db/etcd/member", 0o700); err != nil {
-		return err
+func awaitAPIServer(role string) {
+	for role == "server" && exec.Command(data+"bin/kubectl", "get", "--raw=/readyz").Run() != nil {
+		time.Sleep(time.Second)
 	}
-	folder := data + "agent/pod-manifests/"
-	if err := os.MkdirAll(folder, 0o700); err != nil {
-		return err
-	}
-	templates, err := filepath.Glob(config + "static-pods/*.yaml")
-	if err != nil {
-		return err
-	}
-	for _, template := range templates {
-		text, err := os.ReadFile(template)
-		if err != nil {
-			return err
-		}
-		manifest := strings.ReplaceAll(string(text), "RELEASE", strings.ReplaceAll(version, "+", "-"))
-		if fault == "flag" {
-			manifest = strings.Replace(manifest, "--allow-privileged", "--no-such-flag", 1)
-		}
-		manifest = strings.Replace(manifest, "uid: UID", fmt.Sprintf("uid: \"%x\"", md5.Sum([]byte(manifest))), 1)
-		if err := os.WriteFile(folder+filepath.Base(template), []byte(manifest), 0o600); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // program returns a command that is killed when this process ends. Its output goes to a log file with its name.
