@@ -22,6 +22,21 @@ const time = z
 /** Go's longest duration is 292 years. */
 const MAX_DELAY_SECONDS = 1e10
 
+/**
+ * An RKE2 node at the start of its upgrade, with the static pods that must run afterward, by
+ * component. etcd and the API server are in `work.server`. Missing in records of older releases.
+ */
+const staticPods = z.looseObject({
+  version: z.string(),
+  bootID: z.string(),
+  pods: z.record(
+    z.string(),
+    z.looseObject({ manifest: z.string(), startedAt: z.string(), followsKubelet: z.boolean() }),
+  ),
+})
+
+export type StaticPodsBefore = Readonly<z.infer<typeof staticPods>>
+
 const work = z.looseObject({
   plan: z.string(),
   planUID: z.string(),
@@ -46,6 +61,8 @@ const work = z.looseObject({
    * When a controller last worked on a claim whose upgrade has not started. Written twice a day.
    */
   renewedAt: time.optional(),
+  /** Since when an etcd member had waited only for the heartbeats of the others. */
+  clearedAt: time.optional(),
   startedAt: time.optional(),
   jobUID: z.string().optional(),
   preparedAt: time.optional(),
@@ -85,6 +102,7 @@ const work = z.looseObject({
       'kube-apiserver': z.string().optional(),
     })
     .optional(),
+  staticPods: staticPods.optional(),
   /** When the `before` hooks were acknowledged. */
   hookedAt: time.optional(),
   /** At claim time, the policy had NodeEnd gates or `after` hooks. */
@@ -118,6 +136,7 @@ const outcome = z.looseObject({
   jobSucceeded: z.boolean().optional(),
   /** Boot ID before the attempt, if the policy required a reboot. */
   bootID: z.string().optional(),
+  staticPods: staticPods.optional(),
   target: z.string(),
   kubernetes: z.boolean(),
   disruptive: z.boolean(),

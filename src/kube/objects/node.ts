@@ -1,5 +1,6 @@
 /** Reads readiness, roles and other properties of Node objects. */
 import type { Node, NodeCondition } from 'kubernetes-types/core/v1.d.ts'
+import { isFlagSet, nodeArgs } from './node-config.ts'
 
 /** The status of the Ready condition. Also `Unknown` if the condition is missing. */
 export function nodeReady(node: Node): 'True' | 'False' | 'Unknown' {
@@ -96,28 +97,6 @@ function reportedRoles(node: Node): RoleEvidence {
     controlPlane,
     etcd: etcdAnnotation(node, 'removed-node-name') === undefined ? undefined : false,
   }
-}
-
-/**
- * The command line with the configuration file, published at every start (k3s, pkg/nodeconfig).
- * `--flag=value` is split in two.
- */
-function nodeArgs({ metadata }: Node): readonly unknown[] {
-  const text =
-    metadata?.annotations?.['rke2.io/node-args'] ?? metadata?.annotations?.['k3s.io/node-args']
-  if (text === undefined) return []
-  try {
-    const args: unknown = JSON.parse(text)
-    return Array.isArray(args) ? args : []
-  } catch {
-    return []
-  }
-}
-
-function isFlagSet(args: readonly unknown[], flag: string): boolean {
-  const index = args.lastIndexOf(flag)
-  const value = args[index + 1]
-  return index >= 0 && !(typeof value === 'string' && /^(?:false|f|0)$/i.test(value))
 }
 
 const conditionOf = ({ status }: Node, type: string): NodeCondition | undefined =>

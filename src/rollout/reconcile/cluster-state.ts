@@ -10,6 +10,7 @@ import type { PolicyView } from '../../api/policy.ts'
 import type { Blocker } from '../../api/reasons.ts'
 import type { ParsedRecord, PlanKey } from '../../api/record.ts'
 import type { Settings } from '../../base/settings.ts'
+import type { StaticPodConfig } from '../../kube/objects/node-config.ts'
 import type { Provisioner, NodeRoles } from '../../kube/objects/node.ts'
 
 /**
@@ -58,6 +59,7 @@ export interface NodeView extends NodeRoles {
    */
   readonly createdAt: number
   readonly kubeletVersion: string
+  readonly staticPodConfig?: StaticPodConfig | undefined
   /** Changes when the machine boots. */
   readonly bootID: string
   readonly ready: 'True' | 'False' | 'Unknown'
@@ -138,6 +140,10 @@ export interface PodView extends Ref {
    * The payload's result when its container ended; undefined while it runs, and for other images.
    */
   readonly payloadResult?: PayloadResult | undefined
+  /** How the pod's first unsuccessful container ended, as the kubelet reports it. */
+  readonly exit?:
+    | { readonly code: number; readonly reason: string; readonly message: string }
+    | undefined
   /** The pod of a SUC Job whose `prepare` has not ended, so it has not cordoned the node yet. */
   readonly prepares?: boolean
   /**
