@@ -19,12 +19,16 @@ const PLANS: Kind = {
   namespaced: true,
 }
 
+/** RFC 3339 times by version. A version without one passes the comparison of dates. */
+type BuildDates = Readonly<Record<string, string>>
+
 /**
  * Behaves like the scripts of `rancher/rke2-upgrade` and `rancher/k3s-upgrade`: `upgrade` replaces
  * the binary and finally kills the service, `prepare PLAN` waits without a limit. K3s' script
- * refuses an older version, RKE2's does not check. Any other `command` runs as a script.
+ * refuses an older version, and one from an earlier month; RKE2's does not check. Any other
+ * `command` runs as a script.
  */
-export function upgradeProgram(distro: 'rke2' | 'k3s'): Program {
+export function upgradeProgram(distro: 'rke2' | 'k3s', buildDates: BuildDates = {}): Program {
   return async (pod, machine, io) => {
     const [command] = io.container.command ?? []
     if (command !== undefined && command !== ENTRYPOINT) return scriptProgram(pod, machine, io)
@@ -36,11 +40,16 @@ export function upgradeProgram(distro: 'rke2' | 'k3s'): Program {
       io.log(`${verb}: not found`)
       return 127
     }
-    return upgrade(distro, machine, io)
+    return upgrade(distro, buildDates, machine, io)
   }
 }
 
-async function upgrade(distro: 'rke2' | 'k3s', machine: Machine, io: ProgramIo): Promise<number> {
+async function upgrade(
+  distro: 'rke2' | 'k3s',
+  buildDates: BuildDates,
+  machine: Machine,
+  io: ProgramIo,
+): Promise<number> {
   const { trouble } = machine
   const target = versionOf(io.version)
   if (!(await work(io))) return 143
@@ -62,8 +71,10 @@ async function upgrade(distro: 'rke2' | 'k3s', machine: Machine, io: ProgramIo):
     io.log('binary already replaced')
     return 0
   }
-  if (distro === 'k3s' && isOlder(target, machine.onDisk)) {
-    io.log(`current version ${machine.onDisk} is newer than ${target}`)
+  const refusal = distro === 'k3s' ? k3sRefusal(machine.onDisk, target, buildDates) : undefined
+  if (refusal !== undefined) {
+    // The script runs with `sh -x`, so the error is not its last line.
+    for (const line of [`+ echo '${refusal}'`, refusal, '+ exit 1']) io.log(line)
     return 1
   }
   if (trouble.diskFull) {
@@ -80,6 +91,16 @@ async function upgrade(distro: 'rke2' | 'k3s', machine: Machine, io: ProgramIo):
   io.log(`killing ${distro}`)
   machine.restartService()
   return 0
+}
+
+/** The two checks of `replace_binary` (k3s-upgrade, scripts/upgrade.sh). */
+function k3sRefusal(current: string, target: string, buildDates: BuildDates): string | undefined {
+  if (isOlder(target, current))
+    return `Error: Current k3s version ${current} is higher than k3s version ${target}`
+  const [from, to] = [buildDates[current], buildDates[target]]
+  const monthOf = (date: string): string => date.slice(0, 'YYYY-MM'.length)
+  if (from === undefined || to === undefined || monthOf(to) >= monthOf(from)) return undefined
+  return `Error: Current build date ${from} is more recent than ${to}`
 }
 
 async function work(io: ProgramIo): Promise<boolean> {
