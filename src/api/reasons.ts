@@ -339,6 +339,10 @@ export const BLOCKER_REASONS = {
     description: 'a node that runs etcd has not sent a heartbeat recently',
   },
   Upgrading: { endedBy: 'cluster', description: 'the upgrade Job is running' },
+  PodsFailing: {
+    endedBy: 'cluster',
+    description: 'pods of the prepare or upgrade Job have failed, and the Job is retrying',
+  },
   Verifying: {
     endedBy: 'cluster',
     description: 'the upgraded node has not passed verification yet',

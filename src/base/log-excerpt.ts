@@ -1,6 +1,7 @@
 /**
  * Shortens the log of another program so that its errors remain, in whole lines and whole words.
  */
+import { stripVTControlCharacters } from 'node:util'
 
 /**
  * logrus (RKE2, K3s) in both of its text formats, zap (etcd), klog (Kubernetes), Go's runtime,
@@ -54,6 +55,23 @@ export function excerptOf(log: string, limits: ExcerptLimits): string {
     .toSorted((a, b) => a.index - b.index)
     .map(({ line }) => line)
     .join('\n')
+}
+
+/** A command as `sh -x` prints it. It may contain the values of Secrets. */
+const TRACE = /^\++ /
+
+/** How many lines may follow an error, such as a hint, before it counts as an earlier one. */
+const LINES_AFTER_ERROR = 4
+
+/** Returns the line that most likely says why a program failed, or '' if it printed none. */
+export function lastErrorOf(log: string): string {
+  const lines = stripVTControlCharacters(log)
+    .split(/[\r\n]/)
+    .filter((line) => !TRACE.test(line))
+    .map((line) => line.replaceAll(/\p{Cc}/gu, ' ').trim())
+    .filter((line) => line !== '')
+    .slice(-1 - LINES_AFTER_ERROR)
+  return lines.findLast((line) => severityOf(line) !== 'other') ?? lines.at(-1) ?? ''
 }
 
 const GAP = ' … '

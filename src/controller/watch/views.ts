@@ -22,6 +22,7 @@ import type { PlanCondition } from '../../api/plan.ts'
 import { decodeQueued } from '../../api/queued.ts'
 import { parseRecord } from '../../api/record.ts'
 import type { JsonObject } from '../../base/json.ts'
+import { lastErrorOf } from '../../base/log-excerpt.ts'
 import {
   provisionerOf,
   etcdMemberName,
@@ -217,7 +218,17 @@ export function podView(raw: JsonObject): PodView | undefined {
     payloadResult: containers
       .map(({ state }) => parsePayloadResult(state?.terminated?.message ?? ''))
       .findLast((result) => result !== undefined),
+    exit: exitOf(containers),
   }
+}
+
+function exitOf(containers: readonly ContainerStatus[]): PodView['exit'] {
+  const failed = containers
+    .flatMap(({ state }) => state?.terminated ?? [])
+    .find(({ exitCode }) => exitCode !== 0)
+  if (failed === undefined) return undefined
+  const { exitCode, reason = 'Error', message = '' } = failed
+  return { code: exitCode, reason: reason.slice(0, 64), message: lastErrorOf(message) }
 }
 
 /**

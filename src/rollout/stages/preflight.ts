@@ -27,6 +27,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { precheckDrain } from './drain/precheck.ts'
 import { releaseUnstarted, fail } from './outcomes.ts'
 import { jobInputOf } from './jobs/apply-job.ts'
+import { AFTER_DEADLINE_MS, withPodFailures } from './jobs/failing-pods.ts'
 import { prepareJob } from './jobs/prepare-job.ts'
 import { finalRefusal, refusalText, snapshotOf } from './jobs/payload-result.ts'
 import { inPhase, hasJobOfClaim, isOfAttempt, type Stage, type ClaimedNode } from './stage.ts'
@@ -223,7 +224,11 @@ export const requirePrepared: Stage<ClaimedNode> = (visit, reconcile) => {
     node.ready === 'Unknown'
       ? `has not finished, and node ${node.name} has stopped reporting its status`
       : 'is running'
-  return inPhase('Preflight', blocker('Preparing', `the prepare Job ${name} ${state}${detail}`))
+  const running = blocker('Preparing', `the prepare Job ${name} ${state}${detail}`)
+  const found = withPodFailures(running, { role: 'prepare', rollout, node, pods }, reconcile)
+  if (found === running || job.deadlineSeconds === undefined) return inPhase('Preflight', found)
+  const failsAt = job.createdAt + job.deadlineSeconds * 1000 + AFTER_DEADLINE_MS
+  return inPhase('Preflight', { ...found, failsAt })
 }
 
 /**

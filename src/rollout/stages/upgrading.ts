@@ -9,8 +9,14 @@ import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type JobView, STALE_MS } from '../reconcile/cluster-state.ts'
 import { fail } from './outcomes.ts'
+import { AFTER_DEADLINE_MS, withPodFailures } from './jobs/failing-pods.ts'
 import { finalRefusal, refusalText } from './jobs/payload-result.ts'
-import { hasHeartbeatSince, failIfOverdue, hasReachedTarget } from './verification-rules.ts'
+import {
+  deadlineOf,
+  hasHeartbeatSince,
+  failIfOverdue,
+  hasReachedTarget,
+} from './verification-rules.ts'
 import { pendingRebootMs } from './reboot.ts'
 import { inPhase, hasTimeLeft, type Stage, type StartedUpgrade } from './stage.ts'
 import { triggersOf } from './claim.ts'
@@ -62,7 +68,14 @@ export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
   if (job === undefined)
     return awaitJobInWatch(started, reconcile) ?? handleDeletedJob(started, reconcile)
   if (job.ending !== undefined) return handleEndingJob(started, job.ending, reconcile)
-  if (active) return inPhase('Upgrading', runningBlocker(started))
+  if (active) {
+    limitToJobDeadline(started, reconcile)
+    const running = runningBlocker(started)
+    return inPhase(
+      'Upgrading',
+      withPodFailures(running, { ...started, role: 'upgrade' }, reconcile),
+    )
+  }
   const state =
     `the node runs ${node.kubeletVersion} with Ready=${node.ready}, ` +
     `and the target version is ${work.target}`
@@ -70,6 +83,15 @@ export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
     'Verifying',
     blocker('Verifying', `the upgrade Job is no longer running; ${state}`),
   )
+}
+
+/** A Ready node that is not at the target fails with its Job, without any time for verification. */
+function limitToJobDeadline(started: StartedUpgrade, { now }: Reconcile): void {
+  const { node, work, failsAt = Number.POSITIVE_INFINITY } = started
+  const atTarget = work.kubernetes && compareToTarget(node.kubeletVersion, work.target) === 0
+  if (node.ready !== 'True' || atTarget) return
+  const limit = now.mono + deadlineOf(started) + AFTER_DEADLINE_MS - now.wall
+  if (limit > now.mono && limit < failsAt) started.failsAt = limit
 }
 
 function runningBlocker({ node, job, pods }: StartedUpgrade): Blocker {

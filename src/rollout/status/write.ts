@@ -86,7 +86,7 @@ function writeDue(
 
 /**
  * Compares what other programs act on, except the slots: of `applying`, only whether it is empty.
- * Messages, counts and nodes are for people.
+ * Messages, counts and nodes are for people, who must see at once that pods are failing.
  */
 function significantlyDiffers(a: PlanStatus, b: PlanStatus): boolean {
   const key = (status: PlanStatus) =>
@@ -97,6 +97,7 @@ function significantlyDiffers(a: PlanStatus, b: PlanStatus): boolean {
       status.applying.length === 0 && status.queued === undefined,
       status.conditions.map((c) => `${c.type} ${c.status} ${c.reason ?? ''}`).sort(),
       status.upcoming?.map(({ version, reason }) => [version, reason]),
+      (status.nodeStatuses ?? []).some(({ reason }) => reason === 'PodsFailing'),
     ])
   return key(a) !== key(b)
 }

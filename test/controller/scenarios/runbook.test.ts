@@ -62,6 +62,12 @@ async function fail(s: Story): Promise<void> {
   await s.until('agent-1 has failed', () => s.record('agent-1').past !== undefined, HOUR)
 }
 
+async function failPods(s: Story): Promise<void> {
+  s.sandbox.machines.get('agent-1')!.trouble.programFailures = 4
+  await s.apply(plan())
+  await waitsFor(s, 'PodsFailing')
+}
+
 /** Drains end too late because of a budget, which is gone then. */
 const drainsInVain = (drain: object) => async (s: Story) => {
   await s.apply(policy({ drain: { timeout: '2m', ...drain } }))
@@ -277,6 +283,18 @@ const CASES: readonly Case[] = [
     after: (_, said) => expect(said).toContain('could not download runtime'),
   },
   {
+    in: ['PodsFailing'],
+    command: 'drover logs agent-1',
+    before: failPods,
+    after: (_, said) => expect(said).toContain('could not download runtime'),
+  },
+  {
+    in: ['PodsFailing'],
+    command: 'drover abort server-plan',
+    before: failPods,
+    after: (s) => waitsFor(s, 'Aborted'),
+  },
+  {
     in: ['MaxFailuresExceeded'],
     command: RETRY,
     async before(s) {
@@ -370,7 +388,7 @@ for (const { in: sections, command, cluster = agentsOnly, before, after } of CAS
     async (s) => {
       await s.begin()
       await before(s)
-      const asks = /drover (resume|approve|retry|release|start)/.test(command)
+      const asks = /drover (resume|approve|retry|release|start|abort)/.test(command)
       await after(s, await type(s, asks ? `${command} --yes` : command))
     },
   )

@@ -17,6 +17,7 @@ import {
   aNode,
   aPlan,
   aPod,
+  aPulled,
   aRecord,
   aServer,
   aWork,
@@ -205,6 +206,20 @@ export const OF_TAKEN_NODES: Cases = {
     says: /heartbeat from b, c/,
   },
   Upgrading: { node: 'a', world: started({ active: 1 }), says: /upgrade Job .* is running/ },
+  PodsFailing: {
+    node: 'a',
+    world: (now) => ({
+      ...started({ failedPods: 1 })(now),
+      pods: [
+        aPulled('pod', 'a', {
+          jobUID: 'uid-job',
+          labels: {},
+          exit: { code: 1, reason: 'Error', message: 'busy' },
+        }),
+      ],
+    }),
+    says: /1 upgrade pod has failed with exit code 1: busy/,
+  },
   Verifying: {
     node: 'a',
     world: started({ complete: true }, { kubeletVersion: NEW, ready: 'False' }),

@@ -182,9 +182,11 @@ describe('the prepare Job', () => {
 
   test('is waited for, and says what it waits for itself', () => {
     expect(does(run({}))).toEqual([`the prepare Job ${NAME} is running`])
-    expect(does(run({}, [{ waiting: { reason: 'ErrImagePull', message: 'not found' } }]))).toEqual([
-      `the prepare Job ${NAME} is running: ErrImagePull not found`,
-    ])
+    expect(
+      does(
+        run({}, [{ phase: 'Pending', waiting: { reason: 'ErrImagePull', message: 'not found' } }]),
+      ),
+    ).toEqual([`the prepare Job ${NAME} is running: ErrImagePull not found`])
   })
 
   test('of an earlier attempt is removed, and one of another node is waited for', () => {
