@@ -123,3 +123,19 @@ test('an unreachable API server is not reported for five minutes, because no sta
   troubles.failed('pods', answered(500))
   expect(troubles.unreachable()).toBe(false)
 })
+
+test('once the API server is back, a watch is reported only if it fails again', () => {
+  const { troubles, after } = troubled()
+  for (const ms of [0, 40_000]) {
+    after(ms)
+    troubles.failed('nodes', reset)
+    troubles.failed('rolloutpolicies', reset)
+  }
+  troubles.accepted('nodes')
+  expect(after(0)).toEqual([true, undefined])
+  expect(after(3_000)).toEqual([true, undefined])
+  troubles.failed('rolloutpolicies', reset)
+  // The routine renewal of a healthy watch says nothing about the broken one.
+  troubles.accepted('nodes')
+  expect(after(0)).toEqual([false, 'the watch on rolloutpolicies keeps failing: reset'])
+})

@@ -74,10 +74,23 @@ interface Interruption {
 export function createWatchFailures(clock: Clock): WatchFailures {
   const refusals = new Map<string, { readonly since: number; readonly message: string }>()
   const interruptions = new Map<string, Interruption>()
+  /**
+   * The API server responds to an interrupted watch again. The other watches may still be waiting
+   * for their next attempt, so they count as broken only if that fails too.
+   */
+  function responded(resource: string): void {
+    if (interruptions.get(resource)?.until !== Number.POSITIVE_INFINITY) return
+    for (const [name, interruption] of interruptions)
+      if (interruption.code !== NO_ANSWER && clock.mono() - interruption.since < UNREACHABLE_MS)
+        interruptions.set(name, { ...interruption, broken: false })
+  }
   return {
     failed(resource, error) {
       // Both are definite responses, so the watch no longer counts as interrupted.
-      if (isForbidden(error) || isNotFound(error)) interruptions.delete(resource)
+      if (isForbidden(error) || isNotFound(error)) {
+        responded(resource)
+        interruptions.delete(resource)
+      }
       // Upgrades in progress continue, but no further node is claimed.
       if (isForbidden(error)) {
         refusals.set(resource, {
@@ -100,6 +113,7 @@ export function createWatchFailures(clock: Clock): WatchFailures {
       return false
     },
     accepted(resource) {
+      responded(resource)
       const interruption = interruptions.get(resource)
       if (interruption !== undefined)
         interruptions.set(resource, { ...interruption, until: clock.mono() + CATCH_UP_MS })
