@@ -22,6 +22,7 @@ import { checkPlans } from './plans.ts'
 import { attempt, failureOf, listNodes, valuesOf } from './read.ts'
 import { checkRemovedApis } from './removed-apis.ts'
 import type { CheckName, CheckResult, Outcome, Problem, Severity } from './result.ts'
+import { checkSqliteBackup, hasDatastoreEndpoint } from './sqlite.ts'
 import { type CheckOptions, plannedUpgrade, type Upgrade, versionsOf } from './upgrade.ts'
 import { checkSkew, checkVersionPath } from './versions.ts'
 
@@ -45,7 +46,7 @@ export async function checkCluster(
     checkWorkloads(client),
     checkRemovedApis(client, options.to),
   ])
-  const { cluster, nodes, pressures, staticPods, unread } = await readState(
+  const { cluster, nodes, pressures, withEndpoint, staticPods, unread } = await readState(
     process,
     client,
     settings,
@@ -57,7 +58,7 @@ export async function checkCluster(
       : check(upgrade)
   const [version, snapshot, drain, [charts, workloads, apis]] = await Promise.all([
     withNodes(checkVersionPath),
-    withNodes((of) => checkSnapshot(client, of)),
+    withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
     withNodes((of) => checkDrains(client, of)),
     independent,
   ])
@@ -108,9 +109,12 @@ async function contact(client: Client, signal: AbortSignal): Promise<readonly Pr
 /** Reads what the guards need. Without their CRDs, there are no Plans and no policies. */
 async function readState({ clock }: Process, client: Client, settings: Settings) {
   const pressures = new Map<string, readonly string[]>()
+  const withEndpoint = new Set<string>()
   const reduceNode = (raw: JsonObject) => {
     const view = nodeView(raw)
-    if (view !== undefined) pressures.set(view.name, pressuresOf(raw))
+    if (view === undefined) return undefined
+    pressures.set(view.name, pressuresOf(raw))
+    if (hasDatastoreEndpoint(raw)) withEndpoint.add(view.name)
     return view
   }
   const [nodes, staticPods, plans, policies] = await Promise.all([
@@ -139,7 +143,7 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     confirmed: memory.confirmed,
   }
   const unread = failureOf(...[plans, policies].filter((read) => !read.ok && !read.absent))
-  return { cluster, nodes, pressures, staticPods, unread }
+  return { cluster, nodes, pressures, withEndpoint, staticPods, unread }
 }
 
 const RANK: Readonly<Record<Severity, number>> = { error: 0, warning: 1, info: 2 }

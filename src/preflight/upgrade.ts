@@ -42,6 +42,8 @@ export interface Upgrade {
   /** Has the policy, drain and tolerations of the Plan that upgrades the node today, if any. */
   readonly rolloutOf: (node: NodeView) => Rollout
   readonly hasPlan: (node: NodeView) => boolean
+  /** The spec of that Plan. */
+  readonly specOf: (node: NodeView) => Plan['spec'] | undefined
 }
 
 const PLAN_NAME = 'drover-check'
@@ -90,6 +92,7 @@ export function plannedUpgrade(stored: ClusterState, { to, amend }: CheckOptions
   const planOf = ({ name }: NodeView) => existing.find(({ own }) => own.selected.has(name))
   const rolloutOf = (node: NodeView): Rollout => planOf(node)?.planned ?? fallback
   const hasPlan = (node: NodeView): boolean => planOf(node) !== undefined
+  const specOf = (node: NodeView): Plan['spec'] | undefined => planOf(node)?.own.plan.spec
   const isDone = (node: NodeView): boolean => {
     // Whether a newer node is a downgrade depends on its own Plan's past, and on its other nodes.
     const { key, label, selected } = planOf(node)?.own ?? base
@@ -103,7 +106,7 @@ export function plannedUpgrade(stored: ClusterState, { to, amend }: CheckOptions
       (node) => (amend === undefined || hasPlan(node)) && (to === undefined || !isDone(node)),
     ),
   )
-  return { to, reconcile, nodes, pending, rolloutOf, hasPlan }
+  return { to, reconcile, nodes, pending, rolloutOf, hasPlan, specOf }
 }
 
 /** The different versions of RKE2 or K3s on the nodes, oldest first. */

@@ -15,6 +15,7 @@ import { requireVersionAllowed } from '../rollout/guards/versions.ts'
 import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
 import { isServer, runsRole } from '../rollout/reconcile/node.ts'
 import { isLongOffline } from '../rollout/reconcile/offline.ts'
+import { refusedDowngrade } from './downgrades.ts'
 import { type Outcome, type Problem } from './result.ts'
 import { nodeRef, type Upgrade, versionsOf } from './upgrade.ts'
 
@@ -42,7 +43,9 @@ export function checkVersionPath(upgrade: Upgrade): Outcome {
     problems: [
       ...problems,
       ...blockedTarget(to, upgrade),
-      ...[...pending].flatMap((node) => pathProblem(node, to, upgrade) ?? []),
+      ...[...pending].flatMap(
+        (node) => pathProblem(node, to, upgrade) ?? refusedDowngrade(node, to, upgrade) ?? [],
+      ),
     ],
     passed:
       pending.size === 0

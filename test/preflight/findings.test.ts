@@ -212,9 +212,12 @@ describe('etcd', () => {
     expect([unread.findings, names(unread.notChecked)]).toEqual([[], 'etcd'])
   })
 
-  test('SQLite and external datastores are not checked', async () => {
+  test('SQLite gets a warning, and its health is not checked', async () => {
     const result = await checkWith({ '/nodes': [agent('s1', { labels: CONTROL_PLANE })] })
-    expect([result.findings, names(result.notChecked)]).toEqual([[], 'etcd,snapshot'])
+    expect([result.findings.map(({ code }) => code), names(result.notChecked)]).toEqual([
+      ['NoSQLiteBackup'],
+      'etcd',
+    ])
   })
 
   test.each([

@@ -2,6 +2,7 @@
  * Enforces the policy's `etcdSnapshot`: a recent etcd snapshot must exist before a server is
  * claimed. Snapshots are listed only when a policy asks for it.
  */
+import { isOwnImage } from '../../api/classify.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
@@ -62,7 +63,10 @@ function endangersEtcd({ disruptive }: Rollout, { etcdMembers }: Reconcile): boo
 }
 
 /** Why there is no recent snapshot; undefined when there is one. */
-function requireRecentSnapshot({ rules }: Rollout, reconcile: Reconcile): Blocker | undefined {
+function requireRecentSnapshot(
+  { plan, rules }: Rollout,
+  reconcile: Reconcile,
+): Blocker | undefined {
   const { now } = reconcile
   const { maxAgeMs } = rules.etcdSnapshot
   const seen = reconcile.answer('snapshots', 'etcd')
@@ -90,9 +94,12 @@ function requireRecentSnapshot({ rules }: Rollout, reconcile: Reconcile): Blocke
         : `${seen.value.length} found, none usable`
       : `the newest snapshot is ${newest.name} on node ${newest.node}, ` +
         `created at ${formatTime(newest.createdAt)}`
+  const prepare = isOwnImage(plan.spec.prepare?.image ?? '')
+    ? "the Plan's prepare step runs only after this check, so "
+    : ''
   return blocker(
     'NoRecentEtcdSnapshot',
-    `no etcd snapshot from the last ${formatMs(maxAgeMs)} (${what}); ` +
+    `no etcd snapshot from the last ${formatMs(maxAgeMs)} (${what}); ${prepare}` +
       'create one on a server with "rke2 etcd-snapshot save" or "k3s etcd-snapshot save"',
   )
 }

@@ -262,3 +262,11 @@ describe('listing etcd snapshots', () => {
     await expect(listSnapshots(client([status(500)]))).rejects.toThrow()
   })
 })
+
+test('the wait says that the snapshot of prepare comes too late', () => {
+  const view = aPlan('p', { prepare: { image: 'drover-rke2-upgrade', args: ['prepare'] } })
+  const { reports } = decided({ policy: 'Require' }, seen([]), undefined, { view })
+  expect(reports.get(PLAN)?.nodes.get('s1')?.blockers[0]?.message).toContain(
+    "the Plan's prepare step runs only after this check, so create one",
+  )
+})
