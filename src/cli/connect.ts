@@ -20,6 +20,8 @@ export interface Session extends CommandLine, Prefixes {
   readonly process: Process
   /** The name of the kubeconfig's context. Undefined without a kubeconfig. */
   readonly cluster: string | undefined
+  /** The URL of the API server. A simulated cluster has none. */
+  readonly server?: string
   readonly settings: Settings
   readonly output: OutputFormat
   close(): void
@@ -60,7 +62,7 @@ export async function openSession(
   if (values['context'] === '') throw new UsageError('flag --context needs a value')
   const { env } = globalThis.process
   const { kubeConfig, masterURL, nodeName, name } = settingsOf(line)
-  const { transport, context } = await connect({
+  const { transport, context, server } = await connect({
     clock: systemClock,
     log: silentLog,
     env,
@@ -94,6 +96,7 @@ export async function openSession(
     ...prefixesOf(line, settings, isPlugin()),
     output,
     cluster: context,
+    server,
     settings,
     process,
     close: () => transport.close(),

@@ -56,7 +56,10 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   }
 }
 
-/** Reads `TYPE NAME` or `TYPE/NAME`, as kubectl does. @throws UsageError for anything else */
+/**
+ * Reads `TYPE NAME` or `TYPE/NAME`, as kubectl does, or a node's name, as `logs` does.
+ * @throws UsageError for anything else
+ */
 export function subjectOf(
   positionals: readonly string[],
 ): 'controller' | { readonly kind: Kind; readonly name: string } {
@@ -64,6 +67,8 @@ export function subjectOf(
   if (first === 'controller' && second === undefined) return first
   const [type = ''] = first.split('/')
   const kind = kindOf(type)
+  if (kind === undefined && type === first && positionals.length === 1)
+    return { kind: 'node', name: nameIn(first, 'node') }
   if (kind === undefined || rest.length > 0 || (type === first) === (second === undefined))
     throw new UsageError(
       'the arguments must be "node NAME", "plan NAME" or "controller"',

@@ -53,6 +53,8 @@ export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
   }
   if (upgrades.length > MAX_ROWS)
     lines.push(`… and ${upgrades.length - MAX_ROWS} more; use -o json to list all`)
+  if ([...groupedBy(upgrades, ({ plan }) => plan).values()].some(hasSeveralNodes))
+    lines.push(...wrap(ORDER_MAY_DIFFER, WIDTH))
   // Those that never end are part of the outcome.
   section(
     'Drains that will be delayed',
@@ -70,11 +72,7 @@ export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
     ),
   )
   if (failure !== undefined)
-    section('If the upgrade of the first node fails', [
-      failure.holds === 0
-        ? `${failure.node} will need manual action, but will not block other nodes.`
-        : `${failure.node} will need manual action. Until then, ${nodeCount(failure.holds)} will not be upgraded.`,
-    ])
+    section('If the upgrade of the first node fails', [failureText(failure)])
   if (upgrades.length > 0)
     section('Assumptions', [
       ...(assumed.length === 0 ? [] : [assumedText(assumed)]),
@@ -83,6 +81,22 @@ export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
       ...ASSUMPTIONS,
     ])
   return lines
+}
+
+/** The order follows from the Plan's UID (suc/order.ts), which the API server assigns. */
+const ORDER_MAY_DIFFER = "The order of a Plan's nodes may differ, especially for a new Plan."
+
+const hasSeveralNodes = (upgrades: Rehearsal['upgrades']): boolean =>
+  upgrades.some(({ node }) => node !== upgrades[0]?.node)
+
+function failureText({ node, holds, stopsAPI }: NonNullable<Rehearsal['failure']>): string {
+  if (holds === 0 && stopsAPI !== true)
+    return `${node} will need manual action, but will not block other nodes.`
+  return [
+    `${node} will need manual action.`,
+    ...(holds === 0 ? [] : [`Until then, ${nodeCount(holds)} will not be upgraded.`]),
+    ...(stopsAPI === true ? ['While it is down, so is the Kubernetes API.'] : []),
+  ].join(' ')
 }
 
 function outcomeText(rehearsal: Rehearsal): readonly string[] {

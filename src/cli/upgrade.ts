@@ -2,6 +2,7 @@
 import { DroverError, messageOf } from '../base/errors.ts'
 import { createClient } from '../kube/client/client.ts'
 import { checkCluster } from '../preflight/check.ts'
+import type { CheckResult } from '../preflight/result.ts'
 import { checkText } from '../preflight/text.ts'
 import { rehearse } from '../rehearsal/rehearse.ts'
 import { readSnapshot } from '../rehearsal/snapshot.ts'
@@ -9,7 +10,13 @@ import { withManifests } from '../rehearsal/unapplied-manifests.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { withoutPassword } from '../suc/go-url.ts'
 import { needsManualAction } from '../upgrade/blocked.ts'
-import { changesText, consequences, notesOnManifests, omissions } from '../upgrade/describe.ts'
+import {
+  changesText,
+  consequences,
+  notesOnManifests,
+  omissions,
+  repeatedWarnings,
+} from '../upgrade/describe.ts'
 import { cannotUpgrade } from '../upgrade/error.ts'
 import { type Inventory, readInventory } from '../upgrade/inventory.ts'
 import { manifestForGit, manifestOf } from '../upgrade/manifests.ts'
@@ -156,13 +163,19 @@ async function carryOut(context: Context): Promise<Result> {
   )
   if (hasWrites && !dryRun) await dryRunWrites(client, proposal)
   // Without writes the rollout has begun, and the check would report the nodes that it restarts.
-  const failure = hasWrites || dryRun ? await checkAndRehearse(context) : undefined
+  const checks = { to: target.version, amend: withProposal(proposal) }
+  const checked =
+    hasWrites || dryRun ? await checkCluster(process, settings, checks, signal) : undefined
+  const failure = checked && (await reportAndRehearse(context, checked))
   if (failure !== undefined && !dryRun) return failure
+  // RKE2 and K3s call every context `default`.
+  const address = session.server === undefined ? '' : ` (${withoutPassword(session.server)})`
   print(context, [
-    `Upgrade of ${cluster} to ${target.version.text}, in namespace ${settings.namespace}:`,
+    `Upgrade of ${cluster}${address} to ${target.version.text}, in namespace ${settings.namespace}:`,
     ...changesText(proposal),
     '',
     ...bullets(consequences(proposal, inventory, session)),
+    ...bullets(repeatedWarnings(checked?.findings ?? [])),
   ])
   if (dryRun) return failure ?? { outcome: 'Started', message: 'Dry run. Nothing was changed.' }
   if (hasWrites && !(await confirmAndWrite(context)))
@@ -207,11 +220,19 @@ function requireWritable({ proposal, inventory, request, session }: Context): vo
   requireNotBlocked(proposal)
 }
 
+function withProposal({ changes, target }: Proposal): (cluster: ClusterState) => ClusterState {
+  const manifests = changes.map((change) => manifestOf(change, target))
+  return (cluster) => withManifests(cluster, manifests)
+}
+
 /** Returns a result if the upgrade must not start. */
-async function checkAndRehearse(context: Context): Promise<Result | undefined> {
+async function reportAndRehearse(
+  context: Context,
+  result: CheckResult,
+): Promise<Result | undefined> {
   const { session, proposal, signal } = context
   const { process, settings, flags } = session
-  const { changes, target } = proposal
+  const { changes } = proposal
   const isForced = flags['ignore-check-errors'] === true
   const refuse = (problem: string): Result | undefined =>
     isForced
@@ -220,9 +241,7 @@ async function checkAndRehearse(context: Context): Promise<Result | undefined> {
           outcome: 'CheckFailed',
           message: `${problem}, so nothing was changed. Fix that, or add --ignore-check-errors to upgrade anyway.`,
         }
-  const manifests = changes.map((change) => manifestOf(change, target))
-  const amend = (cluster: ClusterState) => withManifests(cluster, manifests)
-  const result = await checkCluster(process, settings, { to: target.version, amend }, signal)
+  const amend = withProposal(proposal)
   print(context, [...checkText(result), ''])
   const failure = result.verdict === 'Ready' ? undefined : refuse('The check did not pass')
   if (failure !== undefined && !flags['dry-run']) return failure

@@ -2,14 +2,16 @@
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { ContainerState, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { parseAttemptMark } from '../api/attempt.ts'
+import { isOwnImage } from '../api/classify.ts'
 import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, planLabel, plansPath } from '../api/names.ts'
+import { parsePayloadResult } from '../api/payload-result.ts'
 import type { Clock } from '../base/clock.ts'
 import { DroverError, notFound } from '../base/errors.ts'
 import { planView } from '../controller/watch/views.ts'
 import { ApiError, isForbidden } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { listReduced } from '../kube/client/list-reduced.ts'
-import { isServer } from '../rollout/reconcile/node.ts'
+import { unitOf } from '../view/unreachable.ts'
 import { type ContainerLog, openContainerLog } from './container-log.ts'
 import { endOf, findNodeJobs, isPrepareJob, type JobQuery, type NodeJobs } from './node-jobs.ts'
 
@@ -158,6 +160,8 @@ class LogReader {
           }
           const problem = yield* this.read(found, job, pod, name, state)
           if (problem !== undefined) problems.push(problem)
+          if (!isPrepareJob(job) && isKilledPayload(pod, name, state))
+            yield* this.note(STANDBY_NOTE)
           // The pod's later containers cannot start before this one has succeeded.
           if (state.terminated?.exitCode !== 0) break
         }
@@ -230,6 +234,16 @@ class LogReader {
   }
 }
 
+const STANDBY_NOTE =
+  'The upgrade pod ended without a result, so its standby may have finished the upgrade or rolled it back. ' +
+  "On the machine, read /var/lib/drover/journal.json, and run: journalctl -u 'drover-standby-*'"
+
+const isKilledPayload = (pod: Pod, container: string, { terminated }: ContainerState): boolean =>
+  terminated !== undefined &&
+  terminated.exitCode !== 0 &&
+  parsePayloadResult(terminated.message ?? '') === undefined &&
+  isOwnImage(pod.spec?.containers.find(({ name }) => name === container)?.image ?? '')
+
 function causeOf(error: DroverError): string {
   if (error instanceof ApiError) return error.serverMessage
   // Node.js describes a broken response only as "aborted".
@@ -285,12 +299,9 @@ function nodeState({ node }: NodeJobs): string {
 
 /** The directory is named by `BuildPodLogsDirectory` in the kubelet's kuberuntime package. */
 function machineHint({ node }: NodeJobs, pod?: Pod): string {
-  const role = node !== undefined && isServer(node) ? 'server' : 'agent'
-  const k3s = role === 'server' ? 'k3s' : 'k3s-agent'
-  const unit = node?.kubeletVersion.includes('k3s') === true ? k3s : `rke2-${role}`
   const { namespace, name, uid } = pod?.metadata ?? {}
   const files = pod === undefined ? '' : `read /var/log/pods/${namespace}_${name}_${uid}/ and `
-  return `On the machine, ${files}run: journalctl -u ${unit}`
+  return `On the machine, ${files}run: journalctl -u ${unitOf(node)}`
 }
 
 function* recordedFailure({ failure, plan = '' }: NodeJobs, query: LogQuery): Generator<LogEvent> {
@@ -327,5 +338,5 @@ async function explainMissingJob(
   )
   const scope = plan === undefined ? `in namespace ${query.namespace}` : `of Plan ${plan}`
   const finished = done.map(({ name }) => `; Plan ${name} is done with it`).join('')
-  return `${subject} has no upgrade Job ${scope}${finished}${done.length === 0 ? '' : ', and finished Jobs expire'}`
+  return `${subject} has no upgrade Job ${scope}${finished}${done.length === 0 ? '' : '. Drover deletes a Job at once if the restart ended its pod, and other Jobs when they expire'}`
 }

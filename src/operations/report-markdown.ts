@@ -102,6 +102,10 @@ function planBlocks(plan: PlanReport): Block[] {
       (plan.upcoming ?? []).map(({ message }) => `- ${code(message)}`),
     ),
     ...section('### Failed nodes', having('Failed').flatMap(nodeItem)),
+    ...section(
+      '### Nodes with failing pods',
+      nodes.filter(({ reason }) => reason === 'PodsFailing').flatMap(nodeItem),
+    ),
     ...section('### Skipped nodes', having('Skipped').flatMap(nodeItem)),
     ...section(
       '### Earlier upgrades that are still recorded',

@@ -36,6 +36,8 @@ export interface Rehearsal {
     readonly node: string
     /** How many other nodes are then blocked until an operator acts. */
     readonly holds: number
+    /** The Kubernetes API is unavailable if the node does not come back. */
+    readonly stopsAPI?: true
   }
   /** Plans whose upgrades have not been measured in this cluster. */
   readonly assumed: readonly PlanKey[]
@@ -110,7 +112,10 @@ export function rehearse(snapshot: Snapshot, only: readonly PlanKey[] = []): Reh
     ...(first === undefined
       ? {}
       : {
-          failure: failureOf(first, usual, again(durationsFor(snapshot, 'usual', 1), first.node)),
+          failure: {
+            ...failureOf(first, usual, again(durationsFor(snapshot, 'usual', 1), first.node)),
+            ...(isNeededForAPI(first.node, snapshot) ? { stopsAPI: true } : {}),
+          },
         }),
     assumed: [...plans].filter((plan) => !isMeasured(snapshot, plan)),
   }
@@ -170,6 +175,15 @@ function leftOf({ left, leftNodes }: RunResult, blockers: readonly Halt[]): Rehe
     const why = blockers.find((halt) => halt.plan === plan)
     return { plan, nodes, names: leftNodes.get(plan) ?? [], ...(why === undefined ? {} : { why }) }
   })
+}
+
+/** True for the only API server, and for a member of an etcd that has no quorum without it. */
+function isNeededForAPI(name: string, { state: { nodes } }: Snapshot): boolean {
+  const isOneOfAtMost = (count: number, role: 'controlPlane' | 'etcd'): boolean => {
+    const names = nodes.filter((node) => node[role]).map((node) => node.name)
+    return names.length <= count && names.includes(name)
+  }
+  return isOneOfAtMost(1, 'controlPlane') || isOneOfAtMost(2, 'etcd')
 }
 
 function failureOf(

@@ -6,6 +6,7 @@ import type { Plan } from '../api/plan.ts'
 import { isKubernetesVersion, toTagForm } from '../api/version.ts'
 import { plural } from '../base/text.ts'
 import { formatMs } from '../kube/objects/duration.ts'
+import type { Finding } from '../preflight/result.ts'
 import { upToFive } from '../rollout/reconcile/events.ts'
 import { isServer } from '../rollout/reconcile/node.ts'
 import { hasCompleteCondition } from '../rollout/reconcile/rollout.ts'
@@ -63,6 +64,18 @@ export function consequences(
     ...omissions(proposal, inventory),
   ]
 }
+
+const REPEATED: readonly Finding['code'][] = [
+  'ImageRefusesDowngrade',
+  'NoRecentEtcdSnapshot',
+  'NoSQLiteBackup',
+]
+
+/** The check's most serious warnings, which the rehearsal has scrolled off the screen. */
+export const repeatedWarnings = (findings: readonly Finding[]): string[] =>
+  REPEATED.flatMap((code) => findings.find((finding) => finding.code === code) ?? []).map(
+    ({ message, fix }) => `Warning: ${message}. ${fix}`,
+  )
 
 function aboutRelease({ rules }: Change, { target }: Proposal): string[] {
   const { minAgeMs, staggerMs, minorsBehind } = rules.release

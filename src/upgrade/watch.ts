@@ -4,13 +4,14 @@ import type { Plan } from '../api/plan.ts'
 import type { BlockerReason } from '../api/reasons.ts'
 import { compareToTarget } from '../api/version.ts'
 import { linkedController } from '../base/abort.ts'
-import { CommandError, messageOf } from '../base/errors.ts'
+import { CommandError, messageOf, TransportError } from '../base/errors.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
+import { ApiError } from '../kube/client/api-error.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
 import { upToFive } from '../rollout/reconcile/events.ts'
 import { hasCompleteCondition } from '../rollout/reconcile/rollout.ts'
-import { type Follower, type FollowOptions, follow } from '../view/follow.ts'
+import { type ClusterFollower, type FollowOptions, follow } from '../view/follow.ts'
 import { outcomeOf } from '../view/outcome.ts'
 import type { View } from '../view/view.ts'
 import { readNodes, storedPlan } from './inventory.ts'
@@ -84,7 +85,7 @@ async function poll(process: Process, options: WatchOptions, signal: AbortSignal
   const { clock } = process
   const { target, settings, plans: names, onProgress } = options
   const client = createClient(process, { signal })
-  let follower: Follower | undefined
+  let follower: ClusterFollower | undefined
   let readAt = clock.mono()
   let pending: { readonly verdict: Verdict; readonly since: number } | undefined
   // The controller may not know yet that a release that was withdrawn earlier is back.
@@ -123,7 +124,7 @@ async function poll(process: Process, options: WatchOptions, signal: AbortSignal
           'ClusterUnreadable',
           `cannot read the cluster for 30 minutes, so the result of the upgrade is unknown: ${messageOf(error)}`,
         )
-      onProgress(follower?.view(), [`Cannot read the cluster, retrying: ${messageOf(error)}`])
+      onProgress(follower?.view(), [outageNote(error, follower)])
     }
     if (verdict === undefined) {
       pending = undefined
@@ -134,6 +135,18 @@ async function poll(process: Process, options: WatchOptions, signal: AbortSignal
       pending = { verdict, since: clock.mono() }
     if (clock.mono() - pending.since >= afterMs) return { outcome, message }
   }
+}
+
+/** A restart causes a series of different errors, none of which is news. */
+function outageNote(error: unknown, follower: ClusterFollower | undefined): string {
+  const restart = follower?.restartText()
+  const isOutage =
+    error instanceof ApiError
+      ? error.status !== 401
+      : error instanceof TransportError && error.hint === undefined
+  return restart !== undefined && isOutage
+    ? `Waiting for the API server. ${restart}`
+    : `Cannot read the cluster, retrying: ${messageOf(error)}`
 }
 
 async function readPlans(
@@ -152,7 +165,7 @@ async function startFollowing(
   process: Process,
   options: FollowOptions,
   signal: AbortSignal,
-): Promise<Follower> {
+): Promise<ClusterFollower> {
   const { controller, unlink } = linkedController(signal)
   const client = createClient(process, { signal: controller.signal })
   return follow(process, client, options, controller.signal).catch((error: unknown) => {

@@ -18,6 +18,7 @@ import { outdatedNotices, pausesOf, planNotices } from './plan-notices.ts'
 import { isInProgress, isOutdated, type ReadPlan, rowsOf, wavesOf, withPlus } from './node-rows.ts'
 import { isHealthProblem, nodesOf } from './headline.ts'
 import type { End, Group, NodeRow, Notice, PlanRow, SkippedNode, View } from './view.ts'
+import { withoutCommands } from './unreachable.ts'
 import { reconcileOf } from './pending-nodes.ts'
 
 /** With more nodes, rows would not fit on a screen. */
@@ -69,7 +70,10 @@ export function viewOf(input: ViewInput): View {
   )
   const progress = summary(nodeCounts, finished, allRunTarget ? versions.to : undefined, namespace)
   const health = healthNotices({ ...input, plans: own })
-  const problems = [...(warning === undefined ? [] : [warning]), ...health.filter(isHealthProblem)]
+  const problems = [
+    ...(warning === undefined ? [] : [warning]),
+    ...[...health, ...notices].filter(isHealthProblem),
+  ]
   const upgrading = health.filter((notice) => !isHealthProblem(notice))
   // The summary is headed "Progressing", so it is left out while anything is wrong or a server may
   // be down.
@@ -103,12 +107,13 @@ export function viewOf(input: ViewInput): View {
         : schedule?.expected.get(`${namespace}/${row.plan} ${row.name}`)
     return expected === undefined ? row : { ...row, expected }
   }
+  const [first, ...others] = withOutlook(say, outlook, finished)
   return {
     now: formatTime(now),
     ...(cluster === undefined ? {} : { cluster }),
     command: prefixes.command,
     ...withoutBuild(versions),
-    say: withOutlook(say, outlook, finished),
+    say: [first, ...(first.situation === 'Unreachable' ? others.map(withoutCommands) : others)],
     ...(end === undefined ? {} : { end }),
     ...(endUnknown ? { endUnknown } : {}),
     ...(leftOut === 0 ? {} : { leftOut }),

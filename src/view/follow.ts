@@ -8,7 +8,6 @@ import type { Prefixes } from '../api/advice.ts'
 import { decodePolicy } from '../api/decode-policy.ts'
 import { policiesPath, plansPath } from '../api/names.ts'
 import { linkedController } from '../base/abort.ts'
-import { formatTime } from '../base/clock.ts'
 import { CommandError, notFound } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
 import type { Process } from '../base/process.ts'
@@ -25,7 +24,8 @@ import { type Estimate, estimateEnd, waitsIndefinitely } from './estimate.ts'
 import { createLeaderCheck } from './leader.ts'
 import { observedNode, observedStaticPod } from './observed.ts'
 import { isHealthProblem, mainRolloutNotice } from './headline.ts'
-import type { Notice, View } from './view.ts'
+import { restartText, unreachableNotice } from './unreachable.ts'
+import type { View } from './view.ts'
 
 const LEASE_MS = 15_000
 /** Short, so that a controller that was just installed shows up quickly. */
@@ -66,6 +66,11 @@ export interface Follower {
   silentMs(): number
 }
 
+export interface ClusterFollower extends Follower {
+  /** Why the API server may be away, if a server is being upgraded. */
+  restartText(): string | undefined
+}
+
 /**
  * Resolves when the cluster has been read, and keeps watching it until the signal aborts.
  * @throws ApiError when the API server refuses a request; Error when a named Plan does not exist
@@ -75,7 +80,7 @@ export async function follow(
   client: Client,
   { settings, plans: names, cluster, prefixes }: FollowOptions,
   signal: AbortSignal,
-): Promise<Follower> {
+): Promise<ClusterFollower> {
   const { clock, log } = process
   const { namespace } = settings
   const probePath = leasePath(namespace, settings.name)
@@ -174,7 +179,7 @@ export async function follow(
       prefixes,
       warning:
         clock.mono() - answeredAt > UNREACHABLE_MS
-          ? unreachable(clock.wall() - (clock.mono() - answeredAt))
+          ? unreachableNotice(clock.wall() - (clock.mono() - answeredAt), nodes.list())
           : warning,
       estimate,
     })
@@ -211,22 +216,13 @@ export async function follow(
     await clock.sleep(POLL_MS, signal)
   return {
     view,
+    restartText: () => restartText(nodes.list()),
     silentMs() {
       const ms = clock.mono() - Math.min(plans.freshness ?? 0, nodes.freshness ?? 0)
       return ms < QUIET_MS ? 0 : ms
     },
   }
 }
-
-const unreachable = (since: number): Notice => ({
-  situation: 'Unreachable',
-  endedBy: 'cluster',
-  since: formatTime(Math.round(since / 1000) * 1000),
-  text: 'The API server is not responding',
-  more:
-    'The status shown here may be out of date. ' +
-    'On a cluster with one server, this is normal while that server restarts.',
-})
 
 /** An estimate is out of date as soon as this changes. */
 type RolloutState = 'complete' | 'unknown' | 'blocked' | 'progressing'

@@ -12,6 +12,7 @@ export const HEADLINES = {
   failed: { words: 'Failed, needs manual action', sign: '✗', style: 'red' },
   person: { words: 'Needs manual action', sign: '!', style: 'yellow' },
   stalled: { words: 'Stalled', sign: '!', style: 'yellow' },
+  failing: { words: 'Pods failing', sign: '!', style: 'red' },
   // For the first minute, the controller reports even a budget that can never allow an eviction as
   // a wait for the cluster, so this headline promises nothing.
   drain: { words: 'Drain blocked', sign: '…', style: undefined },
@@ -50,12 +51,9 @@ const TOPICS: Readonly<Record<Topic, Headline>> = {
 export const mainRolloutNotice = (say: View['say']): Notice =>
   say.find(({ topic }) => topic === undefined) ?? say[0]
 
-/**
- * Something is wrong that the controller does not report as a blocker, and its end cannot be
- * estimated.
- */
-export const isHealthProblem = ({ situation }: Notice): boolean =>
-  situation !== undefined && situation !== 'ServerUpgrading'
+/** Something is wrong, and its end cannot be estimated. */
+export const isHealthProblem = ({ situation, reason }: Notice): boolean =>
+  reason === 'PodsFailing' || (situation !== undefined && situation !== 'ServerUpgrading')
 
 export function headlineOf(
   { situation, topic, failed, stalled, reason, endedBy }: Notice,
@@ -65,6 +63,7 @@ export function headlineOf(
   if (topic !== undefined) return TOPICS[topic]
   if (failed === true && (endedBy ?? 'person') === 'person') return HEADLINES.failed
   if (stalled === true) return HEADLINES.stalled
+  if (reason === 'PodsFailing') return HEADLINES.failing
   if (endedBy === 'cluster' && (reason === 'DrainBlocked' || reason === 'DrainForecastBlocked'))
     return HEADLINES.drain
   if (endedBy !== undefined) return HEADLINES[endedBy]

@@ -19,6 +19,7 @@ const CONTROLLER_LABEL = `${LABEL_CONTROLLER},!${LABEL_PLAN},!${LABEL_ROLE}`
 /** After this long without a renewal, no replica is about to take over unless one is Ready. */
 const ABANDONED_MS = 300_000
 const POLL_MS = 1_000
+const SLOW_READ_MS = 1_000
 
 interface LeaseSpec {
   readonly holderIdentity?: string
@@ -51,13 +52,24 @@ export function createLeaderCheck(
   let last:
     | { readonly renewTime: string | undefined; readonly renewedAt: number | undefined }
     | undefined
+  /** A leader cannot renew its Lease while the API server is away, so it gets time to, once. */
+  let grace: 'None' | 'Available' | 'Due' = 'None'
 
   async function read(): Promise<{ lease: LeaseSpec; ageMs: number; stale: boolean }> {
-    const lease = await readLease(client, leasePath(namespace, name))
+    const began = clock.mono()
+    const lease = await readLease(client, leasePath(namespace, name)).catch((error: unknown) => {
+      if (grace === 'Available') grace = 'Due'
+      throw error
+    })
+    // The client retries, so a short outage shows only as a slow read.
+    const wasAway =
+      grace === 'Due' || (grace === 'Available' && clock.mono() - began > SLOW_READ_MS)
     const { renewTime, leaseDurationSeconds = timing.durationMs / 1000 } = lease
     // Once a renewal has been observed, the age no longer depends on the clocks of two machines.
-    const renewedAt =
-      last === undefined || last.renewTime === renewTime ? last?.renewedAt : clock.mono()
+    const isRenewed = last !== undefined && last.renewTime !== renewTime
+    const renewedAt = isRenewed || wasAway ? clock.mono() : last?.renewedAt
+    if (isRenewed || last === undefined) grace = 'Available'
+    else if (wasAway) grace = 'None'
     last = { renewTime, renewedAt }
     const byWallClock =
       renewTime === undefined ? Number.POSITIVE_INFINITY : clock.wall() - Date.parse(renewTime)
@@ -75,10 +87,13 @@ export function createLeaderCheck(
     }
     const { lease, ageMs, stale } = seen
     if (isHeld(lease) && !stale) return undefined
+    grace = 'None'
     const replicas = await listReplicas(client, namespace)
     const ready = replicas.filter(isReady).length
+    // A Ready replica would have taken over long ago, so the time is probably that of a snapshot.
+    const isRestored = ready > 0 && clock.wall() - Date.parse(lease.renewTime ?? '') > ABANDONED_MS
     const common = {
-      ...(lease.renewTime === undefined ? {} : { since: lease.renewTime }),
+      ...(lease.renewTime === undefined || isRestored ? {} : { since: lease.renewTime }),
       run: [['Check its pods', listReplicasCommand(kubectl, namespace)]] as const,
     }
     if (ready === 0 && (ageMs > ABANDONED_MS || (!isHeld(lease) && replicas.length === 0)))

@@ -5,6 +5,7 @@
 import { planLabel } from '../api/names.ts'
 import type { NodeStatus, NodeUpgrade, Plan } from '../api/plan.ts'
 import { isRoutine } from '../api/reasons.ts'
+import type { Work } from '../api/record.ts'
 import { formatTime } from '../base/clock.ts'
 import type { Phase } from '../rollout/reconcile/decision.ts'
 import { recordOf, workOn } from '../rollout/reconcile/node.ts'
@@ -79,24 +80,29 @@ function stepsDone(plan: Plan, upgrade: NodeUpgrade | undefined): NodeRow['steps
   const { claimedAt, startedAt, doneAt } = upgrade
   // The start of a very short upgrade may not have been recorded.
   const steps =
-    startedAt === undefined
-      ? [['Upgrading', claimedAt] as const]
-      : stepsOf(plan, claimedAt, startedAt)
+    startedAt === undefined ? [['Upgrading', claimedAt] as const] : stepsOf(plan, upgrade)
   return [...steps, ['Done', doneAt]]
 }
 
 /** The phase that stands for everything between the claim and the start of the upgrade. */
-const phaseBeforeStart = ({ spec }: Plan): Phase =>
-  spec.drain === undefined ? 'Preflight' : 'Draining'
+const phaseBeforeStart = ({ spec }: Plan, { drainSkipped }: Work | NodeUpgrade): Phase =>
+  spec.drain === undefined || drainSkipped === true ? 'Preflight' : 'Draining'
 
-const stepsOf = (
-  plan: Plan,
-  claimedAt: string,
-  startedAt: string | undefined,
-): NodeRow['steps'] => [
-  [phaseBeforeStart(plan), claimedAt],
-  ...(startedAt === undefined ? [] : [['Upgrading', startedAt] as const]),
+const stepsOf = (plan: Plan, upgrade: NodeUpgrade): NodeRow['steps'] => [
+  [phaseBeforeStart(plan, upgrade), upgrade.claimedAt],
+  ...(upgrade.startedAt === undefined ? [] : [['Upgrading', upgrade.startedAt] as const]),
 ]
+
+/** A drain begins only after `prepare` and the cordon. */
+function stepsInProgress(plan: Plan, node: NodeView, work: Work): (readonly [Phase, string])[] {
+  const { claimedAt, preparedAt, startedAt } = work
+  const isPrepared = plan.spec.prepare === undefined || preparedAt !== undefined
+  const isPastPreflight = startedAt !== undefined || (isPrepared && node.unschedulable)
+  const first = isPastPreflight ? phaseBeforeStart(plan, work) : 'Preflight'
+  const steps: (readonly [Phase, string])[] = [[first, claimedAt]]
+  if (startedAt !== undefined) steps.push(['Upgrading', startedAt])
+  return steps.map(([phase, at]) => [phase, formatTime(Date.parse(at))])
+}
 
 function stateOf(
   key: string,
@@ -108,28 +114,17 @@ function stateOf(
   const work = workOn(node, key)
   const past = recordOf(node).past?.[key]
   const failed = work === undefined && past?.hash === plan.status.latestHash
+  const recorded = work === undefined ? [] : stepsInProgress(plan, node, work)
   // The status lists at most 20 nodes. For the others, the phase follows from the node record.
   const phase =
-    (entry?.phase as Phase | undefined) ??
-    (failed
-      ? 'Failed'
-      : work === undefined
-        ? 'Pending'
-        : work.startedAt === undefined
-          ? phaseBeforeStart(plan)
-          : 'Upgrading')
+    (entry?.phase as Phase | undefined) ?? recorded.at(-1)?.[0] ?? (failed ? 'Failed' : 'Pending')
   const message = entry?.message ?? (failed ? past.message : undefined)
   const since = entry?.since ?? (failed ? past.at : undefined)
   const steps: (readonly [string, string])[] = []
   if (failed && since !== undefined)
-    steps.push(
-      ...(upgrade === undefined ? [] : stepsOf(plan, upgrade.claimedAt, upgrade.startedAt)),
-      ['Failed', since],
-    )
+    steps.push(...(upgrade === undefined ? [] : stepsOf(plan, upgrade)), ['Failed', since])
   if (work !== undefined) {
-    const startedAt =
-      work.startedAt === undefined ? undefined : formatTime(Date.parse(work.startedAt))
-    steps.push(...stepsOf(plan, formatTime(Date.parse(work.claimedAt)), startedAt))
+    steps.push(...recorded)
     const [what, at] = steps.at(-1) ?? []
     const now = entry?.reason === undefined || isRoutine(entry.reason) ? phase : entry.reason
     if (since !== undefined && at !== undefined && now !== what && since >= at)

@@ -102,6 +102,18 @@ export function noticesOf(plan: Plan, context: NoticeContext): Notice[] {
     .toSorted((a, b) => urgencyOf(a) - urgencyOf(b))
     .slice(0, MAX_NOTICES)
     .map(withOtherNodes)
+    .map((notice) => withDeadline(notice, plan))
+}
+
+/** Says how long a Job with failing pods can keep retrying. */
+function withDeadline(notice: Notice, plan: Plan): Notice {
+  const failsAt = claimedIn(plan).find(({ name }) => name === notice.node)?.failsAt
+  if (notice.reason !== 'PodsFailing' || failsAt === undefined) return notice
+  return {
+    ...notice,
+    failsAt,
+    more: `${notice.more} Unless a pod succeeds, the node fails by ${failsAt}.`,
+  }
 }
 
 export function unreadableNotice(

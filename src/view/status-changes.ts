@@ -87,6 +87,7 @@ function keyOf(notice: Notice, view: View): string {
     notice.blockedBy,
     // These change only when there is news, such as another start time.
     notice.topic !== undefined && notice.text,
+    notice.reason === 'PodsFailing' && notice.more,
     headline === HEADLINES.done && notice.text,
   ])
 }

@@ -56,7 +56,9 @@ describe.each(['without CRDs and namespace', 'with the Plan CRD of SUC'])('%s', 
   test('explain says that Drover is not installed', async () => {
     const { code, stderr } = await drover('explain', 'node', 'agent-1')
     expect(code).toBe(hasPlanCrd ? 0 : 1)
-    expect(stderr).toMatch(hasPlanCrd ? NOT_INSTALLED : /Drover is not installed there\n$/)
+    expect(stderr).toMatch(
+      hasPlanCrd ? NOT_INSTALLED : /^error: Drover is not installed in this cluster/,
+    )
   }, 60_000)
 
   test('check exits with 0 or 3, and prints only data with -o json', async () => {

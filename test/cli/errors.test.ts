@@ -12,7 +12,11 @@ test.each([
     answered(403, { kind: 'Status', reason: 'Forbidden' }),
     /\(ApiError\)\. Ask .*drover-viewer/,
   ],
-  ['a cluster without the CRDs', answered(404), /\(ApiError\)\. .*not installed/],
+  [
+    'a cluster without the CRDs',
+    answered(404),
+    /^error: Drover is not installed in this cluster: GET \/x found no such resource type \(ApiError\)/,
+  ],
   [
     'an object that is gone',
     answered(404, { kind: 'Status', reason: 'NotFound' }),
@@ -56,4 +60,10 @@ test.each([
   ['any other error', new Error('it broke'), /^error: it broke\n$/],
 ])('%s', (_what, error, printed) => {
   expect(formatError(error)).toMatch(printed)
+})
+
+test('an unreachable API server may be one that is being upgraded', () => {
+  expect(formatError(new TransportError('ConnectionFailed', 'refused'))).toMatch(
+    /If a server is being upgraded, .*\/var\/lib\/drover\/rollback\.txt\n$/,
+  )
 })

@@ -14,6 +14,7 @@ test.each([
 })
 
 test.each([
+  ['a', 'node'],
   ['node a', 'node'],
   ['nodes a', 'node'],
   ['node/a', 'node'],
@@ -25,7 +26,7 @@ test.each([
 
 test.each([
   '',
-  'a',
+  'a b',
   'node',
   'node/',
   'pod/a',

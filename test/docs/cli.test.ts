@@ -159,7 +159,7 @@ const REHEARSAL: Complete<Rehearsal> = {
   refused: [wait],
   left: [{ plan: 'p', nodes: 1, names: [], why: wait }],
   blockers: [wait],
-  failure: { plan: 'p', node: 'a', holds: 0 },
+  failure: { plan: 'p', node: 'a', holds: 0, stopsAPI: true },
   assumed: [],
 }
 

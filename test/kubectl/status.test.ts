@@ -15,7 +15,9 @@ test('it says how far the rollout is, and when no controller runs', async () => 
       ({ stdout }) => stdout,
       ({ stderr }: { stderr: string }) => stderr,
     )
-  expect(await status()).toMatch(/^error: .* \(ApiError\)\. .*Drover is not installed there\n$/)
+  expect(await status()).toMatch(
+    /^error: Drover is not installed in this cluster: .* \(ApiError\)\. /,
+  )
   await kubectl('apply', '-k', 'crds')
   await kubectl(
     'wait',

@@ -117,7 +117,7 @@ story('a failure is shown for as long as anything is left of it', ONE, async (s)
     'On the machine, run: journalctl -u rke2-agent',
   ])
   expect(await logs(s, { plan: 'fine' })).toContain(
-    'LogUnavailable: node agent-1 has no upgrade Job of Plan fine; Plan fine is done with it, and finished Jobs expire',
+    'LogUnavailable: node agent-1 has no upgrade Job of Plan fine; Plan fine is done with it. Drover deletes a Job at once if the restart ended its pod, and other Jobs when they expire',
   )
 })
 
@@ -152,4 +152,19 @@ story('a pod that cannot start is explained, and follow gives up on it', ONE, as
   const followed = await logs(s, { follow: true }, stuck)
   expect(followed[0]).toBe(`! Waiting: ${text}`)
   expect(followed.at(-1)).toBe(`LogUnavailable: timed out after 30m: ${text}`)
+})
+
+story('the log of a payload that was killed points to its standby', ONE, async (s) => {
+  s.sandbox.programs.set('drover-rke2-upgrade', async (_pod, _machine, io) => {
+    io.log('restarting rke2-agent.service')
+    return 137
+  })
+  await s.begin()
+  await s.apply(agents({ version: 'v1', upgrade: { image: 'drover-rke2-upgrade' } }, {}, 'own'))
+  await failed(s, 'own')
+
+  expect((await logs(s)).slice(1, 3)).toEqual([
+    'restarting rke2-agent.service',
+    expect.stringMatching(/^! .*journal\.json, and run: journalctl -u 'drover-standby-\*'$/),
+  ])
 })

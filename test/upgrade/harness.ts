@@ -13,6 +13,8 @@ export const USER = 'operator'
 const HOUR = 3_600_000
 
 export interface RunOptions {
+  /** The address in the kubeconfig. */
+  readonly server?: string
   /** Answers the question. Without it, the command must not ask. */
   readonly confirm?: () => Promise<boolean> | boolean
   /** Replaces the operator's requests. */
@@ -58,7 +60,7 @@ export async function createCluster({
     world.controller()
     await sandbox.run(() => false, 5_000)
   }
-  const start = (args: string, { confirm, send }: RunOptions = {}): Run => {
+  const start = (args: string, { confirm, send, server }: RunOptions = {}): Run => {
     const line = lineOf('upgrade', args.split(' '))
     const stop = new AbortController()
     const process = sandbox.process('drover-cli', USER)
@@ -73,6 +75,7 @@ export async function createCluster({
       settings: settingsFor(),
       output: outputFormat(line),
       cluster: 'prod',
+      ...(server === undefined ? {} : { server }),
       command: 'drover --context prod',
       kubectl: 'kubectl --context prod',
       close: () => undefined,

@@ -84,3 +84,39 @@ test('after a restore of etcd, Ready replicas are about to take over an old Leas
     ),
   })
 })
+
+test('the age of a snapshot is not shown as the time without a leader', async () => {
+  expect(await check({ ageSeconds: 4020, replicas: ['True'] })).not.toHaveProperty('since')
+  expect(await check({ ageSeconds: 60, replicas: ['True'] })).toHaveProperty('since')
+})
+
+test.each(['fails', 'is slow'])(
+  'after a read that %s, the leader has time to renew, once',
+  async (how) => {
+    let now = 0
+    let isAway = false
+    const spec = { holderIdentity: 'a', renewTime: formatMicroTime(0), leaseDurationSeconds: 90 }
+    const client = {
+      async get() {
+        if (isAway) now += 60_000
+        if (isAway && how === 'fails') throw new Error('refused')
+        return { spec }
+      },
+      list: async () => ({ items: [] }),
+    } as unknown as Client
+    const clock = { mono: () => now, wall: () => now } as never
+    const checkLeader = createLeaderCheck(client, clock, settings, {
+      distrustClock: false,
+      signal: new AbortController().signal,
+    })
+    const afterOutage = async (): Promise<string | undefined> => {
+      isAway = true
+      await checkLeader().catch(() => undefined)
+      isAway = false
+      return (await checkLeader())?.situation
+    }
+    await checkLeader()
+
+    expect([await afterOutage(), await afterOutage()]).toEqual([undefined, 'NoLeader'])
+  },
+)

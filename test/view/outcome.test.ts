@@ -222,7 +222,7 @@ test('a budget that never allows an eviction is not called a wait for the cluste
 test('a Plan that only cordons is not shown as draining', () => {
   const [cordons, drains] = [plan(), aPlan('q', { drain: {} })]
   const claimed = (name: string, by: typeof cordons) =>
-    aNode(name, { record: aRecord(name, { work: aWork(by) }) })
+    aNode(name, { unschedulable: true, record: aRecord(name, { work: aWork(by) }) })
   const alone = view([cordons], [claimed('a', cordons)])
   expect(`${text(alone)}${changes(undefined, alone).join()}`).not.toMatch(/drain/i)
   const both = view([cordons, drains], [claimed('a', cordons), claimed('b', drains)])

@@ -34,7 +34,7 @@ export const OBSERVE = {
     about: 'Show why a node or a Plan is waiting, or which controller is the leader',
     usage: ['explain node NAME', 'explain plan NAME', 'explain controller'],
     description: [
-      'Lists everything that blocks a node or a Plan. You can also write node/NAME or plan/NAME. "explain controller" shows which controller replica is the leader. It fails if there is no leader, or if you lack permission to read the resources that the controller reads.',
+      'Lists everything that blocks a node or a Plan. You can also write node/NAME or plan/NAME, or only the name of a node. "explain controller" shows which controller replica is the leader. It fails if there is no leader, or if you lack permission to read the resources that the controller reads.',
     ],
     flags: COMMON_FLAGS,
     load: () => import('../explain.ts'),

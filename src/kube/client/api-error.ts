@@ -13,6 +13,8 @@ const MAX_MESSAGE = 1024
  * `metav1.Status`.
  */
 export class ApiError extends DroverError {
+  /** The method and the path. */
+  readonly request: string
   readonly status: number
   /**
    * `metav1.Status.reason`, e.g. `NotFound`, `Conflict`, `AlreadyExists`; empty when the body is
@@ -37,6 +39,7 @@ export class ApiError extends DroverError {
       retryAfterMs: response.retryAfterMs,
     })
     this.name = 'ApiError'
+    this.request = what
     this.status = response.status
     this.reason = reason
     this.details = details
