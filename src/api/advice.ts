@@ -230,7 +230,7 @@ const SELF_RESOLVING: Partial<
   WaveSoaking: { text: 'Plan {plan} finished a wave of nodes and is waiting until {retryAt}' },
   BackingOff: { text: 'The upgrade of {node} failed; waiting until {retryAt} to retry' },
   PodsFailing: {
-    text: 'The Job on {node} is retrying after an error',
+    text: 'The Job on {node} is failing',
     run: ['Show the logs', '{drover} logs {node} --plan {plan}'],
   },
   DrainBlocked: { text: '{object} blocks the drain of {node}' },

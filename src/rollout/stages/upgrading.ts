@@ -68,21 +68,21 @@ export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
   if (job === undefined)
     return awaitJobInWatch(started, reconcile) ?? handleDeletedJob(started, reconcile)
   if (job.ending !== undefined) return handleEndingJob(started, job.ending, reconcile)
-  if (active) {
-    limitToJobDeadline(started, reconcile)
-    const running = runningBlocker(started)
-    return inPhase(
-      'Upgrading',
-      withPodFailures(running, { ...started, role: 'upgrade' }, reconcile),
-    )
-  }
+  if (job.complete || job.suspend) return inPhase('Verifying', stoppedBlocker(started))
+  // A failed Job fails its node at the next heartbeat. Until then, its pods say why.
+  limitToJobDeadline(started, reconcile)
+  const usual = active ? runningBlocker(started) : stoppedBlocker(started)
+  return inPhase(
+    active ? 'Upgrading' : 'Verifying',
+    withPodFailures(usual, { ...started, role: 'upgrade' }, reconcile),
+  )
+}
+
+function stoppedBlocker({ node, work }: StartedUpgrade): Blocker {
   const state =
     `the node runs ${node.kubeletVersion} with Ready=${node.ready}, ` +
     `and the target version is ${work.target}`
-  return inPhase(
-    'Verifying',
-    blocker('Verifying', `the upgrade Job is no longer running; ${state}`),
-  )
+  return blocker('Verifying', `the upgrade Job is no longer running; ${state}`)
 }
 
 /** A Ready node that is not at the target fails with its Job, without any time for verification. */
