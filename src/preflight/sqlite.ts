@@ -1,5 +1,6 @@
 /** Checks the backup of a cluster that runs no etcd. */
 import { isOwnImage } from '../api/classify.ts'
+import type { ContainerSpec } from '../api/plan.ts'
 import { parseVersion } from '../api/version.ts'
 import type { JsonObject } from '../base/json.ts'
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
@@ -29,7 +30,8 @@ export function checkSqliteBackup(
   const isK3s = parseVersion(server.kubeletVersion)?.distribution === 'k3s'
   if (!isK3s || server.etcd || withEndpoint.has(server.name)) return undefined
   if (!pending.has(server)) return { passed: `${server.name} uses SQLite, and is not upgraded` }
-  if (isOwnImage(specOf(server)?.upgrade.image ?? ''))
+  const container = specOf(server)?.upgrade
+  if (container !== undefined && takesBackup(container))
     return { passed: `Drover's upgrade image backs up the SQLite database on ${server.name}` }
   return {
     problems: [
@@ -38,8 +40,13 @@ export function checkSqliteBackup(
         severity: 'warning',
         object: nodeRef(server),
         message: `server ${server.name} keeps the cluster's data in SQLite, and Drover does not back it up in this upgrade`,
-        fix: "Back it up as docs/etcd-snapshots.md shows, or use Drover's upgrade image. A backup is the only way back to an earlier minor version.",
+        fix: "Back it up as docs/manual-rollback.md shows, or use Drover's upgrade image. A backup is the only way back to an earlier minor version.",
       },
     ],
   }
 }
+
+const takesBackup = ({ image, args = [], envs = [] }: ContainerSpec): boolean =>
+  isOwnImage(image) &&
+  !/--snapshot[= ]off\b/.test(args.join(' ')) &&
+  !envs.some(({ name, value }) => name === 'DROVER_PAYLOAD_SNAPSHOT' && value === 'off')

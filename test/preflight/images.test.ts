@@ -40,6 +40,9 @@ test("only Drover's image backs up SQLite", () => {
   const check = (upgrade: PlanSpec['upgrade']) =>
     checkSqliteBackup(upgradeTo(HIGHER, { upgrade }), new Set())
   expect(check(STOCK)?.problems).toMatchObject([{ code: 'NoSQLiteBackup', severity: 'warning' }])
+  const envs = [{ name: 'DROVER_PAYLOAD_SNAPSHOT', value: 'off' }]
+  expect(check({ ...OWN, envs })?.problems).toHaveLength(1)
+  expect(check({ ...OWN, args: ['upgrade', '--snapshot=off'] })?.problems).toHaveLength(1)
   expect(check(OWN)).toEqual({
     passed: "Drover's upgrade image backs up the SQLite database on s1",
   })
