@@ -17,7 +17,7 @@ import { printLines } from './output.ts'
 
 const FAST = {
   heartbeatMs: 1000,
-  machine: { pullMs: 200, restartMs: [300, 1000], replaceMs: [200, 1000] },
+  machine: { pullMs: 200, restartMs: [300, 1000], replaceMs: [200, 1000], lateReplaceMs: 500 },
 } as const
 
 export interface SandboxFlags {

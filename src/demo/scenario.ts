@@ -122,6 +122,7 @@ export const MACHINE = {
   pullMs: 500,
   restartMs: [500, 1500],
   replaceMs: [300, 1000],
+  lateReplaceMs: 500,
   bootMs: [2000, 5000],
 } as const
 

@@ -31,9 +31,10 @@ export interface Machines {
 }
 
 /** Fast by default, or each upgrade in a test would take 10 seconds. */
-export const QUICK: Pick<MachineSpec, 'pullMs' | 'restartMs' | 'bootMs'> = {
+export const QUICK: Pick<MachineSpec, 'pullMs' | 'restartMs' | 'bootMs' | 'lateReplaceMs'> = {
   pullMs: 200,
   restartMs: [300, 800],
+  lateReplaceMs: 1000,
   bootMs: [1000, 2000],
 }
 

@@ -75,7 +75,7 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
     after(clock, ms, () => {
       if (startedIn !== generation || power === 'off' || fleet.signal.aborted) return
       const bad = trouble.badRelease ? 'crash' : fleet.releases.get(onDisk)
-      if (bad !== undefined && bad !== 'apiServer') {
+      if (bad === 'crash' || bad === 'hang') {
         note('startFailed', onDisk)
         // systemd keeps restarting a crashing release. It comes up once there is another binary on
         // disk.
@@ -118,6 +118,9 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
     get controlPlaneUp() {
       return staticPods?.running ?? true
     },
+    get unfinishedPods() {
+      return staticPods?.unfinished ?? []
+    },
     images: pulled,
     get processes() {
       return kubelet.processes
@@ -136,13 +139,13 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
       if (staticPods === undefined || ms <= STATIC_PODS_KEPT_MS) return
       const startedIn = generation
       after(clock, STATIC_PODS_KEPT_MS, () => {
-        if (startedIn === generation) staticPods.end()
+        if (startedIn === generation) staticPods.end('core')
       })
     },
     powerOff() {
       if (power === 'off') return
       goDown()
-      staticPods?.end()
+      staticPods?.end('all')
       power = 'off'
       note('powerOff')
       kubelet.powerLoss()
@@ -187,9 +190,7 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
     note,
   }
   const staticPods =
-    spec.distro === 'rke2' && spec.roles.some((role) => role !== 'worker')
-      ? createStaticPods(host)
-      : undefined
+    spec.distro === 'rke2' && spec.os === 'linux' ? createStaticPods(host) : undefined
   const kubelet = createKubelet(host, staticPods)
   startIn(0, false)
   return machine

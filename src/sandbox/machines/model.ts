@@ -13,9 +13,16 @@ import type { ImageRegistry } from './images.ts'
 /**
  * How a broken release behaves. `crash`: restarts every 5 s, until the binary is replaced. `hang`:
  * stays down until a restart. `apiServer`: only the kube-apiserver of a server does not come up,
- * because it refuses a flag.
+ * because it refuses a flag. The name of another static pod: that pod crash-loops.
  */
-export type BadRelease = 'crash' | 'hang' | 'apiServer'
+export type BadRelease = 'crash' | 'hang' | 'apiServer' | LateComponent
+
+/** The static pods of RKE2 other than etcd and the API server. */
+export type LateComponent =
+  | 'kube-controller-manager'
+  | 'kube-scheduler'
+  | 'cloud-controller-manager'
+  | 'kube-proxy'
 
 /**
  * What the machines of one cluster share: access to the API, one watch of all pods, images,
@@ -137,6 +144,11 @@ export interface MachineSpec {
    * with it. Default 1500–9000.
    */
   readonly replaceMs?: readonly [number, number]
+  /**
+   * How long after its API server an RKE2 server replaces the controller managers and the
+   * scheduler, in milliseconds. Default 60 000.
+   */
+  readonly lateReplaceMs?: number
   /** How far the machine's clock is ahead of the cluster's, in milliseconds. Default 0. */
   readonly clockAheadMs?: number
 }
@@ -219,6 +231,8 @@ export interface Machine {
    * Whether etcd and the API server of an RKE2 server are running. Always true for other machines.
    */
   readonly controlPlaneUp: boolean
+  /** The static pods that still have the image of an earlier release, or crash-loop. */
+  readonly unfinishedPods: readonly string[]
   /** Images on the machine, with the wall time of their pull. */
   readonly images: ReadonlyMap<string, number>
   /** Number of running containers. */

@@ -1,67 +1,79 @@
 /**
- * The static pods of an RKE2 server: etcd and kube-apiserver. Their containers survive a restart of
- * the service. A new kubelet reports its version first, and replaces them a moment later, or much
- * later when it has to pull their images (measured on real servers).
+ * The static pods of an RKE2 node. Their containers survive a restart of the service. A new kubelet
+ * reports its version first, and replaces etcd, the API server and kube-proxy a moment later, or
+ * much later when it has to pull their images. The other pods follow a minute after the API server,
+ * and the old ones are Ready until then (measured on real servers).
  */
 import { createHash } from 'node:crypto'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
-import { PODS, type Stored } from '../kinds.ts'
+import { PODS } from '../kinds.ts'
 import { pause } from '../timers.ts'
+import {
+  type Component,
+  HASH,
+  isSame,
+  mirrorPod,
+  NAMESPACE,
+  type Part,
+  statusOf,
+} from './mirror-pod.ts'
 import type { Role, Host } from './model.ts'
 import { between } from './container-process.ts'
 
 export interface StaticPods {
   /** The kubelet reports through the API server on its own machine, unless there is none. */
   readonly reachable: boolean
-  /** Whether all containers are running. */
+  /** Whether etcd and the API server are running. */
   readonly running: boolean
+  /** See `Machine.unfinishedPods`. */
+  readonly unfinished: readonly Component[]
   /**
    * The service runs this version: its kubelet replaces the containers whose image has changed, and
    * starts those that are gone.
    */
   renew(version: string): void
-  /** All containers are gone: the machine has lost power, or RKE2 has removed them. */
-  end(): void
+  /** Containers are gone: all with the power, or etcd and the API server when RKE2 removes them. */
+  end(which: 'all' | 'core'): void
   /** Writes the mirror pods as the kubelet sees its containers. */
   report(): Promise<void>
 }
 
-type Component = 'etcd' | 'kube-apiserver'
-
-const COMPONENTS: readonly (readonly [Role, Component])[] = [
+const OF_ROLES: readonly (readonly [Role, Component])[] = [
   ['etcd', 'etcd'],
   ['control-plane', 'kube-apiserver'],
+  ['control-plane', 'kube-controller-manager'],
+  ['control-plane', 'kube-scheduler'],
+  ['control-plane', 'cloud-controller-manager'],
 ]
 
-interface Part {
-  readonly image: string
-  /** Changes with the manifest. */
-  readonly hash: string
-  /** When the current kubelet adopted the pod. */
-  readonly startTime: string
-  readonly running: boolean
-  readonly ready: boolean
-  readonly waiting?: { readonly reason: string; readonly message: string }
-}
+const CORE: readonly Component[] = ['etcd', 'kube-apiserver']
 
-const NAMESPACE = 'kube-system'
-const HASH = 'kubernetes.io/config.hash'
+/** Waits, and returns false if the service or the machine has restarted meanwhile. */
+type Wait = (ms: number) => Promise<boolean>
+
+const LATE_REPLACE_MS = 60_000
+const CRASH_AFTER_MS = 2000
+const FIRST_BACK_OFF_MS = 10_000
+const MAX_BACK_OFF_MS = 300_000
 const PULL_RETRY_MS = 10_000
 
 export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
   const { clock, random, signal } = fleet
   const { name, spec, trouble } = machine
-  const components = COMPONENTS.filter(([role]) => spec.roles.includes(role)).map(
-    ([, component]) => component,
-  )
+  const components = OF_ROLES.filter(([role]) => spec.roles.includes(role))
+    .map(([, component]) => component)
+    .concat('kube-proxy')
+  const crashLooping = new Set<Component>()
   const parts = new Map<Component, Part>()
   /** Counts restarts, so that the steps of an earlier one end. */
   let generation = 0
   let writing = false
+  let changed = false
 
   function set(component: Component, part: Part): void {
     parts.set(component, part)
+    changed = true
     if (component === 'etcd') fleet.etcd.set(name, part.running)
     // What cannot be written now is written with a later heartbeat.
     void report().catch(() => {})
@@ -70,20 +82,28 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
   const isUp = (component: Component): boolean =>
     parts.get(component)?.running ?? !components.includes(component)
 
-  async function replace(component: Component, version: string, startedIn: number): Promise<void> {
-    const [least, most] = spec.replaceMs
-    const after = async (ms: number): Promise<boolean> =>
-      (await pause(clock, ms, signal)) && startedIn === generation
+  function started(component: Component, version: string): Part {
     const image = imageOf(component, version)
-    const next: Part = {
+    const now = formatTime(clock.wall())
+    return {
       image,
       hash: hashOf(name, image),
-      startTime: formatTime(clock.wall()),
+      startTime: now,
+      startedAt: now,
       running: true,
       ready: true,
     }
-    const before = parts.get(component)
-    if (before === undefined) return set(component, next)
+  }
+
+  async function replaceCore(
+    component: Component,
+    before: Part,
+    version: string,
+    after: Wait,
+  ): Promise<void> {
+    const [least, most] = spec.replaceMs
+    const next = started(component, version)
+    const { image } = next
     if (before.running && before.image === image) {
       if (await after(most)) set(component, { ...next, ready: before.ready })
       return
@@ -107,11 +127,44 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
     if (await after(between(random, [least, 2 * most]))) set(component, next)
   }
 
-  async function pulled(
+  async function replaceLate(
     component: Component,
-    image: string,
-    after: (ms: number) => Promise<boolean>,
-  ): Promise<boolean> {
+    before: Part,
+    version: string,
+    after: Wait,
+  ): Promise<void> {
+    const [least] = spec.replaceMs
+    const works = before.running && !crashLooping.has(component)
+    if (works) set(component, { ...before, startTime: formatTime(clock.wall()) })
+    const isNewImage = before.image !== imageOf(component, version)
+    if ((works && !isNewImage) || !(await after(least))) return
+    if (isNewImage && component !== 'kube-proxy') {
+      while (parts.get('kube-apiserver')?.ready !== true) if (!(await after(1000))) return
+      if (!(await after(spec.lateReplaceMs ?? LATE_REPLACE_MS))) return
+    }
+    await runContainer(component, version, after)
+  }
+
+  /** Starts the container, and again after each crash. */
+  async function runContainer(component: Component, version: string, after: Wait): Promise<void> {
+    let part = started(component, version)
+    for (let count = 1; fleet.releases.get(version) === component; count++) {
+      crashLooping.add(component)
+      // Only kube-proxy has no probe that delays Ready (rke2, pkg/podtemplate/spec.go).
+      set(component, { ...part, ready: component === 'kube-proxy' })
+      if (!(await after(CRASH_AFTER_MS))) return
+      const last = { exitCode: 1, startedAt: part.startedAt, finishedAt: formatTime(clock.wall()) }
+      const crashes = { count, last }
+      const waiting = { reason: 'CrashLoopBackOff', message: '' }
+      set(component, { ...part, running: false, ready: false, waiting, crashes })
+      if (!(await after(Math.min(MAX_BACK_OFF_MS, FIRST_BACK_OFF_MS * 2 ** (count - 1))))) return
+      part = { ...part, startedAt: formatTime(clock.wall()), crashes }
+    }
+    crashLooping.delete(component)
+    set(component, part)
+  }
+
+  async function pulled(component: Component, image: string, after: Wait): Promise<boolean> {
     if (!(await after(trouble.controlPlanePullMs))) return false
     for (;;) {
       const refusal = fleet.images.refusal(image)
@@ -127,7 +180,10 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
     if (writing || machine.nodeUID === undefined) return
     writing = true
     try {
-      for (const component of components) await write(component)
+      do {
+        changed = false
+        for (const component of components) await write(component)
+      } while (changed)
     } finally {
       writing = false
     }
@@ -157,15 +213,29 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
       return isUp('kube-apiserver')
     },
     get running() {
-      return components.every(isUp)
+      return CORE.every(isUp)
+    },
+    get unfinished() {
+      return components.filter(
+        (component) =>
+          crashLooping.has(component) ||
+          parts.get(component)?.image !== imageOf(component, machine.running),
+      )
     },
     renew(version) {
       const startedIn = ++generation
-      for (const component of components) void replace(component, version, startedIn)
+      const after: Wait = async (ms) => (await pause(clock, ms, signal)) && startedIn === generation
+      for (const component of components) {
+        const before = parts.get(component)
+        if (before === undefined) set(component, started(component, version))
+        else if (CORE.includes(component)) void replaceCore(component, before, version, after)
+        else void replaceLate(component, before, version, after)
+      }
     },
-    end() {
+    end(which) {
       generation++
       for (const [component, part] of parts) {
+        if (which === 'core' && !CORE.includes(component)) continue
         parts.set(component, { ...part, running: false, ready: false })
         if (component === 'etcd') fleet.etcd.set(name, false)
       }
@@ -174,9 +244,11 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
   }
 }
 
-/** RKE2's releases of one patch version share an etcd image. */
+/** RKE2's releases of one patch version share the images of etcd and the cloud controller. */
 export function imageOf(component: Component, version: string): string {
   const patch = version.replace(/\+.*$/, '')
+  if (component === 'cloud-controller-manager')
+    return `rancher/rke2-cloud-provider:${patch}-build20260101`
   return component === 'etcd'
     ? `rancher/hardened-etcd:${patch}-k3s1-build20260101`
     : `rancher/hardened-kubernetes:${version.replace('+', '-')}-build20260101`
@@ -184,69 +256,3 @@ export function imageOf(component: Component, version: string): string {
 
 const hashOf = (name: string, image: string): string =>
   createHash('md5').update(`${name} ${image}`).digest('hex')
-
-function mirrorPod(node: string, component: Component, { image, hash }: Part): Pod {
-  return {
-    metadata: {
-      name: `${component}-${node}`,
-      namespace: NAMESPACE,
-      labels: { component, tier: 'control-plane' },
-      annotations: {
-        [HASH]: hash,
-        'kubernetes.io/config.mirror': hash,
-        'kubernetes.io/config.source': 'file',
-      },
-    },
-    spec: {
-      nodeName: node,
-      hostNetwork: true,
-      tolerations: [{ operator: 'Exists', effect: 'NoExecute' }],
-      containers: [{ name: component, image }],
-    },
-  }
-}
-
-function statusOf(
-  component: Component,
-  { image, startTime, running, ready, waiting }: Part,
-  before: Pod,
-  now: string,
-): NonNullable<Pod['status']> {
-  const status = ready ? 'True' : 'False'
-  const old = before.status?.conditions?.find(({ type }) => type === 'Ready')
-  return {
-    phase: running ? 'Running' : 'Pending',
-    startTime,
-    conditions: [
-      {
-        type: 'Ready',
-        status,
-        lastTransitionTime: old?.status === status ? (old.lastTransitionTime ?? now) : now,
-      },
-    ],
-    containerStatuses: [
-      {
-        name: component,
-        image,
-        imageID: running ? image : '',
-        ready,
-        restartCount: 0,
-        state: running
-          ? { running: { startedAt: startTime } }
-          : { waiting: waiting ?? { reason: 'ContainerCreating' } },
-      },
-    ],
-  }
-}
-
-function isSame({ status }: Stored<Pod>, wanted: NonNullable<Pod['status']>): boolean {
-  const key = (one: Pod['status']): string => {
-    const [container] = one?.containerStatuses ?? []
-    return JSON.stringify([
-      one?.startTime,
-      one?.conditions?.find(({ type }) => type === 'Ready')?.status,
-      container?.state,
-    ])
-  }
-  return key(status) === key(wanted)
-}

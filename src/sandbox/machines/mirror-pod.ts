@@ -1,0 +1,91 @@
+/** The mirror pod by which a kubelet shows a static pod in the API. */
+import type { ContainerStateTerminated, Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Stored } from '../kinds.ts'
+import type { LateComponent } from './model.ts'
+
+export type Component = 'etcd' | 'kube-apiserver' | LateComponent
+
+/** A static pod as its kubelet knows it. */
+export interface Part {
+  readonly image: string
+  /** Changes with the manifest. */
+  readonly hash: string
+  /** When the current kubelet adopted the pod. */
+  readonly startTime: string
+  /** When the container started. */
+  readonly startedAt: string
+  readonly running: boolean
+  readonly ready: boolean
+  readonly waiting?: { readonly reason: string; readonly message: string }
+  readonly crashes?: { readonly count: number; readonly last: ContainerStateTerminated }
+}
+
+export const NAMESPACE = 'kube-system'
+export const HASH = 'kubernetes.io/config.hash'
+
+export function mirrorPod(node: string, component: Component, { image, hash }: Part): Pod {
+  return {
+    metadata: {
+      name: `${component}-${node}`,
+      namespace: NAMESPACE,
+      labels: { component, tier: 'control-plane' },
+      annotations: {
+        [HASH]: hash,
+        'kubernetes.io/config.mirror': hash,
+        'kubernetes.io/config.source': 'file',
+      },
+    },
+    spec: {
+      nodeName: node,
+      hostNetwork: true,
+      tolerations: [{ operator: 'Exists', effect: 'NoExecute' }],
+      containers: [{ name: component, image }],
+    },
+  }
+}
+
+export function statusOf(
+  component: Component,
+  { image, startTime, startedAt, running, ready, waiting, crashes }: Part,
+  before: Pod,
+  now: string,
+): NonNullable<Pod['status']> {
+  const status = ready ? 'True' : 'False'
+  const old = before.status?.conditions?.find(({ type }) => type === 'Ready')
+  return {
+    phase: running || crashes !== undefined ? 'Running' : 'Pending',
+    startTime,
+    conditions: [
+      {
+        type: 'Ready',
+        status,
+        lastTransitionTime: old?.status === status ? (old.lastTransitionTime ?? now) : now,
+      },
+    ],
+    containerStatuses: [
+      {
+        name: component,
+        image,
+        imageID: running ? image : '',
+        ready,
+        restartCount: crashes?.count ?? 0,
+        ...(crashes === undefined ? {} : { lastState: { terminated: crashes.last } }),
+        state: running
+          ? { running: { startedAt } }
+          : { waiting: waiting ?? { reason: 'ContainerCreating' } },
+      },
+    ],
+  }
+}
+
+export function isSame({ status }: Stored<Pod>, wanted: NonNullable<Pod['status']>): boolean {
+  const key = (one: Pod['status']): string => {
+    const [container] = one?.containerStatuses ?? []
+    return JSON.stringify([
+      one?.startTime,
+      one?.conditions?.find(({ type }) => type === 'Ready')?.status,
+      container?.state,
+    ])
+  }
+  return key(status) === key(wanted)
+}
