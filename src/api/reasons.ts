@@ -334,6 +334,10 @@ export const BLOCKER_REASONS = {
     endedBy: 'person',
     description: 'the cluster may have been restored from a snapshot during the rollout',
   },
+  ConfirmingQuorum: {
+    endedBy: 'cluster',
+    description: 'Drover is waiting for the next heartbeat of the other nodes that run etcd',
+  },
   HeartbeatMissing: {
     endedBy: 'cluster',
     description: 'a node that runs etcd has not sent a heartbeat recently',
@@ -371,6 +375,7 @@ const ROUTINE_REASONS: ReadonlySet<string> = new Set<BlockerReason>([
   'Pulling',
   'Preparing',
   'Draining',
+  'ConfirmingQuorum',
   'Upgrading',
   'Verifying',
   'Soaking',
@@ -385,7 +390,8 @@ export const FAILURE_REASONS = {
   NodeLost: 'the node stopped sending heartbeats and did not come back in time',
   NodeNotReady: 'the node did not become Ready in time',
   VersionMismatch: 'after the upgrade, the node reports a version other than the target version',
-  ControlPlaneAway: 'the server was upgraded, but its etcd or API server did not come back in time',
+  ControlPlaneAway:
+    'the node was upgraded, but one of its RKE2 static pods did not come back in time',
   NotRebooted: 'the RolloutPolicy requires a reboot, and the node did not reboot in time',
   GateFailed:
     "the node was upgraded, but a check in the RolloutPolicy's spec.gates did not pass in " +

@@ -107,7 +107,7 @@ function candidatesIn(wave: number, rollout: Rollout, reconcile: Reconcile): rea
 }
 
 /** The same upgrade, started `ms` later. */
-export function postponed({ startedAt, ...work }: Work, ms: number): Work {
+export function postponed({ startedAt, clearedAt: _clearedAt, ...work }: Work, ms: number): Work {
   const shift = (at: string): string => formatTime(Date.parse(at) + ms)
   return {
     ...work,

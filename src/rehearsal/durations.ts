@@ -10,7 +10,7 @@ export interface Durations {
   readonly stopMs: number
   /** From then until its replacement is Ready on another node. */
   readonly readyMs: number
-  /** From the start of the upgrade Job until the node reports its new version. */
+  /** From the end of the drain until the node and its static pods run the new version. */
   upgradeMs(plan: PlanKey, node: Pick<NodeView, 'controlPlane' | 'etcd'>): number
 }
 

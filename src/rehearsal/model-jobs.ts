@@ -1,7 +1,13 @@
 /** Runs the Jobs and image pulls of the cluster model, and applies their effects to the nodes. */
 import { LABEL_NODE, LABEL_ROLE } from '../api/names.ts'
 import type { Work } from '../api/record.ts'
-import type { ClusterState, JobView, PodView } from '../rollout/reconcile/cluster-state.ts'
+import { COMPONENTS } from '../kube/objects/node-config.ts'
+import type {
+  ClusterState,
+  JobView,
+  NodeView,
+  PodView,
+} from '../rollout/reconcile/cluster-state.ts'
 import { recordOf } from '../rollout/reconcile/node.ts'
 import { type Durations, reboots } from './durations.ts'
 import type { ModelObjects } from './model-objects.ts'
@@ -20,6 +26,7 @@ export interface JobContext {
 /** Schedules the end of the Jobs and pulls that were already running in the real cluster. */
 export function resumeRunningWork(context: JobContext): void {
   const { objects, clock, durations } = context
+  for (const node of objects.nodes.values()) addAwaitedStaticPods(node, objects)
   for (const pod of objects.pods.values())
     if (!pod.pulled && pod.labels[LABEL_ROLE] === 'pull') pullImage(pod, context)
   for (const job of objects.jobs.values()) {
@@ -30,13 +37,25 @@ export function resumeRunningWork(context: JobContext): void {
       const remainingMs = durations.prepareMs - (clock.now.wall - job.createdAt)
       if (!job.complete) runJob(job, Math.max(0, remainingMs), context)
     } else if (!job.complete) {
-      const elapsedMs = clock.now.wall - Date.parse(work.startedAt ?? work.claimedAt)
+      const elapsedMs =
+        clock.now.wall - Date.parse(work.clearedAt ?? work.startedAt ?? work.claimedAt)
       runJob(job, Math.max(0, durations.upgradeMs(work.plan, node) - elapsedMs), context, work)
     } else if (work.provenAt === undefined) {
       // The node and its static pods are still restarting.
       clock.after(0, () => upgradeNode(node.name, work, objects))
     }
   }
+}
+
+/** A pod that verification waits for may be between two manifests, or may not have been read. */
+function addAwaitedStaticPods(node: NodeView, objects: ModelObjects): void {
+  const { work, past = {} } = recordOf(node)
+  for (const attempt of [work, ...Object.values(past)])
+    for (const component of COMPONENTS) {
+      const isAwaited = attempt?.staticPods?.pods[component] !== undefined
+      if (isAwaited && !objects.staticPods.has(`${component}-${node.name}`))
+        objects.startStaticPod(node.name, component, '')
+    }
 }
 
 export function pullImage(pod: PodView, { objects, clock, durations }: JobContext): void {
@@ -103,12 +122,10 @@ function upgradeNode(name: string, work: Work, objects: ModelObjects): void {
     ...(rebooted ? { bootID: objects.newId() } : {}),
   })
   if (!kubernetes && !rebooted) return
-  for (const pod of objects.staticPods.values()) {
-    if (pod.node !== name) continue
-    const image =
-      kubernetes && pod.component === 'kube-apiserver'
-        ? `${pod.image.replace(/:[^:/]*$/, '')}:${target}`
-        : pod.image
-    objects.staticPods.set(pod.name, { ...pod, image, ready: true, revision: objects.newId() })
+  for (const component of COMPONENTS) {
+    const pod = objects.staticPods.get(`${component}-${name}`)
+    if (pod === undefined) continue
+    const image = kubernetes ? `${pod.image.replace(/:[^:/]*$/, '')}:${target}` : pod.image
+    objects.startStaticPod(name, component, image)
   }
 }

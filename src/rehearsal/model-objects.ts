@@ -1,5 +1,6 @@
 /** The API objects of the cluster model. Each update gives the object a new resourceVersion. */
 import type { JsonObject } from '../base/json.ts'
+import type { Component } from '../kube/objects/node-config.ts'
 import type {
   ClusterState,
   JobView,
@@ -31,6 +32,23 @@ export class ModelObjects {
   /** A unique value for a UID, a resourceVersion or a boot ID. */
   newId(): string {
     return `rehearsed-${++this.lastId}`
+  }
+
+  /** Adds a static pod that is new and Ready, in place of any earlier one. */
+  startStaticPod(node: string, component: Component, image: string): void {
+    const name = `${component}-${node}`
+    const id = this.newId()
+    this.staticPods.set(name, {
+      name,
+      node,
+      component,
+      image,
+      revision: id,
+      manifest: id,
+      startedAt: id,
+      ready: true,
+      waiting: undefined,
+    })
   }
 
   /** Adds the metadata that the API server sets on a new object. */

@@ -7,6 +7,7 @@ import type { PlanKey } from '../api/record.ts'
 import { NODE_GUARDS, PLAN_GUARDS, START_PLAN_GUARDS } from './guards/all-guards.ts'
 import { requireFailuresWithinLimits } from './guards/drain-timeouts.ts'
 import { checkNode, checkPlan, everyBlocker } from './guards/guard.ts'
+import { requireEtcdQuorumByHeartbeats } from './guards/quorum.ts'
 import { isClaimed, recordOf, slotName } from './reconcile/node.ts'
 import { createReconcile, type Reconcile } from './reconcile/reconcile.ts'
 import type { Rollout } from './reconcile/rollout.ts'
@@ -76,6 +77,24 @@ export function recheck(
     if (stop !== undefined) found.set(name, stop)
   }
   return found
+}
+
+/**
+ * Like `recheck`, right before a Job starts. The reads may have been slow, as they are when a
+ * server has just died, so the heartbeats may have expired.
+ */
+export function recheckStart(
+  cluster: ClusterState,
+  plan: string,
+  name: string,
+  hash: string,
+): Blocker | undefined {
+  const found = recheck(cluster, plan, [name], hash).get(name)
+  const member = cluster.nodes.find((node) => node.name === name && node.etcd)
+  if (found !== undefined || member === undefined) return found
+  const reconcile = reconcileWithPlans(cluster)
+  const rollout = reconcile.rollouts.get(plan)
+  return rollout && requireEtcdQuorumByHeartbeats(rollout, member, reconcile)
 }
 
 function recheckNode(

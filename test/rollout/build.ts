@@ -14,8 +14,8 @@ import { latestHash } from '../../src/suc/hash.ts'
 import { pullPodName } from '../../src/rollout/stages/jobs/pull-pod.ts'
 import type { Decision } from '../../src/rollout/reconcile/decision.ts'
 import { type Answer, keyOf, type Kind } from '../../src/rollout/reconcile/questions.ts'
+import type { Component } from '../../src/kube/objects/node-config.ts'
 import type {
-  Component,
   JobView,
   NodeView,
   PlanView,
@@ -394,6 +394,8 @@ export function staticPodsOf({
     node: name,
     component,
     image: `rancher/${component}:${kubeletVersion.replace('+', '-')}-build20260101`,
+    manifest: 'old',
+    startedAt: '',
     revision: `of ${kubeletVersion}`,
     ready: true,
     waiting: undefined,

@@ -1008,7 +1008,7 @@ describe('special cases', () => {
     }
     expect(actions(start(5), 'startJob').length).toBe(1)
     expect(actions(start(3), 'startJob').length).toBe(0)
-    expect(holdsOn(start(3), PLAN, 's1')).toEqual(['HeartbeatMissing'])
+    expect(holdsOn(start(3), PLAN, 's1')).toEqual(['ConfirmingQuorum'])
   })
 
   test('a Job that was paused for more than a minute is replaced, because its deadline has been running', () => {

@@ -15,7 +15,7 @@ import type {
   StaticPodView,
   ClusterState,
 } from '../../rollout/reconcile/cluster-state.ts'
-import { recheck } from '../../rollout/recheck.ts'
+import { recheck, recheckStart } from '../../rollout/recheck.ts'
 import { STATIC_PODS, staticPodView } from '../watch/static-pods.ts'
 import { nodeView, planView } from '../watch/views.ts'
 
@@ -108,7 +108,7 @@ export function createConfirm(client: Client, cluster: () => ClusterState): Conf
         )
         now = { ...now, plans, staticPods, nodes: merge(now.nodes, servers) }
       }
-      return recheck(now, plan, [node], hash).get(node)
+      return recheckStart(now, plan, node, hash)
     },
   }
 }

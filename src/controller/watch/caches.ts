@@ -156,7 +156,7 @@ export function createCaches(
     if (old !== undefined && old.uid !== now?.uid) unstarted.sawLast(old)
   })
   const staticPods = watch('static pods', STATIC_PODS.path, staticPodView, {
-    query: STATIC_PODS.query,
+    query: STATIC_PODS.queryAll,
   })
   const namespaces = watch('namespaces', '/api/v1/namespaces', namespaceView, {
     query: { fieldSelector: `metadata.name=${settings.namespace}` },

@@ -33,6 +33,7 @@ import {
   nodeRoles,
   silentSince,
 } from '../../kube/objects/node.ts'
+import { staticPodConfig } from '../../kube/objects/node-config.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/reconcile/cluster-state.ts'
 
@@ -57,6 +58,7 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
     etcdMemberName: isLabeledServer(roles) ? etcdMemberName(node) : undefined,
     createdAt: milliseconds(metadata.creationTimestamp) ?? 0,
     kubeletVersion: node.status?.nodeInfo?.kubeletVersion ?? '',
+    staticPodConfig: staticPodConfig(node),
     bootID: node.status?.nodeInfo?.bootID ?? '',
     ready: nodeReady(node),
     silentSince: silentSince(node),
@@ -128,7 +130,9 @@ const nestedFields = ({
   taints,
   record,
   hook,
-}: NodeView): string => JSON.stringify([labels, unlabeledRoles, formerRoles, taints, record, hook])
+  staticPodConfig: config,
+}: NodeView): string =>
+  JSON.stringify([labels, unlabeledRoles, formerRoles, taints, record, hook, config])
 
 export function jobView(raw: JsonObject): JobView | undefined {
   const { metadata, spec, status } = raw as Job

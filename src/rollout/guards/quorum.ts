@@ -13,32 +13,40 @@ import type { NodeGuard } from './guard.ts'
 import { overtakes } from './queue.ts'
 
 /**
- * Right before the upgrade starts, a member counts as down when its heartbeat has not advanced for
- * this long.
+ * A heartbeat expires, so that it cannot go stale during the wait for another one or for the API
+ * server. A kubelet sends one every 10 s.
  */
-const HEARTBEAT_MAX_AGE_MS = 60_000
+const HEARTBEAT_MAX_AGE_MS = 20_000
+
+/** A heartbeat is dated by the read before it, so frequent reads shorten the wait. */
+const MEMBER_POLL_MS = 1000
 
 export const requireEtcdQuorum: NodeGuard = (rollout, node, reconcile) =>
   checkQuorum(rollout, node, reconcile, () => true)
 
 /**
- * Like `requireEtcdQuorum`, for the check right before the upgrade starts: a member is healthy only
- * while its heartbeat advances.
+ * Like `requireEtcdQuorum`, for the check right before the upgrade starts. A dead Node stays Ready
+ * for about 50 s, so a member is healthy only with a heartbeat from after the node's last wait.
+ *
+ * Call it only when nothing else blocks the start. Its timer stops in every reconcile that does not
+ * get here, and with the leader, so every kind of wait discards the heartbeats seen before it.
  */
 export function requireEtcdQuorumByHeartbeats(
   rollout: Rollout,
   node: NodeView,
   reconcile: Reconcile,
 ): Blocker | undefined {
+  if (!rollout.disruptive || !node.etcd) return undefined
   const { observed, now } = reconcile.cluster
+  const others = reconcile.etcdMembers.filter(({ name }) => name !== node.name)
+  for (const { name } of others) reconcile.ask('heartbeat', name, MEMBER_POLL_MS)
+  const clearedAt = reconcile.timers.since('cleared', node.uid).mono
+  const oldest = Math.max(clearedAt, now.mono - HEARTBEAT_MAX_AGE_MS)
   const hasHeartbeat = ({ name }: NodeView): boolean =>
-    now.mono - (observed.heartbeats.get(name)?.after ?? Number.NEGATIVE_INFINITY) <=
-    HEARTBEAT_MAX_AGE_MS
+    (observed.heartbeats.get(name)?.after ?? Number.NEGATIVE_INFINITY) >= oldest
   const found = checkQuorum(rollout, node, reconcile, hasHeartbeat)
   if (found === undefined || requireEtcdQuorum(rollout, node, reconcile) !== undefined) return found
-  const silent = reconcile.etcdMembers
-    .filter((member) => member.name !== node.name && !hasHeartbeat(member))
-    .map((member) => member.name)
+  const silent = others.filter((member) => !hasHeartbeat(member)).map(({ name }) => name)
   const refused = silent
     .map((name) => observed.heartbeats.get(name)?.refused)
     .find((text) => text !== undefined)
@@ -46,6 +54,11 @@ export function requireEtcdQuorumByHeartbeats(
     return blocker(
       'Refused',
       `cannot read the heartbeats (node Leases) of etcd members: ${refused}`,
+    )
+  if (!reconcile.timers.elapsed('cleared', node.uid, HEARTBEAT_MAX_AGE_MS))
+    return blocker(
+      'ConfirmingQuorum',
+      'waiting for the next heartbeat of the other etcd members to confirm quorum',
     )
   return blocker(
     'HeartbeatMissing',

@@ -10,7 +10,7 @@ import type { PolicyView } from '../../api/policy.ts'
 import type { Blocker } from '../../api/reasons.ts'
 import type { ParsedRecord, PlanKey } from '../../api/record.ts'
 import type { Settings } from '../../base/settings.ts'
-import type { StaticPodConfig } from '../../kube/objects/node-config.ts'
+import type { Component, StaticPodConfig } from '../../kube/objects/node-config.ts'
 import type { Provisioner, NodeRoles } from '../../kube/objects/node.ts'
 
 /**
@@ -153,9 +153,7 @@ export interface PodView extends Ref {
   readonly ownImage?: boolean
 }
 
-export type Component = 'etcd' | 'kube-apiserver'
-
-/** The mirror pod of a static pod: etcd or the API server of an RKE2 server. */
+/** The mirror pod of one of RKE2's static pods. */
 export interface StaticPodView {
   readonly name: string
   readonly node: string
@@ -163,6 +161,12 @@ export interface StaticPodView {
   readonly image: string
   /** Changes when the pod's manifest changes, and when a new kubelet takes the pod over. */
   readonly revision: string
+  /** The hash of the manifest. */
+  readonly manifest: string
+  /** When the container started, by the node's clock; empty unless it runs. */
+  readonly startedAt: string
+  /** Set if the container's last finished run failed. */
+  readonly lastFailure?: { readonly exitCode: number; readonly ranMs: number } | undefined
   /** The pod is Ready and is not being deleted. */
   readonly ready: boolean
   /** Reason and message of a waiting container. */

@@ -9,20 +9,26 @@ import { compareVersionTexts, parseVersion } from '../../api/version.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { isLabeledServer, runsRole } from './node.ts'
 import type { Reconcile } from './reconcile.ts'
-import type { Component, NodeView, StaticPodView } from './cluster-state.ts'
+import type { NodeView, StaticPodView } from './cluster-state.ts'
 
-const COMPONENTS: readonly Component[] = ['etcd', 'kube-apiserver']
+const CORE_COMPONENTS = ['etcd', 'kube-apiserver'] as const
 
 /** Why a component of the server's control plane is down; undefined when all are Ready. */
 export function componentDown(
   node: NodeView,
   reconcile: Pick<Reconcile, 'staticPod'>,
 ): string | undefined {
-  for (const [name, pod] of componentsOf(node, reconcile)) {
-    if (pod === undefined) return `pod ${name} is missing`
-    if (!pod.ready) return `pod ${name} is not Ready${waitingText(pod)}`
-  }
-  return undefined
+  return componentsOf(node, reconcile)
+    .map(([name, pod]) => podDown(name, pod))
+    .find((message) => message !== undefined)
+}
+
+/** Names the pod and its state, unless it is Ready. */
+export function podDown(name: string, pod: StaticPodView | undefined): string | undefined {
+  if (pod === undefined) return `pod ${name} is missing`
+  if (pod.ready) return undefined
+  const exit = pod.lastFailure === undefined ? '' : ` (last exit code ${pod.lastFailure.exitCode})`
+  return `pod ${name} is not Ready${exit}${waitingText(pod)}`
 }
 
 /**
@@ -46,6 +52,7 @@ export function componentNotRecovered(
     } else if (
       pod.component === 'kube-apiserver' &&
       release !== undefined &&
+      !isPinned(pod, node) &&
       !hasKubeletRelease(pod, node)
     )
       return `pod ${name} still runs ${release}`
@@ -59,8 +66,11 @@ export function serverBeforeUpgrade(
   reconcile: Reconcile,
 ): NonNullable<Work['server']> {
   const revisions = componentsOf(node, reconcile).flatMap(([, pod]) => {
-    // The new API server is recognized by its release, unless its image is pinned to another one.
-    if (pod === undefined || (pod.component === 'kube-apiserver' && hasKubeletRelease(pod, node)))
+    // The new API server is recognized by its release, unless its image is pinned.
+    if (
+      pod === undefined ||
+      (pod.component === 'kube-apiserver' && hasKubeletRelease(pod, node) && !isPinned(pod, node))
+    )
       return []
     return [[pod.component, pod.revision]]
   })
@@ -76,7 +86,7 @@ function componentsOf(
   reconcile: Pick<Reconcile, 'staticPod'>,
 ): readonly (readonly [name: string, pod: StaticPodView | undefined])[] {
   if (parseVersion(node.kubeletVersion)?.distribution !== 'rke2') return []
-  const parts = COMPONENTS.filter((component) =>
+  const parts = CORE_COMPONENTS.filter((component) =>
     runsRole(node, component === 'etcd' ? 'etcd' : 'controlPlane'),
   ).map(
     (component) =>
@@ -87,8 +97,11 @@ function componentsOf(
 }
 
 /** RKE2's images have tags such as `v1.33.4-rke2r1-build20250819`. */
-const releaseOf = ({ image }: StaticPodView): string | undefined =>
+export const releaseOf = ({ image }: StaticPodView): string | undefined =>
   /^v\d+\.\d+\.\d+-rke2r\d+/.exec(parseImage(image)?.tag ?? '')?.[0]
+
+export const isPinned = ({ component }: StaticPodView, { staticPodConfig }: NodeView): boolean =>
+  staticPodConfig?.pinned.includes(component) === true
 
 const hasKubeletRelease = (pod: StaticPodView, { kubeletVersion }: NodeView): boolean =>
   compareVersionTexts(releaseOf(pod) ?? '', kubeletVersion) === 0

@@ -148,6 +148,7 @@ export function withoutPast(record: NodeRecord, plan: PlanKey): NodeRecord {
 /** The work as it was before the upgrade started. */
 export function withoutStart(work: Work): Work {
   const {
+    clearedAt: _clearedAt,
     startedAt: _startedAt,
     jobUID: _jobUID,
     server: _server,

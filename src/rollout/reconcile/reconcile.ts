@@ -6,7 +6,8 @@ import type { PlanState } from '../../api/memory.ts'
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
 import type { Blocker } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
-import { getOrSet, groupedBy } from '../../base/cached.ts'
+import { cachedByObject, getOrSet, groupedBy } from '../../base/cached.ts'
+import type { Component } from '../../kube/objects/node-config.ts'
 import { defaultRules, type Rules, rulesFor } from '../policy/rules.ts'
 import type {
   Action,
@@ -25,7 +26,6 @@ import { type Answer, type Details, keyOf, type Kind, type Question } from './qu
 import type { Rollout } from './rollout.ts'
 import { createTimers, type Timers } from './timers.ts'
 import type {
-  Component,
   JobView,
   Moment,
   NodeView,
@@ -140,7 +140,6 @@ export function createReconcile(seen: ClusterState): Reconcile {
   const podsByJob = groupBy(cluster.pods, ({ jobUID }) => jobUID)
   const podsByNode = groupBy(cluster.pods, ({ labels }) => labels[LABEL_NODE])
   const planNamed = lookUpBy(cluster.plans, ({ key }) => key)
-  const staticPods = new Map(cluster.staticPods.map((pod) => [`${pod.component} ${pod.node}`, pod]))
   const nodeNamed = lookUpBy(cluster.nodes, ({ name }) => name)
   const known = new Map<string, unknown>()
   const report = (plan: PlanKey) =>
@@ -218,7 +217,8 @@ export function createReconcile(seen: ClusterState): Reconcile {
         (pod) => planOf(pod) === plan && pod.phase !== 'Succeeded' && pod.phase !== 'Failed',
       ),
     podsOf: podsByJob,
-    staticPod: (node, component) => staticPods.get(`${component} ${node}`),
+    staticPod: (node, component) =>
+      staticPodsByNode(cluster.staticPods)(node).find((pod) => pod.component === component),
     decision: () => ({
       steps,
       questions,
@@ -237,6 +237,11 @@ export function createReconcile(seen: ClusterState): Reconcile {
   }
   return reconcile
 }
+
+/** Every agent has a static pod, and the list changes far less often than a reconcile runs. */
+const staticPodsByNode = cachedByObject((pods: readonly StaticPodView[]) =>
+  groupBy(pods, ({ node }) => node),
+)
 
 const planOf = ({ namespace, labels }: JobView | PodView): PlanKey =>
   `${namespace}/${labels[LABEL_PLAN] ?? ''}`

@@ -39,6 +39,7 @@ const CONTINUOUS = [
     'claimed',
     'blocked',
     'prepareEnding',
+    'cleared',
     'jobCreated',
     'jobStartedElsewhere',
     'cordonedBeforeJob',
@@ -68,6 +69,9 @@ const CONTINUOUS = [
     'verified',
     'healthy',
     'controlPlaneDown',
+    'staticPodUnchanged',
+    'staticPodRunning',
+    'staticPodDown',
   ],
   // The cluster's health.
   [

@@ -40,12 +40,7 @@ import {
   type StartedUpgrade,
   type ClaimedNode,
 } from './stage.ts'
-import {
-  prefetchHeartbeats,
-  guardBlockers,
-  startUpgrade,
-  revertInterruptedStart,
-} from './starting.ts'
+import { guardBlockers, startUpgrade, revertInterruptedStart } from './starting.ts'
 import { requireUpgraded } from './upgrading.ts'
 import { requireEndGatesAndHooks, requireVerified } from './verifying.ts'
 import { recordClaim } from './claim.ts'
@@ -55,7 +50,6 @@ const BEFORE_START: readonly Stage<ClaimedNode>[] = [
   requireClaimWanted,
   requireClaimNotPaused,
   requireClaimNotRestored,
-  prefetchHeartbeats,
   requireBeforeHooks,
   requirePrepared,
   reconsiderSkippedDrain,

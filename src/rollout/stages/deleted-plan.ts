@@ -69,9 +69,11 @@ function settle(
   const { now } = reconcile
   const { timeoutMs, minReadyMs } = reconcile.rules(work.plan)
   const upgraded = hasReachedTarget(started)
+  const problem = node.ready === 'True' ? controlPlaneProblem(started, reconcile) : undefined
+  if (problem?.state === 'MayBeReplaced') return waiting(problem.message)
   const unavailable =
     node.ready === 'True'
-      ? controlPlaneProblem(started, reconcile)
+      ? problem?.message
       : `node ${node.name} is not Ready (Ready=${node.ready})`
   const quietMs = Math.max(
     state === 'Gone' ? 0 : QUIET_MS + backoffMs(pods.length),

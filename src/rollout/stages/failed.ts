@@ -11,6 +11,7 @@ import { evaluateNodeEndGates } from '../guards/gates.ts'
 import { outrankedBy } from '../guards/queue.ts'
 import { requireVersionAllowed } from '../guards/versions.ts'
 import { componentNotRecovered } from '../reconcile/control-plane.ts'
+import { staticPodProblem } from '../reconcile/static-pods.ts'
 import { nodeEvent } from '../reconcile/events.ts'
 import { recordOf, withoutPast } from '../reconcile/node.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
@@ -109,6 +110,7 @@ function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: FailureR
 const isHealthy = ({ key }: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
   node.ready === 'True' &&
   componentNotRecovered(node, undefined, reconcile) === undefined &&
+  staticPodProblem(node, recordOf(node).past?.[key]?.staticPods, reconcile) === undefined &&
   reconcile.podsOn(key, node.name).length === 0
 
 /**

@@ -34,7 +34,8 @@ export function finish(
     // Gates and hooks would distort the duration. The node's PATCH may take several reconciles, but
     // the upgrade must count only once.
     if (work.gated !== true && reconcile.timers.isNew('durationNoted', key)) {
-      const startedAt = Date.parse(work.startedAt)
+      // The wait for heartbeats counts toward the upgrade, or agents' drains would seem slower.
+      const startedAt = Date.parse(work.clearedAt ?? work.startedAt)
       const seconds = (ms: number): number => Math.max(0, Math.round(ms / 1000))
       if (work.server !== undefined) notes.reboots = work.server.bootID !== node.bootID
       notes.upgrades.push([
@@ -127,6 +128,7 @@ export function fail(
     // Adopted work may have begun before the node was at the target.
     ...(work.adopted === true ? {} : { from: work.from }),
     bootID: work.bootID,
+    staticPods: work.staticPods ?? recordOf(node).past?.[work.plan]?.staticPods,
     ...(!work.kubernetes && job?.complete === true && job.uid === work.jobUID
       ? { jobSucceeded: true }
       : {}),

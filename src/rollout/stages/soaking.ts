@@ -7,6 +7,7 @@ import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { componentDown } from '../reconcile/control-plane.ts'
 import { recordOf } from '../reconcile/node.ts'
+import { staticPodDown } from '../reconcile/static-pods.ts'
 import { failUnavailable } from './outcomes.ts'
 import { uncordon } from './cordon.ts'
 import { inPhase, hasTimeLeft, type Stage, type StartedUpgrade } from './stage.ts'
@@ -26,7 +27,9 @@ export const requireSoaked: Stage<StartedUpgrade> = (started, reconcile) => {
   }
   const end = Date.parse(work.provenAt) + delaySeconds * 1000
   const left = end - reconcile.now.wall
-  const down = work.disruptive ? componentDown(node, reconcile) : undefined
+  const down = work.disruptive
+    ? (componentDown(node, reconcile) ?? staticPodDown(node, work.staticPods, reconcile))
+    : undefined
   if (
     node.ready !== 'True' ||
     (work.kubernetes && compareToTarget(node.kubeletVersion, work.target) !== 0) ||

@@ -21,13 +21,13 @@ import { isServer, patchWork, withoutStart } from '../reconcile/node.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
+import { staticPodsBeforeUpgrade } from '../reconcile/static-pods.ts'
 import { type JobView, type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
 import { releaseUnstarted } from './outcomes.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
 import { expectedReboot } from './reboot.ts'
 import {
   inPhase,
-  HEARTBEAT_POLL_MS,
   hasJobOfClaim,
   hasOwnJob,
   type Stage,
@@ -38,25 +38,6 @@ import { withoutKubectlCordon } from './cordon.ts'
 
 /** Longest time between creating the upgrade Job and starting it. */
 const PAUSED_MAX_MS = 60_000
-
-/**
- * Requests the heartbeats of the etcd members from the claim on, so that they are known when the
- * upgrade is about to start. Never blocks.
- */
-export const prefetchHeartbeats: Stage<ClaimedNode> = ({ node, claimSeenAt }, reconcile) => {
-  // After a minute they are known, and a drain may take hours.
-  askHeartbeats(
-    node,
-    reconcile.now.mono - claimSeenAt.mono < 60_000 ? HEARTBEAT_POLL_MS : 4 * HEARTBEAT_POLL_MS,
-    reconcile,
-  )
-  return undefined
-}
-
-function askHeartbeats(node: NodeView, maxAgeMs: number, reconcile: Reconcile): void {
-  if (node.etcd)
-    for (const member of reconcile.etcdMembers) reconcile.ask('heartbeat', member.name, maxAgeMs)
-}
 
 /**
  * Always returns a report: from the next reconcile on, the node record shows that the upgrade has
@@ -123,6 +104,8 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
     ])
     return inPhase('Preflight', ...blockers)
   }
+  const cleared = reconcile.timers.peek('cleared', node.uid)
+  const staticPods = staticPodsBeforeUpgrade(node, work, reconcile)
   const recorded: Work = {
     ...withoutKubectlCordon(work),
     // An earlier attempt may have upgraded the node since the claim, which says nothing about this
@@ -130,6 +113,7 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
     from: node.kubeletVersion,
     // The Plan may have been edited to cordon nodes since the claim.
     disruptive: work.disruptive || rollout.disruptive,
+    ...(cleared === undefined ? {} : { clearedAt: formatTime(cleared.wall) }),
     startedAt: formatTime(reconcile.now.wall),
     jobUID: job.uid,
     // A boot before the start does not count either, unless an earlier Job of the attempt may have
@@ -137,6 +121,7 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
     ...(work.bootID === undefined || work.deletions !== undefined ? {} : { bootID: node.bootID }),
     ...expectedReboot(rollout, node),
     ...(isServer(node) ? { server: serverBeforeUpgrade(node, reconcile) } : {}),
+    ...(staticPods === undefined ? {} : { staticPods }),
   }
   const members = reconcile.etcdMembers.length
   const losesQuorum = node.etcd && rollout.disruptive && members < 3
@@ -198,10 +183,9 @@ const isUnstarted = (job: JobView): boolean =>
 
 /** Checked before the Job is created, and again before it is started. */
 function startBlockers(rollout: Rollout, node: NodeView, reconcile: Reconcile): Blocker[] {
-  askHeartbeats(node, HEARTBEAT_POLL_MS, reconcile)
-  return guardBlockers(rollout, node, reconcile).concat(
-    requireEtcdQuorumByHeartbeats(rollout, node, reconcile) ?? [],
-  )
+  const blockers = guardBlockers(rollout, node, reconcile)
+  if (blockers.length > 0) return blockers
+  return [requireEtcdQuorumByHeartbeats(rollout, node, reconcile) ?? []].flat()
 }
 
 export function guardBlockers(rollout: Rollout, node: NodeView, reconcile: Reconcile): Blocker[] {

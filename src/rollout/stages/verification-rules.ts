@@ -4,8 +4,10 @@ import type { Work } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { componentNotRecovered } from '../reconcile/control-plane.ts'
 import { isActive } from '../reconcile/job.ts'
+import { isServer } from '../reconcile/node.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
+import { type StaticPodProblem, staticPodProblem } from '../reconcile/static-pods.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { fail, type Failure } from './outcomes.ts'
 import { inPhase, HEARTBEAT_POLL_MS, hasTimeLeft, type StartedUpgrade } from './stage.ts'
@@ -122,7 +124,14 @@ export function failIfOverdue(
       ? since + Math.max(timeout, FALLBACK_DEADLINE_MS)
       : Number.POSITIVE_INFINITY
   }
+  const problem = node.ready === 'True' ? controlPlaneProblem(started, reconcile) : undefined
+  // Without a controller manager or a scheduler, the Job never ends.
+  const isStranded =
+    atTarget && problem?.state === 'Down' && !pods.some(({ phase }) => phase === 'Running')
   const limit = Math.min(
+    ...(isStranded && changedVersion(work)
+      ? [timers.since('staticPodDown', key).mono + timeout]
+      : []),
     ...(endedSince === undefined
       ? []
       : [endedSince + (work.reboot?.bootID === node.bootID ? rebootMs : 0) + timeout]),
@@ -149,24 +158,27 @@ export function failIfOverdue(
       `node ${node.name} did not reboot during its upgrade, ` +
         'but the RolloutPolicy requires a reboot',
     )
-  const part = controlPlaneProblem(started, reconcile)
-  if (part !== undefined)
+  if (problem !== undefined)
     return failWith(
       'ControlPlaneAway',
-      `server ${node.name} runs ${node.kubeletVersion}, but ${part}`,
+      `${isServer(node) ? 'server' : 'node'} ${node.name} runs ${node.kubeletVersion}, but ${problem.message}`,
     )
   return failWith('JobFailed', `timed out verifying the upgrade of node ${node.name}`)
 }
 
 /**
- * Why the control plane of a server is not back after its upgrade. A Plan that disrupts nothing
- * does not wait for it.
+ * Why the static pods of a Ready node are not back after its upgrade. A Plan that disrupts nothing
+ * does not wait for them.
  */
-export const controlPlaneProblem = (
+export function controlPlaneProblem(
   { node, work }: Pick<StartedUpgrade, 'node' | 'work'>,
   reconcile: Reconcile,
-): string | undefined =>
-  work.disruptive ? componentNotRecovered(node, work.server, reconcile) : undefined
+): StaticPodProblem | undefined {
+  if (!work.disruptive) return undefined
+  const message = componentNotRecovered(node, work.server, reconcile)
+  if (message !== undefined) return { state: 'Down', message }
+  return staticPodProblem(node, work.staticPods, reconcile)
+}
 
 /**
  * Set when the node has been silent since the upgrade began, and no container has been seen to

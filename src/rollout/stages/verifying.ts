@@ -44,10 +44,10 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const { now, timers } = reconcile
   const unfinished = job !== undefined && !hasEnded(job)
   const running = pods.filter(mayRun)
+  const problem = node.ready === 'True' ? controlPlaneProblem(started, reconcile) : undefined
+  if (problem?.state === 'MayBeReplaced') return waiting(problem.message)
   const unavailable =
-    node.ready === 'True'
-      ? controlPlaneProblem(started, reconcile)
-      : `the node is not Ready (Ready=${node.ready})`
+    node.ready === 'True' ? problem?.message : `the node is not Ready (Ready=${node.ready})`
   if (unavailable !== undefined) {
     const end =
       timers.peek('waitsForEnd', key) === undefined

@@ -64,7 +64,12 @@ describe('etcd keeps a majority of healthy members while one is upgraded', () =>
 
 describe('right before the upgrade starts, a member counts while its heartbeat advances', () => {
   /** Ages of the last heartbeats of the other members, in seconds; undefined when none was seen. */
-  const seen = (ages: readonly (number | undefined)[], refused?: string, down = 0) => {
+  const seen = (
+    ages: readonly (number | undefined)[],
+    refused?: string,
+    down = 0,
+    waitedMs = 60_000,
+  ) => {
     const others = members(ages.length + 1, down, { etcdVoter: false })
     const beats = new Map(
       others.map(({ name }, index) => {
@@ -77,6 +82,7 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
         plans: [view],
         nodes: [wanted, ...others],
         observed: { heartbeats: beats } as never,
+        timers: new Map([[`cleared ${wanted.uid}`, { ...NOW, mono: NOW.mono - waitedMs }]]),
       }),
     )
     readPlans(pass)
@@ -86,14 +92,23 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
   }
 
   test.each([
-    [[60, 60], undefined],
-    [[60, 61], 'waiting for a recent heartbeat from s2 to confirm etcd quorum'],
-    [[61, undefined], 'waiting for a recent heartbeat from s1, s2 to confirm etcd quorum'],
+    [[20, 20], undefined],
+    [[20, 20.001], 'waiting for a recent heartbeat from s2 to confirm etcd quorum'],
+    [[21, undefined], 'waiting for a recent heartbeat from s1, s2 to confirm etcd quorum'],
     [[1, 1, 1, 600], undefined],
   ])('seconds since the last ones: %j', (ages, message) => {
     const found = seen(ages)
     expect(found?.message).toBe(message)
     if (message !== undefined) expect(found?.reason).toBe('HeartbeatMissing')
+  })
+
+  test.each([
+    [[5, 5], 5000, undefined],
+    [[1, 5], 4999, 'ConfirmingQuorum'],
+    [[1, undefined], 19_999, 'ConfirmingQuorum'],
+    [[1, undefined], 20_000, 'HeartbeatMissing'],
+  ])('%j seconds ago, and %i ms since the last wait ended', (ages, waitedMs, reason) => {
+    expect(seen(ages, undefined, 0, waitedMs)?.reason).toBe(reason)
   })
 
   test('and a member that is down anyway is the reason', () => {

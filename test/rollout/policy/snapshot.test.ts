@@ -139,7 +139,7 @@ describe('etcdSnapshot.policy Require', () => {
     const decision = decided(require, seen([]), [taken, aServer('s2'), aServer('s3')], { view })
     expect(held(decision)).toBe(false)
     // Starting it needs the heartbeats of the other etcd members.
-    expect(holdsOn(decision, PLAN, 's1')).toEqual(['HeartbeatMissing'])
+    expect(holdsOn(decision, PLAN, 's1')).toEqual(['ConfirmingQuorum'])
   })
 
   test.each([

@@ -94,6 +94,20 @@ const hooks = (more: object = {}) => ({
   hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ack', ...more }] },
 })
 
+const drainedMember = ready(plan, [
+  aServer('a', {
+    unschedulable: true,
+    cordonOwner: 'drover',
+    record: aRecord('a', { work: aWork(plan), cordon: CORDON }),
+  }),
+  ...['b', 'c'].map((name) =>
+    aServer(name, {
+      kubeletVersion: NEW,
+      labels: { 'plan.upgrade.cattle.io/p': hashOf(plan) },
+    }),
+  ),
+])
+
 export const OF_TAKEN_NODES: Cases = {
   Preparing: {
     node: 'a',
@@ -188,21 +202,10 @@ export const OF_TAKEN_NODES: Cases = {
     world: ready(plan, [taken(plan, { claimedAt: '2026-02-27T12:00:00Z' })]),
     says: /2026-02-27T12:00:00Z.*drover\.io\/retry/,
   },
+  ConfirmingQuorum: { node: 'a', world: drainedMember, says: /next heartbeat/ },
   HeartbeatMissing: {
     node: 'a',
-    world: ready(plan, [
-      aServer('a', {
-        unschedulable: true,
-        cordonOwner: 'drover',
-        record: aRecord('a', { work: aWork(plan), cordon: CORDON }),
-      }),
-      ...['b', 'c'].map((name) =>
-        aServer(name, {
-          kubeletVersion: NEW,
-          labels: { 'plan.upgrade.cattle.io/p': hashOf(plan) },
-        }),
-      ),
-    ]),
+    world: drainedMember,
     says: /heartbeat from b, c/,
   },
   Upgrading: { node: 'a', world: started({ active: 1 }), says: /upgrade Job .* is running/ },

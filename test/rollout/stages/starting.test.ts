@@ -5,12 +5,9 @@ import type { Work } from '../../../src/api/record.ts'
 import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import type { JobView, NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
+import { recheckStart } from '../../../src/rollout/recheck.ts'
 import type { StartedUpgrade } from '../../../src/rollout/stages/stage.ts'
-import {
-  prefetchHeartbeats,
-  startUpgrade,
-  revertInterruptedStart,
-} from '../../../src/rollout/stages/starting.ts'
+import { startUpgrade, revertInterruptedStart } from '../../../src/rollout/stages/starting.ts'
 import { applyJobName } from '../../../src/suc/names.ts'
 import {
   aJob,
@@ -81,23 +78,43 @@ function starts(given: Given) {
   }
 }
 
-test('the heartbeats of etcd members are asked for from the claim on, after a minute less often', () => {
-  const asked = (takenMs: number) => {
-    const { pass, ...visit } = scene({ node: aServer('a'), others: [aServer('b')] })
-    prefetchHeartbeats(
-      { ...visit, claimSeenAt: { wall: NOW.wall - takenMs, mono: NOW.mono - takenMs } },
-      pass,
-    )
-    return pass
-      .decision()
-      .questions.flatMap(({ kind, about, maxAgeMs }) =>
-        kind === 'heartbeat' ? [`${about} ${maxAgeMs}`] : [],
-      )
-  }
-  expect([asked(59_999), asked(60_000)]).toEqual([
-    ['a 5000', 'b 5000'],
-    ['a 20000', 'b 20000'],
-  ])
+describe('the heartbeats of the other etcd members', () => {
+  const node = aServer('a')
+  const others = [aServer('b')]
+  const TIMER = `cleared ${node.uid}`
+  const afterWaiting = (ageMs: number): Given => ({
+    node,
+    others,
+    job: made,
+    world: {
+      timers: new Map([[TIMER, { wall: NOW.wall - 30_000, mono: NOW.mono - 30_000 }]]),
+      observed: { heartbeats: new Map([['b', { after: NOW.mono - ageMs }]]) },
+    },
+  })
+
+  test.each([
+    ['a member that nothing else blocks', node, ['b 1000']],
+    ['a member that a guard blocks', { ...node, hold: 'true' }, []],
+    ['a server without etcd', { ...node, etcd: false }, []],
+  ])('are read and timed only when they are due: %s', (_, of, asked) => {
+    const { pass, ...visit } = scene({ ...afterWaiting(0), node: of })
+    startUpgrade({ ...visit, claimSeenAt: NOW }, pass)
+    const { questions, timers } = pass.decision()
+    const reads = questions.filter(({ kind }) => kind === 'heartbeat')
+    expect(reads.map(({ about, maxAgeMs }) => `${about} ${maxAgeMs}`)).toEqual(asked)
+    expect(timers.has(TIMER)).toBe(asked.length > 0)
+  })
+
+  test('may expire during the last reads before the start', () => {
+    const reason = (ageMs: number) =>
+      recheckStart(scene(afterWaiting(ageMs)).pass.cluster, plan.key, 'a', hashOf(plan))?.reason
+    expect([reason(20_000), reason(20_001)]).toEqual([undefined, 'HeartbeatMissing'])
+  })
+
+  test('the record says when the wait for them began', () => {
+    const patch = starts(afterWaiting(0)).done.find((action) => action.do === 'patchNode')
+    expect(Date.parse(patch?.record.work?.clearedAt ?? '')).toBe(NOW.wall - 30_000)
+  })
 })
 
 describe('without an apply Job', () => {
