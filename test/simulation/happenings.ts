@@ -52,7 +52,7 @@ export function makeHappenings(d: Dice, draft: Draft, plans: PlanDraft): readonl
       action: {
         do: 'badRelease',
         version: plans.target,
-        how: d.pick(['crash', 'hang', 'apiServer']),
+        how: d.pick(['crash', 'hang', 'apiServer', 'kube-controller-manager', 'kube-proxy']),
       },
     })
   if (draft.distro === 'rke2' && d.chance(0.5))
@@ -60,6 +60,17 @@ export function makeHappenings(d: Dice, draft: Draft, plans: PlanDraft): readonl
       atMs: 0,
       action: { do: 'slowRegistry', ms: d.pick([20_000, 60_000, 4 * MINUTE]) },
     })
+  // Another etcd member stops while a server is drained. Servers go first.
+  if (d.chance(0.2)) {
+    const ambush = {
+      on: d.pick(['cordon', 'evict'] as const),
+      delayMs: d.pick([0, 500, 10_000]),
+      strike: 'powerCutOther',
+      late: false,
+      other: d.int(0, 6),
+    } as const
+    happenings.push({ atMs: 0, action: { do: 'ambush', ambush } })
+  }
   return happenings.sort((a, b) => a.atMs - b.atMs)
 }
 

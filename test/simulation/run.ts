@@ -372,6 +372,7 @@ function truthOf(sandbox: Sandbox, scenario: Scenario): Truth {
       )
       return last?.what === 'replaced'
     },
+    unfinishedPods: (name) => sandbox.machines.get(name)?.unfinishedPods ?? [],
     namespaceHeld: () =>
       sandbox.server.peek('namespaces', NAMESPACE)?.metadata.annotations?.['drover.io/hold'] ===
       'true',

@@ -148,7 +148,7 @@ export type Action =
  * that matter.
  */
 export interface Ambush {
-  readonly on: 'dryRun' | 'claim' | 'work' | 'cordon' | 'begin' | 'run'
+  readonly on: 'dryRun' | 'claim' | 'work' | 'cordon' | 'evict' | 'begin' | 'run'
   readonly delayMs: number
   readonly strike: (typeof STRIKES)[number]
   /** The controllers' watches of nodes and Plans report the strike late. */

@@ -29,6 +29,23 @@ describe('promise 4', () => {
     expect(s.checker.checks()).toBe(1)
   })
 
+  test('a static pod that does not run the new release, unless it was broken before', () => {
+    const unfinished = ['kube-proxy']
+    const s = story((mirror) =>
+      doneMeansDone(mirror, { ...truth, unfinishedPods: () => [...unfinished] }),
+    )
+    s.node('a')
+    s.plan('p', {})
+    s.claim('p', ['a'])
+    s.patchNode('a', { record: working('p', { startedAt: 't' }) })
+    unfinished.push('kube-scheduler')
+    s.patchNode('a', { version: 'v1.33.4+rke2r1', beat: '1' }, 'system:node:a')
+    s.patchNode('a', { labels: DONE })
+    expect(s.said).toEqual([
+      'label of a as done by system-upgrade/p: its kube-scheduler does not run the new release',
+    ])
+  })
+
   test('a server whose control plane has not come back, unless the Plan disrupts nothing', () => {
     for (const cordon of [true, false]) {
       const s = story((mirror) => doneMeansDone(mirror, { ...truth, stillAway: () => true }))

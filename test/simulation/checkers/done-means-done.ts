@@ -49,7 +49,7 @@ function joinedAhead({ before, after }: Seen, planKey: string, target: string): 
  * must have succeeded.
  *
  * The etcd and the API server of an upgraded server must run again, unless the Plan disrupts
- * nothing.
+ * nothing. So must the other static pods of the new release, if this Plan installed it.
  */
 export function doneMeansDone(mirror: Mirror, truth: Truth): Checker {
   /**
@@ -58,6 +58,8 @@ export function doneMeansDone(mirror: Mirror, truth: Truth): Checker {
    */
   const succeeded = new Set<string>()
   const began = new Map<string, number>()
+  /** The static pods that did not work when the first attempt began, by node UID. */
+  const brokenBefore = new Map<string, readonly string[]>()
   /** The write that claimed the node for its current work, by node UID. */
   const claims = new Map<string, number>()
   /**
@@ -125,6 +127,16 @@ export function doneMeansDone(mirror: Mirror, truth: Truth): Checker {
     const taken = mirror.policies.known(mirror.node(uid).taken?.mono ?? mono)
     if (truth.stillAway?.(name) === true && disrupts(mirror, planKey, taken))
       broken.push(`${what}: its control plane has not come back`)
+    const { work, past } = recordOf(before) ?? {}
+    const from = (work?.plan === planKey ? work : past?.[planKey])?.from
+    if (
+      from !== undefined &&
+      !sameVersion(from, kubeletOf(after)) &&
+      disrupts(mirror, planKey, taken)
+    )
+      for (const pod of truth.unfinishedPods?.(name) ?? [])
+        if (!brokenBefore.get(uid)?.includes(pod))
+          broken.push(`${what}: its ${pod} does not run the new release`)
     const planName = planKey.slice(planKey.indexOf('/') + 1)
     for (const pod of mirror.pods.values()) {
       const labels = pod.metadata.labels ?? {}
@@ -235,8 +247,11 @@ export function doneMeansDone(mirror: Mirror, truth: Truth): Checker {
       if (
         recordOf(after)?.work?.startedAt !== undefined &&
         recordOf(before)?.work?.startedAt === undefined
-      )
+      ) {
         began.set(after.metadata.uid, write.n)
+        if (recordOf(after)?.past?.[recordOf(after)?.work?.plan ?? ''] === undefined)
+          brokenBefore.set(after.metadata.uid, truth.unfinishedPods?.(after.metadata.name) ?? [])
+      }
       const work = recordOf(after)?.work
       if (work !== undefined && recordOf(before)?.work === undefined) {
         claims.set(

@@ -25,6 +25,8 @@ export interface Truth {
   well(node: string): boolean
   /** Returns true for a server whose etcd or API server has not come back since its upgrade. */
   stillAway?(node: string): boolean
+  /** The static pods that the machine has not replaced since its upgrade, or that crash-loop. */
+  unfinishedPods?(node: string): readonly string[]
   /** Returns true when the namespace carries the hold annotation, which stops all Plans. */
   namespaceHeld(): boolean
   /** Wall-clock time of the user's process at `mono`. */

@@ -93,6 +93,27 @@ describe('promise 5', () => {
     }
   })
 
+  test.each([
+    ['before the cordon', 1000, 1000, true],
+    ['after the cordon, within the window', 6000, 30_000, false],
+    ['after the cordon, before the window', 6000, 31_000, true],
+  ])(
+    'a member whose etcd stopped %s, while the API shows nothing',
+    (_, stoppedAt, untilStart, isViolation) => {
+      const s = begun(3)
+      s.see({ kind: 'etcd', member: 's2', up: false, mono: stoppedAt })
+      s.wait(5000)
+      cordon(s, 's1')
+      s.wait(untilStart)
+      s.job('j', { plan: 'p', node: 's1', parallelism: 1 })
+      expect(s.said).toEqual(
+        isViolation
+          ? ['run of etcd member s1: 1 of 3 remain, 2 are needed (etcd on s2 is down)']
+          : [],
+      )
+    },
+  )
+
   test('a member that fell just now could not be known at the cordon, but must be at the point of no return', () => {
     const s = begun(3)
     s.patchNode('s2', { ready: 'Unknown' }, 'system:kube-controller-manager')

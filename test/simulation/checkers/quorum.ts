@@ -23,6 +23,12 @@ const LOOKED_AGO_MS = 30_000
 const SILENT_MS = 60_000
 
 /**
+ * The longest time from the true stop of a member to the start of another: the 20 s that the
+ * documentation states, and 10 s for the writes of the start.
+ */
+const WINDOW_MS = 30_000
+
+/**
  * Promise 5. When an etcd member is cordoned, passes the point of no return or has its Job started,
  * a majority of all members must remain healthy without it. In a cluster of two the other member
  * must be healthy.
@@ -30,6 +36,9 @@ const SILENT_MS = 60_000
  * Members that we hold down ourselves count at once. Other causes count when the controller must
  * have known them. Of several members that have failed, one has to be the first that is tried
  * again: the others are cordoned, and count only if they are not well.
+ *
+ * At the start, the machines' true state counts, whatever the API shows: a member is down if its
+ * etcd stopped before the node's drain ended, or longer ago than the window.
  *
  * Whatever the quorum, no server is started while the control plane of another has not come back
  * since its own upgrade.
@@ -42,6 +51,10 @@ export function quorum(mirror: Mirror, truth?: Truth): Checker {
   const made = new Map<string, number>()
   /** The write that last recorded a failure, by node UID and Plan. */
   const failures = new Map<string, number>()
+  /** When each node was last claimed, cordoned, prepared or drained of a pod. */
+  const busyUntil = new Map<string, number>()
+  /** The node of each evicted pod that has not ended yet. */
+  const evicted = new Map<string, string>()
   let checks = 0
   /** When an operator or a fault last changed something. Operators restart services. */
   let outside = Number.NEGATIVE_INFINITY
@@ -51,6 +64,28 @@ export function quorum(mirror: Mirror, truth?: Truth): Checker {
     const job = mirror.jobs.get(`${write.ref.namespace}/${write.ref.name}`)
     const place = job === undefined ? undefined : placeOf(job, mirror)
     if (place?.prepares === false) made.set(place.node, write.mono)
+  }
+
+  function noteWaits(write: HistoryWrite): void {
+    const pod = `${write.ref.namespace}/${write.ref.name}`
+    for (const { what, starts, node } of touchesOf(write, mirror)) {
+      if (starts && what !== 'begin' && what !== 'run') busyUntil.set(node, write.mono)
+      if (what === 'evict') evicted.set(pod, node)
+    }
+    const node = evicted.get(pod)
+    if (write.ref.resource !== 'pods' || node === undefined || mirror.pods.has(pod)) return
+    evicted.delete(pod)
+    busyUntil.set(node, write.mono)
+  }
+
+  function trulyDown(
+    { metadata: { name } }: SeenNode,
+    starting: string,
+    mono: number,
+  ): string | undefined {
+    const limit = Math.max(busyUntil.get(starting) ?? 0, mirror.policies.known(mono, WINDOW_MS))
+    const since = mirror.etcdDownSince.get(name)
+    return since !== undefined && since < limit ? `etcd on ${name} is down` : undefined
   }
 
   function noteFailures(write: HistoryWrite): void {
@@ -133,9 +168,6 @@ export function quorum(mirror: Mirror, truth?: Truth): Checker {
     if (story.notReadySince !== undefined && story.notReadySince <= known)
       return `${name} is not Ready`
     if (silent !== undefined && story.beat.mono + SILENT_MS <= silent) return `${name} is silent`
-    const etcdDown = mirror.etcdDownSince.get(name)
-    if (silent !== undefined && etcdDown !== undefined && etcdDown + SILENT_MS <= silent)
-      return `etcd on ${name} is down`
     return undefined
   }
 
@@ -146,6 +178,7 @@ export function quorum(mirror: Mirror, truth?: Truth): Checker {
       if (fact.kind === 'outside') outside = fact.mono
       if (fact.kind !== 'write') return []
       noteJob(fact.write)
+      noteWaits(fact.write)
       noteFailures(fact.write)
       const broken: string[] = []
       for (const touch of touchesOf(fact.write, mirror)) {
@@ -205,13 +238,14 @@ export function quorum(mirror: Mirror, truth?: Truth): Checker {
           )
         }
         const causes = others
-          .map((other) =>
-            down(
-              other,
-              !isAlsoTried(other) && ours(other, again, isDisruptive, fact.write),
-              known,
-              silent,
-            ),
+          .map(
+            (other) =>
+              down(
+                other,
+                !isAlsoTried(other) && ours(other, again, isDisruptive, fact.write),
+                known,
+                silent,
+              ) ?? (touch.what === 'cordon' ? undefined : trulyDown(other, touch.node, mono)),
           )
           .filter((cause) => cause !== undefined)
         const needed = total >= 3 ? Math.floor(total / 2) + 1 : total - 1

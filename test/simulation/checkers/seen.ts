@@ -185,6 +185,7 @@ export interface SeenRecord {
       string,
       {
         readonly hash?: string
+        readonly from?: string
         readonly result?: string
         readonly reason?: string
         readonly message?: string
