@@ -24,6 +24,9 @@ const FALLBACK_DEADLINE_MS = 3_600_000
  */
 const NEW_LEADER_GRACE_MS = 120_000
 
+/** A kubelet that sends heartbeats has posted its version within this time. */
+const STATUS_LAG_MS = 30_000
+
 /**
  * Returns whether the Job or the kubelet shows that the node is at the target. Readiness,
  * heartbeats and pods are checked later.
@@ -101,14 +104,14 @@ export function failIfOverdue(
       return failWith('JobFailed', text)
   }
   if (job === undefined && node.ready === 'True' && !atTarget) return undefined
+  const lagMs = versionLagMs(started, minReadyMs)
   if (
-    job?.suspend === true &&
+    lagMs !== undefined &&
     !atTarget &&
     node.ready === 'True' &&
     work.kubernetes &&
-    job.suspended &&
     hasHeartbeatSince(node, reconcile, endedSince ?? now.mono) &&
-    timers.elapsed('back', key, minReadyMs)
+    timers.elapsed('back', key, lagMs)
   )
     return failWith(
       'VersionMismatch',
@@ -164,6 +167,17 @@ export function failIfOverdue(
       `${isServer(node) ? 'server' : 'node'} ${node.name} runs ${node.kubeletVersion}, but ${problem.message}`,
     )
   return failWith('JobFailed', `timed out verifying the upgrade of node ${node.name}`)
+}
+
+/**
+ * How long a live node may still report its old version; undefined if a restart may be pending.
+ * The payload reports `Upgraded` only after the restart, so then the upgrade has been undone, as by
+ * a restore of the datastore.
+ */
+function versionLagMs({ job, pods }: StartedUpgrade, minReadyMs: number): number | undefined {
+  if (job?.suspend === true && job.suspended) return minReadyMs
+  const upgraded = pods.some(({ payloadResult }) => payloadResult?.result === 'Upgraded')
+  return job?.complete === true && upgraded ? STATUS_LAG_MS : undefined
 }
 
 /**

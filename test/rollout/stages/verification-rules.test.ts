@@ -121,6 +121,71 @@ function outcome(stage: typeof failIfOverdue, given: Given) {
     : `${failure.reason}: ${failure.message}`
 }
 
+describe('a node that runs the old version although the payload upgraded it', () => {
+  const pod = (result: string): Partial<PodView> => ({
+    phase: 'Succeeded',
+    ranContainer: false,
+    payloadResult: { drover: 1, result, message: '', final: false },
+  })
+  const undone: Given = {
+    node: { kubeletVersion: OLD },
+    work: { startedAt: ago(60_000) },
+    pods: [pod('Failed'), pod('Upgraded')],
+    beat: true,
+    facts: { 'back k': 30_000 },
+  }
+
+  test('fails after 30 s', () => {
+    expect(outcome(failIfOverdue, undone)).toBe(
+      `VersionMismatch: after the upgrade, the node runs ${OLD} instead of v1.33.4-rke2r1`,
+    )
+  })
+
+  test.each<Given>([
+    { facts: { 'back k': 29_999 } },
+    { beat: false },
+    { pods: [pod('Prepared'), {}] },
+    { job: { complete: false } },
+    { node: { kubeletVersion: OLD, ready: 'False' } },
+  ])('still has time with %j', (change) => {
+    expect(outcome(failIfOverdue, { ...undone, ...change })).toMatchObject({ progress: undefined })
+  })
+})
+
+describe('a node whose kube-proxy is gone', () => {
+  const pods = { 'kube-proxy': { manifest: 'old', startedAt: '', followsKubelet: true } }
+  const work = { startedAt: ago(60_000), staticPods: { version: OLD, bootID: '', pods } }
+  const stranded: Given = {
+    work,
+    job: { complete: false },
+    facts: { 'staticPodDown k': timeoutMs },
+  }
+
+  test('fails after the timeout, even if its Job never ends', () => {
+    expect(outcome(requireVerified, stranded)).toBe(
+      `ControlPlaneAway: node a runs ${NEW}, but pod kube-proxy-a is missing`,
+    )
+  })
+
+  test.each<Given>([
+    { facts: { 'staticPodDown k': timeoutMs - 1 } },
+    { pods: [{ phase: 'Failed' }, { phase: 'Running' }] },
+    { node: { kubeletVersion: OLD } },
+    { work: { ...work, from: NEW } },
+  ])('still has time with %j', (change) => {
+    expect(outcome(failIfOverdue, { ...stranded, ...change })).toMatchObject({
+      progress: undefined,
+    })
+  })
+
+  test('fails its soak', () => {
+    const soaked = { ...work, provenAt: ago(1000), delaySeconds: 1 }
+    expect(
+      outcome(requireSoaked, { work: soaked, facts: { 'controlPlaneDown k': timeoutMs } }),
+    ).toMatch(/^ControlPlaneAway: .* pod kube-proxy-a is missing$/)
+  })
+})
+
 describe('a node has proven itself', () => {
   const says = (given: Given) => hasReachedTarget(begun(given).started)
 
