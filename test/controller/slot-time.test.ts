@@ -43,6 +43,8 @@ test.each([
           5 * MINUTE,
         ),
       ).toBe(true)
+      // The Ready check begins once kube-proxy has been replaced.
+      await sandbox.run(() => sandbox.machines.get('agent-1')?.unfinishedPods.length === 0, MINUTE)
       const endedAt = sandbox.clock.mono()
 
       await sandbox.run(() => world.plan('agent-plan')?.status?.applying?.length === 0, MINUTE)

@@ -12,6 +12,14 @@ const SCHEDULER_NAME = 'default-scheduler'
 /** At most this many feasible nodes are compared, as the real scheduler samples. */
 const SAMPLE = 24
 
+/** Small static pods. If they counted, the servers of a small cluster would get no workloads. */
+const UNCOUNTED = [
+  'kube-controller-manager',
+  'kube-scheduler',
+  'cloud-controller-manager',
+  'kube-proxy',
+]
+
 /**
  * Binds pods by nodeSelector, required node affinity, taints and required anti-affinity by
  * hostname, to the node with the fewest pods. Ignores resource requests.
@@ -191,7 +199,10 @@ class Scheduler {
       else if (this.repelled(pod, node)) refuse("node(s) didn't match pod anti-affinity rules")
       else {
         const load =
-          this.pods.count('node', node.metadata.name) +
+          this.pods.count('node', node.metadata.name) -
+          UNCOUNTED.filter(
+            (name) => this.pods.get(`kube-system/${name}-${node.metadata.name}`) !== undefined,
+          ).length +
           (this.assumedOn.get(node.metadata.name)?.size ?? 0)
         if (load < best.load) {
           best.node = node

@@ -202,7 +202,7 @@ export const OF_TAKEN_NODES: Cases = {
     world: ready(plan, [taken(plan, { claimedAt: '2026-02-27T12:00:00Z' })]),
     says: /2026-02-27T12:00:00Z.*drover\.io\/retry/,
   },
-  ConfirmingQuorum: { node: 'a', world: drainedMember, says: /next heartbeat/ },
+  ConfirmingQuorum: { node: 'a', world: drainedMember, says: /next heartbeat/, everyMs: 3900 },
   HeartbeatMissing: {
     node: 'a',
     world: drainedMember,
