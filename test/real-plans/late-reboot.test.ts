@@ -160,13 +160,13 @@ story('a required reboot is still waited for when the Job is deleted', options, 
   await s.begin()
   await s.apply(policy({ verify: { reboot: 'Required' } }))
   await s.apply(agents(script('shutdown -r +10')))
-  await s.until(
-    'the Job is complete',
-    () => s.nodeStatus('agents', 'agent-1')?.phase === 'Verifying',
-  )
+  const verifying = (): string | undefined =>
+    ['agent-1', 'agent-2'].find((name) => s.nodeStatus('agents', name)?.phase === 'Verifying')
+  await s.until('the Job is complete', () => verifying() !== undefined)
+  const node = verifying() ?? ''
   await s.remove(`${PLANS}/agents`)
   for (const { metadata } of s.jobs())
     await s.remove(`/apis/batch/v1/namespaces/system-upgrade/jobs/${metadata.name}`)
   await s.wait(9 * MINUTE)
-  expect(s.cordoned('agent-1')).toBe(true)
+  expect(s.cordoned(node)).toBe(true)
 })

@@ -95,15 +95,12 @@ story(
     )
     expect(healing(s)).toEqual(['False', 'True', 'cluster'])
     cut.broken = false
-    await s.until(
-      'the node that is down is seen',
-      () =>
-        (s.nodeStatus('agents', 'agent-2')?.message ?? '').includes(
-          'for the cluster has been reached: 1 unavailable or being upgraded, 1 allowed',
-        ),
-      5 * MINUTE,
+    // A node that was down before the rollout began does not use up the budget.
+    await s.wait(5 * MINUTE)
+    expect(s.nodeStatus('agents', 'agent-1')?.message).toBe(
+      'node agent-1 is not Ready (Ready=Unknown)',
     )
-    expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
+    expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 1, 1])
     s.sandbox.machines.get('agent-1')?.powerOn()
     await s.until('all is done', () => s.complete('agents'))
     expect(AGENTS.map((node) => s.cordons(node))).toEqual([1, 1, 1])
