@@ -10,6 +10,8 @@ const JOURNALCTL_MS = 10_000
 const READ_LINES = 1000
 const READ_BYTES = 128 * 1024
 const MAX_LINE = 400
+const MAX_CAUSE = 160
+const LOGRUS_MESSAGE = / msg="(.+)"/
 const LIMITS = { lines: 20, characters: 1800 }
 
 /**
@@ -73,6 +75,14 @@ export async function serviceLog(
   return selectLines(
     Buffer.byteLength(text) < READ_BYTES ? text : text.slice(text.indexOf('\n') + 1),
   )
+}
+
+/** Adds the log's last fatal error to a problem, because most displays leave the log out. */
+export function withFatalError(problem: string, log: string): string {
+  const line = log.split('\n').findLast((candidate) => severityOf(candidate) === 'fatal')
+  if (line === undefined) return problem
+  const message = LOGRUS_MESSAGE.exec(line)?.[1] ?? line.replace(/ \(\d+ times\)$/, '')
+  return `${problem} (${shortenLine(message, MAX_CAUSE)})`
 }
 
 function selectLines(log: string): string {

@@ -19,7 +19,7 @@ import { restartService } from './restart.ts'
 import { rollBack } from './rollback.ts'
 import { runsInstalledBinary } from './running-binary.ts'
 import { removeRuntimeArchive } from './runtime-archive.ts'
-import { serviceLog } from './service-log.ts'
+import { serviceLog, withFatalError } from './service-log.ts'
 import { undoSwap } from './undo-swap.ts'
 import { INSTRUCTIONS_FILE, restoreCommand } from './manual-rollback.ts'
 
@@ -135,7 +135,7 @@ async function fail(
 ): Promise<never> {
   const { machine } = host
   const log = await serviceLog(host, journal.unit, journal.distribution).catch(messageOf)
-  const why = `${journal.to.version} failed to start: ${problem}`
+  const why = `${journal.to.version} failed to start: ${withFatalError(problem, log)}`
   run.say(why)
   if (journal.from.sha256 === '' || !run.options.rollback) {
     recordFailure(host, run, { ...journal, why, log }, 'NotProven')

@@ -3,7 +3,7 @@
  */
 import { expect, test } from '@jest/globals'
 import type { Host } from '../../src/payload/host.ts'
-import { serviceLog } from '../../src/payload/service-log.ts'
+import { serviceLog, withFatalError } from '../../src/payload/service-log.ts'
 
 /** Like journalctl, the host returns only as many lines as were asked for. */
 async function excerpt(lines: readonly string[]): Promise<string[]> {
@@ -83,4 +83,13 @@ test('what a good start logs too is left out, except for the last line', async (
     logged(7, 'info', 'Pulling image docker.io/rancher/hardened-kubernetes:v1.34.3'),
   ]
   expect(await excerpt([...routine, ...kept])).toEqual(kept)
+})
+
+test.each([
+  ['Error: unknown flag: --old (4 times)', 'it exited (Error: unknown flag: --old)'],
+  [logged(1, 'fatal', 'token is required'), 'it exited (token is required)'],
+  ['Error: first\nError: second', 'it exited (Error: second)'],
+  [logged(1, 'error', 'cannot set a sysctl'), 'it exited'],
+])('only a fatal error is added to the problem: %s', (log, expected) => {
+  expect(withFatalError('it exited', `${log}\nStopped.`)).toBe(expected)
 })
