@@ -187,14 +187,14 @@ function duringUpgrade(
   const oldVersion = work.kubernetes && compareToTarget(node.kubeletVersion, work.target) !== 0
   // The controller verifies a node that is not at the target only after its Job has ended or was
   // stopped. The upstream script ends before the service has restarted, so this is normal for a
-  // moment.
+  // moment. The status may also predate a rollback by the payload, whose Job has not ended.
   const endedAt =
     oldVersion && status?.phase === 'Verifying' ? Date.parse(status.since ?? '') : Number.NaN
   if (outage === undefined && now - endedAt > RESTART_MS)
     return {
       situation: 'NotUpgraded',
       text:
-        `The upgrade Job on ${node.name} has finished, ` +
+        `The upgrade Job has run on ${node.name}, ` +
         `but the node still runs ${node.kubeletVersion}`,
       since: endedAt,
     }

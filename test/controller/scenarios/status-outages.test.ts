@@ -266,7 +266,7 @@ observing('a Job that ends without the new version', {}, async (s, observer) => 
   await s.apply(agents())
   const { say } = await observer.until('NotUpgraded', 4 * MINUTE)
   expect(say[0]).toMatchObject({
-    text: `The upgrade Job on ${s.slots()[0]} has finished, but the node still runs ${OLD}`,
+    text: `The upgrade Job has run on ${s.slots()[0]}, but the node still runs ${OLD}`,
     more: expect.stringContaining('Drover will mark the upgrade as failed by '),
   })
 })
