@@ -204,7 +204,17 @@ describe('the release rule', () => {
         [prepares],
         tainted,
         {},
-        { jobs, pods: [aPulled('pod', 'a', { jobUID: 'job', labels, ranContainer })] },
+        {
+          jobs,
+          pods: [
+            aPulled('pod', 'a', {
+              jobUID: 'job',
+              labels,
+              ranContainer,
+              phase: ranContainer ? 'Running' : 'Pending',
+            }),
+          ],
+        },
       )
     expect([withPod(299_999, false), withPod(300_000, false), withPod(300_000, true)]).toEqual([
       'Preparing',
