@@ -38,6 +38,7 @@ const PATHS = {
   'kubernetes-long': ['kubernetes/quiet.', 'kubernetes/rings.'],
   kubernetes: ['kubernetes/'],
   nodes: ['nodes/'],
+  distributions: ['distributions/'],
 
   compatibility: ['compatibility/'],
   promises: Object.values(PROMISES),

@@ -72,6 +72,13 @@ const tasks = {
     help: 'the tests on real nodes, whose binary is really replaced (root on Linux)',
     run: (args) => build(PRODUCT).then(() => start(program('test/nodes/main.ts', 'nodes'), args)),
   },
+  'test:distributions': {
+    help: 'the tests on real RKE2 and K3s, from the folder in DROVER_TEST_RELEASES (root on Linux)',
+    run: (args) =>
+      build(PRODUCT).then(() =>
+        start(program('test/distributions/main.ts', 'distributions'), args),
+      ),
+  },
   check: { help: 'types, lint, format, unused code, and the tests of single parts', run: check },
   format: {
     help: 'fix the formatting of all code',

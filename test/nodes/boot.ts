@@ -5,7 +5,7 @@ import { openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { BRIDGE_ADDRESS, CGROUP_VARIABLE, type Layout } from './layout.ts'
-import { addressOf } from './network.ts'
+import { addressOf, unplug } from './network.ts'
 import { whereIs } from './programs.ts'
 
 export interface BootSpec {
@@ -45,6 +45,7 @@ export async function boot(paths: Layout, spec: BootSpec): Promise<BootedMachine
   // An earlier test file may have had a machine with this name.
   removeMachine(folder)
   spec.furnish(root)
+  writeFileSync(join(root, 'etc/hostname'), `${name}\n`)
   writeFileSync(join(root, 'etc/hosts'), `127.0.0.1 localhost ${name}\n`)
   writeFileSync(join(root, 'etc/resolv.conf'), '')
   writeFileSync(join(root, 'etc/machine-id'), `${createHash('md5').update(name).digest('hex')}\n`)
@@ -79,6 +80,7 @@ export async function boot(paths: Layout, spec: BootSpec): Promise<BootedMachine
       const gone = new Promise((resolve) => child.once('exit', resolve))
       child.kill('SIGKILL')
       await gone
+      unplug(name, number)
       // Frees half a gigabyte. The machine's last processes may still be ending.
       if (process.env['KEEP'] === undefined) removeMachine(folder)
     },

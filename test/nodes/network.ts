@@ -36,3 +36,9 @@ export function writePodNetwork(root: string, number: number): void {
   writeFileSync(join(folder, 'pods.conflist'), template.replace('POD_SUBNET', podsOf(number)))
   ip(`route replace ${podsOf(number)} via ${addressOf(number)}`)
 }
+
+/** Frees a stopped machine's name and address. Its namespace can linger while connections close. */
+export function unplug(name: string, number: number): void {
+  spawnSync('ip', ['link', 'delete', `v-${name}`], { stdio: 'ignore' })
+  ip(`neighbour flush to ${addressOf(number)}`)
+}

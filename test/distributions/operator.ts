@@ -1,0 +1,60 @@
+/** What an operator does in several scenarios. */
+import { expect } from '@jest/globals'
+import type { RealCluster } from './cluster.ts'
+import type { RealMachine } from './machine.ts'
+import { payloadImage } from './prepared.ts'
+import type { RealRelease } from './releases.ts'
+import { note } from './until.ts'
+
+/** Arguments of `drover` for an upgrade with upstream's image. */
+export const upgradeTo = ({ version }: RealRelease): readonly string[] => [
+  'upgrade',
+  '--yes',
+  `--to=${version}`,
+]
+
+/** The same with Drover's own image. */
+export const payloadUpgradeTo = (release: RealRelease): readonly string[] => [
+  ...upgradeTo(release),
+  `--image=${payloadImage(release.distribution)}`,
+]
+
+interface PrintedPlan {
+  readonly metadata: { readonly name: string }
+  readonly spec: { readonly upgrade: { args?: readonly string[] } }
+}
+
+/** Returns one of the Plans that `drover` would write with these arguments. */
+export async function printedPlan(
+  cluster: RealCluster,
+  name: string,
+  args: readonly string[],
+): Promise<PrintedPlan> {
+  const printed = await cluster.drover(...args, '--dry-run', '--output=json').exitsWith(0)
+  const { items } = JSON.parse(printed) as { items: PrintedPlan[] }
+  const plan = items.find(({ metadata }) => metadata.name === name)
+  if (plan === undefined) throw new Error(`The command printed no Plan ${name}.`)
+  return plan
+}
+
+/** Pastes each command of a server's rollback.txt on the machines that its step names. */
+export async function followRollbackInstructions(
+  cluster: RealCluster,
+  server: RealMachine,
+): Promise<void> {
+  const places: Readonly<Record<string, readonly RealMachine[]>> = {
+    'this server': [server],
+    'every other server': cluster.servers.filter((other) => other !== server),
+    'every agent': cluster.machines.filter(({ role }) => role === 'agent'),
+  }
+  const text = server.read('/var/lib/drover/rollback.txt')
+  const steps = [...text.matchAll(/^\d+\. On ([^:]+):.*?^ {2}([^\n]+)/gms)]
+  expect(steps.map(([, place]) => place)).toContain('this server')
+  for (const [, place = '', command = ''] of steps) {
+    expect(Object.keys(places)).toContain(place)
+    for (const machine of places[place] ?? []) {
+      note(`${machine.name}$ ${command}`)
+      await machine.on('sh', '-c', command.replace('<ADDRESS>', server.address))
+    }
+  }
+}

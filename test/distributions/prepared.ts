@@ -1,0 +1,19 @@
+/** What `npm run test:distributions` prepares in addition to the layout of test/nodes. */
+import { join } from 'node:path'
+import type { Distribution } from '../../src/api/version.ts'
+import type { Layout } from '../nodes/layout.ts'
+import type { RealRelease } from './releases.ts'
+
+/** Drover's own upgrade image, without a tag. */
+export const payloadImage = (distribution: Distribution): string =>
+  `drover.test/drover-${distribution}-upgrade`
+
+/** Where npm has installed the command. */
+export const npmPrefix = (paths: Layout): string => join(paths.folder, 'npm')
+
+/** The manifests that install the controller. */
+export const manifestFile = (paths: Layout): string => join(paths.folder, 'drover.yaml')
+
+/** What a release puts into /usr/local. */
+export const unpacked = (paths: Layout, { version }: RealRelease): string =>
+  join(paths.folder, 'releases', version)
