@@ -17,7 +17,10 @@ jobs:
   test:
     needs: scan
     runs-on: [self-hosted, linux, cgroup-v1]
-    timeout-minutes: 150
+    timeout-minutes: 210
+    env:
+      # A folder on the runner with published releases of RKE2 and K3s. See docs/testing.md.
+      DROVER_TEST_RELEASES: ${{ vars.DROVER_TEST_RELEASES }}
     permissions:
       contents: read
     steps:
@@ -26,6 +29,8 @@ jobs:
           persist-credentials: false
           # Earlier releases are built from the history.
           fetch-depth: 0
+      - name: Require the tests on real RKE2 and K3s
+        run: ls "${DROVER_TEST_RELEASES:?set this variable of the repository}"
       - run: bash .ci/full
 
   # On a Mac, because the executable for macOS has to be signed there.

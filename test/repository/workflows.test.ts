@@ -57,7 +57,10 @@ test('every change runs the gate, and a release is built and published only afte
     'bash .ci/run',
   ])
   const release = jobsOf('release.yaml')
-  expect(commandsOf(release['test'])).toEqual(['bash .ci/full'])
+  expect(commandsOf(release['test'])).toEqual([
+    expect.stringContaining('DROVER_TEST_RELEASES:?'),
+    'bash .ci/full',
+  ])
   expect(Object.entries(release).map(([name, { needs }]) => [name, needs])).toEqual([
     ['scan', undefined],
     ['test', 'scan'],
