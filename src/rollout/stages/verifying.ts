@@ -11,6 +11,8 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { JobView, PodView } from '../reconcile/cluster-state.ts'
 import { fail, failUnavailable, requiredReadyMs } from './outcomes.ts'
 import { hookBlockers, hookToken, requestHooks } from './hooks.ts'
+import { withPodFailures } from './jobs/failing-pods.ts'
+import { finalRefusal } from './jobs/payload-result.ts'
 import {
   hasHeartbeatSince,
   changedVersion,
@@ -53,7 +55,7 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
       timers.peek('waitsForEnd', key) === undefined
         ? failIfOverdue(started, reconcile)
         : failIfUnavailableAgain(started, unavailable, reconcile)
-    return end ?? waiting(`the kubelet reports ${node.kubeletVersion}, but ${unavailable}`)
+    return end ?? waitingForRecovery(started, unavailable, reconcile)
   }
   if (!changedVersion(work) && !hasHeartbeatSince(node, reconcile, started.since))
     return failIfOverdue(started, reconcile) ?? waiting('waiting for a new heartbeat from the node')
@@ -106,6 +108,18 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
       waiting('waiting for the last pod of the upgrade Job to finish')
     )
   return undefined
+}
+
+/** If the payload has given up, it knows the cause. An operator can still repair the node. */
+function waitingForRecovery(
+  started: StartedUpgrade,
+  unavailable: string,
+  reconcile: Reconcile,
+): NodeReport {
+  const message = `the kubelet reports ${started.node.kubeletVersion}, but ${unavailable}`
+  if (finalRefusal(started.pods) === undefined) return waiting(message)
+  const job = { ...started, role: 'upgrade' } as const
+  return inPhase('Verifying', withPodFailures(blocker('Verifying', message), job, reconcile))
 }
 
 /**
