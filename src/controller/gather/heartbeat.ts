@@ -3,7 +3,7 @@ import { messageOf } from '../../base/errors.ts'
 import { isRefusal, type Reader, type Sources } from './reader.ts'
 
 interface Lease {
-  readonly spec?: { readonly renewTime?: string }
+  readonly spec?: { readonly renewTime?: string; readonly leaseDurationSeconds?: number }
 }
 
 export const heartbeatReader = ({
@@ -17,7 +17,7 @@ export const heartbeatReader = ({
       const { spec } = await client.get<Lease>(
         `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`,
       )
-      heartbeats.sawLease(node, spec?.renewTime ?? '', began)
+      heartbeats.sawLease(node, spec?.renewTime ?? '', began, spec?.leaseDurationSeconds)
       return true
     } catch (error) {
       if (isRefusal(error)) heartbeats.refused(node, messageOf(error))

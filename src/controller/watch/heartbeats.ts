@@ -6,6 +6,7 @@ import type { Heartbeat } from '../../rollout/reconcile/cluster-state.ts'
 
 interface Seen {
   lease: string
+  leaseSeconds?: number | undefined
   /** When the last read of the Lease began. */
   readAt: number
   after: number | undefined
@@ -14,7 +15,7 @@ interface Seen {
 
 export interface Heartbeats {
   /** Records the renew time of a Lease from a quorum read that began at this monotonic time. */
-  sawLease(name: string, text: string, beganAt: number): void
+  sawLease(name: string, text: string, beganAt: number, leaseSeconds?: number): void
   /** Records that the API server refuses to return the node's Lease, until a read succeeds. */
   refused(name: string, message: string): void
   forget(name: string): void
@@ -31,7 +32,7 @@ export function createHeartbeats(): Heartbeats {
   }
   return {
     all: seen,
-    sawLease(name, text, beganAt) {
+    sawLease(name, text, beganAt, leaseSeconds) {
       if (text === '') return
       const entry = entryOf(name)
       entry.refused = undefined
@@ -40,6 +41,7 @@ export function createHeartbeats(): Heartbeats {
       // happened after that read began.
       if (entry.lease !== '' && text !== entry.lease) entry.after = entry.readAt
       entry.lease = text
+      entry.leaseSeconds = leaseSeconds
       entry.readAt = beganAt
     },
     refused(name, message) {

@@ -14,9 +14,16 @@ import { overtakes } from './queue.ts'
 
 /**
  * A heartbeat expires, so that it cannot go stale during the wait for another one or for the API
- * server. A kubelet sends one every 10 s.
+ * server. By default, a kubelet sends one every 10 s.
  */
 const HEARTBEAT_MAX_AGE_MS = 20_000
+const SLOW_HEARTBEAT_MAX_AGE_MS = 60_000
+
+/** Two intervals of a slower kubelet. Otherwise the members' heartbeats might never count at once. */
+function heartbeatMaxAgeMs(leaseSeconds: number): number {
+  const twoIntervalsMs = (leaseSeconds * 1000) / 2
+  return Math.min(Math.max(twoIntervalsMs, HEARTBEAT_MAX_AGE_MS), SLOW_HEARTBEAT_MAX_AGE_MS)
+}
 
 /** A heartbeat is dated by the read before it, so frequent reads shorten the wait. */
 const MEMBER_POLL_MS = 1000
@@ -41,9 +48,11 @@ export function requireEtcdQuorumByHeartbeats(
   const others = reconcile.etcdMembers.filter(({ name }) => name !== node.name)
   for (const { name } of others) reconcile.ask('heartbeat', name, MEMBER_POLL_MS)
   const clearedAt = reconcile.timers.since('cleared', node.uid).mono
-  const oldest = Math.max(clearedAt, now.mono - HEARTBEAT_MAX_AGE_MS)
-  const hasHeartbeat = ({ name }: NodeView): boolean =>
-    (observed.heartbeats.get(name)?.after ?? Number.NEGATIVE_INFINITY) >= oldest
+  const hasHeartbeat = ({ name }: NodeView): boolean => {
+    const { after = Number.NEGATIVE_INFINITY, leaseSeconds = 0 } =
+      observed.heartbeats.get(name) ?? {}
+    return after >= Math.max(clearedAt, now.mono - heartbeatMaxAgeMs(leaseSeconds))
+  }
   const found = checkQuorum(rollout, node, reconcile, hasHeartbeat)
   if (found === undefined || requireEtcdQuorum(rollout, node, reconcile) !== undefined) return found
   const silent = others.filter((member) => !hasHeartbeat(member)).map(({ name }) => name)

@@ -193,6 +193,8 @@ export type PlanView = Ref & { readonly key: PlanKey; readonly resourceVersion: 
 export interface Heartbeat {
   /** The last heartbeat happened after this monotonic time; undefined when unknown. */
   readonly after: number | undefined
+  /** The Lease's duration. The kubelet sends four heartbeats in that time. */
+  readonly leaseSeconds?: number | undefined
   /** The API server's message when it refuses to return the node's Lease. */
   readonly refused?: string | undefined
 }
