@@ -12,9 +12,17 @@ const SUPERVISOR_PORTS = { k3s: 6443, rke2: 9345 }
 
 const inSequence = (...commands: readonly string[]): string => commands.join(' && ')
 
+const hasDefaultDataDir = ({ dataDir, distribution }: Journal): boolean =>
+  dataDir === `/var/lib/rancher/${distribution}`
+
 export function stopServer(journal: Journal): string {
-  const { binary, distribution } = journal
-  const killAll = shellQuote(`${posix.dirname(binary)}/${distribution}-killall.sh`)
+  const { binary, dataDir, distribution } = journal
+  const script = shellQuote(`${posix.dirname(binary)}/${distribution}-killall.sh`)
+  // The scripts find the containers by the data directory, and do not read the configuration
+  // (`getshims` in RKE2's bundle/bin/rke2-killall.sh and in K3s' install.sh).
+  const killAll = hasDefaultDataDir(journal)
+    ? script
+    : `${distribution.toUpperCase()}_DATA_DIR=${shellQuote(dataDir)} ${script}`
   return inSequence(
     serviceCommand(journal, 'stop'),
     // K3s' script fails at its last step on a machine without iptables, and its datastore has
@@ -61,11 +69,9 @@ const REPLACE_SQLITE = inSequence(
   'if [ -e "$backup-wal" ]; then cp "$backup-wal" "$db-wal"; fi',
 )
 
-function resetEtcd(
-  { binary, dataDir, distribution, restoreFlags = [] }: Journal,
-  snapshot: string | undefined,
-): string {
-  const data = dataDir === `/var/lib/rancher/${distribution}` ? [] : [`--data-dir=${dataDir}`]
+function resetEtcd(journal: Journal, snapshot: string | undefined): string {
+  const { binary, dataDir, restoreFlags = [] } = journal
+  const data = hasDefaultDataDir(journal) ? [] : [`--data-dir=${dataDir}`]
   const words = [binary, 'server', ...restoreFlags, ...data, '--cluster-reset'].map(shellQuote)
   const path = snapshot === undefined ? '<SNAPSHOT>' : shellQuote(snapshot)
   return `${words.join(' ')} --cluster-reset-restore-path=${path}`
@@ -110,7 +116,11 @@ export function restartOldAgent(journal: Journal): string {
 /** On a machine that was not upgraded, the previous binary is that of an even older release. */
 function restoreBinary({ binary, dataDir, distribution, to }: Journal): string {
   const program = shellQuote(binary)
-  const move = `if ${program} --version | grep -qwF ${shellQuote(to.version)}; then mv ${shellQuote(previousOf(binary))} ${program}; fi`
+  const move = inSequence(
+    // Another machine may have its binary elsewhere. The line must then stop, but `if` succeeds.
+    `${program} --version >/dev/null`,
+    `if ${program} --version | grep -qwF ${shellQuote(to.version)}; then mv ${shellQuote(previousOf(binary))} ${program}; fi`,
+  )
   if (distribution !== 'k3s') return move
   // As in k3s-links.ts. The shell finds the folder, because its name depends on the architecture.
   const plugins =

@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from '@jest/globals'
 import { parse } from 'yaml'
-import { readJournal } from '../../src/payload/journal.ts'
+import { type Journal, readJournal } from '../../src/payload/journal.ts'
+import { stopServer } from '../../src/payload/rollback-commands.ts'
 import { A, B, BINARY, DATA, DB, type K3sSetup, k3sMachine, OLD, STATE } from './k3s-machine.ts'
 import { carry, run } from './kit.ts'
 
@@ -26,7 +27,7 @@ const launcher = (version: string, hash: string): string =>
 
 /** Returns the output. Every absolute path is moved into the test's folder. */
 function paste(line = ''): string {
-  const moved = line.replaceAll(/(?<=[ =])\/(?=usr|var|etc)/g, '"$ROOT"/')
+  const moved = line.replaceAll(/(?<=^|[ =])\/(?=usr|var|etc)/g, '"$ROOT"/')
   const env = { ROOT: root, PATH: `${root}/stubs:${process.env['PATH']}` }
   return spawnSync('sh', ['-c', moved], { env, encoding: 'utf8' }).stdout.replaceAll(root, '')
 }
@@ -39,6 +40,7 @@ async function instructions(setup: K3sSetup, snapshot = true) {
   const text = machine.inodeAt('/var/lib/drover/rollback.txt')?.data ?? ''
   return {
     text,
+    journal: readJournal(machine.host.machine) as Journal,
     places: text.match(/(?<=^\d\. On )[^:]+/gm),
     lines: text.match(/(?<=^ {2}).+/gm) ?? [],
     wayBack: readJournal(machine.host.machine)?.wayBack,
@@ -132,6 +134,22 @@ test('an agent goes back only if it was upgraded', async () => {
   write(`${BINARY}.drover-previous`, launcher('v1.32.1+k3s1', B))
   expect(paste(lines[1])).toBe('restart k3s-agent\n')
   expectOldRelease()
+})
+
+test('a machine with the binary in another folder does not start the new release', async () => {
+  const { lines } = await instructions({})
+  fs.rmSync(root + BINARY)
+  expect(paste(lines[1])).toBe('')
+})
+
+test.each([
+  ['k3s', 'K3S_DATA_DIR'],
+  ['rke2', 'RKE2_DATA_DIR'],
+] as const)('%s-killall.sh gets a custom data directory in %s', async (distribution, variable) => {
+  const { journal } = await instructions({})
+  write(`${dirname(BINARY)}/${distribution}-killall.sh`, `#!/bin/sh\nprintenv ${variable}\n`)
+  const line = stopServer({ ...journal, distribution, dataDir: '/srv/my data' })
+  expect(paste(line)).toBe('stop k3s\n/srv/my data\n')
 })
 
 test('with an external datastore, the other servers stop first and start last', async () => {

@@ -358,6 +358,7 @@ describe('servers', () => {
     expect(code).toBe(22)
     const wayBack =
       '<stop every other server> && systemctl stop rke2-server && /usr/local/bin/rke2-killall.sh && ' +
+      '/usr/local/bin/rke2 --version >/dev/null && ' +
       'if /usr/local/bin/rke2 --version | grep -qwF v1.34.1+rke2r1; then mv /usr/local/bin/rke2.drover-previous /usr/local/bin/rke2; fi && ' +
       '/usr/local/bin/rke2 server --cluster-reset --cluster-reset-restore-path=/backup/drover-one && ' +
       'systemctl start rke2-server && <continue with step 3 of /var/lib/drover/rollback.txt>'
