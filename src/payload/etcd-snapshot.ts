@@ -10,7 +10,9 @@ const SNAPSHOT_MS = 300_000
 /** A younger snapshot is reused, so that a retry of the Job does not take another one. */
 const FRESH_MS = 3_600_000
 /** K3s appends the node's name and the time (pkg/etcd/snapshot.go). */
-const OWN_NAME = /^drover-([0-9a-f]{8}|manual)-(.+)-(\d+)(?:\.zip)?$/
+const OWN_NAME = /^drover-([0-9a-f]{8})-(.+)-(\d+)(?:\.zip)?$/
+/** May be a date in a name that an operator chose, rather than the hash of a Plan. */
+const DIGITS = /^\d+$/
 
 /**
  * Returns the snapshot's name.
@@ -63,6 +65,7 @@ async function removeExpired(
   const own = (host.machine.list(service.configuration.snapshots) ?? [])
     .flatMap((name) => parseOwnName(name) ?? [])
     .filter(({ node }) => node === latest.node)
+    .filter(({ upgrade }) => upgrade === latest.upgrade || !DIGITS.test(upgrade))
   const expired = expiredCopies(own, latest)
   if (expired.length === 0) return
   const { problem } = await runSnapshotCommand(host, service, ['delete'], expired)

@@ -10,16 +10,19 @@ export interface SavedCopy {
 }
 
 /**
- * Returns the names of all copies but the last few. The first copy of the current upgrade stays
- * too: those of its retries may contain data that the new release wrote.
+ * Returns the names of all copies but the last few. The first copy of each of the last few
+ * upgrades stays too: those of its retries may contain data that the new release wrote.
  */
 export function expiredCopies(copies: readonly SavedCopy[], latest: SavedCopy): readonly string[] {
   const earlier = copies
     .filter(({ name }) => name !== latest.name)
     .toSorted((a, b) => b.unixSeconds - a.unixSeconds)
-  const first = earlier.findLast(({ upgrade }) => upgrade === latest.upgrade)
+  const upgrades = new Set([latest, ...earlier].map(({ upgrade }) => upgrade))
+  const firstCopies = [...upgrades]
+    .slice(0, KEEP)
+    .map((upgrade) => earlier.findLast((copy) => copy.upgrade === upgrade))
   return earlier
     .slice(KEEP - 1)
-    .filter((copy) => copy !== first)
+    .filter((copy) => !firstCopies.includes(copy))
     .map(({ name }) => name)
 }

@@ -6,9 +6,12 @@ import type { Machine } from './machine.ts'
 const SAVE = `${BINARY} etcd-snapshot save --name drover-01234567`
 const DELETE = `${BINARY} etcd-snapshot delete`
 
-async function commandsOfPrepare(machine: Machine): Promise<readonly string[]> {
+async function commandsOfPrepare(
+  machine: Machine,
+  planHash = '0123456789',
+): Promise<readonly string[]> {
   carry(machine, { version: 'v1.33.5+k3s1', carries: B }, 'k3s')
-  expect((await run(machine, 'prepare', { planHash: '0123456789' })).result.result).toBe('Prepared')
+  expect((await run(machine, 'prepare', { planHash })).result.result).toBe('Prepared')
   return machine.state.ran.filter((command) => command.includes('etcd-snapshot'))
 }
 
@@ -35,12 +38,22 @@ test.each([0, 1])(
   "only this server's older snapshots by Drover are removed (exit code %i)",
   async (code) => {
     const machine = k3sMachine({ datastore: 'etcd' })
-    const expired = ['drover-01234567-node-1-30', 'drover-ffffffff-node-1-9.zip']
+    const expired = [
+      'drover-01234567-node-1-30',
+      'drover-1bbbbbb1-node-1-11',
+      'drover-ffffffff-node-1-9.zip',
+    ]
     const kept = [
       'drover-aaaaaaaa-node-1-50',
-      'drover-manual-node-1-40',
+      'drover-aaaaaaaa-node-1-40',
+      // The first of each of the last three upgrades.
+      'drover-aaaaaaaa-node-1-35',
+      'drover-1bbbbbb1-node-1-10',
       'drover-01234567-node-1-20',
+      // Those of another server, or of an operator.
       'drover-ffffffff-node-2-1',
+      'drover-manual-node-1-2',
+      'drover-20261227-node-1-3',
       'drover-mine-node-1-1',
       'my-drover-ffffffff-node-1-1',
       'drover-ffffffff-node-1-1.keep',
@@ -55,3 +68,17 @@ test.each([0, 1])(
     expect(await commandsOfPrepare(machine)).toEqual([SAVE, `${DELETE} ${expired.join(' ')}`])
   },
 )
+
+test('snapshots named drover-manual stay, even in a run without a Plan', async () => {
+  const machine = k3sMachine({ datastore: 'etcd' })
+  const save = `${BINARY} etcd-snapshot save --name drover-manual`
+  const pathOf = (seconds: number): string => `${DB}/snapshots/drover-manual-node-1-${seconds}`
+  for (const seconds of [1, 2, 3, 4]) machine.file(pathOf(seconds), '').modifiedAt = 0
+  machine.state.programs.set(save, {
+    code: 0,
+    stdout: '',
+    effect: () => void machine.file(pathOf(5), ''),
+  })
+
+  expect(await commandsOfPrepare(machine, '')).toEqual([save])
+})

@@ -131,7 +131,7 @@ test('a pod that continues the upgrade keeps the backup from before the swap', a
   expect(machine.names(FOLDER)).toHaveLength(2)
 })
 
-test("retries keep the first backup, the last three, and an operator's files", async () => {
+test("retries keep each upgrade's first backup, the last three, and an operator's files", async () => {
   const machine = server({ behaviour: 'touch' })
   machine.file(`${FOLDER}/drover-v1.32.1+k3s1-1600000000.db`, '')
   machine.file(`${FOLDER}/mine-1.db`, '')
@@ -142,6 +142,7 @@ test("retries keep the first backup, the last three, and an operator's files", a
   }
 
   expect(machine.names(FOLDER).map((name) => `${FOLDER}/${name}`)).toEqual([
+    `${FOLDER}/drover-v1.32.1+k3s1-1600000000.db`,
     ...[FIRST, ...paths.slice(2)].flatMap((path) => [path, `${path}-wal`]),
     `${FOLDER}/mine-1.db`,
   ])
