@@ -13,6 +13,13 @@ import { Refusal } from './refusal.ts'
 type Installation = Parameters<typeof datastoreOf>[1]
 
 const LOCAL_ORIGINS = ['https://127.0.0.1:2379', 'https://[::1]:2379']
+/**
+ * Errors after which the check is skipped: nothing listens at the address, the member is a learner
+ * (etcd's api/v3rpc/rpctypes/error.go), or there is no certificate. After any other error, such as
+ * a timeout, the member may still vote.
+ */
+const SKIPS_CHECK =
+  /ECONNREFUSED|EADDRNOTAVAIL|EAFNOSUPPORT|ENETUNREACH|not supported for learner|does not exist$/
 const POLL_MS = 2000
 const MAX_DESCRIPTION = 200
 
@@ -56,6 +63,8 @@ export async function quorumRisk(
   try {
     local = await askLocalMember(host, dataDir)
   } catch (error) {
+    if (!skipsCheck(error))
+      return `restarting this server might break etcd quorum: its own member cannot be asked for the member list (${oneLine(messageOf(error))})`
     say(`warning: cannot ask etcd for its members, so quorum is not checked: ${messageOf(error)}`)
     return undefined
   }
@@ -81,8 +90,12 @@ async function askLocalMember(host: Host, dataDir: string): Promise<MemberList> 
       errors.push(error)
     }
   }
-  throw errors[0]
+  throw errors.find((error) => !skipsCheck(error)) ?? errors[0]
 }
+
+const skipsCheck = (error: unknown): boolean => SKIPS_CHECK.test(messageOf(error))
+
+const oneLine = (text: string): string => shortenLine(text.replaceAll(/\s+/g, ' '), MAX_DESCRIPTION)
 
 /** Returns the member's name and its problem; undefined when it is healthy. */
 async function problemOf(
@@ -90,8 +103,7 @@ async function problemOf(
   dataDir: string,
   { id, name, url }: EtcdMember,
 ): Promise<string | undefined> {
-  const describe = (problem: string): string =>
-    shortenLine(`${name} (${problem})`.replaceAll(/\s+/g, ' '), MAX_DESCRIPTION)
+  const describe = (problem: string): string => oneLine(`${name} (${problem})`)
   if (url === undefined) return describe('not started')
   try {
     const { responder } = await listEtcdMembers(host, dataDir, url, 'linearizable')

@@ -52,6 +52,22 @@ describe('a member restarts only if a majority stays healthy without it', () => 
     )
   })
 
+  test.each(['127.0.0.1', '[::1]'])(
+    'a slow local member on %s may still vote',
+    async (loopback) => {
+      const machine = member(() => HEALTHY)
+      serveEtcd(machine, () => ['slow', 'up', 'down'], loopback)
+      expect((await run(machine)).result).toMatchObject({
+        result: 'EtcdQuorum',
+        final: false,
+        message: expect.stringContaining(
+          'cannot be asked for the member list (no response within 5 s)',
+        ),
+      })
+      expect(restartsOf(machine)).toBe(0)
+    },
+  )
+
   test('the local member may listen only on IPv6', async () => {
     const machine = member(() => ONE_DOWN)
     serveEtcd(machine, () => ONE_DOWN, '[::1]')
@@ -163,6 +179,18 @@ describe('without evidence, the upgrade continues', () => {
     const { result, said } = await run(member(() => ['down', 'up', 'down']))
     expect(result.result).toBe('Upgraded')
     expect(said).toContain(`${WARNING}: connect ECONNREFUSED 127.0.0.1:2379`)
+  })
+
+  test.each([
+    ['etcdserver: rpc not supported for learner', 'connect ECONNREFUSED ::1:2379'],
+    ['connect ECONNREFUSED 127.0.0.1:2379', 'connect EADDRNOTAVAIL ::1:2379'],
+  ])('the local member does not vote: %s, %s', async (ipv4, ipv6) => {
+    const machine = member(() => ONE_DOWN)
+    machine.state.grpc = ({ origin }) =>
+      Promise.reject(new Error(origin.includes('::1') ? ipv6 : ipv4))
+    const { result, said } = await run(machine)
+    expect(result.result).toBe('Upgraded')
+    expect(said).toContain(`${WARNING}: ${ipv4}`)
   })
 
   test('a server without etcd does not ask', async () => {

@@ -3,8 +3,9 @@ import type { Machine } from './machine.ts'
 
 /**
  * `isolated`: runs, but has no contact with a majority. `replaced`: another member has its address.
+ * `slow`: votes, but answers no request in time.
  */
-export type MemberState = 'up' | 'down' | 'isolated' | 'learner' | 'unstarted' | 'replaced'
+export type MemberState = 'up' | 'down' | 'slow' | 'isolated' | 'learner' | 'unstarted' | 'replaced'
 
 export const ETCD_TLS = '/var/lib/rancher/rke2/server/tls/etcd'
 
@@ -48,6 +49,7 @@ export function serveEtcd(
       origin === `https://${loopback}:2379` ? 0 : states.findIndex((_, at) => urlOf(at) === origin)
     const state = states[index] ?? 'down'
     if (state === 'down') throw new Error(`connect ECONNREFUSED ${new URL(origin).host}`)
+    if (state === 'slow') throw new Error('no response within 5 s')
     if (state === 'isolated' && message.join() === '8,1')
       throw new Error('no response\n within 5 s')
     const header = delimited(1, integer(2, idOf(state === 'replaced' ? 0 : index)))
