@@ -3,6 +3,7 @@
  * already broken says nothing about the new release, and a rollback cannot repair it.
  */
 import type { Host } from './host.ts'
+import { failedWithoutRollback, type Journal } from './journal.ts'
 import type { Run } from './options.ts'
 import { podResponds } from './pod-probes.ts'
 import { listProcesses, startedAt } from './processes.ts'
@@ -28,10 +29,32 @@ const MIN_AGE_MS = 5000
 const RECOVERY_MS = 30_000
 const POLL_MS = 1000
 
+/** What a failed release broke stays required of later ones, until an upgrade succeeds. */
+export function inheritBaseline(previous: Journal | undefined): Baseline | undefined {
+  if (previous === undefined || previous.phase === 'done') return undefined
+  return failedWithoutRollback(previous)
+    ? requiredOfNewRelease(previous)
+    : previous.inheritedBaseline
+}
+
+/** A rollback needs only `baseline`, because it restores the release that broke the rest. */
+export function requiredOfNewRelease({
+  baseline,
+  inheritedBaseline,
+}: Pick<Journal, 'baseline' | 'inheritedBaseline'>): Baseline | undefined {
+  if (baseline === undefined || inheritedBaseline === undefined)
+    return baseline ?? inheritedBaseline
+  return {
+    pods: [...new Set([...baseline.pods, ...inheritedBaseline.pods])],
+    unitActive: baseline.unitActive || inheritedBaseline.unitActive,
+  }
+}
+
 export async function observeBaseline(
   host: Host,
   { say, signal }: Run,
   { distribution, dataDir, service }: Target,
+  inherited: Baseline | undefined,
 ): Promise<Baseline> {
   const { machine, clock } = host
   const known = distribution === 'rke2' ? [...STATIC_PODS, ...LATE_PODS] : []
@@ -44,7 +67,8 @@ export async function observeBaseline(
     await clock.sleep(POLL_MS, signal)
   }
   for (const pod of broken)
-    say(`warning: the ${pod} pod is already unhealthy, so it will not be verified`)
+    if (!inherited?.pods.includes(pod))
+      say(`warning: the ${pod} pod is already unhealthy, so it will not be verified`)
   const healthy = pods.filter((pod) => !broken.has(pod))
   // Without etcd or the API server, a restarted RKE2 neither becomes active nor starts the rest.
   if (STATIC_PODS.some((pod) => broken.has(pod)))

@@ -3,7 +3,7 @@
  * an etcd snapshot does not erase this evidence.
  */
 import type { MachineFiles } from './host.ts'
-import { type Journal, readJournal, withTried } from './journal.ts'
+import { failedWithoutRollback, type Journal, readJournal, withTried } from './journal.ts'
 import { previousOf, readPrevious } from './replace.ts'
 
 /**
@@ -36,12 +36,9 @@ export async function currentJournal(machine: MachineFiles): Promise<Journal | u
   return { ...withTried(journal, 'ManualIntervention', why), phase: 'failed', why }
 }
 
-function wasLeftInPlace(
-  machine: MachineFiles,
-  { phase, tried, binary, to, startedAt }: Journal,
-): boolean {
-  if (phase === 'failed')
-    return ['DatastoreTouched', 'NotProven'].includes(tried.at(-1)?.reason ?? '')
+function wasLeftInPlace(machine: MachineFiles, journal: Journal): boolean {
+  const { phase, binary, to, startedAt } = journal
+  if (phase === 'failed') return failedWithoutRollback(journal)
   if (phase !== 'replace') return phase !== 'roll-back'
   // The machine may have lost power between the swap and the journal's next entry. The old binary
   // is kept just before the swap.

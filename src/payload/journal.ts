@@ -20,6 +20,7 @@ const LOCK = `${STATE_FOLDER}/lock`
 const MAX_TRIED = 20
 
 const release = z.object({ version: z.string(), sha256: z.string() })
+const baseline = z.object({ pods: z.array(z.string()), unitActive: z.boolean() })
 const backup = z.object({ path: z.string(), takenAt: z.string() })
 
 export type Backup = Readonly<z.infer<typeof backup>>
@@ -56,7 +57,9 @@ const schema = z.object({
   /** The server's static pods before the upgrade, which have to run again after it. */
   staticPods: z.array(z.enum(STATIC_PODS)).optional(),
   /** What was healthy before the upgrade; see baseline.ts. Earlier payloads do not record it. */
-  baseline: z.object({ pods: z.array(z.string()), unitActive: z.boolean() }).optional(),
+  baseline: baseline.optional(),
+  /** What was healthy before an earlier release failed and was left in place. */
+  inheritedBaseline: baseline.optional(),
   /** Image tarballs that the payload placed, for this release and earlier ones. */
   images: z.array(z.string()),
   /** Why the upgrade failed. */
@@ -123,6 +126,9 @@ export function tryWriteJournal({ machine, clock }: Host, { say }: Run, journal:
 export function recordFailure(host: Host, run: Run, journal: Journal, reason: Reason): void {
   tryWriteJournal(host, run, { ...withTried(journal, reason, journal.why ?? ''), phase: 'failed' })
 }
+
+export const failedWithoutRollback = ({ phase, tried }: Journal): boolean =>
+  phase === 'failed' && ['DatastoreTouched', 'NotProven'].includes(tried.at(-1)?.reason ?? '')
 
 export function withTried(journal: Journal, reason: Reason, why: string): Journal {
   const entry = { sha256: journal.to.sha256, ...journal.attempt, reason, why: why.slice(0, 500) }

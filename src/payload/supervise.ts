@@ -4,6 +4,7 @@
  */
 import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { requiredOfNewRelease } from './baseline.ts'
 import { currentJournal } from './current-journal.ts'
 import { datastoreChange } from './datastore.ts'
 import { quorumRefusal, quorumRisk } from './etcd-quorum.ts'
@@ -95,7 +96,13 @@ export function verifyNewRelease(
 ): Promise<Verification> {
   return verifyService(
     host,
-    { ...options, ...journal, sha256: journal.to.sha256, before },
+    {
+      ...options,
+      ...journal,
+      baseline: requiredOfNewRelease(journal),
+      sha256: journal.to.sha256,
+      before,
+    },
     say,
     signal,
   )

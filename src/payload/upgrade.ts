@@ -5,7 +5,7 @@
  */
 import { formatTime } from '../base/clock.ts'
 import { checkArchitecture, checkTarget } from './prechecks.ts'
-import { observeBaseline } from './baseline.ts'
+import { inheritBaseline, observeBaseline } from './baseline.ts'
 import { checkCgroups } from './cgroup-v1.ts'
 import { currentJournal } from './current-journal.ts'
 import { datastoreFingerprint } from './datastore.ts'
@@ -71,7 +71,10 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   // Once the new release has run, what is broken may be its fault.
   const recorded = journal?.to.sha256 === release.sha256 ? journal.baseline : undefined
   const wasRestarted = !plan.stale || (resuming && journal.restartAt !== undefined)
-  const baseline = wasRestarted ? recorded : await observeBaseline(host, run, target)
+  const inheritedBaseline = inheritBaseline(journal)
+  const baseline = wasRestarted
+    ? recorded
+    : await observeBaseline(host, run, target, inheritedBaseline)
   const backup = await ensureBackup(host, run, release, target, plan, journal)
   run.signal.throwIfAborted()
   const now = formatTime(host.clock.wall())
@@ -85,6 +88,7 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
     storage: (resuming && !plan.stale ? journal.storage : undefined) ?? target.storage,
     backup,
     baseline,
+    inheritedBaseline,
     from: plan.from ?? (resuming ? journal.from : UNKNOWN),
     to: { version: plan.to, sha256: release.sha256 },
     ...(resuming && !plan.stale && journal.restartAt !== undefined

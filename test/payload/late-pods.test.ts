@@ -236,3 +236,36 @@ test.each([
   machine.file(manifestOf('/data', 'kube-proxy'), probe)
   expect(await podResponds(machine.host, '/data', 'kube-proxy')).toBe(expected)
 })
+
+describe('after a release that broke a pod was left in place', () => {
+  const NEXT = 'v1.34.2+rke2r1'
+
+  async function brokenNode(): Promise<Machine> {
+    const machine = node({ version: 'v1.34.1+rke2r1', ...BAD_SCHEDULER })
+    expect((await run(machine, 'upgrade', { rollback: false })).result.result).toBe('NotProven')
+    return machine
+  }
+
+  test('every later attempt has to repair the pod, but its rollback does not', async () => {
+    const machine = await brokenNode()
+    for (const version of [NEXT, 'v1.34.3+rke2r1']) {
+      carry(machine, { version, ...BAD_SCHEDULER })
+      const { result, said } = await run(machine)
+      expect(result).toMatchObject({
+        result: 'RolledBack',
+        message: expect.stringContaining('the new kube-scheduler pod is not running'),
+      })
+      expect(said.join('\n')).not.toContain('will not be verified')
+    }
+  })
+
+  test('a release that repairs the pod ends that requirement', async () => {
+    const machine = await brokenNode()
+    carry(machine, { version: NEXT })
+    expect((await run(machine)).result.result).toBe('Upgraded')
+
+    machine.state.unresponsive = ['kube-scheduler']
+    carry(machine, { version: 'v1.34.3+rke2r1' })
+    expect((await run(machine)).result.result).toBe('Upgraded')
+  })
+})
