@@ -76,6 +76,8 @@ test(
         await until('the drain has begun', async () =>
           (await cluster.kubectl('get', 'pod/slow')).includes('Terminating'),
         )
+        // The controller must first have the chance to see a heartbeat that it could mistake as valid.
+        await setTimeout(HOLD_MS)
         await stopped.stopService()
         await until('the drain has ended', () =>
           cluster.kubectl('delete', 'pod/slow', '--force', '--ignore-not-found'),
