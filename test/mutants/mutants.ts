@@ -19,9 +19,9 @@ export interface Mutant {
 export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a server is back when its kubelet is',
-    file: 'src/rollout/reconcile/control-plane.ts',
-    find: "if (parseVersion(node.kubeletVersion)?.distribution !== 'rke2') return []",
-    replace: "if (node.name !== '') return []",
+    file: 'src/rollout/stages/verification-rules.ts',
+    find: 'if (!work.disruptive) return undefined',
+    replace: "if (node.name !== '') return undefined",
     breaks: ['4 ', '5'],
     seeds: [34],
   },
@@ -38,8 +38,8 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/rollout/reconcile/node.ts',
     find: "return (node.cordonOwner ?? '') === (cordon.adopted ?? FIELD_MANAGER)",
     replace: 'return true',
-    breaks: ['3'],
-    seeds: [34],
+    test: 'test/controller/scenarios/holds.test.ts',
+    breaks: ['cordons of others if an operator uncordons and cordons'],
   },
   {
     name: 'done label without verification',
@@ -62,8 +62,8 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/rollout/guards/failures.ts',
     find: '(retry !== undefined && retry !== past.retrySeen)',
     replace: 'retry !== undefined',
-    breaks: ['9', '1 policy given back'],
-    seeds: [9],
+    test: 'test/controller/scenarios/failures.test.ts',
+    breaks: ['a Job that fails does not run again for a retry value'],
   },
   {
     name: "a policy's budget counts only nodes in flight",
@@ -86,8 +86,8 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/rollout/guards/plan-eligibility.ts',
     find: 'if (rules.policy !== undefined || before === undefined || before.hash !== hash) return undefined',
     replace: 'if (before?.hash !== null) return undefined',
-    breaks: ['1 policy in force'],
-    seeds: [239],
+    test: 'test/controller/scenarios/policies.test.ts',
+    breaks: ['a deleted policy holds the Plan'],
   },
   {
     name: 'a released node stays cordoned',
@@ -239,8 +239,8 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/rollout/guards/all-guards.ts',
     find: '  requireClusterHealthy,\n',
     replace: '',
-    breaks: ['health stop'],
-    seeds: [18785],
+    test: 'test/controller/scenarios/health.test.ts',
+    breaks: ['Stop keeps the agents back'],
   },
   {
     name: 'damage does not spoil a soak',

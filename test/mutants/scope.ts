@@ -17,8 +17,11 @@ const EXCLUDED_PATHS: readonly string[] = [
   'test/payload/air-gap.test.ts',
   'test/payload/dockerfile.test.ts',
   'test/payload/kill.test.ts',
+  'test/payload/linux-grpc.test.ts',
   'test/payload/linux-host.test.ts',
   'test/payload/lock.test.ts',
+  'test/payload/rollback-commands.test.ts',
+  'test/payload/short-write.test.ts',
   'test/payload/zombies.test.ts',
 ]
 

@@ -6,11 +6,14 @@ const SHARE = 0.07
 
 /** Quorum, skew, verification and rollback. All their mutants are tried. */
 export const CORE_FILES: ReadonlySet<string> = new Set([
+  'src/payload/etcd-quorum.ts',
   'src/payload/manual-rollback.ts',
+  'src/payload/rollback-commands.ts',
   'src/payload/rollback.ts',
   'src/payload/verify.ts',
   'src/rollout/guards/quorum.ts',
   'src/rollout/guards/skew.ts',
+  'src/rollout/reconcile/static-pods.ts',
   'src/rollout/stages/verification-rules.ts',
   'src/rollout/stages/verifying.ts',
 ])

@@ -42,6 +42,11 @@
   kind: gap
   reason: No test has a file whose magic number is wrong only in its fourth byte.
 
+- file: src/payload/etcd-snapshot.ts
+  name: "removeExpired: always true: problem === undefined"
+  kind: wording
+  reason: The log reports a failed removal as done. The result is the same.
+
 - file: src/payload/find-service.ts
   name: "dataDirSeen: always true: native"
   kind: gap
@@ -62,11 +67,6 @@
   kind: gap
   reason: No test has a release in place for which checking its version against itself changes the result.
 
-- file: src/payload/prepare.ts
-  name: "snapshotOf: bound moved: clock.wall() - at < FRESH_MS"
-  kind: gap
-  reason: No test has a snapshot that is exactly as old as the limit.
-
 - file: src/payload/processes.ts
   name: "userOf: never true: ids === null"
   kind: gap
@@ -82,10 +82,30 @@
   kind: wording
   reason: Only a log line about the export is missing.
 
+- file: src/payload/sqlite-backup.ts
+  name: "discardDatabase: always true: machine.stat(path) === undefined"
+  kind: gap
+  reason: No test checks that a backup which cannot be removed keeps its log.
+
 - file: src/payload/upgrade.ts
   name: "install: always true: from === ''"
   kind: wording
   reason: The message omits the old version. The result's `from` field still has it.
+
+- file: src/payload/upgrade.ts
+  name: "upgradeLocked: never true: resuming && !plan.stale && journal.restartAt !== undefined"
+  kind: gap
+  reason: No test depends on the earlier restart's time when a pod continues an upgrade.
+
+- file: src/payload/upgrade.ts
+  name: "upgradeLocked: never true: resuming (4)"
+  kind: gap
+  reason: No test continues a journal without a baseline after a manifest has appeared or gone.
+
+- file: src/payload/upgrade.ts
+  name: "planWork: always true: stale (2)"
+  kind: gap
+  reason: No test checks that no backup is taken when the old binary is in place and no service runs.
 
 - file: src/rollout/guards/failures.ts
   name: "drainTimeoutOf: never true: work?.plan === rollout.key"
@@ -252,6 +272,11 @@
   kind: equivalent
   reason: At equal times it assigns the value that `next` already has.
 
+- file: src/rollout/reconcile/static-pods.ts
+  name: "problemOf: always true: pod"
+  kind: equivalent
+  reason: For a missing pod, podDown returns a message, so this operand is not evaluated.
+
 - file: src/rollout/stages/adopt.ts
   name: "adopt: always true: adoptsCordon"
   kind: gap
@@ -341,6 +366,11 @@
   name: "awaitJobInWatch: always true: read.value.pods.length === 0"
   kind: gap
   reason: No test has a Job that this leader never saw, that is gone, and whose pods remain.
+
+- file: src/rollout/stages/upgrading.ts
+  name: "limitToJobDeadline: never true: node.ready !== 'True' || atTarget"
+  kind: gap
+  reason: No test checks that `failsAt` may lie beyond the Job's deadline for a node that is not Ready or is at the target.
 
 - file: src/rollout/stages/verification-rules.ts
   name: "hasHeartbeatSince: always true: after !== undefined"

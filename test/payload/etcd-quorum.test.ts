@@ -45,6 +45,11 @@ describe('a member restarts only if a majority stays healthy without it', () => 
     expect(restartsOf(machine)).toBe(expected === 'Upgraded' ? 1 : 0)
   })
 
+  test('no wait is logged when all are healthy', async () => {
+    const { said } = await run(member(() => HEALTHY))
+    expect(said.join('\n')).not.toContain('waiting up to')
+  })
+
   test('each unhealthy member is named with its problem', async () => {
     const { result } = await run(member(() => ['up', 'isolated', 'unstarted', 'replaced']))
     expect(result.message).toContain(

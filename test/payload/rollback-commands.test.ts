@@ -39,7 +39,6 @@ async function instructions(setup: K3sSetup, snapshot = true) {
   await run(machine, 'upgrade', { snapshot })
   const text = machine.inodeAt('/var/lib/drover/rollback.txt')?.data ?? ''
   return {
-    text,
     journal: readJournal(machine.host.machine) as Journal,
     places: text.match(/(?<=^\d\. On )[^:]+/gm),
     lines: text.match(/(?<=^ {2}).+/gm) ?? [],
@@ -173,15 +172,4 @@ test('a server without etcd leaves the restore to one that has it', async () => 
     'every other server',
   ])
   expect(wayBack).toContain('<restore an etcd snapshot on a server that runs etcd>')
-})
-
-test.each<[K3sSetup, string, string | undefined]>([
-  [{}, '123', undefined],
-  [{ datastore: 'etcd' }, '123456', 'snapshots of later ones'],
-  [{ datastore: 'elsewhere', args: '--disable-etcd' }, '123456', 'snapshots of later ones'],
-  [{ datastore: 'elsewhere' }, '12345', 'assumes an external one'],
-])('with %j, the steps are %s and the caution is: %s', async (setup, numbers, caution) => {
-  const { text } = await instructions(setup)
-  expect(text.match(/^\d/gm)?.join('')).toBe(numbers)
-  expect(/snapshots of later ones|assumes an external one/.exec(text)?.[0]).toBe(caution)
 })

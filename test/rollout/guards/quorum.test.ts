@@ -122,6 +122,15 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
     )
   })
 
+  test.each([true, false])('are awaited only by a disruptive Plan: %s', (disruptive) => {
+    const pass = createReconcile(aWorld({ plans: [view], nodes: [wanted, ...members(3, 0, {})] }))
+    readPlans(pass)
+    const rollout = pass.rollouts.get(PLAN)
+    if (rollout === undefined) throw new Error('no rollout')
+    requireEtcdQuorumByHeartbeats({ ...rollout, disruptive }, wanted, pass)
+    expect(pass.timers.running().has(`cleared ${wanted.uid}`)).toBe(disruptive)
+  })
+
   test('and a missing permission is named', () => {
     expect(seen([undefined, undefined], 'leases is forbidden')).toMatchObject({
       reason: 'Refused',

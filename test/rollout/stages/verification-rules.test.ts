@@ -135,6 +135,12 @@ describe('a node that runs the old version although the payload upgraded it', ()
     facts: { 'back k': 30_000 },
   }
 
+  test('starts those 30 s only when its Job is complete', () => {
+    const { started, pass } = begun({ ...undone, job: { complete: false }, facts: {} })
+    failIfOverdue(started, pass)
+    expect(pass.timers.running()).not.toContain('back k')
+  })
+
   test('fails after 30 s', () => {
     expect(outcome(failIfOverdue, undone)).toBe(
       `VersionMismatch: after the upgrade, the node runs ${OLD} instead of v1.33.4-rke2r1`,
@@ -170,6 +176,8 @@ describe('a node whose kube-proxy is gone', () => {
   test.each<Given>([
     { facts: { 'staticPodDown k': timeoutMs - 1 } },
     { pods: [{ phase: 'Failed' }, { phase: 'Running' }] },
+    { pods: [{ phase: 'Running' }] },
+    { node: { ready: 'False' } },
     { node: { kubeletVersion: OLD } },
     { work: { ...work, from: NEW } },
   ])('still has time with %j', (change) => {
@@ -183,6 +191,35 @@ describe('a node whose kube-proxy is gone', () => {
     expect(
       outcome(requireSoaked, { work: soaked, facts: { 'controlPlaneDown k': timeoutMs } }),
     ).toMatch(/^ControlPlaneAway: .* pod kube-proxy-a is missing$/)
+  })
+})
+
+describe('a node whose kube-proxy may still be replaced', () => {
+  const old = { manifest: 'old', startedAt: '', followsKubelet: false }
+  const pod = {
+    ...old,
+    name: 'kube-proxy-a',
+    node: 'a',
+    component: 'kube-proxy',
+    image: 'proxy',
+    revision: '',
+    ready: true,
+    waiting: undefined,
+  } as const
+  const overdue: Given = {
+    node: { bootID: 'boot' },
+    work: { staticPods: { version: OLD, bootID: 'boot', pods: { 'kube-proxy': old } } },
+    facts: { 'jobEnded k': timeoutMs },
+    world: { staticPods: [pod] },
+  }
+
+  test('waits for that beyond the timeout', () => {
+    expect(outcome(requireVerified, overdue)).toMatchObject({ left: 30_000 })
+  })
+
+  test('fails if it is not Ready', () => {
+    const node = { ...overdue.node, ready: 'False' } as const
+    expect(outcome(requireVerified, { ...overdue, node })).toMatch(/^NodeNotReady/)
   })
 })
 
