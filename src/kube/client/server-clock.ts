@@ -5,8 +5,12 @@
  */
 import type { Clock } from '../../base/clock.ts'
 
-/** Smaller differences between two clocks are ignored. */
+/** Smaller changes of the difference between two clocks are ignored. */
 const TOLERANCE_MS = 60_000
+
+/** The header has whole seconds, so a response this quick gives the time within PRECISION_MS. */
+const QUICK_MS = 1000
+const PRECISION_MS = 3000
 
 /** The header of a slower response may have been written long before it arrived. */
 const SLOW_MS = 10_000
@@ -28,7 +32,8 @@ export interface ServerClock {
   readonly observe: (dateMs: number | undefined, sentAt: number) => void
   /**
    * How far the server's clock is ahead of the local one, in milliseconds; undefined when that is
-   * unknown or under about a minute. It changes only when it is off by that much.
+   * unknown or too small to measure. After the first quick response, it changes only when it is off
+   * by a minute, or the clocks agree again.
    */
   readonly skew: () => number | undefined
 }
@@ -37,6 +42,9 @@ export function createServerClock(clock: Clock): ServerClock {
   /** `offset` is relative to the monotonic clock, so it stays right when the local clock is set. */
   let reading: { readonly offset: number; readonly confirmedAt: number } | undefined
   let skew = 0
+  let isCalibrated = false
+  const measure = (offset: number): number =>
+    Math.round((offset + clock.mono() - clock.wall()) / 1000) * 1000
   return {
     observe(dateMs, sentAt) {
       if (dateMs === undefined) return
@@ -50,12 +58,16 @@ export function createServerClock(clock: Clock): ServerClock {
         now - reading.confirmedAt > CONFIRMED_MS
       )
         reading = { offset, confirmedAt: now }
+      if (!isCalibrated && now - sentAt <= QUICK_MS) {
+        isCalibrated = true
+        skew = measure(reading.offset)
+      }
     },
     skew() {
       if (reading === undefined) return undefined
-      const measured = reading.offset + clock.mono() - clock.wall()
-      if (Math.abs(measured) < TOLERANCE_MS / 2) skew = 0
-      else if (Math.abs(measured - skew) >= TOLERANCE_MS) skew = Math.round(measured / 1000) * 1000
+      const measured = measure(reading.offset)
+      if (Math.abs(measured) < PRECISION_MS || Math.abs(skew) < PRECISION_MS) skew = 0
+      if (Math.abs(measured - skew) >= TOLERANCE_MS) skew = measured
       return skew === 0 ? undefined : skew
     },
   }

@@ -24,8 +24,9 @@ function setUp() {
 
 test.each([
   [0, undefined],
-  [59_000, undefined],
-  [-59_000, undefined],
+  [-2000, undefined],
+  [3000, 3000],
+  [-52_000, -52_000],
   [61_000, 61_000],
   [-3 * DAY, -3 * DAY],
 ])('a server that is %d ms ahead has the skew %s', (ahead, expected) => {
@@ -34,11 +35,14 @@ test.each([
   expect(respond(ahead)).toBe(expected)
 })
 
-test.each([DAY, 60_000])('a skew of about %d ms does not change with each response', (ahead) => {
-  const { respond } = setUp()
-  const seen = [0, -900, 2000, -4000, 300].map((jitter) => respond(ahead + jitter))
-  expect(new Set(seen)).toEqual(new Set([ahead]))
-})
+test.each([DAY, 60_000, 20_000])(
+  'a skew of about %d ms does not change with each response',
+  (ahead) => {
+    const { respond } = setUp()
+    const seen = [0, -900, 2000, -4000, 300].map((jitter) => respond(ahead + jitter))
+    expect(new Set(seen)).toEqual(new Set([ahead]))
+  },
+)
 
 test('a local clock that is set changes the skew at once, without a response', () => {
   const { time, skew, respond } = setUp()
@@ -66,6 +70,15 @@ test('a slow response counts only until there is a fast one', () => {
   expect(respond(DAY, 120_000)).toBe(DAY - 120_000)
   expect(respond(DAY)).toBe(DAY)
   expect(respond(DAY, 120_000)).toBe(DAY)
+})
+
+test('the delay of a response is not taken for a skew', () => {
+  const { respond } = setUp()
+  expect([respond(0, 9000), respond(0, 900), respond(0, 9000)]).toEqual([
+    undefined,
+    undefined,
+    undefined,
+  ])
 })
 
 test('only a Date header in the standard format is read', () => {
