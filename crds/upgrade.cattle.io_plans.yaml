@@ -1061,6 +1061,32 @@ spec:
                     qualifiesAt:
                       type: string
                       description: Time at which the version is qualified if the cluster stays healthy.
+                    components:
+                      type: array
+                      description: Up to 10 nodes, static pods, charts, workloads and gates that are not up, the worst first.
+                      items:
+                        type: object
+                        properties:
+                          name:
+                            type: string
+                            description: Name of the component, such as Deployment/coredns or Node/agent-1.
+                          state:
+                            type: string
+                            description: "State of the component: Down, Settling or AlreadyDown."
+                          reason:
+                            type: string
+                            description: Machine-readable reason why it is down or settling.
+                          message:
+                            type: string
+                            description: Human-readable description of what is wrong.
+                          deadline:
+                            type: string
+                            description: Time at which it stops settling. Absent while a node in progress or an older server explains the fault.
+                        required:
+                          - name
+                          - state
+                          - message
+                      x-kubernetes-list-type: atomic
                   required:
                     - state
                     - since

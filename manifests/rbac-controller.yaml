@@ -30,6 +30,10 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
+  # The workloads that an upgrade may break. Some, such as Calico, are outside kube-system.
+  - apiGroups: [apps]
+    resources: [deployments, daemonsets, statefulsets]
+    verbs: [list]
   # Used only if a RolloutPolicy sets drain.volumeDetachTimeout.
   - apiGroups: [storage.k8s.io]
     resources: [volumeattachments]
@@ -192,10 +196,7 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [watch]
-  # The charts and workloads that an upgrade may break.
-  - apiGroups: [apps]
-    resources: [deployments, daemonsets, statefulsets]
-    verbs: [list]
+  # The charts that an upgrade may break.
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list]

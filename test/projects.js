@@ -51,6 +51,7 @@ const PATHS = {
     'real-plans/',
     'rehearsal/',
     'simulation/found.',
+    'simulation/harmful-releases.',
     'simulation/run.',
     'upgrade/',
   ],

@@ -75,7 +75,7 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
     run: ['Wait for the next release, or set another version', EDIT],
   },
   ClusterDegraded: {
-    text: 'A chart or workload in kube-system broke during the rollout of Plan {plan}',
+    text: 'Part of the cluster broke during the rollout of Plan {plan}',
     run: ['Repair it, or continue anyway', RETRY],
   },
   WavesTooLarge: {

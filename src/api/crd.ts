@@ -364,6 +364,24 @@ const addedStatus: Readonly<Record<string, Schema>> = {
       since: text('Time at which the cluster entered this state.'),
       message: text('What is wrong, or what cannot be checked.'),
       qualifiesAt: text('Time at which the version is qualified if the cluster stays healthy.'),
+      components: list(
+        'Up to 10 nodes, static pods, charts, workloads and gates that are not up, the worst first.',
+        object(
+          '',
+          {
+            name: text('Name of the component, such as Deployment/coredns or Node/agent-1.'),
+            state: text('State of the component: Down, Settling or AlreadyDown.'),
+            reason: text('Machine-readable reason why it is down or settling.'),
+            message: text('Human-readable description of what is wrong.'),
+            deadline: text(
+              'Time at which it stops settling. Absent while a node in progress or an older ' +
+                'server explains the fault.',
+            ),
+          },
+          { required: ['name', 'state', 'message'] },
+        ),
+        { 'x-kubernetes-list-type': 'atomic' },
+      ),
     },
     { required: ['state', 'since'] },
   ),

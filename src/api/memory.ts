@@ -51,35 +51,58 @@ const channel = track.extend({
 })
 
 /**
- * How the cluster compares with its state before a rollout. Times are stamps, and objects are named
- * as in `Deployment/coredns`.
+ * What all Plans share about the cluster's health. Times are stamps, and components are named as in
+ * `Deployment/coredns`.
  */
+const healthRecord = z.object({
+  /** Count the watches that have begun, and the changes since. Missing in older releases. */
+  round: z.number().optional(),
+  revision: z.number().optional(),
+  /** `Starting` until the baseline is taken, `Active`, and `Qualified` when all soaks have passed. */
+  phase: z.string().optional(),
+  /** When the baseline was taken. */
+  beganAt: stamp.optional(),
+  /** The add-ons that are AlreadyDown, with the number of their missing pods. */
+  baseline: z.record(z.string(), z.union([z.number(), z.literal('all')])).optional(),
+  /** A server was upgraded before the baseline was taken, so the baseline may contain damage. */
+  late: z.boolean().optional(),
+  /** The nodes and static pods that are AlreadyDown. */
+  offline: z.array(z.string()).optional(),
+  /** A node that was silent before this time does not count, even if that list is full. */
+  offlineAt: stamp.optional(),
+  /** The components that are Down. */
+  problems: z.array(z.string()).optional(),
+  /** The workloads that last provided DNS, the CNI and the ingress. */
+  providers: z.record(z.string(), z.string()).optional(),
+  /** The version of the servers whose charts have had time to appear, and since when. */
+  charts: z.looseObject({ version: z.string(), at: stamp }).optional(),
+})
+
+export const HEALTH_RECORD_KEYS = healthRecord.keyof().options
+
+/** A Plan's watch over the cluster's health, with its copy of the shared record. */
 const health = z.looseObject({
+  ...healthRecord.shape,
   /** The version that the rollout leads to, and what its first node ran. */
   target: z.string(),
   from: z.string().optional(),
   /** Roughly when a node was last in progress. */
   activeAt: stamp,
-  /** The add-ons that were broken before, with the number of their missing pods. */
-  baseline: z.record(z.string(), z.union([z.number(), z.literal('all')])).optional(),
-  /** A server was upgraded before the baseline was taken, so the baseline may contain damage. */
-  late: z.boolean().optional(),
   /** As in `status.health`. */
   state: z.string(),
   since: stamp,
   message: z.string().optional(),
-  /** What makes the cluster degraded. */
-  problems: z.array(z.string()).optional(),
   /** Identifies the last time that it became degraded, and counts those times. */
   degradedAt: z.number().optional(),
   episodes: z.number().optional(),
   /** What does not stop the rollout: it predates the target, or drover.io/retry accepted it. */
   excused: z.array(z.string()).optional(),
   retrySeen: z.string(),
-  /** The controller may not read the add-ons. */
+  /** The controller may not read all add-ons. */
   refused: z.boolean().optional(),
 })
 
+export type HealthRecord = Readonly<z.infer<typeof healthRecord>>
 export type HealthState = Readonly<z.infer<typeof health>>
 export type Sighting = Readonly<z.infer<typeof sighting>>
 export type Track = Readonly<z.infer<typeof track>>
@@ -211,7 +234,7 @@ const planState = z.looseObject({
       qualifiedAt: stamp.optional(),
       /** Roughly when a controller last watched. */
       checkedAt: stamp.optional(),
-      /** The nodes that were off before, and have been since. */
+      /** The nodes that were off before. Only older releases write it; see `health.offline`. */
       offline: z.array(z.string()).optional(),
       /** It has long run its time but cannot end, so newer releases no longer wait for it. */
       overdue: z.boolean().optional(),
@@ -230,6 +253,8 @@ const planState = z.looseObject({
       }),
     )
     .optional(),
+  /** The versions that a channel has withdrawn, for a Plan with a soak. They outlast `channel`. */
+  withdrawn: z.array(z.string()).optional(),
   /** `release.block` of a policy with a soak, for `drover channel`, which reads only Plans. */
   blocked: z.array(z.string()).optional(),
   /** Keys of the last announcements that were recorded as events and delivered or abandoned. */

@@ -265,7 +265,15 @@ export const planStatusSchema = object({
     object({ version: text, firstSeen: text, startsAt: omitText, reason: text, message: text }),
   ).catch(undefined),
   health: pointer(
-    object({ state: text, since: text, message: omitText, qualifiesAt: omitText }),
+    object({
+      state: text,
+      since: text,
+      message: omitText,
+      qualifiesAt: omitText,
+      components: omitList(
+        object({ name: text, state: text, reason: omitText, message: text, deadline: omitText }),
+      ),
+    }),
   ).catch(undefined),
   qualified: omitList(
     object({

@@ -153,6 +153,19 @@ export interface ClusterHealth {
   readonly message?: string
   /** When the soak ends if the cluster stays healthy. */
   readonly qualifiesAt?: string
+  /** Those that are not Up, the worst first. */
+  readonly components?: readonly ComponentHealth[]
+}
+
+export interface ComponentHealth {
+  /** As in the policy's `health.ignore`. */
+  readonly name: string
+  /** `Down`, `Settling` or `AlreadyDown`. */
+  readonly state: string
+  readonly reason?: string
+  readonly message: string
+  /** When Settling ends. Missing while a node in progress or an older server explains it. */
+  readonly deadline?: string
 }
 
 /** A version with which the cluster has stayed healthy for the policy's `release.soak`. */

@@ -76,14 +76,15 @@ export const BLOCKER_REASONS = {
   ClusterDegraded: {
     endedBy: 'person',
     description:
-      "a chart or workload in kube-system broke during the rollout, and the RolloutPolicy's " +
-      'spec.health.onDegraded is Stop',
+      "a component of the cluster broke during the rollout, and the RolloutPolicy's " +
+      'spec.health.onDegraded is Stop; or a broken chart holds the next minor version',
   },
   ClusterSettling: {
     endedBy: 'cluster',
     description:
-      "a chart or workload in kube-system is not ready yet, and the RolloutPolicy's " +
-      'spec.health.onDegraded is Stop; or a Plan with a soak has not read kube-system yet',
+      "a component of the cluster is not ready yet, and the RolloutPolicy's " +
+      'spec.health.onDegraded is Stop; or the next minor version waits for the charts; or the ' +
+      'charts and workloads have not been read yet',
   },
   Excluded: {
     endedBy: 'time',

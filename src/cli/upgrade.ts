@@ -59,7 +59,7 @@ export const EXIT_CODES = {
   Incomplete: EXIT_TROUBLE,
 } as const
 
-interface Result {
+interface Result extends Pick<Ending, 'unhealthy'> {
   readonly outcome: keyof typeof EXIT_CODES
   readonly message: string
 }
@@ -119,11 +119,12 @@ export async function upgrade(
   return EXIT_CODES[result.outcome]
 }
 
-function dataOf({ outcome, message }: Result, { target, changes }: Proposal) {
+function dataOf({ outcome, message, unhealthy = [] }: Result, { target, changes }: Proposal) {
   const { version, channel } = target
   return {
     outcome,
     message,
+    ...(unhealthy.length === 0 ? {} : { unhealthy }),
     version: version.text,
     ...(channel === undefined ? {} : { channel: withoutPassword(channel) }),
     plans: changes.flatMap(({ plan, action }) =>
@@ -185,7 +186,7 @@ async function carryOut(context: Context): Promise<Result> {
   const continues = `The rollout continues in the cluster.\n${follow}\nPause it with: ${command} pause ${names.join(' ')}`
   if (flags['no-wait']) return { outcome: 'Started', message: continues }
   print(context, ['', 'Watching the rollout. Ctrl-C stops watching, but not the rollout.'])
-  const { outcome, message } = await watch(context, names, request.timeoutMs)
+  const { outcome, message, unhealthy = [] } = await watch(context, names, request.timeoutMs)
   const advice: Partial<Record<Ending['outcome'], string>> = {
     Interrupted: ` ${continues}`,
     TimedOut: ` ${continues}`,
@@ -195,6 +196,7 @@ async function carryOut(context: Context): Promise<Result> {
   }
   return {
     outcome,
+    unhealthy,
     message: `${endSentence(stripControlCharacters(message))}${advice[outcome] ?? ''}`,
   }
 }

@@ -49,11 +49,16 @@ function skippedAnswer(question: Question) {
 }
 
 /**
- * The add-ons change a result only if a policy stops for them or the cluster is degraded. The roles
+ * The add-ons change a result only if a policy waits for them or the cluster is degraded. The roles
  * for people may not list them.
  */
 const needsAddOns = ({ policies = [], plans }: ClusterState): boolean =>
-  policies.some((view) => view.ok && view.policy.spec.health.onDegraded === 'Stop') ||
+  policies.some(
+    (view) =>
+      view.ok &&
+      (view.policy.spec.health.onDegraded === 'Stop' ||
+        view.policy.spec.versionPath.stepThroughMinors),
+  ) ||
   plans.some(
     (view) =>
       view.plan !== undefined && view.state.ok && view.state.memory?.health?.problems !== undefined,

@@ -5,7 +5,9 @@
 import type { PlanState } from '../api/memory.ts'
 import type { PlanStatus } from '../api/plan.ts'
 import { toReleaseForm } from '../api/version.ts'
-import type { ReleaseFigures, SoakState } from '../observability/metrics.ts'
+import type { ReleaseFigures } from '../observability/metrics.ts'
+import type { Soak } from '../rollout/health/states.ts'
+import { soakOf } from '../rollout/health/stored-soak.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { stampNow } from '../rollout/reconcile/stamps.ts'
 
@@ -25,10 +27,7 @@ export function releaseFiguresIn(cluster: ClusterState): readonly ReleaseFigures
       next: next && { version: next.version, startsAt: Date.parse(next.startsAt ?? '') / 1000 },
       withdrawn: withdrawn && toReleaseForm(withdrawn),
       health: status.health?.state,
-      soak:
-        soak?.version === status.latestVersion
-          ? { version: toReleaseForm(soak.version), state: soakStateOf(soak) }
-          : undefined,
+      soak: soakFigure(soakOf({ soak }, status.latestVersion), status.latestVersion),
     }
   })
 }
@@ -44,12 +43,7 @@ function withdrawnVersion(
   return leadingHold?.reason === 'ReleaseWithdrawn' ? latestVersion : undefined
 }
 
-function soakStateOf({
-  qualifiedAt,
-  healthySince,
-  overdue,
-}: NonNullable<PlanState['soak']>): SoakState {
-  if (qualifiedAt !== undefined) return 'Qualified'
-  if (healthySince === undefined) return 'Interrupted'
-  return overdue === true ? 'Overdue' : 'Soaking'
+function soakFigure({ state }: Soak, version: string): ReleaseFigures['soak'] {
+  if (state === 'WaitingForNodes') return undefined
+  return { version: toReleaseForm(version), state: state === 'Failing' ? 'Qualified' : state }
 }

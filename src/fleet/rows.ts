@@ -134,7 +134,8 @@ function stateOf(
   if (pause) return [pause.reason === 'AwaitingApproval' ? 'AwaitingApproval' : 'Paused', pause]
   if (outcome !== 'complete')
     return [inFlight > 0 || outcome === 'progressing' ? 'Upgrading' : 'Waiting', first]
-  if (about('Soaking')) return ['Soaking', about('Soaking')]
+  if (about('Soaking')) return ['Soaking', about('Settling', 'Soaking')]
+  if (about('Settling')) return ['Waiting', about('Settling')]
   const conditions = read.flatMap(({ plan }) => plan.status.conditions)
   const frozen = conditions.find(({ reason }) => reason === 'ReleaseSoaking')?.message
   return frozen ? ['Warning', { text: capitalize(frozen) }] : ['Done', about('Upcoming')]

@@ -122,8 +122,16 @@ function planBlocks(plan: PlanReport): Block[] {
 function outlookFields({ health, lastQualified, withdrawn = [], silentSince }: PlanReport) {
   const at = (version: string, time: string): string => `${code(version)} at ${code(time)}`
   const why = health?.message === undefined ? '' : `: ${code(health.message)}`
+  const components = health?.components ?? []
+  const isSettling =
+    health?.state === 'Healthy' && components.some(({ state }) => state === 'Settling')
   return {
-    'Cluster health': health && `${code(health.state)} since ${code(health.since)}${why}`,
+    'Cluster health': isSettling
+      ? `${code('Settling')}${why}`
+      : health && `${code(health.state)} since ${code(health.since)}${why}`,
+    'Components that are not up': components
+      .map(({ name, state }) => `${code(name)} (${code(state)})`)
+      .join(', '),
     'Soak ends': health?.qualifiesAt && code(health.qualifiesAt),
     'Last qualified': lastQualified && at(lastQualified.version, lastQualified.qualifiedAt),
     'Withdrawn from the channel': withdrawn

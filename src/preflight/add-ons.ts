@@ -1,15 +1,10 @@
 /**
- * Checks the charts that RKE2 and K3s bundle, which every upgrade installs again, and the workloads
- * in kube-system. Source: k3s-io/helm-controller, pkg/controllers/chart/chart.go.
+ * Checks the charts that RKE2 and K3s bundle, which every upgrade installs again.
+ * Source: k3s-io/helm-controller, pkg/controllers/chart/chart.go.
  */
 import { plural } from '../base/text.ts'
-import {
-  ADD_ON_NAMESPACE as NAMESPACE,
-  availabilityText,
-  listChartJobs,
-  listWorkloads,
-  WORKLOAD_KINDS,
-} from '../controller/gather/add-ons.ts'
+import { listChartJobs } from '../controller/gather/add-ons.ts'
+import { ADD_ON_NAMESPACE as NAMESPACE } from '../controller/gather/workloads.ts'
 import type { Client } from '../kube/client/client.ts'
 import { listReduced } from '../kube/client/list-reduced.ts'
 import type { JobView } from '../rollout/reconcile/cluster-state.ts'
@@ -77,24 +72,4 @@ function chartProblem(
   const age = formatSpan(Math.max(0, nowMs - job.createdAt))
   const message = `chart ${name} is not installed: Job ${job.name} has not finished after ${age}`
   return { code: 'ChartNotInstalled', ...common, message, fix }
-}
-
-export async function checkWorkloads(client: Client): Promise<Outcome> {
-  const reads = await Promise.all(
-    WORKLOAD_KINDS.map((kind) => attempt(`${kind}s in ${NAMESPACE}`, listWorkloads(client, kind))),
-  )
-  const workloads = reads.flatMap(valuesOf)
-  return {
-    problems: workloads
-      .filter(({ available, desired }) => available < desired)
-      .map((workload) => ({
-        code: 'WorkloadUnavailable',
-        severity: 'warning',
-        object: `${workload.kind}/${NAMESPACE}/${workload.name}`,
-        message: availabilityText(workload),
-        fix: 'Repair the workload first. The upgrade may restart its remaining pods.',
-      })),
-    passed: `${plural(workloads.length, 'workload')} in ${NAMESPACE}, none with unavailable pods`,
-    notChecked: failureOf(...reads),
-  }
 }

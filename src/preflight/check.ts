@@ -13,10 +13,11 @@ import { isForbidden } from '../kube/client/api-error.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
 import { listReduced } from '../kube/client/list-reduced.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
-import { checkCharts, checkWorkloads } from './add-ons.ts'
+import { checkCharts } from './add-ons.ts'
 import { checkCgroups } from './cgroups.ts'
 import { checkDrains } from './drains.ts'
 import { checkEtcd, checkSnapshot } from './etcd.ts'
+import { checkHealth } from './health.ts'
 import { checkNodes, pressuresOf } from './nodes.ts'
 import { checkPlans } from './plans.ts'
 import { attempt, failureOf, listNodes, valuesOf } from './read.ts'
@@ -43,7 +44,6 @@ export async function checkCluster(
   const unsupported = await contact(client, signal)
   const independent = Promise.all([
     checkCharts(client, process.clock.wall()),
-    checkWorkloads(client),
     checkRemovedApis(client, options.to),
   ])
   const { cluster, nodes, pressures, withEndpoint, staticPods, unread } = await readState(
@@ -56,10 +56,11 @@ export async function checkCluster(
     upgrade === undefined
       ? { notChecked: failureOf(nodes) ?? 'the cluster has no nodes' }
       : check(upgrade)
-  const [version, snapshot, drain, [charts, workloads, apis]] = await Promise.all([
+  const [version, snapshot, drain, workloads, [charts, apis]] = await Promise.all([
     withNodes(checkVersionPath),
     withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
     withNodes((of) => checkDrains(client, of)),
+    checkHealth(client, cluster),
     independent,
   ])
   signal.throwIfAborted()
@@ -121,7 +122,7 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     attempt('nodes', listNodes(client, reduceNode)),
     attempt(
       'the pods of the control plane',
-      listReduced(client, STATIC_PODS.path, staticPodView, { query: STATIC_PODS.query }),
+      listReduced(client, STATIC_PODS.path, staticPodView, { query: STATIC_PODS.queryAll }),
     ),
     attempt('Plans', listReduced(client, plansPath(settings.namespace), planView)),
     attempt('RolloutPolicies', listReduced(client, policiesPath(settings.namespace), decodePolicy)),

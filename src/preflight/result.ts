@@ -54,6 +54,8 @@ export const FINDING_CODES = [
   'ChartFailed',
   'ChartNotInstalled',
   'WorkloadUnavailable',
+  'StaticPodDown',
+  'ClusterDegraded',
   'RemovedAPI',
   'DeprecatedAPI',
   'UpgradeInProgress',

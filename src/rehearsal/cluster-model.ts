@@ -7,10 +7,10 @@ import { formatRecord, parseRecord } from '../api/record.ts'
 import { createLeaderCache } from '../controller/gather/leader-cache.ts'
 import { jobView, podView } from '../controller/watch/views.ts'
 import type { Action } from '../rollout/reconcile/decision.ts'
-import { idOf } from '../rollout/guards/findings.ts'
+import { idOf } from '../rollout/health/ids.ts'
+import type { AddOnFault } from '../rollout/reconcile/add-ons.ts'
 import { claimKey, isAvailable, recordOf } from '../rollout/reconcile/node.ts'
 import type {
-  AddOnFault,
   Answer,
   DrainView,
   EvictionTries,

@@ -5,6 +5,7 @@ import type { Outside, Process, Transport } from '../base/process.ts'
 import { seededRandom } from '../base/random.ts'
 import { createClient } from './client.ts'
 import { type VirtualClock, virtualClock } from './clock.ts'
+import { HELM_IMAGE, helmProgram } from './controllers/bundled-chart.ts'
 import { startControllers } from './controllers/controllers.ts'
 import type { Heartbeats, NodeLifecycleOptions } from './controllers/node-lifecycle.ts'
 import { createFaults, type Faults } from './faults.ts'
@@ -153,6 +154,7 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
     ...(options.heartbeatMs === undefined ? {} : { heartbeatMs: options.heartbeatMs }),
     ...(options.statusEveryMs === undefined ? {} : { statusEveryMs: options.statusEveryMs }),
   })
+  programs.set(HELM_IMAGE, helmProgram(fleet.releases))
   const machines = new Map<string, Machine>()
   const own = (user: string) => createClient(server.as(user), clock, random, life.signal)
   const outside = options.outside ?? noOutsideAccess

@@ -73,6 +73,11 @@ export async function standardCluster(
   ]
   const objects = [
     ...['system-upgrade', 'cattle-system'].flatMap(namespaceObjects),
+    ...[...new Set(options.workloads?.flatMap(({ namespace }) => namespace ?? []))].map((name) => ({
+      apiVersion: 'v1',
+      kind: 'Namespace',
+      metadata: { name },
+    })),
     ...(options.workloads ?? []).flatMap(workloadObjects),
   ]
   const workloads = options.workloads ?? []

@@ -1,6 +1,6 @@
 /** Watches the rollout until it has ended, or cannot continue without manual action. */
 import { plansPath } from '../api/names.ts'
-import type { Plan } from '../api/plan.ts'
+import type { ComponentHealth, Plan } from '../api/plan.ts'
 import type { BlockerReason } from '../api/reasons.ts'
 import { compareToTarget } from '../api/version.ts'
 import { linkedController } from '../base/abort.ts'
@@ -14,6 +14,7 @@ import { hasCompleteCondition } from '../rollout/reconcile/rollout.ts'
 import { type ClusterFollower, type FollowOptions, follow } from '../view/follow.ts'
 import { outcomeOf } from '../view/outcome.ts'
 import type { View } from '../view/view.ts'
+import { aftermathOf } from './aftermath.ts'
 import { readNodes, storedPlan } from './inventory.ts'
 import { isWithdrawnIn, postponedIn } from './postponed.ts'
 import { hasTarget, isBehind, type Target, targetText } from './target.ts'
@@ -31,6 +32,8 @@ export interface Ending {
     | 'Interrupted'
   /** A sentence without a final period. */
   readonly message: string
+  /** With `Upgraded`: what is worse than before. */
+  readonly unhealthy?: readonly ComponentHealth[]
 }
 
 export interface WatchOptions extends FollowOptions {
@@ -69,10 +72,13 @@ export async function watchUpgrade(
       () => end.abort(),
       () => undefined,
     )
+  let latest: Ending | undefined
   try {
-    return await poll(process, options, end.signal)
+    return await poll(process, options, (ending) => (latest = ending), end.signal)
   } catch (error) {
     if (signal.aborted) return { outcome: 'Interrupted', message: 'Stopped watching' }
+    // The time limit is for the nodes. It only shortens the wait for the cluster to settle.
+    if (end.signal.aborted && latest?.outcome === 'Upgraded') return latest
     if (end.signal.aborted) return { outcome: 'TimedOut', message: 'Timed out while watching' }
     throw error
   } finally {
@@ -81,7 +87,12 @@ export async function watchUpgrade(
   }
 }
 
-async function poll(process: Process, options: WatchOptions, signal: AbortSignal): Promise<Ending> {
+async function poll(
+  process: Process,
+  options: WatchOptions,
+  onVerdict: (ending: Ending | undefined) => void,
+  signal: AbortSignal,
+): Promise<Ending> {
   const { clock } = process
   const { target, settings, plans: names, onProgress } = options
   const client = createClient(process, { signal })
@@ -90,6 +101,7 @@ async function poll(process: Process, options: WatchOptions, signal: AbortSignal
   let pending: { readonly verdict: Verdict; readonly since: number } | undefined
   // The controller may not know yet that a release that was withdrawn earlier is back.
   let wasOffered = false
+  let ofNodes: Verdict | undefined
   const look = async (): Promise<Verdict | undefined> => {
     const plans = await readPlans(client, settings, names)
     const edited = editedPlan(plans, names, target)
@@ -106,10 +118,15 @@ async function poll(process: Process, options: WatchOptions, signal: AbortSignal
     // Started only now, so that the status of the previous version is never shown.
     follower ??= await startFollowing(process, options, signal)
     const view = follower.view()
-    onProgress(view, [])
-    return [...plans.map(isDone), ...view.plans.map(({ complete }) => complete)].every(Boolean)
-      ? verifyNodes(client, target, plans)
-      : troubleOf(plans, view)
+    const isComplete = plans.every(isDone) && view.plans.every(({ complete }) => complete)
+    ofNodes = isComplete ? (ofNodes ?? (await verifyNodes(client, target))) : undefined
+    if (ofNodes?.outcome !== 'Upgraded') {
+      onProgress(view, [])
+      return ofNodes ?? troubleOf(plans, view)
+    }
+    const { notes, sentences, ...aftermath } = aftermathOf(plans)
+    onProgress(view, notes)
+    return { ...ofNodes, ...aftermath, message: [ofNodes.message, ...sentences].join('. ') }
   }
   for (; ; await clock.sleep(POLL_MS, signal)) {
     let verdict: Verdict | undefined
@@ -126,16 +143,20 @@ async function poll(process: Process, options: WatchOptions, signal: AbortSignal
         )
       onProgress(follower?.view(), [outageNote(error, follower)])
     }
+    onVerdict(verdict)
     if (verdict === undefined) {
       pending = undefined
       continue
     }
-    const { outcome, message, afterMs } = verdict
-    if (pending?.verdict.outcome !== outcome || pending.verdict.afterMs !== afterMs)
+    if (pending === undefined || !continues(pending.verdict, verdict))
       pending = { verdict, since: clock.mono() }
-    if (clock.mono() - pending.since >= afterMs) return { outcome, message }
+    if (clock.mono() - pending.since >= verdict.afterMs) return verdict
   }
 }
+
+/** All waits after an upgrade count from its last node. */
+const continues = (earlier: Verdict, { outcome, afterMs }: Verdict): boolean =>
+  earlier.outcome === outcome && (outcome === 'Upgraded' || earlier.afterMs === afterMs)
 
 /** A restart causes a series of different errors, none of which is news. */
 function outageNote(error: unknown, follower: ClusterFollower | undefined): string {
@@ -241,11 +262,7 @@ function waitForController(
 }
 
 /** Complete Plans say nothing about the nodes that they do not select. */
-async function verifyNodes(
-  client: Client,
-  target: Target,
-  plans: readonly Plan[],
-): Promise<Verdict> {
+async function verifyNodes(client: Client, target: Target): Promise<Verdict> {
   const nodes = await readNodes(client)
   const behind = nodes.filter((node) => isBehind(node, target))
   const namesOf = (windows: boolean): string =>
@@ -262,21 +279,9 @@ async function verifyNodes(
   const newer = ahead.length === 0 ? '' : `. These nodes run a newer version: ${upToFive(ahead)}`
   return {
     outcome: 'Upgraded',
-    message: `The cluster is upgraded to ${text}${windows}${newer}${aftermath(plans)}`,
+    message: `The cluster is upgraded to ${text}${windows}${newer}`,
     afterMs: 0,
   }
-}
-
-/** A soak may take days, so the command reports it instead of waiting for it. */
-function aftermath(plans: readonly Plan[]): string {
-  const degraded = plans.find(({ status }) => status.health?.state === 'Degraded')?.status.health
-  if (degraded !== undefined) return `. Warning: the cluster is degraded: ${degraded.message}`
-  const [soak] = plans.flatMap(({ metadata, status }) =>
-    status.conditions
-      .filter(({ type, status: is }) => type === 'Ready' && is === 'False')
-      .map(({ message }) => `. Plan ${metadata.name} is not Ready yet: ${message}`),
-  )
-  return soak ?? ''
 }
 
 /** Waits that an operator is expected to end. A node may stay on hold for weeks. */

@@ -159,12 +159,12 @@ function problemsFirst(problems: readonly Notice[], notices: readonly Notice[]):
 
 /**
  * A degraded cluster comes first, unless an outage or a failure may be its cause. A withdrawn
- * release comes before the summary of a finished rollout.
+ * release or a cluster that is settling comes before the summary of a finished rollout.
  */
 function withOutlook(say: View['say'], outlook: readonly Notice[], finished: boolean): View['say'] {
   const [first] = say
   const leads = ({ topic }: Notice): boolean =>
-    topic === 'Degraded' || (topic === 'RunsWithdrawn' && finished)
+    topic === 'Degraded' || (finished && (topic === 'RunsWithdrawn' || topic === 'Settling'))
   // The notice of this blocker has the same message, and says what to do.
   const isStopped = say.some(({ reason }) => reason === 'ClusterDegraded')
   const shown = outlook.filter(({ topic }) => !isStopped || topic !== 'Degraded')

@@ -36,6 +36,7 @@ const SITUATIONS: Readonly<Record<Situation, Headline>> = {
 
 const TOPICS: Readonly<Record<Topic, Headline>> = {
   Degraded: { words: 'Cluster degraded', sign: '!', style: 'red' },
+  Settling: { words: 'Cluster settling', sign: '…', style: 'yellow' },
   HealthUnknown: { words: 'Health unknown', sign: '·', style: undefined },
   RunsWithdrawn: { words: 'Release withdrawn', sign: '!', style: 'yellow' },
   RunsBlocked: { words: 'Release blocked', sign: '!', style: 'yellow' },

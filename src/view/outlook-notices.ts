@@ -1,5 +1,7 @@
 /** Turns the outlooks of Plans into notices. Plans that say the same share one. */
+import type { ComponentHealth } from '../api/plan.ts'
 import { groupedBy } from '../base/cached.ts'
+import { summaryOf } from '../rollout/health/cluster-health.ts'
 import { hasCompleteCondition } from '../rollout/reconcile/rollout.ts'
 import { type ReadPlan, withPlus } from './node-rows.ts'
 import { capitalize } from './notices.ts'
@@ -22,6 +24,7 @@ const ORDER: readonly Topic[] = [
   'RunsWithdrawn',
   'RunsBlocked',
   'ChannelSilent',
+  'Settling',
   'HealthUnknown',
   'NotStarting',
   'Skipped',
@@ -57,7 +60,7 @@ export function outlookNotices(
         ...notice,
         plans: names,
         text:
-          isOfAll || notice.topic === 'Degraded'
+          isOfAll || notice.topic === 'Degraded' || notice.topic === 'Settling'
             ? capitalize(notice.text)
             : `${subject}: ${notice.text}`,
         ...(starts === true && command !== undefined ? { run: [['Start it now', start]] } : {}),
@@ -82,8 +85,10 @@ function aboutHealth(
     const text = `the cluster is degraded with ${release}`
     found.push({ topic: 'Degraded', key: message, release, since, text, ...details(message) })
   }
-  if (state === 'Unknown') {
-    const text = "the cluster's health cannot be checked"
+  const settling = health?.components?.filter((component) => component.state === 'Settling') ?? []
+  found.push(...aboutSettling(settling))
+  if (state === 'Unknown' || (state === 'Healthy' && message !== '' && settling.length === 0)) {
+    const text = `the cluster's health ${state === 'Unknown' ? 'cannot be' : 'is only partly'} checked`
     found.push({ topic: 'HealthUnknown', key: message, since, text, ...details(message) })
   }
   const ready = status.conditions.find(({ type }) => type === 'Ready')
@@ -92,8 +97,11 @@ function aboutHealth(
     found.push({ topic: 'RunsBlocked', release, text: ready.message ?? release, more })
   }
   if (qualifiesAt !== undefined) {
-    const text = `${release} is soaking until ${qualifiesAt}`
-    const more = 'It is qualified then if the cluster stays healthy.'
+    const text = `${release} is soaking until ${qualifiesAt}${settling.length > 0 ? ' or later' : ''}`
+    const more =
+      settling.length > 0
+        ? 'It is not qualified before the cluster has settled.'
+        : 'It is qualified then if the cluster stays healthy.'
     found.push({ topic: 'Soaking', key: release, at: qualifiesAt, release, text, more })
   }
   if (lastQualified !== undefined) {
@@ -102,6 +110,17 @@ function aboutHealth(
     found.push({ topic: 'Qualified', key: version, at, release: version, text })
   }
   return found
+}
+
+/** Pods that wait for a node in progress are part of every upgrade. */
+function aboutSettling(components: readonly ComponentHealth[]): Statement[] {
+  const shown = components.filter(({ reason }) => reason !== 'NodeInProgress')
+  if (shown.length === 0) return []
+  const [deadline] = shown
+    .flatMap((component) => (component.reason === 'Unavailable' && component.deadline) || [])
+    .toSorted()
+  const consequence = deadline && `if that lasts until ${deadline}, the cluster is degraded`
+  return [{ topic: 'Settling', key: '', text: summaryOf(shown), ...details(consequence) }]
 }
 
 function aboutChannel(

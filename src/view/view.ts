@@ -68,6 +68,7 @@ export type Situation =
 /** What a notice is about, if that is neither a blocker nor a situation. docs/cli.md describes each. */
 export type Topic =
   | 'Degraded'
+  | 'Settling'
   | 'HealthUnknown'
   | 'RunsWithdrawn'
   | 'RunsBlocked'

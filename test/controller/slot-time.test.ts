@@ -18,7 +18,7 @@ test.each([
     const { sandbox } = world
     const statuses = (resource: string) =>
       sandbox.server
-        .peekAll(resource)
+        .peekAll(resource, 'system-upgrade')
         .map(
           ({ status }) => status as { phase?: string; conditions?: { type: string }[] } | undefined,
         )

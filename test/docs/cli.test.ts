@@ -79,7 +79,13 @@ const outlook = {
   upcoming: [{ version: '', firstSeen: '', startsAt: '', reason: '', message: '' }],
   withdrawn: [{ version: '', withdrawnAt: '', current: true }],
   silentSince: '',
-  health: { state: '', since: '', message: '', qualifiesAt: '' },
+  health: {
+    state: '',
+    since: '',
+    message: '',
+    qualifiesAt: '',
+    components: [{ name: '', state: '', reason: '', message: '', deadline: '' }],
+  },
   lastQualified: { version: '', from: '', healthySince: '', qualifiedAt: '', revoked: '' },
 } as const
 

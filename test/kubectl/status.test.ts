@@ -50,6 +50,12 @@ test('it says how far the rollout is, and when no controller runs', async () => 
   expect(log.output()).toMatch(
     / server-plan\/server-1: Upgrading\n.* server-plan\/server-1: Done after \d+ s, 1 of 2 nodes done\n/s,
   )
+  await until(
+    'the cluster has settled',
+    async () => !(await status()).includes('Cluster settling'),
+    log,
+    90_000,
+  )
   expect(await status()).toMatch(
     /✓ Done +Done at \d\d:\d\d, after .*\n {2}All 2 nodes run v1\.33\.4\+rke2r1\n$/,
   )

@@ -112,16 +112,6 @@
   kind: gap
   reason: No test has a record of a drain timeout on a node that the Plan has claimed again.
 
-- file: src/rollout/guards/findings.ts
-  name: "addOnFindings: always true: available > 0"
-  kind: gap
-  reason: No test checks that a node which left later does not explain an add-on with no available replica.
-
-- file: src/rollout/guards/findings.ts
-  name: "addOnFindings: bound moved: available > 0"
-  kind: gap
-  reason: No test checks that a node which left later does not explain an add-on with no available replica.
-
 - file: src/rollout/guards/gates.ts
   name: "checkGate: bound moved: age > pollMs + LATE_MS"
   kind: gap
@@ -136,16 +126,6 @@
   name: "unmetPlanEndGates: negated: gate.timeoutMs !== undefined"
   kind: gap
   reason: No test evaluates a PlanEnd gate with onTimeout Continue.
-
-- file: src/rollout/guards/health.ts
-  name: "followsOthers: always true: rollout.state.health?.target !== targetOf(rollout)"
-  kind: gap
-  reason: No test checks that a Plan with its own health record for the target stops following others.
-
-- file: src/rollout/guards/health.ts
-  name: "pollOf: never true: isSoaking || health.state === 'Degraded'"
-  kind: gap
-  reason: No test checks how often add-ons are read during a soak or in a degraded cluster.
 
 - file: src/rollout/guards/node-eligibility.ts
   name: "requireJobNameFree: always true: job !== undefined"
@@ -402,16 +382,6 @@
   kind: gap
   reason: No test has a stored silence that is still too short to announce.
 
-- file: src/rollout/status/baseline.ts
-  name: "takeBaseline: never true: known.some(({ problems }) => problems?.includes(id))"
-  kind: gap
-  reason: No test depends on a known problem alone to keep an add-on out of a new baseline.
-
-- file: src/rollout/status/baseline.ts
-  name: "takeBaseline: never true: ongoing.some(({ late }) => late)"
-  kind: gap
-  reason: No test takes a baseline with faults while another rollout has a late one.
-
 - file: src/rollout/status/conditions.ts
   name: "planStatus: never true: health === undefined"
   kind: gap
@@ -437,36 +407,6 @@
   kind: gap
   reason: No test checks that durations are stored for a Plan whose only window is `spec.window`.
 
-- file: src/rollout/status/health.ts
-  name: "assessHealth: bound moved: now - activeAt >= ACTIVE_MS"
-  kind: gap
-  reason: No test checks `activeAt` exactly at its refresh interval.
-
-- file: src/rollout/status/health.ts
-  name: "assessHealth: never true: look.addOns.is === 'refused' && !current.refused"
-  kind: gap
-  reason: No test is refused the list of add-ons, so none sees the warning.
-
-- file: src/rollout/status/health.ts
-  name: "assessHealth: always true: !current.refused"
-  kind: gap
-  reason: No test is refused the list of add-ons, so none checks that it warns only once.
-
-- file: src/rollout/status/health.ts
-  name: "judge: always true: episodes === 0"
-  kind: gap
-  reason: No test checks that another problem during a counted episode starts no new episode.
-
-- file: src/rollout/status/health.ts
-  name: "judge: never true: message === undefined && !isRead && before.state !== 'Degraded'"
-  kind: gap
-  reason: No test checks that the health state stays as it is while the add-ons are unread.
-
-- file: src/rollout/status/health.ts
-  name: "judge: always true: !isRead (2)"
-  kind: gap
-  reason: No test checks the change from Unknown to Healthy once the add-ons are read.
-
 - file: src/rollout/status/notifications.ts
   name: "notificationsOf: always true: selected > 0"
   kind: gap
@@ -481,26 +421,6 @@
   name: "warnOnce: never true: spec.drain.engine === undefined"
   kind: gap
   reason: No test checks that a policy without `drain.engine` gets no DeprecatedField warning.
-
-- file: src/rollout/status/soak.ts
-  name: "advanceSoak: bound moved: now - checkedAt >= recordingMs(soakMs)"
-  kind: gap
-  reason: No test checks `checkedAt` exactly at the recording interval.
-
-- file: src/rollout/status/soak.ts
-  name: "beginSoak: never true: from !== undefined"
-  kind: gap
-  reason: No test checks that an upgraded node which is down when the soak begins is not excused.
-
-- file: src/rollout/status/soak.ts
-  name: "beginSoak: always true: isWell"
-  kind: gap
-  reason: No test begins a soak in an unhealthy cluster.
-
-- file: src/rollout/status/soak.ts
-  name: "beginSoak: never true: offline.length === 0"
-  kind: gap
-  reason: No test checks that a soak stores no empty `offline` list.
 
 - file: src/rollout/status/upcoming.ts
   name: "upcomingOf: never true: !(channel.lacksRules || hasReleaseRules(rules.release))"

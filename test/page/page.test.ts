@@ -155,6 +155,7 @@ test.each(SITUATIONS)(
 
 const TOPICS = Object.keys({
   Degraded: 0,
+  Settling: 0,
   HealthUnknown: 0,
   RunsWithdrawn: 0,
   RunsBlocked: 0,

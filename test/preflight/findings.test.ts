@@ -406,6 +406,34 @@ test('charts, and workloads in kube-system', async () => {
   ])
 })
 
+test("Calico, static pods and the controller's verdict count, but no application", async () => {
+  const broken = (namespace: string) => ({
+    metadata: { name: 'x', namespace },
+    spec: { replicas: 1 },
+  })
+  const proxy = {
+    metadata: { name: 'kube-proxy-a1', labels: { component: 'kube-proxy' } },
+    spec: { nodeName: 'a1', containers: [] },
+  }
+  const plan = {
+    metadata: { name: 'p', namespace: 'system-upgrade', uid: 'p' },
+    spec: { version: OLD, upgrade: { image: 'rancher/k3s-upgrade' } },
+    status: { health: { state: 'Degraded', since: hoursAgo(1), message: 'DNS is gone' } },
+  }
+  const result = await checkWith({
+    '/deployments': ['calico-system', 'storage', 'shop'].map(broken),
+    '/rolloutpolicies': [policy({ health: { namespaces: ['storage'] } })],
+    '/kube-system/pods': [proxy],
+    '/plans': [plan],
+  })
+  expect(found(result, 'workloads')).toEqual([
+    'warning ClusterDegraded',
+    'warning StaticPodDown Pod/kube-system/kube-proxy-a1',
+    'warning WorkloadUnavailable Deployment/calico-system/x',
+    'warning WorkloadUnavailable Deployment/storage/x',
+  ])
+})
+
 test('removed APIs are compared with the target by number', async () => {
   const sample = (resource: string, release: string, subresource = '') =>
     `apiserver_requested_deprecated_apis{group="x.k8s.io",removed_release="${release}",resource="${resource}",subresource="${subresource}",version="v1beta1"} 1\n`

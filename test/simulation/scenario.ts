@@ -113,7 +113,10 @@ export type Action =
       readonly happenings: readonly Happening[]
     }
   // charts and workloads in kube-system
-  | { readonly do: 'breakAddOn' | 'repairAddOn'; readonly addOn: 'Deployment' | 'Job' }
+  | {
+      readonly do: 'breakAddOn' | 'repairAddOn'
+      readonly addOn: 'Deployment' | 'Job' | 'Calico' | 'Removal' | 'Agent' | 'Application'
+    }
   // what policies look at
   | { readonly do: 'gateRed'; readonly object: string; readonly undoAfterMs: number }
   | { readonly do: 'turnGate'; readonly object: string; readonly state: 'red' | 'green' }

@@ -217,17 +217,26 @@ spec:
                   properties:
                     onDegraded:
                       type: string
-                      description: 'What to do if a chart or workload in kube-system breaks during a Kubernetes upgrade. Report: report it and continue. Stop: also start no more nodes until it recovers or you run "kubectl drover retry". Defaults to Report.'
+                      description: 'What to do if a node, static pod, bundled chart or workload breaks during a Kubernetes upgrade. Report: report it and continue. Stop: also start no more nodes until it recovers or you run "kubectl drover retry". Defaults to Report.'
                       enum:
                         - Report
                         - Stop
                     ignore:
                       type: array
-                      description: Nodes, and objects in kube-system, that never make the cluster count as degraded, such as Deployment/metrics-server, Job/helm-install-traefik or Node/edge-1. At most 100 are allowed.
+                      description: Components that never make the cluster count as degraded, such as Deployment/metrics-server, DaemonSet/calico-system/csi-node-driver, Job/helm-install-traefik or Node/edge-*. An asterisk matches any text. At most 100 are allowed.
                       items:
                         type: string
-                        pattern: ^(Deployment|DaemonSet|StatefulSet|Job|Node)\/[a-z0-9][-.a-z0-9]*$
+                        pattern: ^((Deployment|DaemonSet|StatefulSet)(\/[a-z0-9*][-a-z0-9*]*)?|Job|Node|Pod)\/[a-z0-9*][-.a-z0-9*]*$
                         maxLength: 265
+                      x-kubernetes-list-type: atomic
+                      maxItems: 100
+                    namespaces:
+                      type: array
+                      description: Further namespaces whose Deployments, DaemonSets and StatefulSets count for the cluster's health. At most 100 are allowed.
+                      items:
+                        type: string
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                        maxLength: 63
                       x-kubernetes-list-type: atomic
                       maxItems: 100
                   minProperties: 1

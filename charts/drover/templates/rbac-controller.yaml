@@ -31,6 +31,10 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list]
+  # The workloads that an upgrade may break. Some, such as Calico, are outside kube-system.
+  - apiGroups: [apps]
+    resources: [deployments, daemonsets, statefulsets]
+    verbs: [list]
   # Used only if a RolloutPolicy sets drain.volumeDetachTimeout.
   - apiGroups: [storage.k8s.io]
     resources: [volumeattachments]
@@ -193,10 +197,7 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [watch]
-  # The charts and workloads that an upgrade may break.
-  - apiGroups: [apps]
-    resources: [deployments, daemonsets, statefulsets]
-    verbs: [list]
+  # The charts that an upgrade may break.
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list]

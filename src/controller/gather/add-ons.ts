@@ -1,46 +1,114 @@
 /**
- * Lists the add-ons of a cluster: the workloads in kube-system, and the Jobs that install the
- * charts there. A Job is in the namespace of its HelmChart, and RKE2 and K3s put theirs into
- * kube-system. Source: k3s-io/helm-controller, pkg/controllers/chart/chart.go.
+ * Reads the add-ons of a cluster: its workloads, and the Jobs that install the bundled charts. A
+ * Job is in the namespace of its HelmChart, and RKE2 and K3s put theirs into kube-system. Source:
+ * k3s-io/helm-controller, pkg/controllers/chart/chart.go.
  */
-import type { DaemonSet, Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import type { PodTemplateSpec } from 'kubernetes-types/core/v1.d.ts'
-import { plural } from '../../base/text.ts'
-import type { Client } from '../../kube/client/client.ts'
+import type { Client, ListOptions, Page } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
+import { isInScope } from '../../rollout/health/add-on-faults.ts'
+import type { AddOnFault, AddOnKind, AddOnReport, Unread } from '../../rollout/reconcile/add-ons.ts'
 import type { JobView } from '../../rollout/reconcile/cluster-state.ts'
-import type { AddOnFault } from '../../rollout/reconcile/questions.ts'
 import { jobView } from '../watch/views.ts'
+import { isBundledChart, serviceOf } from './bundled.ts'
 import { isRefusal, type Reader, type Sources } from './reader.ts'
+import {
+  ADD_ON_NAMESPACE,
+  listWorkloads,
+  type Workload,
+  WORKLOAD_KINDS,
+  workloadFault,
+} from './workloads.ts'
 
-export const ADD_ON_NAMESPACE = 'kube-system'
+const INSTALL_PREFIX = 'helm-install-'
 
-export const WORKLOAD_KINDS = ['Deployment', 'DaemonSet', 'StatefulSet'] as const
-
-type WorkloadKind = (typeof WORKLOAD_KINDS)[number]
+/** A list of all namespaces that was refused or too large is tried only in every so many reads. */
+const READS_PER_RETRY = 10
 
 /** The label of helm-install and helm-delete Jobs. */
 const CHART_LABEL = 'helmcharts.helm.cattle.io/chart'
 
-export const addOnsReader = ({ client }: Sources): Reader<'addOns'> => ({
-  maxPauseMs: 30_000,
-  async read() {
-    const lists = await Promise.allSettled([
-      listChartJobs(client).then((jobs) => jobs.flatMap(jobFault)),
-      ...WORKLOAD_KINDS.map(async (kind) =>
-        (await listWorkloads(client, kind)).flatMap(workloadFault),
-      ),
-    ])
-    const faults: AddOnFault[] = []
-    // In a fixed order, so that the same refusal is reported each time.
-    for (const list of lists) {
-      if (list.status === 'fulfilled') faults.push(...list.value)
-      else if (isRefusal(list.reason)) return { refused: list.reason.serverMessage }
-      else throw list.reason
+export function addOnsReader({ client }: Sources): Reader<'addOns'> {
+  let known: readonly Unread[] = []
+  let reads = 0
+  return {
+    maxPauseMs: 30_000,
+    async read({ namespaces = [] }) {
+      if (reads++ % READS_PER_RETRY === 0) known = []
+      let requests = 0
+      const report = await reportAddOns(
+        counting(client, () => requests++),
+        namespaces,
+        known,
+      )
+      known = report.unread.filter(({ except }) => except.length > 0)
+      const [first, ...others] = report.unread.filter(({ except }) => except.length === 0)
+      const isAllRefused = first !== undefined && others.length === WORKLOAD_KINDS.length
+      return isAllRefused ? { refused: first.why } : { ...report, requests }
+    },
+  }
+}
+
+const counting = (client: Client, count: () => void): Client => ({
+  ...client,
+  get(path, options) {
+    count()
+    return client.get(path, options)
+  },
+  async *pages<T>(path: string, options?: ListOptions): AsyncGenerator<Page<T>> {
+    count()
+    for await (const page of client.pages<T>(path, options)) {
+      if (!page.first) count()
+      yield page
     }
-    return { faults }
   },
 })
+
+async function reportAddOns(
+  client: Client,
+  namespaces: readonly string[],
+  known: readonly Unread[],
+): Promise<AddOnReport & { readonly unread: readonly Unread[] }> {
+  const unread: Unread[] = []
+  function noteRefusal(kind: AddOnKind, error: unknown): never[] {
+    if (!isRefusal(error)) throw error
+    unread.push({ kind, cause: 'Refused', why: error.serverMessage, except: [] })
+    return []
+  }
+  const [jobs, ...lists] = await Promise.all([
+    listChartJobs(client).catch((error: unknown) => noteRefusal('Job', error)),
+    ...WORKLOAD_KINDS.map(async (kind) => {
+      try {
+        const obstacle = known.find((gap) => gap.kind === kind)
+        const list = await listWorkloads(client, kind, namespaces, obstacle)
+        if (list.unread !== undefined) unread.push(list.unread)
+        return list.workloads
+      } catch (error) {
+        return noteRefusal(kind, error)
+      }
+    }),
+  ])
+  const charts = jobs.filter(
+    ({ name }) =>
+      name.startsWith(INSTALL_PREFIX) && isBundledChart(name.slice(INSTALL_PREFIX.length)),
+  )
+  const workloads = lists.flat()
+  return {
+    faults: [...charts.flatMap(jobFault), ...workloads.flatMap(workloadFault)],
+    providers: workloads.flatMap(asProvider),
+    chartsCreatedAt:
+      charts.length === 0 ? undefined : Math.max(...charts.map((job) => job.createdAt)),
+    // In a fixed order, so that the same refusal is reported each time.
+    unread: unread.toSorted((a, b) => a.kind.localeCompare(b.kind, 'en')),
+  }
+}
+
+function asProvider(workload: Workload): NonNullable<AddOnReport['providers']> {
+  const service = serviceOf(workload.kind, workload.name)
+  if (service === undefined || workload.desired === 0) return []
+  // Elsewhere, a DNS server is a tenant's own, and nothing else would notice a broken replacement.
+  const isReplacement = service !== 'DNS' && workload.available > 0
+  return isInScope(workload, []) || isReplacement ? [{ ...workload, service }] : []
+}
 
 export const listChartJobs = (client: Client): Promise<JobView[]> =>
   listReduced(client, `/apis/batch/v1/namespaces/${ADD_ON_NAMESPACE}/jobs`, jobView, {
@@ -52,75 +120,9 @@ export const listChartJobs = (client: Client): Promise<JobView[]> =>
  * unfinished, not as failed.
  */
 function jobFault({ name, complete, failed, deleting }: JobView): AddOnFault[] {
-  if (complete || deleting || !name.startsWith('helm-install-')) return []
+  // A Job is deleted to be replaced.
+  if (complete && !deleting) return []
   const what = failed === undefined ? 'has not finished' : `has failed (${failed.reason})`
   const message = `Job ${ADD_ON_NAMESPACE}/${name} ${what}`
-  return [{ kind: 'Job', name, message, missing: 1, available: 0 }]
-}
-
-/** The fields of Deployments, StatefulSets and DaemonSets that count pods. */
-interface RawWorkload {
-  readonly metadata?: Deployment['metadata']
-  readonly spec?: {
-    readonly replicas?: number
-    readonly template?: PodTemplateSpec
-    readonly updateStrategy?: { readonly type?: string }
-  }
-  readonly status?: Partial<Deployment['status'] & DaemonSet['status']>
-}
-
-export interface Workload extends Pick<AddOnFault, 'nodeSelector' | 'tolerations'> {
-  readonly kind: WorkloadKind
-  readonly name: string
-  readonly desired: number
-  readonly available: number
-  /** How many pods have the newest revision; undefined unless a rolling update is unfinished. */
-  readonly updated: number | undefined
-  /** Pods that a rolling update has added to the desired ones. */
-  readonly surge: number
-}
-
-export const listWorkloads = (client: Client, kind: WorkloadKind): Promise<Workload[]> =>
-  listReduced(
-    client,
-    `/apis/apps/v1/namespaces/${ADD_ON_NAMESPACE}/${kind.toLowerCase()}s`,
-    (raw: RawWorkload) => workloadOf(kind, raw),
-  )
-
-function workloadOf(kind: WorkloadKind, raw: RawWorkload): Workload | undefined {
-  const { metadata, spec, status = {} } = raw
-  if (metadata?.deletionTimestamp !== undefined) return undefined
-  const desired = status.desiredNumberScheduled ?? spec?.replicas ?? 0
-  const available = status.numberAvailable ?? status.availableReplicas ?? 0
-  const updated = status.updatedNumberScheduled ?? status.updatedReplicas ?? 0
-  const pods = status.replicas ?? desired
-  const isRolling =
-    spec?.updateStrategy?.type !== 'OnDelete' && updated < Math.max(desired, pods) && desired > 0
-  // A DaemonSet counts only the oldest pod on each node, so its surge shows only in `updated`
-  // (kubernetes/pkg/controller/daemon, updateDaemonSetStatus).
-  const added = kind === 'DaemonSet' ? Number(available >= desired) : Math.max(0, pods - desired)
-  return {
-    kind,
-    name: metadata?.name ?? '',
-    desired,
-    available,
-    updated: isRolling ? updated : undefined,
-    surge: isRolling ? added : 0,
-    nodeSelector: spec?.template?.spec?.nodeSelector,
-    tolerations: spec?.template?.spec?.tolerations,
-  }
-}
-
-export const availabilityText = ({ kind, name, available, desired }: Workload): string =>
-  `${kind} ${ADD_ON_NAMESPACE}/${name} has ${available} of ${plural(desired, 'pod')} available`
-
-function workloadFault(workload: Workload): AddOnFault[] {
-  const { kind, name, desired, available, updated, surge, nodeSelector, tolerations } = workload
-  const missing = desired + surge - available
-  if (missing <= 0) return []
-  const message =
-    available < desired
-      ? availabilityText(workload)
-      : `${kind} ${ADD_ON_NAMESPACE}/${name} has new pods that do not become available`
-  return [{ kind, name, message, missing, available, updated, nodeSelector, tolerations }]
+  return [{ kind: 'Job', name, origin: 'Release', message, missing: 1, available: 0 }]
 }

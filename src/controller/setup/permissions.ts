@@ -1,4 +1,4 @@
-import { ADD_ON_NAMESPACE } from '../gather/add-ons.ts'
+import { ADD_ON_NAMESPACE, WORKLOAD_KINDS } from '../gather/workloads.ts'
 import { STATIC_PODS } from '../watch/static-pods.ts'
 
 /**
@@ -23,13 +23,6 @@ export type Verb = 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'd
 
 /** Where kubelets renew their Leases. */
 const NODE_LEASES = 'kube-node-lease'
-
-const ADD_ONS = [
-  ['apps', 'deployments'],
-  ['apps', 'daemonsets'],
-  ['apps', 'statefulsets'],
-  ['batch', 'jobs'],
-] as const
 
 /**
  * The permissions that the controller needs in every cluster, beyond those that every account has:
@@ -102,13 +95,19 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
         'needed to check that etcd and the API server are running again on upgraded RKE2 ' +
         'control-plane nodes',
     },
-    ...ADD_ONS.map(
-      ([group, resource]): Permission => ({
-        group,
-        resource,
+    {
+      group: 'batch',
+      resource: 'jobs',
+      verbs: ['list'],
+      namespace: ADD_ON_NAMESPACE,
+      why: 'needed to report charts that an upgrade breaks',
+    },
+    ...WORKLOAD_KINDS.map(
+      (kind): Permission => ({
+        group: 'apps',
+        resource: `${kind.toLowerCase()}s`,
         verbs: ['list'],
-        namespace: ADD_ON_NAMESPACE,
-        why: 'needed to report charts and workloads that an upgrade breaks',
+        why: 'needed to report workloads that an upgrade breaks',
       }),
     ),
     { group: '', resource: 'pods/eviction', verbs: ['create'], why: 'needed to drain nodes' },

@@ -41,7 +41,7 @@ import {
   requireValid,
 } from './plan-eligibility.ts'
 import { requireNoFailedGate } from './gates.ts'
-import { requireBaselineForSoak, requireClusterHealthy } from './health.ts'
+import { requireClusterHealthy } from './health.ts'
 import {
   requireEtcdQuorum,
   requireOneServerAtATime,
@@ -83,7 +83,6 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireEnoughWindowLeft,
   requireNextStepReady,
   requireEarlierPlansDone,
-  requireBaselineForSoak,
   requireClusterHealthy,
   requireNoFailedGate,
   requireNoForeignJob,

@@ -258,7 +258,7 @@ export function unmetPlanEndGates(
   graceMs: number | undefined,
   pollMs: number,
   reconcile: Reconcile,
-): readonly (FailedGate & { readonly isOverdue: boolean })[] {
+): readonly (FailedGate & { readonly isOverdue: boolean; readonly timeoutMs: number })[] {
   const about = graceMs === undefined ? 'untimed' : ''
   return rules.gates.flatMap((gate) => {
     if (!gate.at.includes('PlanEnd')) return []
@@ -271,7 +271,7 @@ export function unmetPlanEndGates(
       reconcile,
     )
     return found
-      ? [{ name: gate.name, message: found.message, isOverdue: !('reason' in found) }]
+      ? [{ name: gate.name, message: found.message, isOverdue: !('reason' in found), timeoutMs }]
       : []
   })
 }

@@ -1,170 +1,130 @@
-/**
- * When a Plan looks at the cluster's health and what it sees, and the guards that depend on it.
- * `status/health.ts` draws the conclusions and persists them.
- */
-import type { HealthState } from '../../api/memory.ts'
-import { ANNOTATION_RETRY } from '../../api/names.ts'
-import { blocker } from '../../api/reasons.ts'
-import type { AddOnFault } from '../reconcile/questions.ts'
+/** The cluster's health as each Plan sees it, and the guards that depend on it. */
+import { type Blocker, blocker } from '../../api/reasons.ts'
+import { parseCore, runsExactly } from '../../api/version.ts'
+import { nodesAway } from '../health/add-on-faults.ts'
+import { apiServerVersions } from '../health/charts.ts'
+import { concerns, evaluateHealth, type HealthResult, summaryOf } from '../health/cluster-health.ts'
+import type { Fault } from '../health/evidence.ts'
+import { isAddOn, isChart, isGate, NEW_CHARTS } from '../health/ids.ts'
+import { NODE_GRACE_MS } from '../health/node-faults.ts'
+import { isPending } from '../health/read-add-ons.ts'
+import type { Component } from '../health/states.ts'
+import type { Watcher } from '../health/watch.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import { isServer, isTrustedApiServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, targetOf } from '../reconcile/rollout.ts'
-import { stampNow } from '../reconcile/stamps.ts'
-import { addOnFindings, type Finding, isAddOn, isIgnored, soakFindings } from './findings.ts'
+import { type Rollout, targetOf, unfinishedOf, wouldInstall } from '../reconcile/rollout.ts'
+import { unmetPlanEndGates } from './gates.ts'
 import type { PlanGuard } from './guard.ts'
-import { wouldInstall } from './release.ts'
 
-/** How long a Plan without a soak keeps looking after `activeAt`. */
-const AFTERMATH_MS = 28 * 60_000
-
-/** The same while the cluster is degraded, so that its recovery is noticed. */
-const DEGRADED_AFTERMATH_MS = 24 * 3_600_000
-
-export const POLL_MS = { rollout: 30_000, soak: 120_000, idle: 600_000 } as const
-
-/** A result is outdated when the next one is this late. */
-const LATE_MS = 60_000
-
-export const retryOf = ({ plan }: Rollout): string =>
-  plan.metadata.annotations[ANNOTATION_RETRY] ?? ''
-
-/** When a Plan without a soak stops looking, as a stamp. */
-export const watchEnd = ({ activeAt, state }: HealthState): number =>
-  activeAt + (state === 'Degraded' ? DEGRADED_AFTERMATH_MS : AFTERMATH_MS)
-
-const stops = (rollout: Rollout): boolean =>
-  rollout.rules.health.onDegraded === 'Stop' && rollout.kubernetesUpgrade && wouldInstall(rollout)
-
-export function isWatching(rollout: Rollout, reconcile: Reconcile): boolean {
-  const { health } = rollout.state
-  return (
-    health !== undefined &&
-    (rollout.rules.release.soakMs !== undefined ||
-      stampNow(reconcile) < watchEnd(health) ||
-      // The next node may start days later, and must not start unchecked.
-      ((health.state === 'Degraded' || health.target === targetOf(rollout)) && stops(rollout)))
+export const clusterHealth = (reconcile: Reconcile): HealthResult =>
+  reconcile.once('cluster health', () =>
+    evaluateHealth(reconcile, (watcher, pollMs) => gateFaults(watcher, pollMs, reconcile)),
   )
-}
 
-/** The Plans that share one view of the add-ons, including this one. */
-export const upgradesOf = (rollout: Rollout, { rollouts }: Reconcile): readonly Rollout[] =>
-  rollout.kubernetesUpgrade
-    ? [...rollouts.values()].filter(({ kubernetesUpgrade }) => kubernetesUpgrade)
-    : [rollout]
-
-/** A Plan that stops has to know what the Plans before it have done to the cluster. */
-export const followsOthers = (rollout: Rollout, reconcile: Reconcile): boolean =>
-  rollout.rules.health.onDegraded === 'Stop' &&
-  rollout.state.health?.target !== targetOf(rollout) &&
-  upgradesOf(rollout, reconcile).some(({ state }) => state.health?.target === targetOf(rollout)) &&
-  stops(rollout)
-
-export type AddOns =
-  | { readonly is: 'read'; readonly at: number; readonly faults: readonly AddOnFault[] }
-  | { readonly is: 'refused'; readonly why: string }
-  | { readonly is: 'failed' | 'awaited' }
-
-/** Only an upgrade of Kubernetes changes the add-ons, so other Plans see no faults. */
-export function readAddOns(rollout: Rollout, pollMs: number, reconcile: Reconcile): AddOns {
-  const { mono } = reconcile.now
-  if (!rollout.kubernetesUpgrade) return { is: 'read', at: mono, faults: [] }
-  const last = reconcile.answer('addOns', '')
-  const maxAgeMs = last?.ok === true && 'refused' in last.value ? POLL_MS.idle : pollMs
-  const seen = reconcile.ask('addOns', '', maxAgeMs)
-  if (seen?.ok === false) return { is: 'failed' }
-  if (seen === undefined || mono - seen.at > maxAgeMs + LATE_MS) return { is: 'awaited' }
-  return 'refused' in seen.value
-    ? { is: 'refused', why: seen.value.refused }
-    : { is: 'read', at: seen.at, ...seen.value }
-}
-
-/** How long reads may fail before the health is unknown. An API server restarts in less. */
-const UNREADABLE_MS = 300_000
-
-/** Call it for as long as the add-ons are not read. */
-export const isUnreadable = ({ key }: Rollout, { timers }: Reconcile): boolean =>
-  timers.elapsed('addOnsUnreadable', key, UNREADABLE_MS)
-
-export interface Look {
-  readonly addOns: AddOns
-  readonly findings: readonly Finding[]
-}
-
-/** What a Plan that is watching sees now. */
-export const lookAt = (rollout: Rollout, health: HealthState, reconcile: Reconcile): Look =>
-  reconcile.once(`look ${rollout.key}`, () => {
-    const { soak } = rollout.state
-    const pollMs = pollOf(rollout, health, reconcile)
-    const addOns = readAddOns(rollout, pollMs, reconcile)
-    // During the rollout of the next version, they can only keep an earlier alarm from ending.
-    const ofSoak = (
-      soak ? soakFindings(rollout, soak.offline ?? [], pollMs, reconcile) : []
-    ).filter(({ id }) => soak?.version === health.target || health.problems?.includes(id))
-    const findings = [
-      ...(addOns.is === 'read' && health.baseline !== undefined
-        ? addOnFindings(rollout, addOns.faults, health.baseline, addOns.at, reconcile)
-        : []),
-      ...ofSoak,
-    ]
-    if (findings.some(({ standing }) => standing === 'Recent'))
-      reconcile.timers.since('suspicious', rollout.key)
-    return { addOns, findings }
+/** Without the components that the Plan's policy ignores, or that it cannot affect. */
+export const healthFor = (rollout: Rollout, reconcile: Reconcile): HealthResult =>
+  reconcile.once(`health of ${rollout.key}`, () => {
+    const { components, addOns, record } = clusterHealth(reconcile)
+    return {
+      components: components.filter(({ id }) => concerns(id, rollout, reconcile)),
+      addOns: rollout.kubernetesUpgrade ? addOns : { is: 'NotNeeded' },
+      record,
+    }
   })
 
-function pollOf({ key, state }: Rollout, health: HealthState, reconcile: Reconcile): number {
-  // One unlucky result must not count as a lasting fault.
-  const isSuspicious = reconcile.timers.peek('suspicious', key) !== undefined
-  if (isSuspicious || stampNow(reconcile) < health.activeAt + AFTERMATH_MS) return POLL_MS.rollout
-  const isSoaking = state.soak !== undefined && state.soak.qualifiedAt === undefined
-  return isSoaking || health.state === 'Degraded' ? POLL_MS.soak : POLL_MS.idle
-}
-
-const isStopping = (id: string, health: HealthState, rollout: Rollout): boolean =>
-  isAddOn(id) && health.excused?.includes(id) !== true && !isIgnored(id, rollout)
-
-function isStoppedByHealth(rollout: Rollout): boolean {
-  const { health } = rollout.state
-  return (
-    health?.state === 'Degraded' &&
-    health.target === targetOf(rollout) &&
-    health.problems?.some((id) => isStopping(id, health, rollout)) === true &&
-    stops(rollout)
+function gateFaults({ rollout, watch }: Watcher, pollMs: number, reconcile: Reconcile): Fault[] {
+  const { soak } = rollout.state
+  if (soak === undefined) return []
+  const isDisturbed = nodesAway(reconcile).length > 0
+  const gates = unmetPlanEndGates(
+    rollout,
+    isDisturbed ? undefined : NODE_GRACE_MS,
+    pollMs,
+    reconcile,
   )
+  const faults = gates.map(
+    ({ name, message, isOverdue, timeoutMs }): Fault => ({
+      id: `Gate/${name}`,
+      message,
+      graceMs: timeoutMs,
+      extent: 'Unfinished',
+      explanation: isDisturbed ? 'NodeInProgress' : undefined,
+      isOverdue,
+    }),
+  )
+  // During the rollout of the next version, a gate can only keep an earlier alarm from ending.
+  return faults.filter(({ id }) => soak.version === watch.target || watch.problems?.includes(id))
 }
 
-const AWAITING_ADD_ONS = 'waiting for the state of the workloads in kube-system'
-
-/**
- * Without a baseline from before the first node, an add-on that was already broken would keep the
- * version from qualifying. Under `Stop`, `requireClusterHealthy` waits for the same read.
- */
-export const requireBaselineForSoak: PlanGuard = (rollout, reconcile) => {
-  const { health } = rollout.state
-  if (rollout.rules.release.soakMs === undefined || health?.target !== targetOf(rollout))
-    return undefined
-  if (health.baseline !== undefined || health.refused) return undefined
-  if (!wouldInstall(rollout) || stops(rollout) || isUnreadable(rollout, reconcile)) return undefined
-  return blocker('ClusterSettling', AWAITING_ADD_ONS)
-}
+const AWAITING_ADD_ONS = 'waiting for the state of the charts and workloads'
 
 export const requireClusterHealthy: PlanGuard = (rollout, reconcile) => {
-  const { health } = rollout.state
-  if (rollout.rules.health.onDegraded !== 'Stop' || health?.target !== targetOf(rollout))
-    return undefined
-  if (isStoppedByHealth(rollout))
-    return blocker(
-      'ClusterDegraded',
-      `the rollout has stopped because the cluster is degraded: ${health.message}; it continues ` +
-        'when the cluster recovers, or when you set annotation drover.io/retry on the Plan',
-    )
-  if (!stops(rollout)) return undefined
-  // Otherwise many nodes would start before a fault has lasted long enough to count.
-  const { addOns, findings } = lookAt(rollout, health, reconcile)
-  if (addOns.is === 'awaited' || (addOns.is === 'failed' && !isUnreadable(rollout, reconcile)))
-    return blocker('ClusterSettling', AWAITING_ADD_ONS)
-  const recent = findings.find(
-    ({ id, standing }) => standing !== 'Explained' && isStopping(id, health, rollout),
-  )
+  const { rules, state, kubernetesUpgrade } = rollout
+  if (!kubernetesUpgrade || state.health?.target !== targetOf(rollout)) return undefined
+  const stops = rules.health.onDegraded === 'Stop'
+  const isNextStep = beginsMinorStep(rollout, reconcile)
+  // Without a baseline, an add-on that was already broken would keep the version from qualifying.
+  const needsBaseline =
+    rules.release.soakMs !== undefined &&
+    state.health.baseline === undefined &&
+    !state.health.refused
+  if (!(stops || isNextStep || needsBaseline) || !wouldInstall(rollout)) return undefined
+  const { components, addOns } = healthFor(rollout, reconcile)
+  const { excused = [] } = state.health
+  const holds = (component: Component): boolean => {
+    const { id } = component
+    if (component.state !== 'Down' && component.state !== 'Settling') return false
+    if (isGate(id) || excused.includes(id)) return false
+    // A node can be stuck for hours, so it does not excuse an outage or an unfinished update.
+    const isRoutine =
+      component.reason === 'NodeInProgress' && (!isAddOn(id) || component.extent === 'Partial')
+    if (!isChart(id)) return stops && !isRoutine
+    if (isNextStep) return component.reason !== 'WaitingForServers'
+    return stops && isAgentNext(rollout)
+  }
   return (
-    recent && blocker('ClusterSettling', `waiting for the cluster to settle: ${recent.message}`)
+    blockerOf(components.filter(holds)) ??
+    (isPending(addOns) ? blocker('ClusterSettling', AWAITING_ADD_ONS) : undefined)
   )
+}
+
+/** What is Settling holds too, or many nodes would start before a fault has lasted long enough. */
+function blockerOf(holding: readonly Component[]): Blocker | undefined {
+  if (holding.length === 0) return undefined
+  const hasNewCharts = holding.some(({ id }) => id === NEW_CHARTS)
+  // A new release may be repairing a chart, which needs no operator.
+  const down = holding
+    .filter((component) => component.state === 'Down')
+    .filter(({ id, reason }) => !isChart(id) || !(hasNewCharts || reason === 'Recovering'))
+  if (down.length === 0)
+    return blocker('ClusterSettling', `waiting for the cluster to settle: ${summaryOf(holding)}`)
+  return blocker(
+    'ClusterDegraded',
+    `the rollout has stopped because the cluster is degraded: ${summaryOf(down)}; it continues ` +
+      'when the cluster recovers, or when you set annotation drover.io/retry on the Plan',
+  )
+}
+
+const outdatedNodes = (rollout: Rollout): readonly NodeView[] =>
+  unfinishedOf(rollout).filter(
+    ({ kubeletVersion }) => !runsExactly(kubeletVersion, rollout.version),
+  )
+
+/** Charts never stop a server, because they may be waiting for it. */
+function isAgentNext(rollout: Rollout): boolean {
+  const nodes = outdatedNodes(rollout)
+  return (
+    !nodes.every(isServer) &&
+    !nodes.some((node) => isTrustedApiServer(node) && node.ready === 'True')
+  )
+}
+
+/** A chart may rely on that of the minor version before it, for example to keep its CRDs. */
+function beginsMinorStep(rollout: Rollout, reconcile: Reconcile): boolean {
+  if (!rollout.rules.stepThroughMinors) return false
+  const running = parseCore(apiServerVersions(reconcile).at(-1) ?? '')
+  const next = parseCore(rollout.version)
+  if (running === undefined || next === undefined || next.minor <= running.minor) return false
+  return unfinishedOf(rollout).some(isServer)
 }

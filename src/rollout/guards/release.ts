@@ -1,24 +1,17 @@
 /** Keeps a Plan from installing a release that is withdrawn, blocked, or not old enough. */
 import { blocker } from '../../api/reasons.ts'
 import { isBlocked } from '../../api/release.ts'
-import { runsExactly, toReleaseForm } from '../../api/version.ts'
+import { toReleaseForm } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { startedVersion } from '../plans/peers.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { findRelease, isWithdrawn, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { findRelease, isWithdrawn, type Rollout, wouldInstall } from '../reconcile/rollout.ts'
 import { wallOf } from '../reconcile/stamps.ts'
 import type { PlanGuard } from './guard.ts'
 
 /** The current step, and the target if that is another version. */
 const versionsOf = ({ version, stepping }: Rollout): readonly string[] =>
   version === '' ? [] : [version, ...(stepping === undefined ? [] : [stepping.target])]
-
-/** Nodes that already run the version only need their label. */
-export const wouldInstall = (rollout: Rollout): boolean =>
-  unfinishedOf(rollout).some(
-    ({ kubeletVersion }) =>
-      !rollout.kubernetesUpgrade || !runsExactly(kubeletVersion, rollout.version),
-  )
 
 export const isUnderWay = (rollout: Rollout, reconcile: Reconcile): boolean =>
   startedVersion(rollout.plan, reconcile) === rollout.version

@@ -9,6 +9,7 @@ import { planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import { isBlocked, isSameVersion, type ReleaseSpec } from '../../api/release.ts'
 import { compareToTarget, isKubernetesVersion } from '../../api/version.ts'
+import { soakOf } from '../health/stored-soak.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Release } from '../reconcile/rollout.ts'
@@ -74,10 +75,12 @@ export function soakEndFor(
     if (channel?.version === version) return undefined
     const { soakMs } = reconcile.rules(key).release
     if (soakMs === undefined || soak === undefined || soak.hash !== plan.status.latestHash) continue
-    if (soak.healthySince === undefined || soak.overdue === true) return undefined
+    const current = soakOf(state, soak.version)
+    if (current.state === 'Qualified') continue
+    if (current.state !== 'Soaking') return undefined
     const soaked = releases.find((one) => one.version === soak.version)
     const isWorthIt = soaked !== undefined && isUsable(soaked) && !isLower(version, soak.version)
-    if (soak.qualifiedAt === undefined && isWorthIt) ends.push(soak.healthySince + soakMs)
+    if (isWorthIt) ends.push(current.healthySince + soakMs)
   }
   return ends.length === 0 ? undefined : Math.max(...ends)
 }

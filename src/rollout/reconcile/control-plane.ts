@@ -81,7 +81,7 @@ export function serverBeforeUpgrade(
 const isRestarted = (node: NodeView, before: Work['server']): boolean =>
   before?.version !== node.kubeletVersion || before.bootID !== node.bootID
 
-function componentsOf(
+export function componentsOf(
   node: NodeView,
   reconcile: Pick<Reconcile, 'staticPod'>,
 ): readonly (readonly [name: string, pod: StaticPodView | undefined])[] {

@@ -2,9 +2,10 @@
  * What a reconcile can read from the cluster beyond the watches. To add a question, add an entry to
  * `Questions` and a file in `controller/gather/` that answers it.
  */
-import type { Pod, Secret, Toleration } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod, Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { GateCheck } from '../../api/gates-and-hooks.ts'
+import type { AddOnReport } from './add-ons.ts'
 import type { Fresh, PodView, Ref } from './cluster-state.ts'
 
 interface Asked<Answer, Details = unknown> {
@@ -47,8 +48,14 @@ export interface Questions {
    * The cluster's etcd snapshots; `unknown` when the API server has no such kind. About: `etcd`.
    */
   readonly snapshots: Asked<readonly SnapshotView[] | 'unknown'>
-  /** What is wrong in kube-system, or why the API server refuses to say. About: nothing. */
-  readonly addOns: Asked<{ readonly faults: readonly AddOnFault[] } | { readonly refused: string }>
+  /**
+   * The charts and workloads, or why the API server refuses to list any. About: nothing.
+   * `namespaces` are those that policies add.
+   */
+  readonly addOns: Asked<
+    AddOnReport | { readonly refused: string },
+    { readonly namespaces?: readonly string[] }
+  >
   /** kured's DaemonSet with its lock; null when there is none. About: `lock`. */
   readonly kured: Asked<KuredView | null>
   /**
@@ -67,21 +74,6 @@ export interface Withdrawal {
   /** Undefined if the channel has no release to offer in their place. */
   readonly version: string | undefined
   readonly withdrawn: readonly string[]
-}
-
-/** A workload that lacks available pods, or a helm-install Job that has not succeeded. */
-export interface AddOnFault {
-  readonly kind: 'Deployment' | 'DaemonSet' | 'StatefulSet' | 'Job'
-  readonly name: string
-  readonly message: string
-  /** Numbers of pods. */
-  readonly missing: number
-  readonly available: number
-  /** Undefined unless a rolling update is unfinished. */
-  readonly updated?: number | undefined
-  /** Of its pods. */
-  readonly nodeSelector?: Readonly<Record<string, string>> | undefined
-  readonly tolerations?: readonly Toleration[] | undefined
 }
 
 export interface UnwatchedJob {

@@ -1,8 +1,10 @@
 /** A Plan as read in one reconcile, with everything derived from it. */
 import type { Classification } from '../../api/classify.ts'
 import type { PlanState } from '../../api/memory.ts'
+import { ANNOTATION_RETRY } from '../../api/names.ts'
 import type { Plan, PlanCondition } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
+import { runsExactly } from '../../api/version.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import type { Rules } from '../policy/rules.ts'
@@ -26,6 +28,16 @@ export const unfinishedOf = cachedByObject(
   ({ selected, label, hash }: Rollout): readonly NodeView[] =>
     [...selected.values()].filter((node) => hash === '' || node.labels[label] !== hash),
 )
+
+/** Nodes that already run the version only need their label. */
+export const wouldInstall = (rollout: Rollout): boolean =>
+  unfinishedOf(rollout).some(
+    ({ kubeletVersion }) =>
+      !rollout.kubernetesUpgrade || !runsExactly(kubeletVersion, rollout.version),
+  )
+
+export const retryOf = ({ plan }: Rollout): string =>
+  plan.metadata.annotations[ANNOTATION_RETRY] ?? ''
 
 export const hasReadyNode = (rollout: Rollout): boolean =>
   unfinishedOf(rollout).some(({ ready }) => ready === 'True')

@@ -12,7 +12,7 @@ const TOLERANCE_MS = 60_000
 /** A machine without a battery boots in 1970. Drover cannot have run before this time. */
 const EARLIEST = Date.UTC(2020, 0, 1)
 
-const stampOf = ({ wall, skew = 0 }: Moment): number => Math.floor(wall + skew)
+export const stampOf = ({ wall, skew = 0 }: Moment): number => Math.floor(wall + skew)
 
 export const stampNow = ({ now }: Pick<Reconcile, 'now'>): number => stampOf(now)
 

@@ -23,9 +23,9 @@ const REPLACED_WITHIN_MS = {
   'kube-proxy': 30_000,
 } as const
 
-type LateComponent = keyof typeof REPLACED_WITHIN_MS
+export type LateComponent = keyof typeof REPLACED_WITHIN_MS
 
-const LATE_COMPONENTS = Object.keys(REPLACED_WITHIN_MS) as readonly LateComponent[]
+export const LATE_COMPONENTS = Object.keys(REPLACED_WITHIN_MS) as readonly LateComponent[]
 
 /**
  * A container that failed sooner than this may be in a crash loop, until it has run this long.
@@ -127,7 +127,11 @@ function expectedComponents(
 }
 
 /** A node asks any one of the servers whether to run kube-proxy (k3s, pkg/agent/config). */
-function isDisabled(component: LateComponent, node: NodeView, reconcile: Reconcile): boolean {
+export function isDisabled(
+  component: LateComponent,
+  node: NodeView,
+  reconcile: Reconcile,
+): boolean {
   const servers = component === 'kube-proxy' ? reconcile.servers.filter(isLabeledServer) : []
   return [node, ...servers].some(({ staticPodConfig }) =>
     staticPodConfig?.disabled.includes(component),

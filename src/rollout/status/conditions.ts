@@ -21,7 +21,8 @@ import type { Moment } from '../reconcile/cluster-state.ts'
 import { healthStatus } from './health.ts'
 import { historyOf } from './history.ts'
 import { mainBlocker, type Progress } from './progress.ts'
-import { hasSoak, qualifiedStatus, type Unready, unreadyOf } from './soak.ts'
+import { qualifiedStatus } from './qualified.ts'
+import { hasSoak, type Unready, unreadyOf } from './soak.ts'
 
 /**
  * @param before what the status shows now. Its time is kept, because a new leader knows only when

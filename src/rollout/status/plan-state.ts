@@ -11,7 +11,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { Slots } from '../stages/stage.ts'
 import type { Assessment } from './health.ts'
-import { rememberBlocked } from './soak.ts'
+import { rememberBlocked, rememberWithdrawn } from './qualified.ts'
 
 /** Longest time that a status waits while delivered notifications are recorded. */
 const RECORDING_MS = 2_000
@@ -49,6 +49,7 @@ export function writePlanState(
     upgrades: rememberUpgrades(rollout, reconcile),
     etcd: rememberEtcdMembers(rollout, reconcile),
     blocked: rememberBlocked(rollout),
+    withdrawn: rememberWithdrawn(rollout),
     gate: reconcile.notes(rollout.key).gate,
   }
   const changed = [

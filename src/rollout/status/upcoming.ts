@@ -4,11 +4,11 @@ import { hasReleaseRules } from '../../api/release.ts'
 import { toReleaseForm } from '../../api/version.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
-import { isUnderWay, wouldInstall } from '../guards/release.ts'
+import { isUnderWay } from '../guards/release.ts'
 import { leadOf, openingsFor } from '../guards/windows.ts'
 import { firstLongEnoughOpening, type Open } from '../policy/openings.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Release, type Rollout, targetOf } from '../reconcile/rollout.ts'
+import { type Release, type Rollout, targetOf, wouldInstall } from '../reconcile/rollout.ts'
 import { wallOf } from '../reconcile/stamps.ts'
 
 /** Longest list in the status. */

@@ -98,6 +98,8 @@ function significantlyDiffers(a: PlanStatus, b: PlanStatus): boolean {
       status.conditions.map((c) => `${c.type} ${c.status} ${c.reason ?? ''}`).sort(),
       status.upcoming?.map(({ version, reason }) => [version, reason]),
       (status.nodeStatuses ?? []).some(({ reason }) => reason === 'PodsFailing'),
+      // `drover upgrade` waits for this after the last node.
+      status.applying.length === 0 && status.health?.message,
     ])
   return key(a) !== key(b)
 }
@@ -124,10 +126,13 @@ function differs(a: PlanStatus, b: PlanStatus): boolean {
   const moved = a.nodeStatuses?.some(
     ({ failsAt }, index) => failsAt !== undefined && failsAt !== b.nodeStatuses?.[index]?.failsAt,
   )
+  // The same goes for the components, whose changes also show in the message.
+  const { components: _components, ...summary } = b.health ?? {}
+  const health = a.health?.components === undefined && b.health !== undefined ? summary : b.health
   return (
     moved === true ||
     key(a) !== key(b) ||
-    !isDeepStrictEqual([a.health, a.qualified], [b.health, b.qualified])
+    !isDeepStrictEqual([a.health, a.qualified], [health, b.qualified])
   )
 }
 

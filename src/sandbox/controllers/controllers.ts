@@ -1,6 +1,7 @@
 import type { Log } from '../../base/log.ts'
 import type { Client } from '../client.ts'
 import { startAccounts } from './accounts.ts'
+import { startBundledChart } from './bundled-chart.ts'
 import { startNamespaces, startPodGarbageCollector } from './cleanup.ts'
 import { startDisruption } from './disruption.ts'
 import { startJobController, startTtlController } from './job-controller.ts'
@@ -34,6 +35,7 @@ export async function startControllers(
   startPodGarbageCollector(context)
   startGarbageCollector(context)
   startNamespaces(context)
+  startBundledChart(context)
   await context.start()
   return context
 }

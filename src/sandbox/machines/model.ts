@@ -13,9 +13,10 @@ import type { ImageRegistry } from './images.ts'
 /**
  * How a broken release behaves. `crash`: restarts every 5 s, until the binary is replaced. `hang`:
  * stays down until a restart. `apiServer`: only the kube-apiserver of a server does not come up,
- * because it refuses a flag. The name of another static pod: that pod crash-loops.
+ * because it refuses a flag. The name of another static pod: that pod crash-loops. `chart`: the
+ * nodes work, but the Job of RKE2's bundled chart keeps failing.
  */
-export type BadRelease = 'crash' | 'hang' | 'apiServer' | LateComponent
+export type BadRelease = 'crash' | 'hang' | 'apiServer' | 'chart' | LateComponent
 
 /** The static pods of RKE2 other than etcd and the API server. */
 export type LateComponent =

@@ -146,7 +146,7 @@ observing(
         (words) =>
           !['Nothing to do', 'Progressing', 'Done', 'Waiting for the cluster'].includes(words),
       ),
-    ).toEqual(['Upgrading a server'])
+    ).toEqual(['Upgrading a server', 'Cluster settling'])
     expect(view.nodes?.[0]?.steps.map(([what]) => what)).toEqual(['Preflight', 'Upgrading', 'Done'])
     expect(screenOf(view)).not.toMatch(/draining/i)
   },

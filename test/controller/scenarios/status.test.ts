@@ -86,6 +86,8 @@ const [servers, agents] = objectsIn(
 
 /** Applies the Plans of the documentation, with servers that are only cordoned. */
 async function roll(s: Story, ofAgents: object = {}): Promise<void> {
+  // How long a chart is settling depends on the server that its Job lands on.
+  s.sandbox.programs.set('rancher/klipper-helm', async () => 0)
   await s.begin()
   await s.apply({ ...servers, spec: { ...servers.spec, drain: undefined } })
   await s.apply({ ...agents, spec: { ...agents.spec, concurrency: 2, ...ofAgents } })

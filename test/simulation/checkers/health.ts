@@ -2,10 +2,12 @@
 import { admissionOf } from './admission.ts'
 import { type Checker, took } from './fact.ts'
 import type { Mirror } from './mirror.ts'
+import { isDone } from './plans.ts'
+import { membersOf } from './policy-budget.ts'
 import { isStepping, stopsOnDamage, upgradeBegunBy, versionOf } from './release-seen.ts'
 import { planChecker, shows } from './release-status.ts'
-import { kubeletOf, recordOf, type SeenNode, type SeenPlan } from './seen.ts'
-import { lasts, type Trouble } from './trouble-past.ts'
+import { isServer, kubeletOf, recordOf, type SeenNode, type SeenPlan } from './seen.ts'
+import { hasKeptReturning, lasts, type Trouble } from './trouble-past.ts'
 import { sameVersion } from './versions.ts'
 import type { Witness } from './witness.ts'
 
@@ -19,7 +21,9 @@ const SHORTEST_MS: Readonly<Record<Trouble['kind'], number>> = {
   damage: 5 * MINUTE,
   shortage: 5 * MINUTE,
   node: 100_000,
-  controlPlane: 100_000,
+  staticPod: 100_000,
+  chart: Number.POSITIVE_INFINITY,
+  lateChart: 5 * MINUTE,
   gate: 100_000,
 }
 
@@ -29,12 +33,20 @@ const NOTICE_MS = 2 * MINUTE
 const isDegraded = (plan: SeenPlan | undefined): boolean =>
   plan?.status?.health?.state === 'Degraded' || shows(plan, 'ClusterDegraded')
 
+/** The Job of a chart fails anew with each release, and a restart stops a static pod several times. */
+const isFlapping = (trouble: Trouble, { troubles }: Mirror, mono: number): boolean =>
+  (trouble.kind === 'node' || trouble.kind === 'damage' || trouble.kind === 'shortage') &&
+  trouble.to > mono - 15 * MINUTE &&
+  hasKeptReturning(trouble, troubles, 10 * MINUTE + NOTICE_MS)
+
 /** No Plan reports a degraded cluster unless something that worked before has been broken. */
 export const noFalseAlarm = (mirror: Mirror, witness: Witness): Checker =>
   planChecker('health no false alarm', (plan, { before, mono }) => {
     if (!isDegraded(plan) || isDegraded(before as SeenPlan)) return null
     const real = mirror.troubles.filter(
-      ({ kind, from, to }) => Math.min(to, mono) - from >= SHORTEST_MS[kind],
+      (trouble) =>
+        Math.min(trouble.to, mono) - trouble.from >= SHORTEST_MS[trouble.kind] ||
+        isFlapping(trouble, mirror, mono),
     )
     for (const { kind } of real.filter(lasts)) witness.add(`health degraded by ${kind}`)
     return real.length > 0
@@ -42,8 +54,21 @@ export const noFalseAlarm = (mirror: Mirror, witness: Witness): Checker =>
       : `reports a degraded cluster, but nothing broke: ${plan.status?.health?.message}`
   })
 
+export const hasBeenUpgraded = (name: string, version: string, mirror: Mirror): boolean =>
+  [...mirror.plans.values()].some(
+    (plan) =>
+      versionOf(plan) === version &&
+      membersOf(plan, mirror).some(
+        (node) =>
+          node.metadata.name === name &&
+          isDone(node, plan) &&
+          sameVersion(kubeletOf(node), version),
+      ),
+  )
+
 /**
- * With `Stop`, no node is claimed while damage lasts that this version has done, unless an operator
+ * With `Stop`, no agent is claimed before the charts are installed, and no node while an upgraded
+ * node is down or damage lasts that this version has done. That holds unless an operator
  * has requested a retry since, or the Plan has changed to a version that may be the fix: one that
  * no node runs, or one that replaces a version that some node runs. A node in progress may explain
  * what the controller sees.
@@ -95,9 +120,14 @@ export function stopsWhenDegraded(mirror: Mirror): Checker {
       const fix = fixes.get(`${uid} ${versionOf(plan)}`) ?? 0
       const since = Math.max(first, accepted.get(uid) ?? 0, fix)
       const known = mirror.policies.known(claimed, NOTICE_MS)
-      const damage = mirror.troubles.find(
-        ({ kind, from, to }) => kind === 'damage' && from > since && from <= known && to > claimed,
-      )
+      const damage = mirror.troubles
+        .filter(({ from, to }) => from > since && from <= known && to > claimed)
+        .find(
+          ({ kind, name }) =>
+            kind === 'damage' ||
+            (kind === 'chart' && !isServer(node)) ||
+            (kind === 'node' && hasBeenUpgraded(name, versionOf(plan), mirror)),
+        )
       return damage === undefined
         ? []
         : [`${node.metadata.name} is taken for ${key}, although the release broke ${damage.name}`]

@@ -15,18 +15,35 @@ import { domainOf, isOffline, membersOf, nodesUnder } from './policy-budget.ts'
 import { failedNodes } from './policy-failures.ts'
 import { ruleFor, shareOf } from './policy-seen.ts'
 import { comesLater, leadsAgents, wavesOf } from './policy-waves.ts'
-import { stopsOnDamage } from './release-seen.ts'
+import { isStepping, stopsOnDamage, versionOf } from './release-seen.ts'
 import {
   isCordoned,
   isHeld,
   isReady,
   isServer,
   keyOf,
+  kubeletOf,
   recordOf,
   type SeenNode,
   type SeenPlan,
 } from './seen.ts'
-import { lasts } from './trouble-past.ts'
+import { lasts, nodeOf } from './trouble-past.ts'
+import { sameVersion } from './versions.ts'
+
+/** A chart holds agents and the next minor version, but never the servers that it may wait for. */
+function isHeldByTrouble(plan: SeenPlan, rule: PolicyRule, mirror: Mirror): boolean {
+  const isServerNext = membersOf(plan, mirror).some(
+    (node) => isServer(node) && isReady(node) && !sameVersion(kubeletOf(node), versionOf(plan)),
+  )
+  return mirror.troubles.filter(lasts).some((trouble) => {
+    if (trouble.kind === 'lateChart') return isStepping(rule)
+    if (!stopsOnDamage(rule) || trouble.kind === 'gate') return false
+    if (trouble.kind === 'chart') return !isServerNext
+    const node = mirror.nodes.get(nodeOf(trouble) ?? '')
+    const labels = Object.keys(node?.metadata.labels ?? {})
+    return node === undefined || labels.some((key) => key.startsWith('plan.upgrade.cattle.io/'))
+  })
+}
 
 /**
  * Why a policy may hold a whole Plan at the end. Windows are no reason, since they open again;
@@ -36,10 +53,8 @@ export function policyExcuse(plan: SeenPlan, mirror: Mirror): Excuse | undefined
   const rule = ruleFor(plan, mirror.policies.now.values())
   if (rule.kind === 'none') return undefined
   if (rule.kind !== 'policy' || rule.policy.spec?.paused === true) return 'policy'
-  const isDamaged = mirror.troubles.some(
-    (one) => lasts(one) && (one.kind === 'damage' || one.kind === 'shortage'),
-  )
-  if (isDamaged && stopsOnDamage(rule) && installsKubernetes(plan.spec.upgrade)) return 'degraded'
+  if (installsKubernetes(plan.spec.upgrade) && isHeldByTrouble(plan, rule, mirror))
+    return 'degraded'
   const others = (rule.policy.spec?.after ?? []).filter((name) => name !== plan.metadata.name)
   const waits = others.some((name) =>
     waitsFor(plan, mirror.plans.get(`${plan.metadata.namespace}/${name}`), mirror),

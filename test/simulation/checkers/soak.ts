@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { CLOCK_ERROR_MS } from './channel-past.ts'
 import { type Checker, type HistoryWrite, took } from './fact.ts'
+import { hasBeenUpgraded } from './health.ts'
 import type { Mirror } from './mirror.ts'
 import { isDone, plansOf, type Truth } from './plans.ts'
 import { membersOf } from './policy-budget.ts'
@@ -18,7 +19,7 @@ import {
 } from './release-seen.ts'
 import { planChecker } from './release-status.ts'
 import { isServer, keyOf, type SeenPlan } from './seen.ts'
-import { lasts, type Trouble } from './trouble-past.ts'
+import { hasKeptReturning, lasts, type Trouble } from './trouble-past.ts'
 import { rankOf, sameVersion } from './versions.ts'
 import type { Witness } from './witness.ts'
 
@@ -98,7 +99,7 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
   function concerns(plan: SeenPlan, { kind, name, from }: Trouble, rollout: Rollout): boolean {
     const rule = ruleFor(plan, policies.now.values())
     // Only an upgrade of Kubernetes changes the add-ons.
-    if (kind === 'damage')
+    if (kind === 'damage' || kind === 'lateChart')
       return (
         rankOf(versionOf(plan)) !== 0 &&
         from > Math.max(firstBegun, created.get(plan.metadata.uid) ?? 0)
@@ -110,9 +111,12 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
           ({ at, object }) => at.includes('PlanEnd') && object?.name === name,
         )
       )
+    if (kind !== 'node' || from <= (rollout.complete?.mono ?? from)) return false
     const node = membersOf(plan, mirror).find(({ metadata }) => metadata.name === name)
-    const isInSoak = from > (rollout.complete?.mono ?? from)
-    return kind === 'node' && node !== undefined && isDone(node, plan) && isInSoak
+    if (node !== undefined) return isDone(node, plan)
+    // The servers' Plan answers for the agents too.
+    const { idleSince = from } = mirror.node(mirror.nodes.get(name)?.metadata.uid ?? '')
+    return idleSince < from && hasBeenUpgraded(name, versionOf(plan), mirror)
   }
 
   const onlyIfHealthy = planChecker('soak healthy', (plan, { before, mono }) => {
@@ -137,7 +141,19 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
       (to > at - soakMs + NOTICE_MS && Math.min(to, at) - Math.max(from, watched) > LASTING_MS)
     const relevant = troubles.filter((one) => concerns(plan, one, rollout))
     if (relevant.some(({ to }) => to > rollout.earliest)) witness.add('soak passed after trouble')
-    const trouble = relevant.find(spoils)
+    // Shorter failures may fall between two reads.
+    const seen = relevant.filter(
+      ({ kind, from, to }) =>
+        (kind === 'node' || kind === 'damage') && from > watched && to - from > 3 * MINUTE,
+    )
+    const trouble =
+      relevant.find(spoils) ??
+      seen.find(
+        (latest) =>
+          latest.to > at - soakMs &&
+          latest.from < at - NOTICE_MS &&
+          hasKeptReturning(latest, seen, 2 * MINUTE),
+      )
     return trouble && `qualifies ${last.version} in spite of ${trouble.kind} ${trouble.name}`
   })
 
@@ -163,7 +179,10 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
       channels.mayBeWithdrawn(from) ||
       policies.rules(plan, mono).some((rule) => isBlocked(releaseOf(rule), from)) ||
       troubles.some(
-        (one) => one.to > earliest - RECOVERY_MS && Math.min(one.to, mono) - one.from > 100_000,
+        (one) =>
+          one.kind !== 'chart' &&
+          one.to > earliest - RECOVERY_MS &&
+          Math.min(one.to, mono) - one.from > 100_000,
       )
     if (isOver) return null
     if ((channels.firstNamed(to) ?? mono) < earliest + soakMs)

@@ -1,0 +1,45 @@
+/** Recognizes what RKE2 and K3s install, and the workloads that a cluster must not lose. */
+import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
+import type { AddOn, AddOnKind, Service } from '../../rollout/reconcile/add-ons.ts'
+
+/** Sources: rke2, charts/chart_versions.yaml; k3s, manifests/traefik.yaml. */
+const CHART =
+  /^(rke2-.+|rancher-vsphere-c[ps]i|harvester-(cloud-provider|csi-driver)|traefik(-crd)?)$/
+
+/** The AddOns that K3s applies without a chart (k3s, manifests/). */
+const MANIFESTS = ['coredns', 'local-storage', 'metrics-server-deployment']
+
+/** RKE2's Calico chart installs an operator, whose workloads do not name the chart. */
+export const CALICO_NAMESPACES = ['calico-system', 'tigera-operator']
+
+export const isBundledChart = (name: string): boolean => CHART.test(name)
+
+export function originOf({
+  name = '',
+  namespace = '',
+  annotations = {},
+}: ObjectMeta): AddOn['origin'] {
+  const {
+    'meta.helm.sh/release-name': chart,
+    'meta.helm.sh/release-namespace': chartNamespace = 'kube-system',
+    'objectset.rio.cattle.io/owner-name': manifest = '',
+  } = annotations
+  if (CALICO_NAMESPACES.includes(namespace)) return 'Release'
+  if (namespace === 'kube-system' && MANIFESTS.includes(manifest)) return 'Release'
+  if (chart !== undefined)
+    return isBundledChart(chart) && chartNamespace === 'kube-system' ? 'Release' : 'Application'
+  // K3s creates one for each Service of type LoadBalancer (k3s, pkg/cloudprovider/servicelb.go).
+  return name.startsWith('svclb-') ? 'Application' : undefined
+}
+
+/** By the names that the bundled workloads and their usual replacements have. */
+export function serviceOf(kind: AddOnKind, name: string): Service | undefined {
+  if (/(^|-)coredns$|^(kube-)?dns$/.test(name)) return 'DNS'
+  if (kind === 'DaemonSet' && /(^|-)(canal|calico-node|cilium|flannel(-ds)?)$/.test(name))
+    return 'CNI'
+  return /(^|-)(traefik|ingress(-nginx)?-controller|ingressgateway|envoy-gateway)$|^ingress$/.test(
+    name,
+  )
+    ? 'ingress'
+    : undefined
+}

@@ -1,0 +1,66 @@
+/** Records which charts and workloads are down before a rollout. Known damage is never among them. */
+import type { HealthRecord } from '../../api/memory.ts'
+import { runsExactly } from '../../api/version.ts'
+import type { AddOnFault, AddOnReport } from '../reconcile/add-ons.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { type Rollout, targetOf, wouldInstall } from '../reconcile/rollout.ts'
+import { stampNow } from '../reconcile/stamps.ts'
+import { counts, isInScope, missingPods, trackProviders } from './add-on-faults.ts'
+import { doServersDiffer } from './charts.ts'
+import { idOf, isAddOn } from './ids.ts'
+import { MAX_LISTED } from './record.ts'
+import { addedNamespaces, kubernetesPlansOf } from './watch.ts'
+
+/** If the record has a baseline, the watch was never interrupted, and only its scope grows. */
+export function withBaseline(
+  record: HealthRecord,
+  report: AddOnReport,
+  reconcile: Reconcile,
+): HealthRecord {
+  const { baseline, problems } = record
+  const isFirst = baseline === undefined
+  const isFromBefore = (fault: AddOnFault): boolean =>
+    isInScope(fault, addedNamespaces(reconcile)) &&
+    (isFirst || !counts(fault, record, reconcile)) &&
+    problems?.includes(idOf(fault)) !== true &&
+    !(fault.kind === 'Job' && doServersDiffer(reconcile))
+  const found = report.faults
+    .filter(isFromBefore)
+    .map((fault) => [idOf(fault), missingPods(fault, reconcile)] as const)
+    .filter(([, missing]) => missing !== 0)
+  const faulty = new Set(report.faults.map(idOf))
+  const next: HealthRecord = {
+    ...record,
+    phase: 'Active',
+    beganAt: stampNow(reconcile),
+    baseline: Object.fromEntries(
+      [...Object.entries(baseline ?? {}), ...found].slice(0, MAX_LISTED),
+    ),
+    late: isFirst ? (found.length > 0 && isLate(reconcile)) || undefined : record.late,
+    problems: problems?.filter((id) => !isFirst || !isAddOn(id) || faulty.has(id)),
+  }
+  return { ...next, providers: trackProviders(report, next, reconcile) }
+}
+
+/** Returns true when a server has been upgraded to a version for which no Plan had a baseline. */
+function isLate(reconcile: Reconcile): boolean {
+  const plans = kubernetesPlansOf(reconcile)
+  const hasUpgradedServer = ({ version, selected }: Rollout): boolean =>
+    reconcile.servers.some(
+      ({ name, kubeletVersion }) => selected.has(name) && runsExactly(kubeletVersion, version),
+    )
+  return plans.filter(hasUpgradedServer).some((servers) => {
+    const target = targetOf(servers)
+    const watches = plans.flatMap(({ state: { health } }) =>
+      health?.target === target ? health : [],
+    )
+    if (watches.some(({ baseline }) => baseline !== undefined)) return false
+    return (
+      watches.some(({ from }) => from !== undefined) ||
+      plans.some((other) => targetOf(other) === target && isUpgrading(other, reconcile))
+    )
+  })
+}
+
+const isUpgrading = (rollout: Rollout, reconcile: Reconcile): boolean =>
+  wouldInstall(rollout) || reconcile.slots(rollout.key).size > 0

@@ -1,0 +1,102 @@
+/** Begins a Plan's watch over the cluster's health, from what the other Plans already know. */
+import type { HealthRecord, HealthState } from '../../api/memory.ts'
+import { runsExactly } from '../../api/version.ts'
+import { workOn } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { retryOf, type Rollout, targetOf } from '../reconcile/rollout.ts'
+import { stampNow } from '../reconcile/stamps.ts'
+import { addOnFaults } from './add-on-faults.ts'
+import { withBaseline } from './baseline.ts'
+import { currentCharts } from './charts.ts'
+import type { HealthResult } from './cluster-health.ts'
+import { isAddOn, isChart, isGate } from './ids.ts'
+import { offlineAtStart } from './node-faults.ts'
+import type { AddOns } from './read-add-ons.ts'
+import { copyOf, listed } from './record.ts'
+import { addOnWatchersOf, kubernetesPlansOf, watchOf } from './watch.ts'
+
+export function beginWatch(
+  rollout: Rollout,
+  health: HealthResult,
+  addOns: AddOns,
+  reconcile: Reconcile,
+): HealthState {
+  const target = targetOf(rollout)
+  const now = stampNow(reconcile)
+  const own = rollout.state.health
+  const known = health.components.filter(({ state }) => state !== 'AlreadyDown').map(({ id }) => id)
+  const record = nextRound(rollout, health.record, known, addOns, reconcile)
+  const faults = addOns.is === 'Read' ? addOnFaults(addOns, record, reconcile) : []
+  const worse = faults.filter(({ extent }) => extent !== 'AsBefore').map(({ id }) => id)
+  // A chart that is not Down may still be installed, and the next minor version waits for that.
+  const recent = [...known, ...worse].filter((id) => !isChart(id))
+  const damage = [...(record.problems ?? []), ...recent].filter((id) => !isGate(id))
+  const sameTarget = [rollout, ...kubernetesPlansOf(reconcile)]
+    .map(({ state }) => state.health)
+    .find((watch) => watch?.target === target)
+  const { state = 'Healthy', since = now, message, degradedAt } = watchOf(rollout, reconcile) ?? {}
+  return {
+    target,
+    from: own?.target === target ? own.from : versionBefore(rollout, reconcile),
+    activeAt: now,
+    state,
+    since,
+    message,
+    degradedAt,
+    excused: sameTarget ? sameTarget.excused : listed(fixable(damage, rollout, reconcile)),
+    retrySeen: retryOf(rollout),
+    refused: own?.refused,
+    ...copyOf(record),
+  }
+}
+
+/** @param damage the components that are Down or Settling, if any Plan is watching */
+function nextRound(
+  rollout: Rollout,
+  before: HealthRecord,
+  damage: readonly string[],
+  addOns: AddOns,
+  reconcile: Reconcile,
+): HealthRecord {
+  const record: HealthRecord = {
+    ...before,
+    round: (before.round ?? 0) + 1,
+    // Of two Plans that begin at once, the one that also records the add-ons must win.
+    revision: Number(rollout.kubernetesUpgrade),
+    ...offlineAtStart(rollout, damage, reconcile),
+    problems: listed(before.problems?.filter((id) => isAddOn(id) || damage.includes(id)) ?? []),
+  }
+  const watchers = addOnWatchersOf(reconcile)
+  const joinsOthers =
+    before.phase !== 'Qualified' && watchers.some(({ watch }) => watch.target === targetOf(rollout))
+  if (!rollout.kubernetesUpgrade || joinsOthers) return record
+  const forgotten = { baseline: undefined, providers: undefined, charts: currentCharts(reconcile) }
+  const starting = { ...record, ...(watchers.length === 0 ? forgotten : {}), phase: 'Starting' }
+  return addOns.is === 'Read' ? withBaseline(starting, addOns, reconcile) : starting
+}
+
+/** What a node in progress ran before. */
+function versionBefore(rollout: Rollout, reconcile: Reconcile): string | undefined {
+  if (!rollout.kubernetesUpgrade) return undefined
+  return reconcile
+    .nodesInSlots(rollout.key)
+    .map((node) => workOn(node, rollout.key)?.from ?? node.kubeletVersion)
+    .find((version) => !runsExactly(version, rollout.version))
+}
+
+/**
+ * The damage that the target may fix, and that therefore does not stop it. A version that a node
+ * already runs can fix only what the previous target has broken on other nodes.
+ */
+function fixable(
+  damage: readonly string[],
+  rollout: Rollout,
+  { cluster }: Reconcile,
+): readonly string[] {
+  const isRunning = (version: string): boolean =>
+    cluster.nodes.some(({ kubeletVersion }) => runsExactly(kubeletVersion, version))
+  if (!isRunning(targetOf(rollout))) return damage
+  const previous = rollout.state.health
+  if (previous === undefined || !isRunning(previous.target)) return []
+  return damage.filter((id) => previous.excused?.includes(id) !== true)
+}

@@ -1,0 +1,91 @@
+/**
+ * When the charts of a release are due. The first upgraded server replaces the Jobs of the bundled
+ * charts, and they fail for as long as they reach an older API server: RKE2's charts require the
+ * release's own Kubernetes version (rke2, charts/build-chart.sh), and K3s's are served by the API
+ * server (k3s, manifests/traefik.yaml).
+ */
+import type { HealthRecord } from '../../api/memory.ts'
+import { compareVersionTexts, parseVersion } from '../../api/version.ts'
+import type { Moment } from '../reconcile/cluster-state.ts'
+import { isTrustedApiServer, recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { stampNow, stampOf } from '../reconcile/stamps.ts'
+import { NEW_CHARTS } from './ids.ts'
+import { isInProgress } from './node-faults.ts'
+import { type AddOns, isPending } from './read-add-ons.ts'
+import type { Component } from './states.ts'
+
+/** A server reads its manifests every 15 seconds (k3s, pkg/deploy), and then replaces the Jobs. */
+const APPEAR_MS = 45_000
+
+/** The same if the Jobs are certain to be replaced, and none has been. */
+const REPLACE_MS = 300_000
+
+/** Oldest first. A server that is off answers no Job. */
+export const apiServerVersions = (reconcile: Reconcile): readonly string[] =>
+  reconcile.once('API server versions', () => {
+    const versions = reconcile.servers
+      .filter((node) => isTrustedApiServer(node) && (node.ready === 'True' || isInProgress(node)))
+      .map(({ kubeletVersion }) => kubeletVersion)
+    return [...new Set(versions)].toSorted((a, b) => compareVersionTexts(a, b) ?? 0)
+  })
+
+export const doServersDiffer = (reconcile: Reconcile): boolean =>
+  apiServerVersions(reconcile).length > 1
+
+export type ChartWait =
+  | { readonly is: 'None' }
+  | { readonly is: 'LastServer'; readonly version: string }
+  | { readonly is: 'Jobs'; readonly version: string; readonly since: Moment }
+
+/** What has to happen before the Jobs show the charts of the servers' version. */
+export function chartWaitOf({ charts }: HealthRecord, reconcile: Reconcile): ChartWait {
+  const [version, another] = apiServerVersions(reconcile)
+  if (version === undefined || another !== undefined) return { is: 'None' }
+  if (charts === undefined || charts.version === version) return { is: 'None' }
+  const isUpgrading = reconcile.servers.some((node) => {
+    const { work } = recordOf(node)
+    return isTrustedApiServer(node) && work?.startedAt !== undefined && work.from !== version
+  })
+  return isUpgrading
+    ? { is: 'LastServer', version }
+    : { is: 'Jobs', version, since: reconcile.timers.since('serversDone', version) }
+}
+
+/** The monotonic time of the first read that can end the wait. */
+export const firstUsefulRead = (wait: ChartWait): number | undefined =>
+  wait.is === 'Jobs' ? wait.since.mono + APPEAR_MS : undefined
+
+/** Returns the record's `charts`, and a component while the wait lasts. */
+export function awaitCharts(
+  wait: ChartWait,
+  { charts }: HealthRecord,
+  addOns: AddOns,
+  reconcile: Reconcile,
+): { readonly charts: HealthRecord['charts']; readonly awaited?: Component } {
+  if (charts === undefined) return { charts: currentCharts(reconcile) }
+  if (wait.is === 'None' || (addOns.is !== 'Read' && !isPending(addOns))) return { charts }
+  const message = `the charts of ${wait.version} have not been checked yet`
+  const common = { id: NEW_CHARTS, state: 'Settling', message } as const
+  if (wait.is === 'LastServer') return { charts, awaited: { ...common, reason: 'NodeInProgress' } }
+  const { at = Number.NEGATIVE_INFINITY, chartsCreatedAt = Number.POSITIVE_INFINITY } =
+    addOns.is === 'Read' ? addOns : {}
+  const areJobsOld = chartsCreatedAt < charts.at && changesCharts(charts.version, wait.version)
+  const waitMs = areJobsOld ? REPLACE_MS : APPEAR_MS
+  if (
+    reconcile.timers.elapsed('serversDone', wait.version, waitMs) &&
+    at >= wait.since.mono + waitMs
+  )
+    return { charts: currentCharts(reconcile) }
+  const deadline = stampOf(wait.since) + waitMs
+  return { charts, awaited: { ...common, reason: 'AwaitingCharts', deadline } }
+}
+
+export function currentCharts(reconcile: Reconcile): HealthRecord['charts'] {
+  const [version] = apiServerVersions(reconcile)
+  return version === undefined ? undefined : { version, at: stampNow(reconcile) }
+}
+
+/** Each of RKE2's charts names the Kubernetes version, so it changes with that. */
+const changesCharts = (from: string, to: string): boolean =>
+  parseVersion(to)?.distribution === 'rke2' && from.split('+')[0] !== to.split('+')[0]

@@ -1,0 +1,124 @@
+/** Measures how long each component has failed or worked, and how often it has failed lately. */
+import { groupedBy } from '../../base/cached.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { stampOf } from '../reconcile/stamps.ts'
+import type { Evidence, Explanation, Extent } from './states.ts'
+
+/** Something that is wrong with a component now. */
+export interface Fault {
+  readonly id: string
+  readonly message: string
+  /** How long it may last. */
+  readonly graceMs: number
+  readonly extent: Extent
+  readonly explanation?: Explanation | undefined
+  /** The deadline starts again when this changes. */
+  readonly progress?: number | undefined
+  /** For a fault that has a timeout of its own. */
+  readonly isOverdue?: boolean
+}
+
+export interface Observation {
+  readonly id: string
+  readonly fault: Fault | undefined
+  /** Monotonic. */
+  readonly at: number
+  /** An upgrade may cause brief faults, so they do not add up. */
+  readonly isDisturbed: boolean
+  /** How long the component must work to leave its stored state. */
+  readonly recoveryMs: number
+}
+
+/**
+ * Failures belong together unless the component works this long between them. That is twice the
+ * kubelet's longest back-off for an outage, and less for single pods, which also lack while a
+ * workload scales up.
+ */
+const FORGET_MS: Readonly<Record<string, number>> = { Partial: 180_000, Outage: 600_000 }
+
+/** One failure fewer keeps a component Settling. */
+const FLAPPING_FAILURES = 3
+
+/** Failures within less time may all belong to one restart. */
+const FLAPPING_MS = 300_000
+
+/** By ID. The subject of each timer is `ID NUMBER EXTENT`. */
+export const recentFailures = (reconcile: Reconcile): ReadonlyMap<string, readonly string[]> =>
+  reconcile.once('recent failures', () =>
+    groupedBy(
+      reconcile.timers.subjects('failure').toSorted(),
+      (subject) => subject.split(' ')[0] ?? '',
+    ),
+  )
+
+export function evidenceOf(observation: Observation, reconcile: Reconcile): Evidence {
+  const { id, fault, isDisturbed } = observation
+  const failures = isDisturbed ? [] : (recentFailures(reconcile).get(id) ?? [])
+  return fault === undefined || fault.extent === 'AsBefore'
+    ? whileWorking(observation, failures, reconcile)
+    : whileFailing(observation, fault, failures, reconcile)
+}
+
+function whileFailing(
+  { id, at, isDisturbed }: Observation,
+  fault: Fault,
+  earlier: readonly string[],
+  reconcile: Reconcile,
+): Evidence {
+  const { timers } = reconcile
+  const isNew = timers.isNew('faultSeen', id) && !isDisturbed && fault.extent in FORGET_MS
+  if (fault.explanation !== undefined) return { is: 'Explained', by: fault.explanation }
+  const failures = isNew ? withFailure(earlier, fault, reconcile) : earlier
+  const subject = `${id} ${fault.progress ?? ''}`
+  const since = timers.since('faultUnexplained', subject)
+  const deadline = stampOf(since) + fault.graceMs
+  if (keepFailures(failures, reconcile)) return { is: 'Flapping', deadline, hasLasted: true }
+  const hasLasted =
+    timers.elapsed('faultUnexplained', subject, fault.graceMs) && at - since.mono >= fault.graceMs
+  return { is: 'Unavailable', deadline, hasLasted: fault.isOverdue ?? hasLasted }
+}
+
+function withFailure(
+  failures: readonly string[],
+  { id, extent }: Fault,
+  { timers, now }: Reconcile,
+): readonly string[] {
+  const [first = ''] = failures
+  const number = failures.length + 1
+  const counts =
+    number < FLAPPING_FAILURES ||
+    (number === FLAPPING_FAILURES && now.mono - timers.since('failure', first).mono >= FLAPPING_MS)
+  return counts ? [...failures, `${id} ${number} ${extent}`] : failures
+}
+
+/** Keeps their timers running, and returns true when they are too many. */
+function keepFailures(failures: readonly string[], { timers }: Reconcile): boolean {
+  for (const subject of failures) timers.since('failure', subject)
+  return failures.length >= FLAPPING_FAILURES
+}
+
+function whileWorking(
+  { id, at, fault, recoveryMs }: Observation,
+  failures: readonly string[],
+  reconcile: Reconcile,
+): Evidence {
+  const { timers } = reconcile
+  const isFlawless = fault === undefined
+  const kind = isFlawless ? 'faultGone' : 'faultAsBefore'
+  const since = timers.since(kind, id)
+  const forgetMs = FORGET_MS[failures.at(-1)?.split(' ')[2] ?? ''] ?? 0
+  if (!timers.elapsed(kind, id, forgetMs)) {
+    const hasLasted = keepFailures(failures, reconcile)
+    if (failures.length > 1)
+      return { is: 'Flapping', deadline: stampOf(since) + forgetMs, hasLasted }
+  }
+  // One lucky read is no recovery.
+  const hasLasted = timers.elapsed(kind, id, recoveryMs) && at > since.mono
+  return { is: 'Working', hasLasted, isFlawless }
+}
+
+/** A read that fails must not start the deadlines again. */
+export function keepEvidence(applies: (id: string) => boolean, { timers }: Reconcile): void {
+  for (const kind of ['faultSeen', 'faultStep', 'faultUnexplained', 'failure'] as const)
+    for (const subject of timers.subjects(kind)) if (applies(subject)) timers.since(kind, subject)
+}

@@ -1,0 +1,56 @@
+/** Requests the charts and workloads, once for all Plans. */
+import type { AddOnReport } from '../reconcile/add-ons.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { parseID } from './ids.ts'
+import { addedNamespaces } from './watch.ts'
+
+export const POLL_MS = { rollout: 30_000, soak: 120_000, idle: 600_000 } as const
+
+/** A read that takes more requests is repeated less often. */
+const REQUESTS_PER_POLL = 4
+
+/** A result is outdated when the next one is this late. */
+const LATE_MS = 60_000
+
+/** How long reads may fail before the health is unknown. An API server restarts in less. */
+const UNREADABLE_MS = 300_000
+
+export type ReadAddOns = AddOnReport & { readonly is: 'Read'; readonly at: number }
+
+export type AddOns =
+  | ReadAddOns
+  | { readonly is: 'Refused'; readonly why: string }
+  /** `Failing` becomes `Unreadable` when it lasts. */
+  | { readonly is: 'NotNeeded' | 'Awaited' | 'Failing' | 'Unreadable' }
+
+/** @param neededAt a monotonic time at which a read should begin */
+export function readAddOns(pollMs: number, reconcile: Reconcile, neededAt?: number): AddOns {
+  const maxAgeMs = intervalOf(pollMs, neededAt, reconcile)
+  const answer = reconcile.ask('addOns', '', maxAgeMs, { namespaces: addedNamespaces(reconcile) })
+  if (answer?.ok === true && reconcile.now.mono - answer.at <= maxAgeMs + LATE_MS) {
+    const { value, at } = answer
+    return 'refused' in value ? { is: 'Refused', why: value.refused } : { is: 'Read', at, ...value }
+  }
+  if (reconcile.timers.elapsed('addOnsUnreadable', 'cluster', UNREADABLE_MS))
+    return { is: 'Unreadable' }
+  return { is: answer?.ok === false ? 'Failing' : 'Awaited' }
+}
+
+function intervalOf(pollMs: number, neededAt: number | undefined, reconcile: Reconcile): number {
+  const last = reconcile.answer('addOns', '')
+  if (last?.ok !== true) return pollMs
+  if ('refused' in last.value) return POLL_MS.idle
+  const polls = Math.ceil((last.value.requests ?? 0) / REQUESTS_PER_POLL)
+  const intervalMs = Math.max(pollMs, polls * POLL_MS.rollout)
+  // A read just before that time would delay the one that matters.
+  const gapMs = Math.ceil((neededAt ?? last.at) - last.at)
+  return gapMs < 2 * intervalMs ? Math.max(intervalMs, gapMs) : intervalMs
+}
+
+export const isPending = ({ is }: AddOns): boolean => is === 'Awaited' || is === 'Failing'
+
+/** Returns true when the report would show a fault of this chart or workload. */
+export function includes({ unread = [] }: AddOnReport, id: string): boolean {
+  const { kind, namespace } = parseID(id)
+  return unread.every((gap) => gap.kind !== kind || gap.except.includes(namespace))
+}

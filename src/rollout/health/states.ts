@@ -1,0 +1,164 @@
+/**
+ * The states of the cluster's components and of a version's soak, with all their transitions. The
+ * other files collect the facts for them, and store the results.
+ *
+ * A component is a node, a static pod, a chart's Job, a workload or a PlanEnd gate:
+ *
+ *   (rollout begins) → AlreadyDown  it has a fault that no earlier rollout caused
+ *   Up               → Settling     it has a fault
+ *   Settling         → Up           the fault has ended, and has not kept returning
+ *   Settling         → Down         the fault has outlasted its deadline, or keeps returning
+ *   Down             → Up           it has worked for the recovery time
+ *   AlreadyDown      → Up           it has worked for two minutes
+ *   AlreadyDown      → Settling     it is worse than before
+ *
+ * The cluster is degraded while a component is Down. A soak:
+ *
+ *   WaitingForNodes  → Soaking      the Plan is complete
+ *   Soaking, Overdue → Interrupted  the cluster is degraded, or its health is unknown
+ *   Interrupted      → Soaking      it is healthy; the time starts again
+ *   Soaking, Overdue → Qualified    the time has passed, and nothing is Settling
+ *   Soaking          → Overdue      it has been unable to end for an hour
+ *   Qualified        → Failing      the cluster is degraded, or its health is unknown
+ *   Failing          → Qualified    it is healthy
+ *
+ * A qualified version outlasts its soak, and may be revoked: see `nextRevocation`.
+ */
+
+/** Why a fault is expected. Its deadline starts when that reason ends. */
+export type Explanation = 'NodeInProgress' | 'WaitingForServers'
+
+export type ComponentState =
+  | { readonly state: 'Up' }
+  | { readonly state: 'AlreadyDown' }
+  | { readonly state: 'Settling'; readonly reason: Explanation }
+  | {
+      readonly state: 'Settling'
+      readonly reason: 'Unavailable' | 'Flapping' | 'AwaitingCharts'
+      /** As a stamp. */
+      readonly deadline: number
+    }
+  | {
+      readonly state: 'Down'
+      readonly reason: 'Unavailable' | 'Flapping' | 'Recovering' | 'Unobserved'
+    }
+
+/** `AsBefore`: no worse than in the baseline. `Unfinished`: a Job, a rolling update or a gate. */
+export type Extent = 'AsBefore' | 'Unfinished' | 'Partial' | 'Outage'
+
+export type Component = ComponentState & {
+  readonly id: string
+  readonly message: string
+  /** Of its fault, if it has one now. */
+  readonly extent?: Extent | undefined
+}
+
+/** Settling is not stored, so a new leader starts its deadline again. */
+export type StoredState = 'Up' | 'AlreadyDown' | 'Down'
+
+export type Evidence =
+  | { readonly is: 'Unobserved' }
+  /** Nothing is wrong that counts. `isFlawless` is false while its fault from before remains. */
+  | { readonly is: 'Working'; readonly hasLasted: boolean; readonly isFlawless: boolean }
+  | { readonly is: 'Explained'; readonly by: Explanation }
+  | {
+      readonly is: 'Unavailable' | 'Flapping'
+      readonly deadline: number
+      readonly hasLasted: boolean
+    }
+
+export function nextComponentState(before: StoredState, evidence: Evidence): ComponentState {
+  switch (evidence.is) {
+    case 'Unobserved':
+      return before === 'Down' ? { state: 'Down', reason: 'Unobserved' } : { state: before }
+    case 'Working':
+      if (before === 'Down' && !evidence.hasLasted) return { state: 'Down', reason: 'Recovering' }
+      if (!evidence.isFlawless) return { state: 'AlreadyDown' }
+      return { state: before === 'AlreadyDown' && !evidence.hasLasted ? 'AlreadyDown' : 'Up' }
+    case 'Explained':
+      return before === 'Down'
+        ? { state: 'Down', reason: 'Unavailable' }
+        : { state: 'Settling', reason: evidence.by }
+    case 'Unavailable':
+    case 'Flapping':
+      return before === 'Down' || evidence.hasLasted
+        ? { state: 'Down', reason: evidence.is }
+        : { state: 'Settling', reason: evidence.is, deadline: evidence.deadline }
+  }
+}
+
+/** Times are stamps. */
+export type Soak =
+  | { readonly state: 'WaitingForNodes' }
+  | { readonly state: 'Interrupted' }
+  | {
+      readonly state: 'Soaking' | 'Overdue'
+      readonly healthySince: number
+      /** Roughly when a controller last watched. */
+      readonly checkedAt: number
+    }
+  | { readonly state: 'Qualified'; readonly healthySince: number; readonly qualifiedAt: number }
+  | { readonly state: 'Failing'; readonly qualifiedAt: number }
+
+export interface SoakFacts {
+  readonly now: number
+  readonly soakMs: number
+  readonly isComplete: boolean
+  readonly isHealthy: boolean
+  /** The observation is current, nothing is Settling, and the version is not withdrawn or blocked. */
+  readonly mayQualify: boolean
+}
+
+/** How long a soak that has run its time holds newer releases while it cannot end. */
+export const OVERDUE_MS = 3_600_000
+
+export function nextSoak(soak: Soak, facts: SoakFacts): Soak {
+  const { now, soakMs, isComplete, isHealthy, mayQualify } = facts
+  const started: Soak = isHealthy
+    ? { state: 'Soaking', healthySince: now, checkedAt: now }
+    : { state: 'Interrupted' }
+  switch (soak.state) {
+    case 'WaitingForNodes':
+      return isComplete ? started : soak
+    case 'Interrupted':
+      return started
+    case 'Soaking':
+    case 'Overdue': {
+      if (!isHealthy) return { state: 'Interrupted' }
+      const end = soak.healthySince + soakMs
+      if (now >= end && isComplete && mayQualify)
+        return { state: 'Qualified', healthySince: soak.healthySince, qualifiedAt: now }
+      return { ...soak, state: now >= end + OVERDUE_MS ? 'Overdue' : 'Soaking' }
+    }
+    case 'Qualified':
+      return isHealthy ? soak : { state: 'Failing', qualifiedAt: soak.qualifiedAt }
+    case 'Failing':
+      return isHealthy ? { ...soak, state: 'Qualified', healthySince: now } : soak
+  }
+}
+
+export interface RevocationFacts {
+  readonly rejection: 'ReleaseWithdrawn' | 'ReleaseBlocked' | undefined
+  /** What the cluster has begun to install last, compared with the qualified version. */
+  readonly target: 'Older' | 'Same' | 'Newer'
+  readonly isDegraded: boolean
+  /** The version has passed the Plan's latest soak, and the cluster is healthy and settled. */
+  readonly isConfirmed: boolean
+}
+
+/**
+ * Why a qualified version is revoked. That ends only when the cause is gone and the cluster is
+ * healthy with the version. Once the cluster has left it, the mark stays, because the next ring
+ * must not take the version while this one is installing the fix.
+ */
+export function nextRevocation(
+  revoked: string | undefined,
+  { rejection, target, isDegraded, isConfirmed }: RevocationFacts,
+): string | undefined {
+  if (rejection !== undefined) return rejection
+  // A new soak replaces the entry of a version that was rolled back.
+  if (target === 'Older' || revoked === 'RolledBack') return 'RolledBack'
+  if (target === 'Newer') return revoked
+  if (isDegraded) return 'ClusterDegraded'
+  return isConfirmed ? undefined : revoked
+}

@@ -1,0 +1,112 @@
+/** What the cluster's health means for one Plan: Healthy, Degraded or Unknown, and what it accepts. */
+import type { HealthState } from '../../api/memory.ts'
+import { upToFive } from '../reconcile/events.ts'
+import { type HealthResult, summaryOf } from './cluster-health.ts'
+import { isAddOn, isChart, NEW_CHARTS, nodeNameOf } from './ids.ts'
+import { type AddOns, isPending } from './read-add-ons.ts'
+import { copyOf, listed } from './record.ts'
+
+/** After this long in good health, earlier relapses are forgotten. */
+const RELAPSE_MS = 24 * 3_600_000
+
+export const UNREADABLE_TEXT =
+  'charts and workloads are not checked, because requests to list them keep failing'
+
+interface Verdict {
+  readonly state: 'Healthy' | 'Degraded' | 'Unknown'
+  readonly message?: string
+}
+
+const REMEDY =
+  "reapply Drover's manifests, or allow the controller to list Deployments, DaemonSets and " +
+  'StatefulSets in all namespaces, and Jobs in kube-system'
+
+/** Undefined unless a permission is missing or a list is too large. */
+export function refusalOf(addOns: AddOns): Required<Verdict> | undefined {
+  const text = (what: string, why: string): string =>
+    `${what} are not checked: ${why.slice(0, 300)}; ${REMEDY}`
+  if (addOns.is === 'Refused')
+    return { state: 'Unknown', message: text('charts and workloads', addOns.why) }
+  const unread = addOns.is === 'Read' ? (addOns.unread ?? []) : []
+  const gap = unread.find(({ except }) => except.length === 0) ?? unread[0]
+  if (gap === undefined) return undefined
+  if (gap.except.length === 0)
+    return { state: 'Unknown', message: text('some charts or workloads', gap.why) }
+  const message =
+    gap.cause === 'Refused'
+      ? text('workloads outside kube-system, such as those in calico-system,', gap.why)
+      : `${gap.kind}s are checked only in ${upToFive(gap.except)}: ${gap.why}`
+  return { state: 'Healthy', message }
+}
+
+/** What may be damage, because the baseline was taken after a server's upgrade. */
+export const unattributed = ({ components, record }: HealthResult): HealthResult['components'] =>
+  components.filter(({ id, state }) => record.late && state === 'AlreadyDown' && isAddOn(id))
+
+/** Undefined while a read is awaited that may change it. */
+function verdictOf(health: HealthResult, before: HealthState): Verdict | undefined {
+  const { components, addOns } = health
+  const down = components.filter((component) => component.state === 'Down')
+  const failing = down.filter(({ reason }) => reason === 'Unavailable' || reason === 'Flapping')
+  if (failing.length > 0) return { state: 'Degraded', message: summaryOf(failing) }
+  if (down.length > 0)
+    return before.state === 'Degraded' ? undefined : { state: 'Degraded', message: summaryOf(down) }
+  if (isPending(addOns)) return undefined
+  if (addOns.is === 'Unreadable') return { state: 'Unknown', message: UNREADABLE_TEXT }
+  const unknown = unattributed(health)
+  if (unknown.length === 0) return refusalOf(addOns) ?? { state: 'Healthy' }
+  const message =
+    `${summaryOf(unknown)}; the state before the upgrade was not recorded, so it is unknown ` +
+    'whether the upgrade caused this'
+  return { state: 'Unknown', message }
+}
+
+/**
+ * @param retry the value of drover.io/retry
+ * @param now as a stamp
+ */
+export function advanceWatch(
+  before: HealthState,
+  health: HealthResult,
+  retry: string,
+  now: number,
+): HealthState {
+  const { addOns, components, record } = health
+  const { state, message } = verdictOf(health, before) ?? before
+  const next: HealthState = {
+    ...before,
+    ...copyOf(record),
+    state,
+    message,
+    since: state === before.state ? before.since : now,
+    retrySeen: retry,
+    excused: listed(excusedBy(before, health, retry)),
+    refused: isPending(addOns) ? before.refused : refusalOf(addOns) && true,
+  }
+  const { episodes = 0, problems = [] } = before
+  // A release that breaks something else in a degraded cluster is news too.
+  const hasSpread = components.some(
+    (other) => other.state === 'Down' && !problems.includes(other.id),
+  )
+  const isNews = before.state !== 'Degraded' || (episodes === 0 && hasSpread)
+  if (state !== 'Degraded' || !isNews) return next
+  const earlier = now - before.since < RELAPSE_MS ? episodes : 0
+  return { ...next, degradedAt: now, episodes: earlier + 1 }
+}
+
+/** An excuse lasts until the component is Up, and that of a chart until the next release's arrives. */
+function excusedBy(
+  { excused = [], retrySeen }: HealthState,
+  { components, addOns }: HealthResult,
+  retry: string,
+): readonly string[] {
+  // A node that has just failed is still Settling, and must not need a second retry.
+  if (retry !== retrySeen)
+    return components
+      .filter(({ id, state }) => state === 'Down' || (state === 'Settling' && nodeNameOf(id)))
+      .map(({ id }) => id)
+  const ids = new Set(components.map(({ id }) => id))
+  return excused
+    .filter((id) => ids.has(id) || (isAddOn(id) && addOns.is !== 'Read'))
+    .filter((id) => !isChart(id) || !ids.has(NEW_CHARTS))
+}

@@ -1,0 +1,55 @@
+/** What the controller has read about the cluster's charts and workloads. */
+import type { Toleration } from 'kubernetes-types/core/v1.d.ts'
+
+export type AddOnKind = 'Deployment' | 'DaemonSet' | 'StatefulSet' | 'Job'
+
+export interface ObjectName {
+  readonly kind: AddOnKind
+  /** Undefined for kube-system. */
+  readonly namespace?: string | undefined
+  readonly name: string
+}
+
+export interface AddOn extends ObjectName {
+  /** What installed it, if it says so: RKE2 or K3s, or a user's chart or Service. */
+  readonly origin?: 'Release' | 'Application' | undefined
+  /** By the API server's clock, in milliseconds since the epoch. */
+  readonly createdAt?: number
+}
+
+/** A workload that lacks available pods, or the Job of a bundled chart that has not succeeded. */
+export interface AddOnFault extends AddOn {
+  readonly message: string
+  /** Numbers of pods. */
+  readonly missing: number
+  readonly available: number
+  /** Undefined unless a rolling update is unfinished. */
+  readonly updated?: number | undefined
+  /** Of its pods. */
+  readonly nodeSelector?: Readonly<Record<string, string>> | undefined
+  readonly tolerations?: readonly Toleration[] | undefined
+}
+
+/** What a cluster must not lose. */
+export type Service = 'DNS' | 'CNI' | 'ingress'
+
+/** A kind that could not be listed in all namespaces. */
+export interface Unread {
+  readonly kind: AddOnKind
+  readonly cause: 'Refused' | 'TooLarge'
+  readonly why: string
+  /** The namespaces in which it was listed. */
+  readonly except: readonly string[]
+}
+
+export interface AddOnReport {
+  /** Of all namespaces. */
+  readonly faults: readonly AddOnFault[]
+  /** The workloads that provide a service. Undefined if unknown, as in a rehearsal. */
+  readonly providers?: readonly (AddOn & { readonly service: Service })[] | undefined
+  /** When the newest Job of a bundled chart was created, if there is one. */
+  readonly chartsCreatedAt?: number | undefined
+  readonly unread?: readonly Unread[]
+  /** How many requests the report took. */
+  readonly requests?: number
+}

@@ -1,0 +1,91 @@
+/** The versions that a Plan has qualified, and the stored facts that revoke them. */
+import type { HealthState, PlanState } from '../../api/memory.ts'
+import type { QualifiedVersion } from '../../api/plan.ts'
+import { isBlocked } from '../../api/release.ts'
+import { toReleaseForm } from '../../api/version.ts'
+import { formatTime } from '../../base/clock.ts'
+import { nextRevocation, type RevocationFacts } from '../health/states.ts'
+import { kubernetesPlansOf } from '../health/watch.ts'
+import { isLower } from '../plans/sightings.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { findRelease, isWithdrawn, type Rollout } from '../reconcile/rollout.ts'
+
+export const MAX_QUALIFIED = 10
+
+const MAX_WITHDRAWN = 20
+
+/**
+ * A pin or another URL makes a Plan forget its channel, but not these. A version leaves the list
+ * when the Plan's channel offers it again.
+ */
+function withdrawnVersions(rollout: Rollout): readonly string[] {
+  const { withdrawn = [], qualified = [] } = rollout.state
+  const known = [
+    ...qualified.flatMap(({ version, revoked }) => (revoked === 'ReleaseWithdrawn' ? version : [])),
+    ...(rollout.channel?.releases ?? []).map(({ version }) => version),
+  ]
+  return [...new Set([...withdrawn, ...known])].filter(
+    (version) => findRelease(rollout, version) === undefined || isWithdrawn(rollout, version),
+  )
+}
+
+export function rejectionOf(rollout: Rollout, version: string): RevocationFacts['rejection'] {
+  if (isWithdrawn(rollout, version) || withdrawnVersions(rollout).includes(version))
+    return 'ReleaseWithdrawn'
+  return isBlocked(rollout.rules.release, version) ? 'ReleaseBlocked' : undefined
+}
+
+/** The persisted state's `withdrawn`, if it changes. It keeps the highest versions. */
+export function rememberWithdrawn(rollout: Rollout): PlanState['withdrawn'] {
+  const { withdrawn, soak } = rollout.state
+  if ((withdrawn ?? soak ?? rollout.rules.release.soakMs) === undefined) return undefined
+  const next = withdrawnVersions(rollout)
+    .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+    .slice(-MAX_WITHDRAWN)
+  return next.join() === (withdrawn ?? []).join() ? undefined : next
+}
+
+/** @param isConfirmed see `RevocationFacts`; about the watch's target */
+export function withRevocations(
+  qualified: PlanState['qualified'],
+  rollout: Rollout,
+  { target, state }: HealthState,
+  isConfirmed: boolean,
+  reconcile: Reconcile,
+): PlanState['qualified'] {
+  // What the servers' Plan breaks with a newer version also shows in the agents' Plan.
+  const isOvertaken =
+    rollout.kubernetesUpgrade &&
+    kubernetesPlansOf(reconcile).some((other) => isLower(target, other.state.health?.target ?? ''))
+  const compared = (version: string): RevocationFacts['target'] => {
+    if (isLower(target, version)) return 'Older'
+    return version === target && !isOvertaken ? 'Same' : 'Newer'
+  }
+  return qualified?.map((entry) => ({
+    ...entry,
+    revoked: nextRevocation(entry.revoked, {
+      rejection: rejectionOf(rollout, entry.version),
+      target: compared(entry.version),
+      isDegraded: state === 'Degraded',
+      isConfirmed,
+    }),
+  }))
+}
+
+/** The persisted state's `blocked`, if it changes. */
+export function rememberBlocked({ rules, state }: Rollout): PlanState['blocked'] {
+  const block = rules.release.soakMs === undefined ? [] : [...rules.release.block]
+  return rules.problem || block.join() === (state.blocked ?? []).join() ? undefined : block
+}
+
+/** `status.qualified`. The persisted state is its source, because other writers drop the field. */
+export function qualifiedStatus({ state, stateError, plan }: Rollout): readonly QualifiedVersion[] {
+  if (stateError !== undefined) return plan.status.qualified ?? []
+  return (state.qualified ?? []).map(({ version, from, healthySince, qualifiedAt, revoked }) => ({
+    version: toReleaseForm(version),
+    ...(from === undefined ? {} : { from }),
+    healthySince: formatTime(healthySince),
+    qualifiedAt: formatTime(qualifiedAt),
+    ...(revoked === undefined ? {} : { revoked }),
+  }))
+}
