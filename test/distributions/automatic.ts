@@ -1,0 +1,82 @@
+/** Applies examples/automatic-upgrades.yaml with shorter times, and a local channel and webhook. */
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
+import { parseAllDocuments } from 'yaml'
+import type { Plan, PlanStatus } from '../../src/api/plan.ts'
+import { answerChannel } from '../../src/fleet/protocol.ts'
+import { root } from '../kubernetes/root.ts'
+import { BRIDGE_ADDRESS } from '../nodes/layout.ts'
+import { chartPodLog } from './charts.ts'
+import type { RealCluster } from './cluster.ts'
+import type { RealRelease } from './releases.ts'
+import { note, until } from './until.ts'
+
+const PORT = 8080
+const ORIGIN = `http://${BRIDGE_ADDRESS}:${PORT}`
+
+/** kubectl competes with the cluster for the processor. */
+const PAUSE_MS = 4000
+
+export interface Progress {
+  readonly servers: PlanStatus | undefined
+  readonly agents: PlanStatus | undefined
+  readonly chartPods: readonly string[]
+}
+
+type Wait = (what: string, holds: (progress: Progress) => boolean) => Promise<Progress>
+
+/** Returns a function that waits for the rollout, and logs its course meanwhile. */
+export async function followChannel(cluster: RealCluster, { version }: RealRelease): Promise<Wait> {
+  const server = createServer(({ method = '', url = '' }, response) => {
+    const { status, headers } =
+      method === 'POST'
+        ? { status: 200, headers: {} }
+        : answerChannel({ stable: version }, method, url)
+    response.writeHead(status, { ...headers, connection: 'close' }).end()
+  })
+  await once(
+    server.listen({ host: BRIDGE_ADDRESS, port: PORT, signal: cluster.signal }),
+    'listening',
+  )
+  await cluster.apply({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: {
+      name: 'slack',
+      namespace: 'system-upgrade',
+      labels: { 'drover.io/readable': 'true' },
+    },
+    stringData: { url: `${ORIGIN}/hook` },
+  })
+  const example = readFileSync(join(root, 'examples/automatic-upgrades.yaml'), 'utf8')
+    .replaceAll('https://update.rke2.io', ORIGIN)
+    .replace('minAge: 168h', 'minAge: 5s')
+    .replace('soak: 48h', 'soak: 30s')
+    .replace('0 22 * * SAT', '0 * * * *')
+  for (const document of parseAllDocuments(example)) await cluster.apply(document.toJS() as object)
+  return waitOf(cluster)
+}
+
+function waitOf(cluster: RealCluster): Wait {
+  const readChartPods = chartPodLog(cluster)
+  let noted = ''
+  async function read(): Promise<Progress> {
+    await setTimeout(PAUSE_MS)
+    const plans = await cluster.list<Plan>('plans', '--namespace=system-upgrade')
+    const [agents, servers] = plans.map(({ status }) => status)
+    const text = [servers, agents]
+      .map(
+        (status) =>
+          `${status?.nodeCounts?.done} done, ${status?.applying?.join()} ${status?.leadingHold?.reason ?? ''}`,
+      )
+      .concat(servers?.health?.message ?? [])
+      .join(' | ')
+    if (text !== noted) note((noted = text))
+    return { servers, agents, chartPods: await readChartPods() }
+  }
+  return (what, holds) =>
+    until(what, () => read().then((progress) => holds(progress) && progress), 720)
+}
