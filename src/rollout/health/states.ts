@@ -9,18 +9,23 @@
  *   Settling         → Up           the fault has ended, and has not kept returning
  *   Settling         → Down         the fault has outlasted its deadline, or keeps returning
  *   Down             → Up           it has worked for the recovery time
+ *   Settling, Down   → AlreadyDown  as for Up, but its fault from before remains
  *   AlreadyDown      → Up           it has worked for two minutes
  *   AlreadyDown      → Settling     it is worse than before
  *
  * The cluster is degraded while a component is Down. A soak:
  *
  *   WaitingForNodes  → Soaking      the Plan is complete
+ *   WaitingForNodes  → Interrupted  the same, but the cluster is not healthy
  *   Soaking, Overdue → Interrupted  the cluster is degraded, or its health is unknown
  *   Interrupted      → Soaking      it is healthy; the time starts again
  *   Soaking, Overdue → Qualified    the time has passed, and nothing is Settling
  *   Soaking          → Overdue      it has been unable to end for an hour
  *   Qualified        → Failing      the cluster is degraded, or its health is unknown
  *   Failing          → Qualified    it is healthy
+ *
+ * A soak is WaitingForNodes again with another version, and after a rollback. It resumes as
+ * Qualified if its version was qualified last and is not revoked (`currentSoak` in status/soak.ts).
  *
  * A qualified version outlasts its soak, and may be revoked: see `nextRevocation`.
  */
