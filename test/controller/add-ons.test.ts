@@ -121,6 +121,6 @@ test.each([
         except: ['kube-system', 'calico-system', 'tigera-operator', 'shop'],
       },
     ],
-    requests: 8,
+    requests: 7,
   })
 })

@@ -40,7 +40,10 @@ export function addOnsReader({ client }: Sources): Reader<'addOns'> {
         namespaces,
         known,
       )
-      known = report.unread.filter(({ except }) => except.length > 0)
+      const obstacles = report.unread.filter(({ except }) => except.length > 0)
+      // These retries are rare, and must not delay the next read.
+      requests -= Math.max(0, obstacles.length - known.length)
+      known = obstacles
       const [first, ...others] = report.unread.filter(({ except }) => except.length === 0)
       const isAllRefused = first !== undefined && others.length === WORKLOAD_KINDS.length
       return isAllRefused ? { refused: first.why } : { ...report, requests }

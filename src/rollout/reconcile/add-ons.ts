@@ -50,6 +50,6 @@ export interface AddOnReport {
   /** When the newest Job of a bundled chart was created, if there is one. */
   readonly chartsCreatedAt?: number | undefined
   readonly unread?: readonly Unread[]
-  /** How many requests the report took. */
+  /** How many requests the next report will take. */
   readonly requests?: number
 }

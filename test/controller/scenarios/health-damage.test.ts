@@ -134,6 +134,7 @@ for (const rbac of ['current', 'older']) {
       for (const name of ['agent-plan', 'b', 'c', 'd', 'e'])
         await s.apply({ ...agentPlan(), metadata: { name, namespace: 'system-upgrade' } })
       await r.reach(NEW)
+      const upgradedAt = now()
       await s.wait(MINUTE)
       expect(r.status().health?.message).toEqual(
         rbac === 'older' ? expect.stringContaining('workloads outside kube-system') : undefined,
@@ -145,6 +146,11 @@ for (const rbac of ['current', 'older']) {
         (from) => times.filter((at) => at >= from && at < from + MINUTE - 100).length,
       )
       expect(Math.max(...perMinute)).toBe(rbac === 'older' ? 11 : 8)
+      // `drover upgrade` relies on this for its last check.
+      const pauses = times
+        .filter((at) => at > upgradedAt)
+        .map((at, index, later) => at - (later[index - 1] ?? upgradedAt))
+      expect(Math.max(...pauses)).toBeLessThan(35_000)
     },
   )
 }
