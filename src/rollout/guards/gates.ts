@@ -4,7 +4,6 @@
  * A gate blocks when it cannot be evaluated or its last result is too old.
  */
 import type { GateCheck, GatePosition, GateSpec } from '../../api/gates-and-hooks.ts'
-import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { type EndedBy, type Blocker, blocker } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -12,7 +11,7 @@ import { formatMs } from '../../kube/objects/duration.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { claimKey, isLeftBySuc, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { retryOf, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { GateSeen } from '../reconcile/questions.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
@@ -292,7 +291,7 @@ function blockersAt(
   const [first] = failed
   if (first === undefined) return blockers
   const { name, message } = first
-  const retrySeen = rollout.plan.metadata.annotations[ANNOTATION_RETRY] ?? ''
+  const retrySeen = retryOf(rollout)
   const { generation } = rollout.plan.metadata
   const at = formatTime(reconcile.now.wall)
   reconcile.notes(rollout.key).gate = {

@@ -1,13 +1,12 @@
 /** Writes a claim to the node record, once the status write that claimed the node is confirmed. */
 import { createHash } from 'node:crypto'
-import { ANNOTATION_RETRY } from '../../api/names.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { parseDuration } from '../../kube/objects/duration.ts'
 import { hasNodeEnd } from '../guards/gates.ts'
 import { claimKey, patchNode, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
+import { retryOf, type Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { cordon } from './cordon.ts'
 import { precheckDrain } from './drain/precheck.ts'
@@ -47,9 +46,9 @@ export function newWork(rollout: Rollout, node: NodeView, reconcile: Reconcile):
  * The retry and edit that this attempt responds to. If it fails, only a later retry or edit starts
  * another.
  */
-export const triggersOf = ({ plan }: Rollout): Pick<Work, 'retry' | 'generation'> => ({
-  retry: plan.metadata.annotations[ANNOTATION_RETRY] ?? '',
-  generation: plan.metadata.generation,
+export const triggersOf = (rollout: Rollout): Pick<Work, 'retry' | 'generation'> => ({
+  retry: retryOf(rollout),
+  generation: rollout.plan.metadata.generation,
 })
 
 /** Returns the policy's soak, or else the Plan's postCompleteDelay. */

@@ -2,7 +2,7 @@
  * Preflight: the stages between the claim and the drain. The node is released unchanged when the
  * Plan no longer wants it or a guard blocks it.
  */
-import { ANNOTATION_RETRY, LABEL_OUR_NODE } from '../../api/names.ts'
+import { LABEL_OUR_NODE } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -24,6 +24,7 @@ import { requireEarlierWavesDone } from '../guards/waves.ts'
 import { hasEnded, jobRef, livePod, resultText } from '../reconcile/job.ts'
 import { patchWork, recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
+import { retryOf } from '../reconcile/rollout.ts'
 import { precheckDrain } from './drain/precheck.ts'
 import { releaseUnstarted, fail } from './outcomes.ts'
 import { jobInputOf } from './jobs/apply-job.ts'
@@ -107,7 +108,7 @@ export const requireClaimNotRestored: Stage<ClaimedNode> = (
 ) => {
   const reset = requireNoEtcdReset(rollout, reconcile)
   if (reset !== undefined) return inPhase('Preflight', reset)
-  const retried = (rollout.plan.metadata.annotations[ANNOTATION_RETRY] ?? '') !== work.retry
+  const retried = retryOf(rollout) !== work.retry
   const renewed = renewedAt(work)
   if (isClaimStale(work, claimSeenAt.wall) && !retried) {
     const message =
