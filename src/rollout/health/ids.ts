@@ -11,7 +11,11 @@ export const NEW_CHARTS = 'Charts'
 /** The persisted state has a bounded size. */
 const MAX_ID_LENGTH = 80
 
-export const shortened = (id: string): string => id.slice(0, MAX_ID_LENGTH)
+/** A longer limit, so that the ID of each static pod has room for a hostname of 63 characters. */
+const MAX_NODE_ID_LENGTH = 'Pod/cloud-controller-manager-'.length + 63
+
+export const shortened = (id: string): string =>
+  id.slice(0, nodeNameOf(id) === undefined ? MAX_ID_LENGTH : MAX_NODE_ID_LENGTH)
 
 export const idOf = ({ kind, namespace, name }: ObjectName): string =>
   shortened(namespace === undefined ? `${kind}/${name}` : `${kind}/${namespace}/${name}`)

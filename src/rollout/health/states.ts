@@ -147,7 +147,7 @@ export interface RevocationFacts {
   /** What the cluster has begun to install last, compared with the qualified version. */
   readonly target: 'Older' | 'Same' | 'Newer'
   readonly isDegraded: boolean
-  /** The version has passed the Plan's latest soak, and the cluster is healthy and settled. */
+  /** The cluster is healthy and settled, and the version has passed the Plan's soak, if any. */
   readonly isConfirmed: boolean
 }
 

@@ -41,14 +41,15 @@ export function advanceSoak(
   const { rollout } = progress
   const { state, version } = rollout
   const { soakMs } = rollout.rules.release
-  if (soakMs === undefined)
-    return { qualified: withRevocations(state.qualified, rollout, watch, false, reconcile) }
   // Without a permission, the other checks have to do.
   const isBlindOnly =
     watch.state === 'Unknown' && !!watch.refused && unattributed(health).length === 0
   const isHealthy = (watch.state === 'Healthy' || isBlindOnly) && rollout.selected.size > 0
   const isObserved = !isPending(health.addOns)
   const isSettled = isObserved && health.components.every((other) => other.state !== 'Settling')
+  const isSound = isHealthy && isSettled
+  if (soakMs === undefined)
+    return { qualified: withRevocations(state.qualified, rollout, watch, isSound, reconcile) }
   const before = currentSoak(progress)
   const soak = nextSoak(
     isRunning(before) ? withClock(before, soakMs, isObserved, rollout, reconcile) : before,
@@ -67,7 +68,7 @@ export function advanceSoak(
     const entry = { version, from: watch.from, healthySince, qualifiedAt }
     qualified = [...earlier, entry].slice(-MAX_QUALIFIED)
   }
-  const isConfirmed = isHealthy && isSettled && hasQualified(soakOf(state, watch.target))
+  const isConfirmed = isSound && hasQualified(soakOf(state, watch.target))
   return {
     soak: storedSoak(soak, rollout, state.soak),
     qualified: withRevocations(qualified, rollout, watch, isConfirmed, reconcile),

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals'
 import { formatTime } from '../../../src/base/clock.ts'
-import { isIgnored } from '../../../src/rollout/health/ids.ts'
+import { isIgnored, nodeNameOf, shortened } from '../../../src/rollout/health/ids.ts'
 import { aNode, aServer, hashOf, NEW, NOW, OLD } from '../build.ts'
 import { away, done, fault, MINUTE, off, play, type Script, view, WATCH } from './play.ts'
 
@@ -26,6 +26,15 @@ test('a fault is Settling at once, with its deadline', () => {
       },
     ],
   })
+})
+
+test('a CRD without the components still shows what is settling, and is written once', () => {
+  const faults = (m: number) => (m < 2 ? [] : [fault()])
+  const { status, statusWrites } = play({ minutes: 8, prunes: 'components', faults })
+  expect([status.health, statusWrites.filter((minute) => minute >= 2)]).toEqual([
+    { state: 'Healthy', since: at(0), message: 'not settled yet: broken' },
+    [2],
+  ])
 })
 
 test('reads that fail now and then do not postpone the deadline', () => {
@@ -171,6 +180,32 @@ test.each([
   [`Node/${'*a'.repeat(30)}b`, `Node/${'a'.repeat(70)}`, false],
 ])('the pattern %s ignores %s: %s', (pattern, id, expected) => {
   expect(isIgnored(id, [pattern])).toBe(expected)
+})
+
+describe('nodes with the longest hostnames', () => {
+  const [a, b] = ['a', 'b'].map((letter) => letter.padStart(63, 'x')) as [string, string]
+  const podOn = (node: string) => shortened(`Pod/cloud-controller-manager-${node}`)
+
+  test('have static pods of their own', () => {
+    expect([a, b].map(podOn).map(nodeNameOf)).toEqual([a, b])
+  })
+
+  test('are ignored with their static pods', () => {
+    expect([a, b].map((node) => isIgnored(podOn(node), [`Node/${a}`]))).toEqual([true, false])
+  })
+})
+
+test.each([
+  [0, 'ClusterDegraded'],
+  [1, undefined],
+])('without a soak, %d minutes after the repair, the mark is %s', (minutes, revoked) => {
+  const entry = { version: WATCH.target, healthySince: NOW.wall, qualifiedAt: NOW.wall }
+  const { status } = play({
+    minutes: 12 + minutes,
+    qualified: [entry],
+    faults: (m) => (m < 12 ? [fault()] : []),
+  })
+  expect(status.qualified?.map((found) => found.revoked)).toEqual([revoked])
 })
 
 test('any number of nodes may have been switched off before', () => {

@@ -71,8 +71,8 @@ export interface Script {
   /** Undefined: the lists fail. */
   readonly faults?: (minute: number) => readonly AddOnFault[] | undefined
   readonly report?: (minute: number) => Partial<AddOnReport>
-  /** The CRD lacks the fields. */
-  readonly prunes?: boolean
+  /** The CRD lacks `health` and `qualified`, or only `health.components`. */
+  readonly prunes?: 'fields' | 'components'
   readonly soak?: PlanState['soak']
   readonly qualified?: PlanState['qualified']
   readonly applying?: readonly string[]
@@ -119,7 +119,7 @@ export function play({
     const { pods, answers: tried } = pulledAndTried(pulled ? [view] : [], nodes(minute), now.mono)
     const known = { pods, answers: new Map([...seen, ...tried]) }
     const world = { now, plans: [plan], policies, nodes: nodes(minute), timers, ...known }
-    const prunedFields = new Set(prunes ? ['health', 'qualified'] : [])
+    const prunedFields = new Set(prunes === 'fields' ? ['health', 'qualified'] : [])
     const decision = decide(aWorld({ ...world, observed: { prunedFields } }))
     timers = new Map([...decision.timers].map((key) => [key, timers.get(key) ?? now]))
     memory = actions(decision, 'annotatePlan')[0]?.state ?? memory
@@ -129,9 +129,11 @@ export function play({
       const merged = {
         ...status,
         ...write.status,
-        ...(prunes && { health: null, qualified: null }),
+        ...(prunes === 'fields' && { health: null, qualified: null }),
       }
-      status = JSON.parse(JSON.stringify(merged, (_key, value) => value ?? undefined))
+      const stored = (key: string, value: unknown) =>
+        key === prunes ? undefined : (value ?? undefined)
+      status = JSON.parse(JSON.stringify(merged, stored))
     }
   }
   const ready = status.conditions.find(({ type }) => type === 'Ready')

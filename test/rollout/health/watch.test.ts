@@ -402,7 +402,7 @@ describe('a soak', () => {
   })
 
   test('survives a CRD without its fields, and stops writing them', () => {
-    const { memory, ready, statusWrites } = play({ minutes: 30, policy, prunes: true })
+    const { memory, ready, statusWrites } = play({ minutes: 30, policy, prunes: 'fields' })
     expect([memory.qualified?.length, ready]).toEqual([1, 'True Complete'])
     expect(statusWrites.filter((minute) => minute > 11)).toEqual([])
   })
