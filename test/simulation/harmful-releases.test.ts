@@ -17,12 +17,17 @@ const base: Scenario = JSON.parse(readFileSync('test/simulation/found/late-basel
 const STOP = { health: { onDegraded: 'Stop' }, soak: '3m' }
 const SOAK = { release: { soak: '20m' } }
 
+const ADD_ONS = [
+  { name: 'ingress', namespace: 'kube-system', replicas: 1 },
+  { name: 'calico-typha', namespace: 'calico-system', replicas: 1 },
+]
+
 const harm = (addOn: AddOnAction['addOn'], minute = 0): Happening => ({
   atMs: minute * MINUTE,
   action: { do: 'breakAddOn', addOn },
 })
 
-const flapping = [4, 9, 14, 19].flatMap((minute): Happening[] => [
+const flapping = [5, 10, 15, 20].flatMap((minute): Happening[] => [
   harm('Agent', minute),
   { atMs: (minute + 4) * MINUTE, action: { do: 'repairAddOn', addOn: 'Agent' } },
 ])
@@ -42,10 +47,8 @@ test.each([
   const scenario: Scenario = {
     ...base,
     machines: [...machines('server', servers), ...machines('agent', agents)],
-    workloads: [
-      { name: 'ingress', namespace: 'kube-system', replicas: 1 },
-      { name: 'calico-typha', namespace: 'calico-system', replicas: 1 },
-    ],
+    // A workload on the agent would fail with it, and hide whether the node itself is noticed.
+    workloads: happenings === flapping ? [] : ADD_ONS,
     plans: base.plans.map((plan) => ({ ...plan, spec: { ...plan.spec, version, concurrency: 1 } })),
     policies: base.policies.map((policy) => ({ ...policy, spec })),
     controllers: base.controllers.slice(0, 1),
