@@ -87,6 +87,20 @@ test('a version whose soak is not running is a warning', async () => {
   expect(view().clusters).toMatchObject([{ state: 'Warning', text: `V${message.slice(1)}` }])
 })
 
+test('a complete cluster is not done while it is settling', async () => {
+  const message = 'Job kube-system/helm-install-rke2-canal has not finished'
+  const health = {
+    state: 'Healthy',
+    since: '2026-01-01T00:00:00Z',
+    message: `not settled yet: ${message}`,
+    components: [{ name: 'Job/helm-install-rke2-canal', state: 'Settling', message }],
+  }
+  const { view } = await followed({ a: [planWith({ status: { health } })] })
+  expect(view().clusters).toMatchObject([
+    { state: 'Waiting', complete: true, text: expect.stringContaining(message) },
+  ])
+})
+
 test('names are sorted by their numbers, are never cut, and cannot control the terminal', async () => {
   const long = `arn:aws:${'x'.repeat(90)}/one`
   const names = ['shop-10', 'shop-9', 'a\u001b[2J\nb\u202e', '東京', long]

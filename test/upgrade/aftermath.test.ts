@@ -27,6 +27,23 @@ test.each([
   expect(err).toContain('Cluster settling')
 })
 
+test('it waits for at most 15 minutes if the cluster never settles', async () => {
+  const cluster = await createCluster({ ...single, installed: false })
+  const { clock, releases } = cluster.sandbox
+  releases.set(TARGET, 'chart')
+  const controller = cluster.controller()
+  await cluster.wait(() => false, 5000)
+  const run = cluster.start(`--to ${TARGET} --yes`)
+  await cluster.wait(() => run.out.includes('All nodes are upgraded'))
+  const upgradedAt = clock.mono()
+
+  controller.crash()
+  await run.done()
+
+  expect(Math.round((clock.mono() - upgradedAt) / 60_000)).toBe(15)
+  expect([run.code, run.out]).toEqual([0, expect.stringContaining('the cluster has not settled')])
+})
+
 test('on a healthy cluster, it ends within a minute after the charts are installed', async () => {
   const cluster = await createCluster(single)
   const { server, clock } = cluster.sandbox

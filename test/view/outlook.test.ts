@@ -37,6 +37,14 @@ const view = (...plans: KnownPlan[]): View =>
 const drawn = (shown: View): string[] =>
   drawStatus(shown, { width: 100, color: false, timeZone: 'Europe/Berlin' })
 
+function reported(plan: KnownPlan) {
+  const { namespace } = settings
+  const inventory = { ...clusterOf([plan]), namespace, policies: [], namespaces: [] }
+  return reportMarkdown(
+    reportOf(inventory, { settings, plans: [], cluster: undefined, now: NOW.wall }),
+  )
+}
+
 const coming = (startsAt: string, version = NEXT) => ({
   version,
   firstSeen: '2026-02-28T09:00:00Z',
@@ -195,25 +203,24 @@ test('a degraded cluster does not hide what a rollout waits for, and is not said
   ])
 })
 
+test('the report does not call a settling cluster healthy', () => {
+  const components = [{ name: 'Deployment/dns', state: 'Settling', message: 'broken' }]
+  const health = { state: 'Healthy', since, message: 'not settled yet: broken', components }
+  expect(reported(complete('a', { health }))).toEqual(
+    expect.arrayContaining([
+      '- **Cluster health:** `Settling`: `not settled yet: broken`',
+      '- **Components that are not up:** `Deployment/dns` (`Settling`)',
+    ]),
+  )
+})
+
 test('text from the status stays text', () => {
   const text = '\u001b[2J\n# @all `[a](b)'
   const plan = complete('a', { ...degraded(text), upcoming: [{ ...coming(since), message: text }] })
   const shown = view(plan)
   for (const line of [...drawn(shown), ...changes(undefined, shown)])
     expect(line).not.toMatch(/\p{Cc}/u)
-  const inventory = {
-    ...clusterOf([plan]),
-    namespace: settings.namespace,
-    policies: [],
-    namespaces: [],
-  }
-  const report = reportOf(inventory, {
-    settings,
-    plans: [],
-    cluster: undefined,
-    now: NOW.wall,
-  })
-  const quoted = reportMarkdown(report).filter((line) => line.includes('@all'))
+  const quoted = reported(plan).filter((line) => line.includes('@all'))
   expect(quoted).toEqual([
     expect.stringMatching(/^- \*\*Cluster health:\*\* `Degraded` since `.*`: `` \P{Cc}+ ``$/u),
     expect.stringMatching(/^- `` \P{Cc}+ ``$/u),
