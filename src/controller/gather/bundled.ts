@@ -32,7 +32,7 @@ export function originOf({
   return name.startsWith('svclb-') ? 'Application' : undefined
 }
 
-/** By the names that the bundled workloads and their usual replacements have. */
+/** By the names of the bundled workloads (rancher/rke2-charts), and of their usual replacements. */
 export function serviceOf(kind: AddOnKind, name: string): Service | undefined {
   if (/(^|-)coredns$|^(kube-)?dns$/.test(name)) return 'DNS'
   if (kind === 'DaemonSet' && /(^|-)(canal|calico-node|cilium|flannel(-ds)?)$/.test(name))

@@ -2,13 +2,9 @@ import { describe, expect, test } from '@jest/globals'
 import { formatTime } from '../../../src/base/clock.ts'
 import { isIgnored, nodeNameOf, shortened } from '../../../src/rollout/health/ids.ts'
 import { aNode, aServer, hashOf, NEW, NOW, OLD } from '../build.ts'
-import { away, done, fault, MINUTE, off, play, type Script, view, WATCH } from './play.ts'
+import { away, componentsOf, done, fault, MINUTE, off, play, type Script, view, WATCH } from './play.ts'
 
 const at = (minute: number) => formatTime(NOW.wall + minute * MINUTE)
-const states = (script: Script) =>
-  play(script).status.health?.components?.map(({ name, state, reason = '' }) =>
-    `${name} ${state} ${reason}`.trim(),
-  ) ?? []
 const DOWN = 'Deployment/dns Down Unavailable'
 
 test('a fault is Settling at once, with its deadline', () => {
@@ -38,7 +34,7 @@ test('a CRD without the components still shows what is settling, and is written 
 })
 
 test('reads that fail now and then do not postpone the deadline', () => {
-  expect(states({ minutes: 10, faults: (m) => (m % 4 === 3 ? undefined : [fault()]) })).toEqual([
+  expect(componentsOf({ minutes: 10, faults: (m) => (m % 4 === 3 ? undefined : [fault()]) })).toEqual([
     DOWN,
   ])
 })
@@ -48,7 +44,7 @@ test.each([
   [3, DOWN],
 ])('what was down before, works for %d minutes and fails again: %s', (minutes, expected) => {
   const health = { ...WATCH, baseline: { 'Deployment/dns': 'all' as const } }
-  expect(states({ minutes: 15, health, faults: (m) => (m < minutes ? [] : [fault()]) })).toEqual([
+  expect(componentsOf({ minutes: 15, health, faults: (m) => (m < minutes ? [] : [fault()]) })).toEqual([
     expected,
   ])
 })
@@ -58,7 +54,7 @@ test.each([
   [9, ['Node/a Settling Flapping']],
   [11, ['Node/a Down Flapping']],
 ])('a node that is down for 4 of 5 minutes, in minute %d', (minutes, expected) => {
-  expect(states({ minutes, nodes: (m) => [m % 5 < 4 ? off('a') : done('a')] })).toEqual(expected)
+  expect(componentsOf({ minutes, nodes: (m) => [m % 5 < 4 ? off('a') : done('a')] })).toEqual(expected)
 })
 
 describe('a workload that fails', () => {
@@ -108,7 +104,7 @@ describe('an ingress that vanishes', () => {
     ],
   ])('%s', (_name, after, expected) => {
     const report = (m: number) => (m < 2 ? { providers: [nginx] } : { providers: [], ...after })
-    expect(states({ minutes: 13, report })).toEqual(expected)
+    expect(componentsOf({ minutes: 13, report })).toEqual(expected)
   })
 })
 
@@ -118,7 +114,7 @@ test.each([
   ['old', 4, 0, true],
   ['old', 5, 0, false],
 ])('with %s Jobs, %d minutes after the last server', (_age, minutes, chartsCreatedAt, waits) => {
-  const found = states({
+  const found = componentsOf({
     minutes,
     health: {
       ...WATCH,
@@ -232,14 +228,14 @@ test.each([
   ['no stuck update', 1, ['DaemonSet/dns Settling Unavailable']],
 ])('a new node explains %s', (_name, updated, expected) => {
   const faults = () => [fault({ kind: 'DaemonSet', available: 2, updated })]
-  expect(states({ minutes: 1, faults, nodes: () => [done('a', { createdAt: NOW.wall })] })).toEqual(
+  expect(componentsOf({ minutes: 1, faults, nodes: () => [done('a', { createdAt: NOW.wall })] })).toEqual(
     expected,
   )
 })
 
 test('a DaemonSet whose only node is off has no fault of its own', () => {
   const faults = () => [fault({ kind: 'DaemonSet', tolerations: [{ operator: 'Exists' }] })]
-  expect(states({ minutes: 1, faults, nodes: () => [off('a')] })).toEqual([
+  expect(componentsOf({ minutes: 1, faults, nodes: () => [off('a')] })).toEqual([
     'Node/a Settling Unavailable',
   ])
 })

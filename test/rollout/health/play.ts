@@ -141,7 +141,14 @@ export function play({
     memory,
     status,
     statusWrites,
+    events,
     ready: `${ready?.status} ${ready?.reason}`,
     told: events.filter((one) => /^(Cluster|Release)/.test(one)),
   }
 }
+
+/** The components in the status at the end, as `NAME STATE REASON`. */
+export const componentsOf = (script: Script) =>
+  play(script).status.health?.components?.map(({ name, state, reason = '' }) =>
+    `${name} ${state} ${reason}`.trim(),
+  ) ?? []
