@@ -75,6 +75,8 @@ export function configurationFiles(
     [`/var/lib/rancher/${distribution}/agent/etc/containerd/config-v3.toml.tmpl`]: `imports = ["${folder}/containerd.toml"]\n{{ template "base" . }}\n`,
     // In a container with cgroup v1, systemd is not told when a scope is empty, and would wait 90 s.
     '/etc/systemd/system/scope.d/stop.conf': '[Scope]\nTimeoutStopSec=2\n',
+    // runc 1.4 stops a hostPID pod by the processes in its devices cgroup, which systemd would omit.
+    '/etc/systemd/system/scope.d/devices.conf': '[Scope]\nDelegate=devices\n',
     // Without a name server, pods would be given a public one.
     '/etc/resolv.conf': `nameserver ${BRIDGE_ADDRESS}\n`,
   }
