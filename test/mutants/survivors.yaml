@@ -172,6 +172,41 @@
   kind: equivalent
   reason: "`next` is undefined whenever `opensAt` is, and the next operand checks it."
 
+- file: src/rollout/health/add-on-faults.ts
+  name: "explanationOf: bound moved: increase <= 0"
+  kind: gap
+  reason: No test lets a fault from before get worse while a node is away.
+
+- file: src/rollout/health/charts.ts
+  name: "awaitCharts: always true: addOns.is === 'Read'"
+  kind: equivalent
+  reason: Other results have neither member, so the defaults apply.
+
+- file: src/rollout/health/cluster-health.ts
+  name: "pollMsOf: never true: isUnsettled"
+  kind: gap
+  reason: No test checks how often workloads are read during a soak.
+
+- file: src/rollout/health/evidence.ts
+  name: "keepEvidence: always true: applies(subject)"
+  kind: gap
+  reason: No test lets a node fail twice while the workloads cannot be read.
+
+- file: src/rollout/health/node-faults.ts
+  name: "offlineAtStart: negated: other !== rollout"
+  kind: gap
+  reason: No test begins a watch while a node that another Plan has upgraded is off.
+
+- file: src/rollout/health/read-add-ons.ts
+  name: "intervalOf: always true: last?.ok !== true"
+  kind: gap
+  reason: No test checks the pause after a refused or expensive read.
+
+- file: src/rollout/health/record.ts
+  name: "mergedFromPlans: always true: watching.length > 0"
+  kind: gap
+  reason: No test starts from problems that cbab0bd6 stored in a watch that has ended.
+
 - file: src/rollout/plans/ask-channel.ts
   name: "askChannel: bound moved: minor >= named.minor"
   kind: gap
@@ -407,6 +442,11 @@
   kind: gap
   reason: No test checks that durations are stored for a Plan whose only window is `spec.window`.
 
+- file: src/rollout/status/health.ts
+  name: "assessHealth: bound moved: now - activeAt >= ACTIVE_MS"
+  kind: gap
+  reason: No test reconciles at that very millisecond.
+
 - file: src/rollout/status/notifications.ts
   name: "notificationsOf: always true: selected > 0"
   kind: gap
@@ -421,6 +461,16 @@
   name: "warnOnce: never true: spec.drain.engine === undefined"
   kind: gap
   reason: No test checks that a policy without `drain.engine` gets no DeprecatedField warning.
+
+- file: src/rollout/status/qualified.ts
+  name: "withRevocations: always true: !isOvertaken"
+  kind: gap
+  reason: No test has a second Plan that has begun a newer version.
+
+- file: src/rollout/status/soak.ts
+  name: "withClock: bound moved: now - checkedAt >= recordingMs(soakMs)"
+  kind: gap
+  reason: No test checks the record at that very millisecond.
 
 - file: src/rollout/status/upcoming.ts
   name: "upcomingOf: never true: !(channel.lacksRules || hasReleaseRules(rules.release))"

@@ -26,24 +26,27 @@ test.each([
 test('the time for the new Jobs does not run while the last server is in progress', () => {
   const work = aWork(aPlan('q'), { startedAt: new Date(NOW.wall).toISOString() })
   const charts = { version: OLD, at: NOW.wall - MINUTE }
-  const { memory } = play({
+  const { memory, status } = play({
     minutes: 3,
+    policy: STOP,
     health: { ...WATCH, round: 1, phase: 'Active', baseline: {}, charts },
-    nodes: () => [upgraded({ record: aRecord('s1', { work }) })],
+    nodes: () => [upgraded({ record: aRecord('s1', { work }) }), aNode('a')],
   })
   expect(memory.health?.charts).toEqual(charts)
+  expect(status.leadingHold?.message).toContain('have not been checked yet')
 })
 
-describe('with stepThroughMinors, a server of', () => {
+describe('with stepThroughMinors, an unfinished chart', () => {
   test.each([
-    ['the previous minor version waits for an unfinished chart', 'v1.32.9+rke2r1', []],
-    ['the same minor version does not', OLD, ['s']],
-  ])('%s', (_name, kubeletVersion, applying) => {
+    ['stops the next minor version', aServer('n', { kubeletVersion: 'v1.32.9+rke2r1' }), []],
+    ['does not stop a patch release', aServer('n'), ['n']],
+    ['does not stop a cluster whose servers are not nodes', aNode('n'), ['n']],
+  ])('%s', (_name, node, applying) => {
     const { status } = play({
       minutes: 0,
       pulled: true,
       policy: { versionPath: { stepThroughMinors: true } },
-      nodes: () => [aServer('s', { kubeletVersion })],
+      nodes: () => [node],
       faults: chart,
     })
     expect(status.applying).toEqual(applying)

@@ -2,10 +2,54 @@ import { describe, expect, test } from '@jest/globals'
 import { formatTime } from '../../../src/base/clock.ts'
 import { isIgnored, nodeNameOf, shortened } from '../../../src/rollout/health/ids.ts'
 import { aNode, aServer, hashOf, NEW, NOW, OLD } from '../build.ts'
-import { away, componentsOf, done, fault, MINUTE, off, play, type Script, view, WATCH } from './play.ts'
+import {
+  away,
+  componentsOf,
+  done,
+  fault,
+  MINUTE,
+  off,
+  play,
+  type Script,
+  view,
+  WATCH,
+} from './play.ts'
 
 const at = (minute: number) => formatTime(NOW.wall + minute * MINUTE)
 const DOWN = 'Deployment/dns Down Unavailable'
+
+test('a healthy cluster lists no components', () => {
+  expect(play({ minutes: 0 }).status.health).toEqual({ state: 'Healthy', since: at(0) })
+})
+
+test("the baseline covers the release's workloads in any namespace", () => {
+  const faults = () => [fault({ namespace: 'calico-system', origin: 'Release' })]
+  const policy = { release: { soak: '1h' } }
+  expect(componentsOf({ minutes: 1, policy, health: null, faults })).toEqual([
+    'Deployment/calico-system/dns AlreadyDown',
+  ])
+})
+
+test('an ignored workload stays in the baseline', () => {
+  const baseline = { 'Deployment/dns': 'all' as const }
+  const { memory } = play({
+    minutes: 1,
+    policy: { health: { ignore: ['Deployment/dns'] } },
+    health: { ...WATCH, baseline },
+    faults: () => [fault()],
+  })
+  expect(memory.health?.baseline).toEqual(baseline)
+})
+
+test('a version that was qualified last has no soak until its nodes are done', () => {
+  const { memory } = play({
+    minutes: 0,
+    policy: { release: { soak: '1h' } },
+    qualified: [{ version: WATCH.target, healthySince: NOW.wall, qualifiedAt: NOW.wall }],
+    nodes: () => [aNode('a')],
+  })
+  expect(memory.soak).toBeUndefined()
+})
 
 test('a fault is Settling at once, with its deadline', () => {
   expect(play({ minutes: 2, faults: (m) => (m < 2 ? [] : [fault()]) }).status.health).toEqual({
@@ -34,9 +78,9 @@ test('a CRD without the components still shows what is settling, and is written 
 })
 
 test('reads that fail now and then do not postpone the deadline', () => {
-  expect(componentsOf({ minutes: 10, faults: (m) => (m % 4 === 3 ? undefined : [fault()]) })).toEqual([
-    DOWN,
-  ])
+  expect(
+    componentsOf({ minutes: 10, faults: (m) => (m % 4 === 3 ? undefined : [fault()]) }),
+  ).toEqual([DOWN])
 })
 
 test.each([
@@ -44,9 +88,9 @@ test.each([
   [3, DOWN],
 ])('what was down before, works for %d minutes and fails again: %s', (minutes, expected) => {
   const health = { ...WATCH, baseline: { 'Deployment/dns': 'all' as const } }
-  expect(componentsOf({ minutes: 15, health, faults: (m) => (m < minutes ? [] : [fault()]) })).toEqual([
-    expected,
-  ])
+  expect(
+    componentsOf({ minutes: 15, health, faults: (m) => (m < minutes ? [] : [fault()]) }),
+  ).toEqual([expected])
 })
 
 test.each([
@@ -54,7 +98,9 @@ test.each([
   [9, ['Node/a Settling Flapping']],
   [11, ['Node/a Down Flapping']],
 ])('a node that is down for 4 of 5 minutes, in minute %d', (minutes, expected) => {
-  expect(componentsOf({ minutes, nodes: (m) => [m % 5 < 4 ? off('a') : done('a')] })).toEqual(expected)
+  expect(componentsOf({ minutes, nodes: (m) => [m % 5 < 4 ? off('a') : done('a')] })).toEqual(
+    expected,
+  )
 })
 
 describe('a workload that fails', () => {
@@ -224,13 +270,14 @@ test.each([
 })
 
 test.each([
-  ['a missing pod', undefined, []],
-  ['no stuck update', 1, ['DaemonSet/dns Settling Unavailable']],
-])('a new node explains %s', (_name, updated, expected) => {
-  const faults = () => [fault({ kind: 'DaemonSet', available: 2, updated })]
-  expect(componentsOf({ minutes: 1, faults, nodes: () => [done('a', { createdAt: NOW.wall })] })).toEqual(
-    expected,
-  )
+  ['a missing pod', { available: 2 }, []],
+  ['no stuck update', { available: 2, updated: 1 }, ['DaemonSet/dns Settling Unavailable']],
+  ['no outage', { available: 0 }, ['DaemonSet/dns Settling Unavailable']],
+])('a new node explains %s', (_name, pods, expected) => {
+  const faults = () => [fault({ kind: 'DaemonSet', ...pods })]
+  expect(
+    componentsOf({ minutes: 1, faults, nodes: () => [done('a', { createdAt: NOW.wall })] }),
+  ).toEqual(expected)
 })
 
 test('a DaemonSet whose only node is off has no fault of its own', () => {

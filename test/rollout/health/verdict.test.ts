@@ -18,7 +18,8 @@ test.each<[string, object, string]>([
   ['some charts or workloads', { unread: [refused(['kube-system']), refused([])] }, 'Unknown'],
   ['workloads outside kube-system', { unread: [refused(['kube-system'])] }, 'Healthy'],
 ])('it says once that %s are not checked', (what, report, state) => {
-  const { status, events } = play({ minutes: 2, report: () => report })
+  const { status, events, memory } = play({ minutes: 2, report: () => report })
+  expect(memory.health?.refused).toBe(true)
   expect(status.health).toMatchObject({ state, message: expect.stringMatching(`^${what}`) })
   expect(events.filter((reason) => reason === 'HealthNotChecked')).toHaveLength(1)
 })
@@ -69,6 +70,21 @@ test.each([
 ])('without a soak, the watch %s', (_name, policy, nodes, state) => {
   const health = { ...WATCH, baseline: {}, activeAt: NOW.wall - 30 * MINUTE }
   expect(play({ minutes: 0, policy, health, nodes: () => nodes }).status.health?.state).toBe(state)
+})
+
+test.each([
+  ['Healthy', undefined],
+  ['Degraded', 'Degraded'],
+])('days later, a watch of the previous version that was %s is %s', (state, expected) => {
+  const activeAt = NOW.wall - 3000 * MINUTE
+  const { status } = play({
+    minutes: 0,
+    policy: { ...STOP, paused: true },
+    health: { ...DEGRADED, target: 'v1.33.3-rke2r1', activeAt, state },
+    nodes: () => [aNode('a')],
+    faults: () => [fault()],
+  })
+  expect(status.health?.state).toBe(expected)
 })
 
 test('a qualified version is revoked only while the cluster is degraded', () => {

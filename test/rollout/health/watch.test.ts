@@ -183,6 +183,12 @@ describe('a Plan with a soak waits for its baseline', () => {
     expect([status.nodeCounts?.inFlight, status.health?.state]).toEqual([1, 'Unknown'])
   })
 
+  test('also if a chart was down, because only Stop waits for that', () => {
+    const health = { ...WATCH, problems: ['Job/helm-install-rke2-canal'] }
+    const { status } = play({ ...first, health, minutes: 5, faults: () => undefined })
+    expect(status.nodeCounts?.inFlight).toBe(1)
+  })
+
   test('and starts once it knows what was broken before', () => {
     const faults = (minute: number) => (minute < 2 ? undefined : [fault()])
     const { status, memory } = play({ ...first, minutes: 2, faults })
