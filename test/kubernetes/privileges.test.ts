@@ -431,13 +431,14 @@ for (const [index, rule] of RULES.filter((one) => !isCRD(one) || one.verb === 'g
     `without: ${line}`,
     async () => {
       const starts = rule.resource === 'plans' && rule.verb === 'get'
+      // If the snapshots cannot be listed, no server is claimed. A busy server would hide why.
+      const needsServer = starts || rule.resource === 'etcdsnapshotfiles'
       // All scenarios share kured's only lock.
       const kured = locksKured(rule)
-      if (starts || kured) await whole
+      if (needsServer || kured) await whole
       const scene = await stage(`without-${index + 1}`, rule)
       try {
-        // If the snapshots cannot be listed, no server is claimed.
-        await furnish(scene.id, starts || rule.resource === 'etcdsnapshotfiles', kured)
+        await furnish(scene.id, needsServer, kured)
         scene.start()
         await play(scene, () => scene.refused().length > 0)
         await told(scene, rule)
