@@ -1,9 +1,9 @@
 /**
- * Asks etcd for its members. RKE2 and K3s offer only gRPC to other machines, and install no etcdctl
- * (`listenClientHTTPURLs` in K3s' pkg/etcd/etcd.go).
+ * Requests to etcd about its members. RKE2 and K3s offer only gRPC to other machines, and install
+ * no etcdctl (`listenClientHTTPURLs` in K3s' pkg/etcd/etcd.go).
  */
 import type { GrpcCall, Host } from './host.ts'
-import { decodeProtobuf } from './protobuf.ts'
+import { decodeProtobuf, encodeInteger, type ProtobufMessage } from './protobuf.ts'
 
 export interface EtcdMember {
   readonly id: bigint
@@ -19,6 +19,7 @@ export interface MemberList {
   readonly members: readonly EtcdMember[]
 }
 
+export const LOCAL_ORIGINS: readonly string[] = ['https://127.0.0.1:2379', 'https://[::1]:2379']
 const RESPONSE_MS = 5000
 
 // The messages and their field numbers are in etcd's api/etcdserverpb/rpc.proto.
@@ -26,6 +27,8 @@ const REQUESTS = { serializable: Uint8Array.of(), linearizable: Uint8Array.of(0x
 const RESPONSE = { header: 1, members: 2 }
 const HEADER = { memberId: 2 }
 const MEMBER = { id: 1, name: 2, clientUrls: 4, isLearner: 5 }
+const STATUS = { leader: 4 }
+const MOVE_LEADER = { targetId: 1 }
 
 /**
  * A member answers a `serializable` request from its own state. It answers a `linearizable` one
@@ -36,6 +39,7 @@ export async function listEtcdMembers(
   dataDir: string,
   origin: string,
   consistency: keyof typeof REQUESTS,
+  timeoutMs: number = RESPONSE_MS,
 ): Promise<MemberList> {
   const response = decodeProtobuf(
     await host.callGrpc({
@@ -43,14 +47,53 @@ export async function listEtcdMembers(
       method: '/etcdserverpb.Cluster/MemberList',
       message: REQUESTS[consistency],
       tls: clientTls(host, dataDir),
-      timeoutMs: RESPONSE_MS,
+      timeoutMs,
     }),
   )
-  const header = decodeProtobuf(Buffer.concat(response.values(RESPONSE.header)))
   return {
-    responder: header.integer(HEADER.memberId),
+    responder: responderOf(response),
     members: response.values(RESPONSE.members).map(decodeMember),
   }
+}
+
+/** Returns true when the member at `origin` is the leader. */
+export async function leadsEtcd(
+  host: Host,
+  dataDir: string,
+  origin: string,
+  timeoutMs: number,
+): Promise<boolean> {
+  const response = decodeProtobuf(
+    await host.callGrpc({
+      origin,
+      method: '/etcdserverpb.Maintenance/Status',
+      message: Uint8Array.of(),
+      tls: clientTls(host, dataDir),
+      timeoutMs,
+    }),
+  )
+  return response.integer(STATUS.leader) === responderOf(response)
+}
+
+/** Resolves when the member `target` leads. Only the leader accepts this request. */
+export async function moveEtcdLeader(
+  host: Host,
+  dataDir: string,
+  origin: string,
+  target: bigint,
+  timeoutMs: number,
+): Promise<void> {
+  await host.callGrpc({
+    origin,
+    method: '/etcdserverpb.Maintenance/MoveLeader',
+    message: encodeInteger(MOVE_LEADER.targetId, target),
+    tls: clientTls(host, dataDir),
+    timeoutMs,
+  })
+}
+
+function responderOf(response: ProtobufMessage): bigint {
+  return decodeProtobuf(Buffer.concat(response.values(RESPONSE.header))).integer(HEADER.memberId)
 }
 
 function decodeMember(bytes: Uint8Array): EtcdMember {

@@ -5,14 +5,13 @@
 import { messageOf } from '../base/errors.ts'
 import { shortenLine } from '../base/log-excerpt.ts'
 import { datastoreOf } from './datastore.ts'
-import { type EtcdMember, listEtcdMembers, type MemberList } from './etcd-members.ts'
+import { type EtcdMember, LOCAL_ORIGINS, listEtcdMembers, type MemberList } from './etcd-members.ts'
 import type { Host } from './host.ts'
 import type { Run } from './options.ts'
 import { Refusal } from './refusal.ts'
 
 type Installation = Parameters<typeof datastoreOf>[1]
 
-const LOCAL_ORIGINS = ['https://127.0.0.1:2379', 'https://[::1]:2379']
 /**
  * Errors after which the check is skipped: nothing listens at the address, the member is a learner
  * (etcd's api/v3rpc/rpctypes/error.go), or there is no certificate. After any other error, such as

@@ -1,4 +1,4 @@
-/** Reads the fields of a Protocol Buffers message (protobuf.dev/programming-guides/encoding). */
+/** Reads and writes Protocol Buffers messages (protobuf.dev/programming-guides/encoding). */
 
 const VARINT = 0
 const LENGTH_DELIMITED = 2
@@ -9,6 +9,16 @@ export interface ProtobufMessage {
   integer(field: number): bigint
   /** Each value of a string or message field. */
   values(field: number): readonly Buffer[]
+}
+
+/** Returns a message with one unsigned integer field. */
+export function encodeInteger(field: number, value: bigint): Uint8Array {
+  return Uint8Array.from([...encodeVarint(BigInt((field << 3) | VARINT)), ...encodeVarint(value)])
+}
+
+function encodeVarint(value: bigint): readonly number[] {
+  const low = Number(value & 0x7fn)
+  return value < 0x80n ? [low] : [low | 0x80, ...encodeVarint(value >> 7n)]
 }
 
 /** @throws Error when the message is malformed */

@@ -3,6 +3,7 @@
  * requested upgrade did not succeed.
  */
 import { messageOf } from '../base/errors.ts'
+import { handOverLeadership } from './etcd-leader.ts'
 import { findServiceOf } from './find-service.ts'
 import type { Host } from './host.ts'
 import { placedName, removeImages } from './images.ts'
@@ -49,6 +50,7 @@ export async function rollBack(
   let before: string | undefined
   if (service === undefined || !(await runsInstalledBinary(host, service))) {
     before = service === undefined ? undefined : identityOf(service.main)
+    await handOverLeadership(host, run, journal)
     await restartService(host, journal, UNSTOPPABLE)
   }
   const verification = await verifyService(

@@ -7,6 +7,7 @@ import { messageOf } from '../base/errors.ts'
 import { requiredOfNewRelease } from './baseline.ts'
 import { currentJournal } from './current-journal.ts'
 import { datastoreChange } from './datastore.ts'
+import { handOverLeadership } from './etcd-leader.ts'
 import { quorumRefusal, quorumRisk } from './etcd-quorum.ts'
 import { findServiceOf } from './find-service.ts'
 import type { Host } from './host.ts'
@@ -57,9 +58,11 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
     service === undefined || (await runsInstalledBinary(host, service))
       ? undefined
       : identityOf(service.main)
+  const needsRestart = before !== undefined || service === undefined
+  // Before the quorum check, so that nothing slow comes between that check and the restart.
+  if (needsRestart) await handOverLeadership(host, run, found)
   if (before !== undefined) await requireQuorum(host, run, found)
   const now = formatTime(host.clock.wall())
-  const needsRestart = before !== undefined || service === undefined
   // The new program may have run since an earlier restart, and written to the datastore.
   const earlierRestart = before === undefined ? found.restartAt : undefined
   const journal: Journal = {

@@ -1,4 +1,5 @@
 /** An etcd cluster for the machine in memory, whose first member runs on that machine. */
+import { decodeProtobuf } from '../../src/payload/protobuf.ts'
 import type { Machine } from './machine.ts'
 
 /**
@@ -30,11 +31,19 @@ function encodeMember(state: MemberState, index: number): number[] {
   ])
 }
 
+export interface Leadership {
+  /** Index of the member that leads. */
+  leader: number
+  /** The error with which a transfer fails. */
+  failure?: string
+}
+
 export function serveEtcd(
   machine: Machine,
   statesNow: () => readonly MemberState[],
   loopback = '127.0.0.1',
-): void {
+): Leadership {
+  const leadership: Leadership = { leader: 1 }
   for (const name of ['server-ca.crt', 'client.crt', 'client.key'])
     machine.file(`${ETCD_TLS}/${name}`, name)
   machine.state.grpc = async ({ origin, method, message, tls }) => {
@@ -43,7 +52,6 @@ export function serveEtcd(
       'server-ca.crt,client.crt,client.key,localhost'
     )
       throw new Error('bad certificate')
-    if (method !== '/etcdserverpb.Cluster/MemberList') throw new Error('unknown method')
     const states = statesNow()
     const index =
       origin === `https://${loopback}:2379` ? 0 : states.findIndex((_, at) => urlOf(at) === origin)
@@ -53,6 +61,15 @@ export function serveEtcd(
     if (state === 'isolated' && message.join() === '8,1')
       throw new Error('no response\n within 5 s')
     const header = delimited(1, integer(2, idOf(state === 'replaced' ? 0 : index)))
-    return Uint8Array.from([...header, ...states.flatMap(encodeMember)])
+    if (method === '/etcdserverpb.Cluster/MemberList')
+      return Uint8Array.from([...header, ...states.flatMap(encodeMember)])
+    if (method === '/etcdserverpb.Maintenance/Status')
+      return Uint8Array.from([...header, ...integer(4, idOf(leadership.leader))])
+    if (method !== '/etcdserverpb.Maintenance/MoveLeader') throw new Error('unknown method')
+    if (index !== leadership.leader) throw new Error('etcdserver: not leader')
+    if (leadership.failure !== undefined) throw new Error(leadership.failure)
+    leadership.leader = Number(decodeProtobuf(message).integer(1) - idOf(0))
+    return Uint8Array.from(header)
   }
+  return leadership
 }
