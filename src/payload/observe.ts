@@ -46,6 +46,8 @@ export interface Observation {
   readonly checksPassed: number
   /** What the service still lacks. Empty when it is healthy. */
   readonly problem: string
+  /** Identity of the process that runs the kubelet, if the kubelet responds. */
+  readonly kubelet?: string
   /** The static pod that is missing. */
   readonly pod?: StaticPod
   /**
@@ -104,7 +106,8 @@ export async function observe(
     return incomplete(2, `process ${pid} has not started the kubelet yet`)
   if (!(await kubeletResponds(host))) return incomplete(3, 'the kubelet is not responding yet')
   const identities = [identity, kubelet === undefined ? '' : identityOf(kubelet)]
-  return await observeComponents(host, expected, service, processes, identities)
+  const components = await observeComponents(host, expected, service, processes, identities)
+  return { ...components, kubelet: identityOf(kubelet ?? service.main) }
 }
 
 /** Observes what starts after the kubelet. */

@@ -7,11 +7,13 @@ import type { Observation } from './observe.ts'
 import { wasStarted } from './static-pods.ts'
 
 const SAMPLE_MS = 5000
+/** On a starved machine, the kubelet of a good release can exit. More returns are a crash loop. */
+const MAX_KUBELET_RETURNS = 3
 
 /**
  * Returns a function that takes each observation and reports whether the start has made progress:
- * it has come further than ever before, or it is receiving data. A crash loop repeats the same
- * steps, so it makes none.
+ * it has come further than before, its kubelet has come back, or it is receiving data. A crash loop
+ * repeats the same steps, so it soon makes none.
  */
 export function progressDetector(
   { machine, clock }: Host,
@@ -19,8 +21,10 @@ export function progressDetector(
 ): (seen: Observation) => boolean {
   let furthest = 0
   let sample: { readonly mark: string; readonly at: number } | undefined
-  return ({ checksPassed: passed, pod }) => {
-    if (passed > furthest) {
+  const hasKubeletReturned = kubeletReturnDetector()
+  return ({ checksPassed: passed, pod, kubelet }) => {
+    // A new kubelet may have to start the static pods again, so their steps count again too.
+    if (hasKubeletReturned(kubelet) || passed > furthest) {
       furthest = passed
       return true
     }
@@ -33,6 +37,17 @@ export function progressDetector(
       previous.mark !== sample.mark &&
       (pod === undefined || !wasStarted(machine, dataDir, pod))
     )
+  }
+}
+
+/** Returns a function that reports the first few times that another kubelet process responds. */
+function kubeletReturnDetector(): (kubelet: string | undefined) => boolean {
+  const known = new Set<string>()
+  return (kubelet) => {
+    if (kubelet === undefined || known.has(kubelet)) return false
+    const returns = known.size
+    known.add(kubelet)
+    return returns > 0 && returns <= MAX_KUBELET_RETURNS
   }
 }
 
