@@ -15,6 +15,8 @@ const schema = z.object({
   to: z.string().max(256).optional(),
   /** Name of the etcd snapshot that `prepare` took. */
   snapshot: z.string().max(256).optional(),
+  /** What an operator should do although the command succeeded. */
+  warning: z.string().max(512).optional(),
   seconds: z.number().optional(),
   /** Last lines of the service's log. */
   log: z.string().max(4096).optional(),

@@ -92,4 +92,6 @@ export interface Success {
   readonly from?: string
   readonly to?: string
   readonly snapshot?: string
+  /** What an operator should do although the command succeeded. At most 512 characters. */
+  readonly warning?: string
 }

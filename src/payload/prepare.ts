@@ -15,6 +15,7 @@ import { readAttempt } from './pod-info.ts'
 import { pullImages } from './pull.ts'
 import { readRelease } from './release.ts'
 import { Refusal } from './refusal.ts'
+import { warnAboutPackage } from './rpm.ts'
 import { runsInstalledBinary } from './running-binary.ts'
 import { checkBackupSpace } from './sqlite-backup.ts'
 import { refuseIfAlreadyTried } from './target.ts'
@@ -61,12 +62,14 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
   const current = running ?? onDisk
   if (current !== undefined) checkCgroups(machine, service, current, to, say)
   const from = current?.text
+  const warning = await warnAboutPackage(host, run, service)
   const versions = { ...(from === undefined ? {} : { from }), to: to.text }
   if (inPlace && (await runsInstalledBinary(host, service)))
     return {
       result: 'Prepared',
       message: `${to.text} is already installed and running`,
       ...versions,
+      ...warning,
     }
   if (!inPlace) {
     if (from === undefined)
@@ -89,6 +92,7 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
     result: 'Prepared',
     message: `ready for ${to.text}`,
     ...versions,
+    ...warning,
     ...(snapshot === undefined ? {} : { snapshot }),
   }
 }

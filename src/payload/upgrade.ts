@@ -23,6 +23,7 @@ import { pullImages } from './pull.ts'
 import { Refusal } from './refusal.ts'
 import { readRelease, type Release } from './release.ts'
 import { readPrevious, replaceBinary } from './replace.ts'
+import { warnAboutPackage } from './rpm.ts'
 import { runsInstalledBinary } from './running-binary.ts'
 import { placeRuntimeArchive } from './runtime-archive.ts'
 import { serviceLog } from './service-log.ts'
@@ -65,6 +66,7 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   )
   if (target.service !== undefined) checkPrograms(host.machine, target.service)
   const plan = await planWork(host, run, release, target)
+  const warning = await warnAboutPackage(host, run, target)
   if (plan.stale && target.service !== undefined)
     await pullImages(host, target.service, release, say)
   if (plan.stale && !plan.inPlace) await waitForQuorum(host, run, target)
@@ -108,8 +110,11 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
     updatedAt: now,
     tried: journal?.tried ?? [],
   }
-  if (plan.inPlace && !plan.stale && !resuming) return await verifyInstalled(host, run, next)
-  return await install(host, run, release, target, plan, next)
+  const success =
+    plan.inPlace && !plan.stale && !resuming
+      ? await verifyInstalled(host, run, next)
+      : await install(host, run, release, target, plan, next)
+  return { ...success, ...warning }
 }
 
 /**
