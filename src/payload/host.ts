@@ -132,7 +132,7 @@ export interface Host {
   ): Promise<string>
   /**
    * Runs a binary of the machine or of the image in this container, under the given name
-   * (`argv[0]`). Only for `--version`.
+   * (`argv[0]`). Only to ask for its version or build date.
    */
   runBinary(
     where: 'machine' | 'image',

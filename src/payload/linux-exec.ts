@@ -18,11 +18,12 @@ export function runProgram(
   args: readonly string[],
   argv0: string | undefined,
   timeoutMs: number,
+  variables: Readonly<Record<string, string>> = {},
 ): Promise<RunResult> {
   return new Promise((resolve) => {
     const argv = argv0 === undefined ? {} : { argv0 }
     // The output is parsed, so it must not be translated.
-    const env = { ...process.env, PATH, LC_ALL: 'C' }
+    const env = { ...process.env, ...variables, PATH, LC_ALL: 'C' }
     const child = spawn(file, args, { ...argv, env, stdio: ['ignore', 'pipe', 'pipe'] })
     let [stdout, stderr] = ['', '']
     child.stdout.on(

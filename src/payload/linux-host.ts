@@ -24,6 +24,11 @@ export interface LinuxHostOptions {
 }
 
 const RESPONSE_MS = 3000
+/**
+ * Where K3s unpacks itself to run kubectl, in the container. In its default folder, which a Plan
+ * may have mounted from the machine, it would also move the links of the running release.
+ */
+const K3S_DATA_DIR = '/var/lib/drover/unpacked-k3s'
 
 export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions): Host {
   const machine = machineFiles(clock, root === '/' ? '' : root)
@@ -57,7 +62,9 @@ export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions)
       )
     },
     runBinary: (where, path, name, args, timeoutMs) =>
-      runProgram(clock, where === 'image' ? path : machine.path(path), args, name, timeoutMs),
+      runProgram(clock, where === 'image' ? path : machine.path(path), args, name, timeoutMs, {
+        K3S_DATA_DIR,
+      }),
     httpStatus: (url) =>
       new Promise((resolve) => {
         const get = url.startsWith('https:') ? getHttps : getHttp

@@ -3,6 +3,7 @@
  * server's etcd. Changes nothing else.
  */
 import { checkArchitecture, checkTarget } from './prechecks.ts'
+import { checkBuildDate } from './build-date.ts'
 import { checkCgroups } from './cgroup-v1.ts'
 import { currentJournal } from './current-journal.ts'
 import { takeEtcdSnapshot } from './etcd-snapshot.ts'
@@ -61,6 +62,8 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
     if (from !== undefined) checkVersionChange(from, to, service.role, options)
   const current = running ?? onDisk
   if (current !== undefined) checkCgroups(machine, service, current, to, say)
+  if (running !== undefined && !inPlace)
+    await checkBuildDate(host, run, service, release, { from: running, to })
   const from = current?.text
   const warning = await warnAboutPackage(host, run, service)
   const versions = { ...(from === undefined ? {} : { from }), to: to.text }

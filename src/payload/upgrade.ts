@@ -6,6 +6,7 @@
 import { formatTime } from '../base/clock.ts'
 import { checkArchitecture, checkTarget } from './prechecks.ts'
 import { inheritBaseline, observeBaseline } from './baseline.ts'
+import { checkBuildDate } from './build-date.ts'
 import { checkCgroups } from './cgroup-v1.ts'
 import { currentJournal } from './current-journal.ts'
 import { datastoreFingerprint } from './datastore.ts'
@@ -243,6 +244,8 @@ async function planWork(
       `cannot read the version of ${binary} or of the running process, so the upgrade was refused because installing ${to.text} might be a downgrade`,
     )
   }
+  if (service !== undefined && running !== undefined)
+    await checkBuildDate(host, { options, say }, service, release, { from: running, to })
   if (service !== undefined) await checkTarget(host, service, release, to, options)
   return { ...found, from: { version: from.text, sha256: fileSum } }
 }

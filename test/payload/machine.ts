@@ -75,6 +75,8 @@ export interface Program {
   readonly etcd?: string
   /** K3s: hash of the program that it unpacks. */
   readonly carries?: string
+  /** K3s: the day on which it was built. */
+  readonly built?: string
 }
 
 export class Crash extends Error {}
@@ -882,11 +884,15 @@ export function createMachine() {
       put('/var/lib/drover/standby.ready', { inode: inodeOf('') })
       return 'unit drover-standby-1.service'
     },
-    async runBinary(where, path, name) {
+    async runBinary(where, path, name, args) {
       alive()
       const data = where === 'image' ? imageFiles.get(path) : machineData(path)
       const about = data === undefined ? undefined : readProgram(data)
       if (about === undefined) return { code: undefined, stdout: '', stderr: 'cannot be run' }
+      if (args[0] === 'kubectl') {
+        const stdout = `clientVersion:\n  buildDate: "${about.built ?? '2025-07-16'}T10:00:00Z"\n`
+        return { code: 0, stdout, stderr: '' }
+      }
       return {
         code: 0,
         stdout: `${name} version ${about.version} (0123abc)\ngo version go1.24.6\n`,
