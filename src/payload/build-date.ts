@@ -13,7 +13,7 @@ import type { Release } from './release.ts'
 
 /** The new binary unpacks itself first. */
 const KUBECTL_MS = 120_000
-const KUBECTL_VERSION = ['kubectl', 'version', '--client=true', '--output=yaml']
+const KUBECTL_VERSION = ['version', '--client=true', '--output=yaml']
 
 /** @throws Refusal `Downgrade`, `WritableByOthers` */
 export async function checkBuildDate(
@@ -47,7 +47,8 @@ async function buildMonthOf(
   where: 'machine' | 'image',
   path: string,
 ): Promise<string | undefined> {
-  const { stdout } = await host.runBinary(where, path, 'k3s', KUBECTL_VERSION, KUBECTL_MS)
+  // The unpacked program acts as kubectl only under that name.
+  const { stdout } = await host.runBinary(where, path, 'kubectl', KUBECTL_VERSION, KUBECTL_MS)
   const month = /buildDate: "?(\d{4}-\d\d)-/.exec(stdout)?.[1]
   // Kubernetes reports this when the build has set no date.
   return month === '1970-01' ? undefined : month

@@ -889,7 +889,7 @@ export function createMachine() {
       const data = where === 'image' ? imageFiles.get(path) : machineData(path)
       const about = data === undefined ? undefined : readProgram(data)
       if (about === undefined) return { code: undefined, stdout: '', stderr: 'cannot be run' }
-      if (args[0] === 'kubectl') {
+      if (name === 'kubectl' && args[0] === 'version') {
         const stdout = `clientVersion:\n  buildDate: "${about.built ?? '2025-07-16'}T10:00:00Z"\n`
         return { code: 0, stdout, stderr: '' }
       }
