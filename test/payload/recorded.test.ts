@@ -367,9 +367,7 @@ test('rke2-rpm: refused with the command to use, unless told', async () => {
 
   expect((await run(machine)).result).toMatchObject({
     result: 'OwnedByPackage',
-    message: expect.stringContaining(
-      'upgrade the package by running: dnf install -y rke2-server-1.33.5~rke2r1',
-    ),
+    message: expect.stringContaining('Then run: dnf install -y rke2-server-1.33.5~rke2r1'),
   })
   expect(machine.state.steps).toEqual([])
 })
