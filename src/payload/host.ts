@@ -69,7 +69,10 @@ export interface MachineFiles extends ReadFiles {
   symlink(target: string, path: string): void
   /** Creates or overwrites a file, mode 0600, and syncs it. Throws unless all was written. */
   write(path: string, text: string): void
-  /** Copies owner, mode, extended attributes and, on a machine with SELinux, the context. */
+  /**
+   * Copies owner, mode and extended attributes. On a machine with SELinux, rejects unless both files
+   * then have the same label.
+   */
   keepAttributes(from: string, to: string): Promise<void>
   setMode(path: string, mode: number): void
   /** Syncs a file's content or a folder's entries to disk. */

@@ -1,7 +1,7 @@
 /** Runs programs on a real machine. */
 import { spawn } from 'node:child_process'
 import type { Clock } from '../base/clock.ts'
-import type { RunResult } from './host.ts'
+import type { Host, RunResult } from './host.ts'
 
 const MAX_OUTPUT = 256 * 1024
 /** How long to wait for more output after the program has exited. */
@@ -11,6 +11,18 @@ const OUTPUT_GRACE_MS = 1000
  * is called systemctl.
  */
 const PATH = '/usr/sbin:/usr/bin:/sbin:/bin'
+
+/** @param root where the machine's `/` is mounted; empty if that is this process's own root */
+export function machineRunner(clock: Clock, root: string): Host['runOnMachine'] {
+  return (command, timeoutMs) =>
+    runProgram(
+      clock,
+      'nsenter',
+      [`--mount=${root}/proc/1/ns/mnt`, '--', ...command],
+      undefined,
+      timeoutMs,
+    )
+}
 
 export function runProgram(
   clock: Clock,

@@ -6,7 +6,8 @@ import { pipeline } from 'node:stream/promises'
 import type { Clock } from '../base/clock.ts'
 import { codeOf } from '../base/errors.ts'
 import type { FileStat, MachineFiles, ReadFiles } from './host.ts'
-import { runProgram } from './linux-exec.ts'
+import { machineRunner, runProgram } from './linux-exec.ts'
+import { keepLabel } from './selinux-label.ts'
 
 const MAX_TEXT = 1024 * 1024
 const MAX_LINKS = 40
@@ -100,13 +101,11 @@ export function machineFiles(
         fs.closeSync(file)
       }
     },
-    keepAttributes: (from, to) =>
-      keepAttributes(
-        clock,
-        locate(from),
-        entry(to),
-        fs.existsSync(`${root}/sys/fs/selinux/enforce`),
-      ),
+    async keepAttributes(from, to) {
+      await copyAttributes(clock, locate(from), entry(to))
+      if (fs.existsSync(`${root}/sys/fs/selinux/enforce`))
+        await keepLabel(machineRunner(clock, root), real(from), real(to))
+    },
     setMode: (path, mode) => fs.chmodSync(entry(path), mode),
     sync(path) {
       const file = fs.openSync(entry(path), 'r')
@@ -238,28 +237,18 @@ async function findIn(path: string, pattern: RegExp): Promise<string | undefined
 }
 
 /**
- * Node can set neither extended attributes nor SELinux contexts, GNU cp can. Without it only owner
- * and mode are kept, which is an error on a machine with SELinux.
+ * Node cannot set extended attributes, GNU cp can. Without it only owner and mode are kept. The
+ * SELinux label is one of those attributes; `--preserve=context` does not work in a container.
  */
-async function keepAttributes(
-  clock: Clock,
-  from: string,
-  to: string,
-  selinux: boolean,
-): Promise<void> {
-  const kept = selinux ? 'mode,ownership,xattr,context' : 'mode,ownership,xattr'
-  const { code, stderr } = await runProgram(
+async function copyAttributes(clock: Clock, from: string, to: string): Promise<void> {
+  const { code } = await runProgram(
     clock,
     'cp',
-    ['--attributes-only', `--preserve=${kept}`, '--', from, to],
+    ['--attributes-only', '--preserve=mode,ownership,xattr', '--', from, to],
     undefined,
     COPY_MS,
   )
   if (code === 0) return
-  if (selinux)
-    throw new Error(
-      `cannot preserve the SELinux context of ${from}: ${stderr.trim() || 'the upgrade image does not contain GNU cp'}`,
-    )
   const { uid, gid, mode } = fs.statSync(from)
   fs.chownSync(to, uid, gid)
   fs.chmodSync(to, mode & 0o7777)

@@ -10,7 +10,7 @@ import type { Clock } from '../base/clock.ts'
 import { codeOf } from '../base/errors.ts'
 import { ownCommand } from '../base/executable.ts'
 import type { Host } from './host.ts'
-import { runProgram } from './linux-exec.ts'
+import { machineRunner, runProgram } from './linux-exec.ts'
 import { fileReader, machineFiles } from './linux-files.ts'
 import { callGrpc } from './linux-grpc.ts'
 import { acquireLock } from './linux-lock.ts'
@@ -31,15 +31,9 @@ const RESPONSE_MS = 3000
 const K3S_DATA_DIR = '/var/lib/drover/unpacked-k3s'
 
 export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions): Host {
-  const machine = machineFiles(clock, root === '/' ? '' : root)
-  const runOnMachine: Host['runOnMachine'] = (command, timeoutMs) =>
-    runProgram(
-      clock,
-      'nsenter',
-      [`--mount=${machine.path('/proc/1/ns/mnt')}`, '--', ...command],
-      undefined,
-      timeoutMs,
-    )
+  const prefix = root === '/' ? '' : root
+  const machine = machineFiles(clock, prefix)
+  const runOnMachine = machineRunner(clock, prefix)
   return {
     clock,
     machine,

@@ -158,17 +158,15 @@ describe('writing', () => {
     expect(readFileSync(at('/new'), 'utf8')).toBe('new')
   })
 
-  test('where SELinux is, a context that cannot be kept is an error', async () => {
-    put('/old', 'old')
-    put('/new', 'new')
+  test('with SELinux, cp needs no configuration, and a label that cannot be read is an error', async () => {
+    put('/old', 'old', 0o751)
+    put('/new', 'new', 0o600)
     put('/sys/fs/selinux/enforce', '1')
-    // Without SELinux on the test's own machine there is no context to keep.
-    const kept = existsSync('/sys/fs/selinux/enforce')
-    const end = await host.machine.keepAttributes('/old', '/new').then(
-      () => 'kept',
-      (error: unknown) => String(error),
+    // This file tree has no mount namespace in which to run `stat`.
+    await expect(host.machine.keepAttributes('/old', '/new')).rejects.toThrow(
+      /^cannot read the SELinux label of \/old: .*nsenter/,
     )
-    expect(end).toMatch(kept ? 'kept' : /cannot preserve the SELinux context of /)
+    expect(statSync(at('/new')).mode & 0o7777).toBe(0o751)
   })
 
   test('two names of one file, and names that move', () => {
