@@ -83,6 +83,8 @@ export interface MachineFiles extends ReadFiles {
   remove(path: string): void
   /** Creates missing parents too, with mode 0700. Does nothing when the folder exists. */
   makeDirectory(path: string): void
+  /** Does nothing when the folder has entries, or cannot be removed for another reason. */
+  removeIfEmpty(folder: string): void
 }
 
 export interface RunResult {

@@ -167,11 +167,12 @@ export async function lockMachine(
   owner: string,
   timeoutMs: number,
   { say, signal }: Pick<Run, 'say' | 'signal'>,
+  path: string = LOCK,
 ): Promise<() => void> {
   const { clock } = host
   const deadline = clock.mono() + timeoutMs
   for (let nextLogAt = clock.mono(); ; ) {
-    const lock = await host.lock(LOCK, owner)
+    const lock = await host.lock(path, owner)
     if ('release' in lock) return lock.release
     const busy = `another upgrade is in progress on this machine: ${lock.owner || 'it has just started'}`
     if (clock.mono() >= deadline)

@@ -119,6 +119,13 @@ export function machineFiles(
     hardLink: (from, to) => fs.linkSync(entry(from), entry(to)),
     remove: (path) => fs.rmSync(entry(path), { force: true }),
     makeDirectory: (path) => void fs.mkdirSync(locate(path), { recursive: true, mode: 0o700 }),
+    removeIfEmpty(folder) {
+      try {
+        fs.rmdirSync(entry(folder))
+      } catch {
+        // Another payload has begun to use it, or it was never created.
+      }
+    },
   }
 }
 

@@ -20,6 +20,7 @@ import { warnAboutPackage } from './rpm.ts'
 import { runsInstalledBinary } from './running-binary.ts'
 import { checkBackupSpace } from './sqlite-backup.ts'
 import { refuseIfAlreadyTried } from './target.ts'
+import { tryReplacement } from './trial.ts'
 import { checkPlanVersion, checkVersionChange, nameOf, versionOf } from './versions.ts'
 
 /** @throws Refusal */
@@ -81,6 +82,7 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
         `cannot read the version of ${service.binary} or of the running process`,
       )
     await checkTarget(host, service, release, to, options)
+    await tryReplacement(host, run, service.binary)
   }
   await pullImages(host, service, release, say)
   const datastore = options.snapshot ? findDatastore(machine, service) : undefined

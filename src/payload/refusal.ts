@@ -31,6 +31,7 @@ export const EXIT_CODES = {
   ManualIntervention: 33,
   CgroupV1: 34,
   EtcdQuorum: 35,
+  CannotReplace: 36,
 } as const
 
 export type Reason = keyof typeof EXIT_CODES

@@ -12,7 +12,7 @@ import { Refusal } from './refusal.ts'
 
 export const previousOf = (binary: string): string => `${binary}.drover-previous`
 const recordPath = (binary: string): string => `${previousOf(binary)}.json`
-const temporaryPath = (binary: string, what: string): string =>
+export const temporaryPath = (binary: string, what: string): string =>
   `${posix.dirname(binary)}/.${posix.basename(binary)}.drover-${what}`
 
 const release = z.object({ version: z.string(), sha256: z.string() })

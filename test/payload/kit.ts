@@ -142,6 +142,12 @@ export async function runAndKill(
   machine.revive()
 }
 
+/** The steps that changed the machine, without those of the trial, which undoes its own. */
+export const lastingSteps = ({ state }: Machine): readonly string[] =>
+  state.steps.filter(
+    (step) => !/^sync |^folder \/var\/lib\/drover$|[/-]trial(?:-link|\.next)?$/.test(step),
+  )
+
 export const podInfo = (machine: Machine, planUID: string, attempt: number, retry: string): void =>
   machine.carried(
     '/run/system-upgrade/pod/annotations',

@@ -498,6 +498,9 @@ export function createMachine() {
       step(`folder ${path}`)
       makeFolders(path)
     },
+    removeIfEmpty(folder) {
+      if (machine.list(folder)?.length === 0) folders.delete(folder)
+    },
   }
 
   function syncFolder(path: string): void {

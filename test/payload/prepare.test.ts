@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import { BINARY, carry, NEW, OLD, rke2Machine, run } from './kit.ts'
+import { BINARY, carry, lastingSteps, NEW, OLD, rke2Machine, run } from './kit.ts'
 import { type Machine, program } from './machine.ts'
 
 const SNAPSHOTS = '/var/lib/rancher/rke2/server/db/snapshots'
@@ -36,7 +36,7 @@ test('of an agent: all checks, and nothing is changed', async () => {
   })
   expect(result.snapshot).toBeUndefined()
   expect(code).toBe(0)
-  expect(machine.state.steps).toEqual([])
+  expect(lastingSteps(machine)).toEqual([])
   expect(machine.service?.starts).toBe(1)
 })
 

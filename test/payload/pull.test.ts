@@ -3,7 +3,7 @@
  * away for seconds.
  */
 import { describe, expect, test } from '@jest/globals'
-import { BINARY, carry, NEW, OLD, rke2Machine, run } from './kit.ts'
+import { BINARY, carry, lastingSteps, NEW, OLD, rke2Machine, run } from './kit.ts'
 import { imagesOf, type Machine, program } from './machine.ts'
 
 const RELEASE = { version: NEW, etcd: 'v3.5.26-k3s1-build20251201' }
@@ -51,7 +51,7 @@ test('before the cordon, if there is a prepare container; upgrade then pulls not
 
   expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
   expect(pulled(machine)).toHaveLength(3)
-  expect(machine.state.steps).toEqual([])
+  expect(lastingSteps(machine)).toEqual([])
   expect((await run(machine)).result.result).toBe('Upgraded')
   expect(pulled(machine)).toHaveLength(3)
 })
@@ -123,7 +123,7 @@ describe('an image that the registry does not have', () => {
         message: expect.stringContaining(`does not have ${image}`),
       })
       expect(code).toBe(31)
-      expect(machine.state.steps).toEqual([])
+      expect(command === 'prepare' ? lastingSteps(machine) : machine.state.steps).toEqual([])
       expect(machine.inodeAt(BINARY)?.data).toBe(program({ version: OLD }))
     },
   )
