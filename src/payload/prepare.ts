@@ -1,6 +1,6 @@
 /**
- * `drover payload prepare`: runs `upgrade`'s checks before the node is cordoned and snapshots a
- * server's etcd. Changes nothing else.
+ * `drover payload prepare`: runs `upgrade`'s checks before the node is cordoned and backs up a
+ * server's datastore. Changes nothing else.
  */
 import { checkArchitecture, checkTarget } from './prechecks.ts'
 import { checkBuildDate } from './build-date.ts'
@@ -18,7 +18,7 @@ import { readRelease } from './release.ts'
 import { Refusal } from './refusal.ts'
 import { warnAboutPackage } from './rpm.ts'
 import { runsInstalledBinary } from './running-binary.ts'
-import { checkBackupSpace } from './sqlite-backup.ts'
+import { backUpSqliteEarly } from './sqlite-backup.ts'
 import { refuseIfAlreadyTried } from './target.ts'
 import { tryReplacement } from './trial.ts'
 import { checkPlanVersion, checkVersionChange, nameOf, versionOf } from './versions.ts'
@@ -86,10 +86,9 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
   }
   await pullImages(host, service, release, say)
   const datastore = options.snapshot ? findDatastore(machine, service) : undefined
-  // `upgrade` takes this backup, so that Plans without `prepare` get one too.
   if (datastore?.kind === 'SQLite') {
     const { dataDir } = service.configuration
-    checkBackupSpace(machine, { file: datastore.file, dataDir }, release.size)
+    await backUpSqliteEarly(host, run, { file: datastore.file, dataDir }, release.size)
   }
   const snapshot =
     datastore?.kind === 'Etcd' ? await takeEtcdSnapshot(host, run, service) : undefined

@@ -12,6 +12,8 @@ import { tryCopyDatabase } from './sqlite-copy.ts'
 
 const BACKUP_MS = 120_000
 const RETRY_MS = 250
+const PARTIAL = '.drover-next'
+const PREPARED = 'drover-prepared.db'
 const OWN_NAME = /^drover-(v.+)-(\d+)\.db$/
 
 interface Database {
@@ -25,7 +27,7 @@ const folderOf = (dataDir: string): string => `${dataDir}/server/db/drover-backu
  * @param releaseBytes the size of the new binary, which usually goes to the same disk
  * @throws Refusal `NoSpace`
  */
-export function checkBackupSpace(
+function checkBackupSpace(
   machine: MachineFiles,
   { file, dataDir }: Database,
   releaseBytes: number,
@@ -40,32 +42,71 @@ export function checkBackupSpace(
 }
 
 /**
- * Never overwrites an earlier backup.
+ * The backup before the cordon, where a failure costs nothing. `backUpSqlite` replaces it, so that
+ * the writes during the drain are not lost, and only one copy needs space.
+ * @throws Refusal `NoSpace`, `SnapshotFailed`
+ */
+export async function backUpSqliteEarly(
+  host: Host,
+  run: Run,
+  database: Database,
+  releaseBytes: number,
+): Promise<void> {
+  await saveCopy(host, run, database, releaseBytes, () => PREPARED)
+}
+
+/**
+ * Never overwrites the backup of an earlier attempt.
  * @param version the release that runs
  * @throws Refusal `NoSpace`, `SnapshotFailed`
  */
 export async function backUpSqlite(
   host: Host,
-  { say, signal }: Run,
+  run: Run,
   database: Database,
   version: string,
   releaseBytes: number,
 ): Promise<Backup> {
   const { machine } = host
   const folder = folderOf(database.dataDir)
-  const partial = `${folder}/.drover-next`
+  const earlier = backupsIn(machine, folder)
+  const secondsOf = (now: number): number =>
+    Math.max(Math.floor(now / 1000), ...earlier.map((backup) => backup.unixSeconds + 1))
+  const { name, at } = await saveCopy(
+    host,
+    run,
+    database,
+    releaseBytes,
+    (now) => `drover-${version}-${secondsOf(now)}.db`,
+  )
+  for (const expired of expiredCopies(earlier, {
+    name,
+    upgrade: version,
+    unixSeconds: secondsOf(at),
+  }))
+    discardDatabase(machine, `${folder}/${expired}`)
+  return { path: `${folder}/${name}`, takenAt: formatTime(at) }
+}
+
+/** @param nameAt returns the name for a copy that was complete at this time */
+async function saveCopy(
+  host: Host,
+  { say, signal }: Run,
+  database: Database,
+  releaseBytes: number,
+  nameAt: (now: number) => string,
+): Promise<{ readonly name: string; readonly at: number }> {
+  const { machine } = host
+  const folder = folderOf(database.dataDir)
+  const partial = `${folder}/${PARTIAL}`
   discardDatabase(machine, partial)
+  discardDatabase(machine, `${folder}/${PREPARED}`)
   checkBackupSpace(machine, database, releaseBytes)
   try {
     machine.makeDirectory(folder)
     await copyConsistently(host, database.file, partial, signal)
-    const now = host.clock.wall()
-    const earlier = backupsIn(machine, folder)
-    const unixSeconds = Math.max(
-      Math.floor(now / 1000),
-      ...earlier.map((backup) => backup.unixSeconds + 1),
-    )
-    const name = `drover-${version}-${unixSeconds}.db`
+    const at = host.clock.wall()
+    const name = nameAt(at)
     const path = `${folder}/${name}`
     // The database gets its name last, so that it never exists without its log.
     machine.remove(`${path}-wal`)
@@ -76,10 +117,8 @@ export async function backUpSqlite(
       machine.sync(folder)
     }
     machine.sync(`${database.dataDir}/server/db`)
-    for (const expired of expiredCopies(earlier, { name, upgrade: version, unixSeconds }))
-      discardDatabase(machine, `${folder}/${expired}`)
     say(`SQLite backup ${path} saved`)
-    return { path, takenAt: formatTime(now) }
+    return { name, at }
   } catch (error) {
     discardDatabase(machine, partial)
     signal.throwIfAborted()

@@ -86,6 +86,28 @@ test('a database that never holds still stops the upgrade after two minutes', as
   expect(machine.inodeAt(BINARY)?.data).toContain(OLD)
 })
 
+test("upgrade replaces prepare's backup with a newer one", async () => {
+  const machine = server()
+  await run(machine, 'prepare')
+  expect(contentOf(machine, `${FOLDER}/drover-prepared.db`)).toEqual(ORIGINAL)
+  machine.file(STATE, 'rows from the drain')
+
+  await run(machine)
+
+  const path = readJournal(machine.host.machine)?.backup?.path ?? ''
+  expect(machine.names(FOLDER).map((name) => `${FOLDER}/${name}`)).toEqual([path, `${path}-wal`])
+  expect(contentOf(machine, path)[0]).toBe('rows from the drain')
+})
+
+test('a database that never holds still fails prepare', async () => {
+  const machine = server()
+  let salt = 1
+  whileCopying(machine, STATE, () => machine.file(WAL, wal(++salt, '')))
+
+  expect((await run(machine, 'prepare')).result.result).toBe('SnapshotFailed')
+  expect(machine.names(FOLDER)).toEqual([])
+})
+
 test.each(['prepare', 'upgrade'] as const)(
   '%s needs space for the backup and the binary',
   async (command) => {
@@ -97,7 +119,7 @@ test.each(['prepare', 'upgrade'] as const)(
     }
     expect(await attempt(1, true)).toEqual([17, 0])
     expect(await attempt(1, false)).toEqual([0, 0])
-    expect(await attempt(0, true)).toEqual([0, command === 'upgrade' ? 2 : 0])
+    expect(await attempt(0, true)).toEqual([0, 2])
   },
 )
 

@@ -42,7 +42,7 @@ export const PAYLOAD: Omit<Command, 'load'> = {
     ),
     flag(
       '--snapshot on|off',
-      'Whether the "prepare" command takes an etcd snapshot, and "upgrade" backs up SQLite. Defaults to on.',
+      'Whether the "prepare" command takes an etcd snapshot, and both commands back up SQLite. Defaults to on.',
     ),
     flag('--no-quorum-check', 'Restart an etcd member even if etcd would lose its quorum.'),
     flag(
