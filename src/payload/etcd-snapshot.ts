@@ -36,7 +36,7 @@ export async function takeEtcdSnapshot(host: Host, run: Run, service: Service): 
   if (problem !== undefined) {
     throw new Refusal(
       'SnapshotFailed',
-      `cannot take an etcd snapshot: ${problem}; to upgrade without one, set DROVER_PAYLOAD_SNAPSHOT=off in the Plan's spec.prepare.envs`,
+      `cannot take an etcd snapshot: ${problem}; to upgrade without one, set DROVER_PAYLOAD_SNAPSHOT=off in the envs of the Plan's spec.upgrade and spec.prepare`,
       output.split('\n').slice(-5).join('\n'),
     )
   }

@@ -74,6 +74,8 @@ export interface MachineFiles extends ReadFiles {
    * then have the same label.
    */
   keepAttributes(from: string, to: string): Promise<void>
+  /** Writes to an existing file under /sys, which cannot be synced. */
+  setKernelValue(path: string, value: string): void
   setMode(path: string, mode: number): void
   /** Syncs a file's content or a folder's entries to disk. */
   sync(path: string): void

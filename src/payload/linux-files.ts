@@ -101,6 +101,7 @@ export function machineFiles(
         fs.closeSync(file)
       }
     },
+    setKernelValue: (path, value) => fs.writeFileSync(locate(path), value, { flag: 'r+' }),
     async keepAttributes(from, to) {
       await copyAttributes(clock, locate(from), entry(to))
       if (fs.existsSync(`${root}/sys/fs/selinux/enforce`))

@@ -5,6 +5,7 @@
 import type { PayloadResult } from '../api/payload-result.ts'
 import { messageOf } from '../base/errors.ts'
 import { excerptOf } from '../base/log-excerpt.ts'
+import { raiseCpuShare } from './cpu-share.ts'
 import type { Host } from './host.ts'
 import type { Run, Success } from './options.ts'
 import { prepare } from './prepare.ts'
@@ -22,6 +23,7 @@ export async function runPayload(
   run: Run,
 ): Promise<number> {
   const started = host.clock.mono()
+  raiseCpuShare(host, run)
   const { result, code } = await attempt(host, command, run)
   const line = serializeWithinLimit({
     ...result,

@@ -452,6 +452,11 @@ export function createMachine() {
       if (source === undefined || target === undefined) throw failure('ENOENT')
       target.attributes = source.attributes
     },
+    setKernelValue(path, value) {
+      const inode = inodeAt(path)
+      if (inode === undefined) throw new Error(`ENOENT: ${path}`)
+      inode.data = value
+    },
     setMode(path, mode) {
       step(`mode ${path}`)
       const inode = inodeAt(path)
