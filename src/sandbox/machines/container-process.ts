@@ -27,11 +27,12 @@ interface ContainerRun {
   readonly sigkill: AbortSignal
   /** True once the pod is gone or the machine has lost power. Later output is dropped. */
   readonly isDead: () => boolean
+  readonly leaveMessage: (text: string) => void
 }
 
 /** Resolves with the exit code. */
 export async function runProgram(
-  { host, pod, spec, env, sigterm, isDead }: ContainerRun,
+  { host, pod, spec, env, sigterm, isDead, leaveMessage }: ContainerRun,
   program: Program,
 ): Promise<number> {
   const { fleet, client } = host
@@ -51,6 +52,7 @@ export async function runProgram(
       clock: fleet.clock,
       random: fleet.random,
       log,
+      leaveMessage,
       killed: sigterm,
       read: (path) => readMounted(client, pod, spec, path),
     })

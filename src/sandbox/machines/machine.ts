@@ -26,6 +26,7 @@ export const noTrouble: Trouble = {
   kubeletStartMs: 0,
   controlPlanePullMs: 0,
   badRelease: false,
+  payload: {},
   rebootRequired: false,
 }
 

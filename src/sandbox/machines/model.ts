@@ -124,7 +124,7 @@ export interface MachineSpec {
   /** Kubernetes version, e.g. `v1.33.3+rke2r1`. */
   readonly version: string
   readonly os?: 'linux' | 'windows'
-  readonly arch?: 'amd64' | 'arm64'
+  readonly arch?: 'amd64' | 'arm64' | 'arm'
   readonly labels?: Readonly<Record<string, string>>
   readonly annotations?: Readonly<Record<string, string>>
   readonly taints?: readonly Taint[]
@@ -209,6 +209,8 @@ export interface Trouble {
   controlPlanePullMs: number
   /** The service does not come up again, whichever release is installed. */
   badRelease: boolean
+  /** The refusal with which Drover's payload ends, or the warning with which it succeeds. */
+  payload: { readonly refusal?: string; readonly warning?: string }
   /** For OS patch scripts: /run/reboot-required exists. A reboot removes it. */
   rebootRequired: boolean
 }

@@ -257,6 +257,7 @@ class RunningPod implements PodRunner {
             view.ready = true
             this.queueStatus()
           })
+    const left: { message?: string } = {}
     const run = {
       host: this.host,
       pod: this.pod,
@@ -265,10 +266,11 @@ class RunningPod implements PodRunner {
       sigterm: this.stop.signal,
       sigkill: this.kill9.signal,
       isDead: () => this.dead,
+      leaveMessage: (text: string) => void (left.message = text),
     }
-    // `true` exits at once in every image. It is not an upgrade, so it is left out of the timeline.
+    // `true` and the copy of a release are no upgrades, so they are left out of the timeline.
     const exited =
-      spec.command?.[0] === 'true'
+      spec.command?.[0] === 'true' || spec.name === 'copy-release'
         ? Promise.resolve(0)
         : program === undefined
           ? runWorkload(run)
@@ -286,6 +288,7 @@ class RunningPod implements PodRunner {
       terminated: {
         exitCode: known ? code : 255,
         reason,
+        ...(known ? left : {}),
         startedAt,
         finishedAt,
         containerID: view.containerID,

@@ -16,6 +16,8 @@ export interface ProgramIo {
   readonly random: () => number
   /** Appends a line to the container's log. */
   log(line: string): void
+  /** Sets the container's termination message. */
+  leaveMessage(text: string): void
   /** Aborts on SIGTERM. A program that keeps running is killed when the grace period is over. */
   readonly killed: AbortSignal
   /** Returns the text of a file from a mounted Secret, ConfigMap or downward API volume. */

@@ -1,5 +1,6 @@
 import { kubectlProgram } from './kubectl.ts'
 import type { Program } from '../machines/model.ts'
+import { payloadProgram } from './payload.ts'
 import { scriptProgram } from './script.ts'
 import { upgradeProgram } from './upgrade.ts'
 
@@ -8,6 +9,7 @@ export function standardPrograms(): Map<string, Program> {
   return new Map<string, Program>([
     ['rancher/rke2-upgrade', upgradeProgram('rke2')],
     ['rancher/k3s-upgrade', upgradeProgram('k3s')],
+    ['drover', payloadProgram],
     ['rancher/kubectl', kubectlProgram],
     ['rancher/kuberlr-kubectl', kubectlProgram],
     ['registry.suse.com/bci/bci-base', scriptProgram],

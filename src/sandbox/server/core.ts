@@ -72,6 +72,6 @@ export interface Core {
   /** What `ApiServer.serve` has added, by path. */
   readonly pages: Map<string, () => Json>
   readonly allow: (user: string, asked: RequestAttributes) => boolean
-  readonly admit: (user: string, asked: RequestAttributes) => Denial | undefined
+  readonly admit: (user: string, asked: RequestAttributes, body: unknown) => Denial | undefined
   readonly accounts: boolean
 }

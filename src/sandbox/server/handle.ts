@@ -81,8 +81,8 @@ function catchApiError(run: () => Answer): Answer {
   }
 }
 
-function admit(core: Core, who: Who, target: ObjectRoute, call: Call): void {
-  const denial = core.admit(who.user, attributesOf(target, call))
+function admit(core: Core, who: Who, target: ObjectRoute, call: Call, body: unknown): void {
+  const denial = core.admit(who.user, attributesOf(target, call), body)
   if (denial !== undefined) throw denied(denial)
 }
 
@@ -120,7 +120,7 @@ function recordedWrite(
   let done: Done | undefined
   const answer = catchApiError(() => {
     authorize(core, who, target, call)
-    admit(core, who, target, call)
+    admit(core, who, target, call, request.body)
     done = handleWrite(core, who, request, target)
     return done.answer
   })

@@ -40,7 +40,7 @@ export interface ApiServerOptions {
    * Validating admission webhooks, called for every authorized write and dry run. Returns undefined
    * to admit it. Default: no webhooks.
    */
-  readonly admit?: (user: string, asked: RequestAttributes) => Denial | undefined
+  readonly admit?: (user: string, asked: RequestAttributes, body: unknown) => Denial | undefined
   /**
    * Whether the service account of a pod must exist, as on a real server. A controller must then
    * create the account `default` in each namespace. Default false.
