@@ -517,6 +517,13 @@ spec:
                         - Warn
                         - Require
                   minProperties: 1
+                supervise:
+                  type: string
+                  description: "Whether Drover supervises upgrades with the stock RKE2 and K3s upgrade images, so that a release that does not start is rolled back. Auto: supervise, and use the stock script on nodes where that is not possible. Required: supervise, or do not upgrade the node. Off: use the stock script. Defaults to the controller's DROVER_SUPERVISE."
+                  enum:
+                    - Auto
+                    - Required
+                    - "Off"
                 coordinate:
                   type: object
                   description: Coordination with other controllers that disrupt nodes, so that they do not act at the same time as Drover.

@@ -35,6 +35,10 @@ const EXCLUDE_NODE =
 
 /** Every reason that needs manual action has an entry; the compiler checks this. */
 const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
+  CannotSupervise: {
+    text: 'The upgrade of {node} must be supervised, but cannot be',
+    run: ['Show why', EXPLAIN],
+  },
   PlanUnreadable: { text: 'Plan {plan} cannot be parsed', run: ['Fix the Plan', EDIT] },
   PlanInvalid: { text: 'Plan {plan} is invalid', run: ['Fix the Plan', EDIT] },
   DisabledByRancher: {

@@ -102,6 +102,15 @@ const health = z.looseObject({
   refused: z.boolean().optional(),
 })
 
+/** Nodes that fell back to the stock script for one reason, or that have the same warning. */
+const supervisionNote = z.looseObject({
+  reason: z.string(),
+  /** That of the first node. */
+  message: z.string(),
+  nodes: z.array(z.string()),
+})
+
+export type SupervisionNote = Readonly<z.infer<typeof supervisionNote>>
 export type HealthRecord = Readonly<z.infer<typeof healthRecord>>
 export type HealthState = Readonly<z.infer<typeof health>>
 export type Sighting = Readonly<z.infer<typeof sighting>>
@@ -241,6 +250,8 @@ const planState = z.looseObject({
     })
     .optional(),
   health: health.optional(),
+  /** The source of the condition Supervised, for one hash. */
+  supervision: z.looseObject({ hash: z.string(), notes: z.array(supervisionNote) }).optional(),
   /** The source of `status.qualified`, oldest first. */
   qualified: z
     .array(

@@ -73,6 +73,10 @@ export const LABEL_OUR_NODE = 'drover.io/node'
 export const LABEL_OUR_PLAN = 'drover.io/plan'
 /** On pull pods: a digest of what they pull, and how. */
 export const LABEL_PULLS = 'drover.io/pulls'
+/** On the pods of a supervised upgrade, which run the payload from Drover's image. */
+export const ANNOTATION_SUPERVISED = 'drover.io/supervised'
+/** The init container of those pods, which copies the binary out of the Plan's image. */
+export const COPY_CONTAINER = 'copy-release'
 
 /**
  * Set by operators on a Plan to approve waves of a hash: `<first 8 of the hash>/<wave>`, several

@@ -253,8 +253,10 @@ export interface NodeUpgrade {
   readonly doneAt?: string
 }
 
-/** Conditions that SUC does not know. */
 export const KSTATUS_CONDITIONS: ReadonlySet<string> = new Set(['Ready', 'Reconciling', 'Stalled'])
+
+/** Conditions that SUC does not know. */
+export const ADDED_CONDITIONS: ReadonlySet<string> = new Set([...KSTATUS_CONDITIONS, 'Supervised'])
 
 /** Status fields that SUC does not know. */
 export const ADDED_STATUS_FIELDS = [

@@ -10,6 +10,7 @@ import { health } from './health.ts'
 import { webhooks } from './notify.ts'
 import { exclusion, lead, window } from './policy-schedule.ts'
 import { release } from './release.ts'
+import { SUPERVISE_MODES } from './supervision.ts'
 
 const spread = f.object({
   topologyKey: f.notEmpty(f.text)(
@@ -374,6 +375,12 @@ export const POLICY_SPEC = f.object({
   ),
   drain: drain('Options for draining nodes. They apply only to Plans that set spec.drain.'),
   etcdSnapshot: etcdSnapshot('Checks for a recent etcd snapshot before a server is upgraded.'),
+  supervise: f.choice(SUPERVISE_MODES)(
+    'Whether Drover supervises upgrades with the stock RKE2 and K3s upgrade images, so that ' +
+      'a release that does not start is rolled back. Auto: supervise, and use the stock ' +
+      'script on nodes where that is not possible. Required: supervise, or do not upgrade ' +
+      "the node. Off: use the stock script. Defaults to the controller's DROVER_SUPERVISE.",
+  ),
   coordinate: coordinate(
     'Coordination with other controllers that disrupt nodes, so that they do ' +
       'not act at the same time as Drover.',

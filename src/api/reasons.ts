@@ -285,6 +285,10 @@ export const BLOCKER_REASONS = {
     endedBy: 'cluster',
     description: 'the upgrade image cannot be pulled on the node',
   },
+  CannotSupervise: {
+    endedBy: 'person',
+    description: "the node's upgrade must be supervised, but cannot be",
+  },
   ClaimWithdrawn: {
     endedBy: 'time',
     description:
@@ -292,7 +296,10 @@ export const BLOCKER_REASONS = {
       'rollout limit',
   },
   // A claimed node
-  Preparing: { endedBy: 'cluster', description: "the Plan's prepare container is running" },
+  Preparing: {
+    endedBy: 'cluster',
+    description: "the Plan's prepare container or Drover's machine check is running",
+  },
   DrainImpossible: {
     endedBy: 'person',
     description: "the Plan's drain options do not allow evicting a pod on the node",

@@ -37,6 +37,27 @@ const staticPods = z.looseObject({
 
 export type StaticPodsBefore = Readonly<z.infer<typeof staticPods>>
 
+/**
+ * How the upgrade of a Plan with a stock image runs. `image` is only compared, never run, because a
+ * kubelet can write the record.
+ */
+const supervision = z.discriminatedUnion('state', [
+  z.looseObject({
+    state: z.literal('Supervised'),
+    at: time,
+    image: z.string(),
+    warning: z.string().max(512).optional(),
+  }),
+  z.looseObject({
+    state: z.literal('Unsupervised'),
+    at: time,
+    reason: z.string().regex(/^[A-Za-z]{1,63}$/),
+    message: z.string().max(512),
+  }),
+])
+
+export type Supervision = Readonly<z.infer<typeof supervision>>
+
 const work = z.looseObject({
   plan: z.string(),
   planUID: z.string(),
@@ -66,11 +87,15 @@ const work = z.looseObject({
   startedAt: time.optional(),
   jobUID: z.string().optional(),
   preparedAt: time.optional(),
+  /** Missing until it is decided, and when the upgrade is not meant to be supervised. */
+  supervision: supervision.optional(),
   /** The Plan's drain is skipped, because no other node could run the pods at claim time. */
   drainSkipped: z.boolean().optional(),
   /** When the node was drained and the policy began to wait for its volumes to be detached. */
   drainedAt: time.optional(),
-  /** Name of the etcd snapshot that `prepare` took. */
+  /** The policy requires an etcd snapshot, and the claim relies on the one that Drover will take. */
+  snapshotDue: z.boolean().optional(),
+  /** Name of the etcd snapshot that the payload's `prepare` took. */
   snapshot: z.string().optional(),
   provenAt: time.optional(),
   /**
@@ -137,6 +162,11 @@ const outcome = z.looseObject({
   /** Boot ID before the attempt, if the policy required a reboot. */
   bootID: z.string().optional(),
   staticPods: staticPods.optional(),
+  /**
+   * Evidence against the target that rules out the stock script: `Refused` by the payload's checks,
+   * or `Failed` in a supervised upgrade.
+   */
+  supervision: z.string().optional(),
   target: z.string(),
   kubernetes: z.boolean(),
   disruptive: z.boolean(),

@@ -79,6 +79,12 @@ export interface Settings {
    * true.
    */
   readonly failureLog: boolean
+  /** For Plans whose policy does not set `supervise`. DROVER_SUPERVISE, default Off. */
+  readonly supervise: 'Auto' | 'Required' | 'Off'
+  /** Runs the payload in place of the controller's own image. DROVER_SUPERVISE_IMAGE. */
+  readonly superviseImage: string | undefined
+  /** In a pod, the pod's name. HOSTNAME, which container runtimes set. */
+  readonly hostname: string | undefined
   /** Check the controller's own permissions at start. DROVER_SELF_CHECK, default true. */
   readonly selfCheck: boolean
   /**

@@ -25,7 +25,7 @@ import { plural } from '../base/text.ts'
 import { isConflict, isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { safeName } from '../suc/names.ts'
-import { ADDED_STATUS_FIELDS, KSTATUS_CONDITIONS } from '../api/plan.ts'
+import { ADDED_STATUS_FIELDS, ADDED_CONDITIONS } from '../api/plan.ts'
 import { cordonIsOurs, recordOf, slotName } from '../rollout/reconcile/node.ts'
 import type { JobView, NodeView } from '../rollout/reconcile/cluster-state.ts'
 import { releaseKuredLock } from './release-kured-lock.ts'
@@ -310,7 +310,7 @@ function removalOfAddedStatus(raw: JsonObject): JsonObject | undefined {
   const conditions = (status['conditions'] ?? []) as readonly (JsonObject & {
     readonly type: string
   })[]
-  const kept = conditions.filter(({ type }) => !KSTATUS_CONDITIONS.has(type) && type !== QUEUED)
+  const kept = conditions.filter(({ type }) => !ADDED_CONDITIONS.has(type) && type !== QUEUED)
   // The CRD has a default for observedGeneration, so this field alone does not mean that Drover
   // wrote the status.
   const fields = ADDED_STATUS_FIELDS.filter((field) => field in status)

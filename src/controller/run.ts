@@ -17,6 +17,7 @@ import { installCRDs } from './setup/install-crds.ts'
 import { RECONCILE_KEY, runLoop } from './loop.ts'
 import { neededPermissions } from './setup/permissions.ts'
 import { missingPermissions } from './setup/self-check.ts'
+import { leaseAnnotations } from './setup/published-settings.ts'
 
 export interface RunOptions {
   readonly metrics?: Metrics
@@ -71,6 +72,7 @@ export async function runController(
         namespace: settings.namespace,
         name: settings.name,
         identity: process.name,
+        annotations: leaseAnnotations(settings, process.name),
         ...settings.lease,
         signal,
         onHolder(holder) {

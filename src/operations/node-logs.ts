@@ -2,7 +2,7 @@
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { ContainerState, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { parseAttemptMark } from '../api/attempt.ts'
-import { isOwnImage } from '../api/classify.ts'
+import { payloadImageIn } from '../controller/watch/pod-images.ts'
 import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, planLabel, plansPath } from '../api/names.ts'
 import { parsePayloadResult } from '../api/payload-result.ts'
 import type { Clock } from '../base/clock.ts'
@@ -242,7 +242,8 @@ const isKilledPayload = (pod: Pod, container: string, { terminated }: ContainerS
   terminated !== undefined &&
   terminated.exitCode !== 0 &&
   parsePayloadResult(terminated.message ?? '') === undefined &&
-  isOwnImage(pod.spec?.containers.find(({ name }) => name === container)?.image ?? '')
+  payloadImageIn(pod) !== undefined &&
+  container === 'upgrade'
 
 function causeOf(error: DroverError): string {
   if (error instanceof ApiError) return error.serverMessage

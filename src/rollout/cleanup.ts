@@ -7,7 +7,7 @@ import { LABEL_NODE, LABEL_OUR_NODE, LABEL_PLAN, LABEL_ROLE, planLabel } from '.
 import { blocker } from '../api/reasons.ts'
 import type { DrainTimeoutRecord, PlanKey } from '../api/record.ts'
 import { messageOf } from '../base/errors.ts'
-import { applyJobName, prepareJobName, safeName } from '../suc/names.ts'
+import { applyJobName, checkJobName, prepareJobName, safeName } from '../suc/names.ts'
 import { requireEarlierPlansDone } from './guards/earlier-plans.ts'
 import { requireFailuresWithinLimits } from './guards/drain-timeouts.ts'
 import { NODE_GUARDS } from './guards/all-guards.ts'
@@ -146,9 +146,10 @@ function cleanUpJobs(reconcile: Reconcile): void {
     if (work === undefined) continue
     const { plan, hash, jobUID } = work
     const name = plan.slice(plan.indexOf('/') + 1)
+    const checks = work.supervision === undefined ? [checkJobName] : []
     if (jobUID !== undefined) live.add(jobUID)
     else
-      for (const nameOf of [applyJobName, prepareJobName])
+      for (const nameOf of [applyJobName, prepareJobName, ...checks])
         live.add(`${nameOf(name, node.name, hash)} ${safeName(node.name)}`)
   }
   for (const job of reconcile.cluster.jobs) {

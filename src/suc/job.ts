@@ -150,7 +150,7 @@ export function podBasics(input: JobInput): Omit<PodSpec, 'containers'> {
   }
 }
 
-function upgradeContainer(input: JobInput): Container {
+export function upgradeContainer(input: JobInput): Container {
   const { upgrade } = input.plan.spec
   const privileged: SecurityContext = {
     privileged: input.settings.job.privileged,

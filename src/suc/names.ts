@@ -14,6 +14,11 @@ export function prepareJobName(planName: string, nodeName: string, latestHash: s
   return jobName('prepare', planName, nodeName, latestHash)
 }
 
+/** Drover's own Job that runs the payload's checks before a supervised upgrade. */
+export function checkJobName(planName: string, nodeName: string, latestHash: string): string {
+  return jobName('check', planName, nodeName, latestHash)
+}
+
 const MAX_BYTES = 63
 
 const UTF8 = new TextDecoder()
@@ -25,11 +30,11 @@ const UTF8 = new TextDecoder()
 const KEPT_BYTES = 56
 
 /**
- * Returns `apply-<plan>-on-<nodePart>-with-<hash>`, shortened. Drover's prepare Jobs begin with
- * `prepare` instead.
+ * Returns `apply-<plan>-on-<nodePart>-with-<hash>`, shortened. Drover's own Jobs begin with
+ * another verb.
  */
 export function jobName(
-  verb: 'apply' | 'prepare',
+  verb: 'apply' | 'prepare' | 'check',
   planName: string,
   nodeName: string,
   hash: string,

@@ -174,7 +174,7 @@ describe('Jobs and pods', () => {
         metadata: { name: 'p', uid: 'u', namespace: 'n' },
         spec: { containers: [{ image }] },
         status: {},
-      } as never)?.ownImage
+      } as never)?.payloadImage !== undefined
     expect([
       of('registry.example.com/drover-rke2-upgrade:v1.33.5-rke2r1'),
       of('rancher/rke2-upgrade:v1'),

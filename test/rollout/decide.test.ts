@@ -780,7 +780,7 @@ describe('the state of the node decides', () => {
       phase: 'Running',
       labels: {},
       ranContainer: true,
-      ownImage: true,
+      payloadImage: 'drover-rke2-upgrade',
     })
     const silent = { ...started({ ready: 'Unknown' }, {}), pods: [pod] }
     expect(actions(decide(silent), 'suspendJob')).toEqual([])

@@ -30,6 +30,18 @@ export const bool: Kind<boolean> = {
   },
 }
 
+/** One of a few words, in any case. */
+export function oneOf<T extends string>(words: readonly T[]): Kind<T> {
+  const expected = `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`
+  return {
+    name: expected,
+    read(value) {
+      const word = words.find((one) => one.toLowerCase() === value.trim().toLowerCase())
+      return word === undefined ? { expected } : { ok: word }
+    },
+  }
+}
+
 /** Accepts the same values as Go's strconv.ParseInt in base 10, within bounds. */
 export function integer(min: number, max: number): Kind<number> {
   const expected = `an integer from ${min} to ${max}`

@@ -1,4 +1,5 @@
 import { DEFAULT_KURED_DAEMONSET } from '../../api/kured-lock.ts'
+import { SUPERVISE_MODES } from '../../api/supervision.ts'
 import {
   bool,
   duration,
@@ -7,6 +8,7 @@ import {
   type Kind,
   namespacedName,
   namespaces,
+  oneOf,
   optionalText,
   text,
 } from './setting-kinds.ts'
@@ -246,6 +248,20 @@ export const SETTINGS = {
     default: '',
     about:
       'Comma-separated list of the namespaces of your other upgrade controllers. Drover does not upgrade a node while a Plan in one of these namespaces is upgrading it. If unset, Drover waits for Plans in any namespace.',
+  }),
+  supervise: row({
+    env: 'DROVER_SUPERVISE',
+    kind: oneOf(SUPERVISE_MODES),
+    default: 'Off',
+    about:
+      'Whether upgrades with the stock images are supervised, so that they can roll back. Applies to Plans whose RolloutPolicy does not set `supervise`.',
+  }),
+  superviseImage: row({
+    env: 'DROVER_SUPERVISE_IMAGE',
+    kind: optionalText,
+    default: '',
+    about:
+      "Drover image that supervised upgrades run on the nodes. Defaults to the image of the controller's own pod. Required if the controller runs outside the namespace of its Plans.",
   }),
   failureLog: row({
     env: 'DROVER_FAILURE_LOG',

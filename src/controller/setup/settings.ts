@@ -43,10 +43,15 @@ export function parseSettings(
       { retry: 'never' },
     )
   }
-  return { settings: assemble(values, namespace, leaseOf(values, warnings)), warnings }
+  const settings = assemble(values, namespace, leaseOf(values, warnings))
+  return { settings: { ...settings, hostname: env['HOSTNAME'] }, warnings }
 }
 
-function assemble(values: SettingValues, namespace: string, lease: Settings['lease']): Settings {
+function assemble(
+  values: SettingValues,
+  namespace: string,
+  lease: Settings['lease'],
+): Omit<Settings, 'hostname'> {
   return {
     name: values.name,
     namespace,
@@ -76,6 +81,8 @@ function assemble(values: SettingValues, namespace: string, lease: Settings['lea
     statusDelayMs: values.statusDelay,
     trustedNamespaces: values.trustedNamespaces,
     failureLog: values.failureLog,
+    supervise: values.supervise,
+    superviseImage: values.superviseImage,
     selfCheck: values.selfCheck,
     channelAgreementMs: values.channelAgreement,
     channelTimeoutMs: values.channelTimeout,

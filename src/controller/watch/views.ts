@@ -4,7 +4,6 @@
  */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { ContainerStatus, Namespace, Node, Pod } from 'kubernetes-types/core/v1.d.ts'
-import { isOwnImage } from '../../api/classify.ts'
 import { decodePlan } from '../../api/decode-plan.ts'
 import { parseMemory } from '../../api/memory.ts'
 import {
@@ -16,6 +15,7 @@ import {
   ANNOTATION_MEMORY,
   ANNOTATION_RECORD,
   planLabel,
+  COPY_CONTAINER,
 } from '../../api/names.ts'
 import { parsePayloadResult } from '../../api/payload-result.ts'
 import type { PlanCondition } from '../../api/plan.ts'
@@ -36,6 +36,7 @@ import {
 import { staticPodConfig } from '../../kube/objects/node-config.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/reconcile/cluster-state.ts'
+import { controllerImageIn, payloadImageIn } from './pod-images.ts'
 
 const milliseconds = (time: string | undefined): number | undefined =>
   time === undefined ? undefined : Date.parse(time)
@@ -190,9 +191,10 @@ export function podView(raw: JsonObject): PodView | undefined {
   const owner = metadata.ownerReferences?.find(
     (reference) => reference.controller === true && reference.kind === 'Job',
   )
-  const ranContainer = containers.some(
-    (container) => container.state?.running !== undefined || ranAndEnded(container),
-  )
+  // The container that copies the release cannot change the machine.
+  const ranContainer = containers
+    .filter(({ name }) => name !== COPY_CONTAINER)
+    .some((container) => container.state?.running !== undefined || ranAndEnded(container))
   // The pod garbage collector reports a pod as failed, too, but says nothing about its containers.
   const ended =
     containers.length > 0 && containers.every(({ state }) => state?.terminated !== undefined)
@@ -218,7 +220,8 @@ export function podView(raw: JsonObject): PodView | undefined {
     prepares:
       (spec?.initContainers ?? []).some(({ name }) => name === 'prepare') &&
       !containers.some(({ name, state }) => name === 'prepare' && state?.terminated !== undefined),
-    ownImage: (spec?.containers ?? []).some(({ image }) => isOwnImage(image ?? '')),
+    payloadImage: payloadImageIn(raw as Pod),
+    controller: controllerImageIn(raw as Pod),
     payloadResult: containers
       .map(({ state }) => parsePayloadResult(state?.terminated?.message ?? ''))
       .findLast((result) => result !== undefined),

@@ -38,6 +38,8 @@ export interface LeaseOptions {
    * Must be below `renewDeadlineMs`.
    */
   readonly retryMs: number
+  /** Added to the Lease when this process acquires it. */
+  readonly annotations?: Readonly<Record<string, string>> | undefined
   /** Ends the election: the signal of `onLead` aborts, then the Lease is released. */
   readonly signal: AbortSignal
   /**
@@ -194,11 +196,12 @@ class Candidate {
     }
   }
 
-  private withOwner(lease: JsonObject): JsonObject {
-    const { takeOver } = this.options
-    return takeOver === undefined
-      ? lease
-      : withMetadata(lease, { ownerReferences: [{ ...takeOver }] })
+  private withOwnMetadata(lease: JsonObject): JsonObject {
+    const { takeOver, annotations } = this.options
+    return withMetadata(lease, {
+      ...(takeOver && { ownerReferences: [{ ...takeOver }] }),
+      ...(annotations && { annotations: { ...annotationsOf(lease), ...annotations } }),
+    })
   }
 
   /**
@@ -268,7 +271,7 @@ class Candidate {
         sentAt + this.timeoutMs + validityMs(current.spec, this.options.durationMs)
     const lease = heldByOther ? takenFrom(holder, current.lease) : current.lease
     return (await this.compareAndSwap(
-      { ...current, lease: this.withOwner(lease) },
+      { ...current, lease: this.withOwnMetadata(lease) },
       this.renewedSpec(current.spec, formatMicroTime(this.clock.wall())),
       this.signal,
     ))
@@ -333,7 +336,7 @@ class Candidate {
     try {
       const spec = { ...this.renewedSpec({}, now), leaseTransitions: 0 }
       const metadata = { name: this.options.name, namespace: this.options.namespace }
-      const lease = this.withOwner({
+      const lease = this.withOwnMetadata({
         apiVersion: 'coordination.k8s.io/v1',
         kind: 'Lease',
         metadata,

@@ -57,6 +57,7 @@ import { requireNoEtcdReset } from './etcd-restore.ts'
 import { requireEtcdSnapshot } from './etcd-snapshot.ts'
 import { requireCalendarOpen, requireWindowOpen, requireEnoughWindowLeft } from './windows.ts'
 import { requireEtcdUpgradePath, requireVersionAllowed } from './versions.ts'
+import { requireSupervisable } from './supervision.ts'
 import { requireEarlierWavesDone } from './waves.ts'
 
 export const PLAN_GUARDS: readonly PlanGuard[] = [
@@ -101,6 +102,7 @@ export const NODE_GUARDS: readonly NodeGuard[] = [
   requireNotManagedElsewhere,
   requireVersionAllowed,
   requireEtcdUpgradePath,
+  requireSupervisable,
   requireReady,
   requireNotCordonedByOthers,
   requireTaintsTolerated,

@@ -2,15 +2,17 @@
  * Enforces the policy's `etcdSnapshot`: a recent etcd snapshot must exist before a server is
  * claimed. Snapshots are listed only when a policy asks for it.
  */
-import { isOwnImage } from '../../api/classify.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
+import { runsOwnPayload, skipsBackup } from '../../api/supervision.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { isServer, workOn } from '../reconcile/node.ts'
 import type { SnapshotView } from '../reconcile/questions.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { knownObstacle, wantsSupervision } from '../supervision/obstacles.ts'
 import type { NodeGuard } from './guard.ts'
 
 /** How often the snapshots are listed while a server waits. */
@@ -30,7 +32,9 @@ export function watchSnapshots(rollout: Rollout, reconcile: Reconcile): void {
   const { rules, hash, ref } = rollout
   if (rules.etcdSnapshot.policy === 'Off' || !endangersEtcd(rollout, reconcile) || hash === '')
     return
-  if (!unfinishedOf(rollout).some((node) => isServer(node) && !workOn(node, rollout.key))) return
+  const isWaiting = (node: NodeView): boolean =>
+    isServer(node) && !workOn(node, rollout.key) && !takesSnapshot(rollout, node, reconcile)
+  if (!unfinishedOf(rollout).some(isWaiting)) return
   const seen = reconcile.ask('snapshots', 'etcd', LIST_MAX_AGE_MS)
   if (rules.etcdSnapshot.policy !== 'Warn') return
   const found = requireRecentSnapshot(rollout, reconcile)
@@ -43,15 +47,56 @@ export function watchSnapshots(rollout: Rollout, reconcile: Reconcile): void {
 }
 
 /** Does not block a claimed server, which would stay cordoned until the next scheduled snapshot. */
-export const requireEtcdSnapshot: NodeGuard = (rollout, node, reconcile) => {
-  if (
-    rollout.rules.etcdSnapshot.policy !== 'Require' ||
-    !isServer(node) ||
-    !endangersEtcd(rollout, reconcile) ||
-    workOn(node, rollout.key)
+export const requireEtcdSnapshot: NodeGuard = (rollout, node, reconcile) =>
+  !needsSnapshot(rollout, node, reconcile) ||
+  workOn(node, rollout.key) !== undefined ||
+  takesSnapshot(rollout, node, reconcile)
+    ? undefined
+    : requireRecentSnapshot(rollout, reconcile)
+
+const needsSnapshot = (rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
+  rollout.rules.etcdSnapshot.policy === 'Require' &&
+  isServer(node) &&
+  endangersEtcd(rollout, reconcile)
+
+/** Returns true when the payload is expected to take an etcd snapshot before the cordon. */
+export function takesSnapshot(
+  intent: Pick<Rollout, 'plan' | 'rules'>,
+  node: NodeView,
+  reconcile: Reconcile,
+): boolean {
+  const { prepare, upgrade } = intent.plan.spec
+  if (!node.etcd) return false
+  if (prepare !== undefined && runsOwnPayload(prepare) && !skipsBackup(prepare)) return true
+  return (
+    wantsSupervision(intent) &&
+    !skipsBackup(upgrade) &&
+    knownObstacle(intent, node, reconcile) === undefined
   )
-    return undefined
-  return requireRecentSnapshot(rollout, reconcile)
+}
+
+export const reliesOnOwnSnapshot = (
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+): boolean => needsSnapshot(rollout, node, reconcile) && takesSnapshot(rollout, node, reconcile)
+
+/**
+ * For a claimed server: why the snapshot that the policy requires is missing. `isFinal` once the
+ * snapshots have been listed after the monotonic time `since`.
+ */
+export function missingSnapshot(
+  rollout: Rollout,
+  node: NodeView,
+  since: number,
+  reconcile: Reconcile,
+): { readonly blocker: Blocker; readonly isFinal: boolean } | undefined {
+  const found = needsSnapshot(rollout, node, reconcile)
+    ? requireRecentSnapshot(rollout, reconcile)
+    : undefined
+  if (found === undefined) return undefined
+  const seen = reconcile.ask('snapshots', 'etcd', LIST_MAX_AGE_MS)
+  return { blocker: found, isFinal: seen !== undefined && seen.at >= since }
 }
 
 /**
@@ -63,10 +108,7 @@ function endangersEtcd({ disruptive }: Rollout, { etcdMembers }: Reconcile): boo
 }
 
 /** Why there is no recent snapshot; undefined when there is one. */
-function requireRecentSnapshot(
-  { plan, rules }: Rollout,
-  reconcile: Reconcile,
-): Blocker | undefined {
+function requireRecentSnapshot({ rules }: Rollout, reconcile: Reconcile): Blocker | undefined {
   const { now } = reconcile
   const { maxAgeMs } = rules.etcdSnapshot
   const seen = reconcile.answer('snapshots', 'etcd')
@@ -94,12 +136,9 @@ function requireRecentSnapshot(
         : `${seen.value.length} found, none usable`
       : `the newest snapshot is ${newest.name} on node ${newest.node}, ` +
         `created at ${formatTime(newest.createdAt)}`
-  const prepare = isOwnImage(plan.spec.prepare?.image ?? '')
-    ? "the Plan's prepare step runs only after this check, so "
-    : ''
   return blocker(
     'NoRecentEtcdSnapshot',
-    `no etcd snapshot from the last ${formatMs(maxAgeMs)} (${what}); ${prepare}` +
+    `no etcd snapshot from the last ${formatMs(maxAgeMs)} (${what}); ` +
       'create one on a server with "rke2 etcd-snapshot save" or "k3s etcd-snapshot save"',
   )
 }

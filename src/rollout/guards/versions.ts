@@ -162,7 +162,7 @@ function isOnlyMemberEver(node: NodeView, { cluster }: Reconcile): boolean {
 }
 
 /** Returns true when the policy allows exactly this step (`versionPath.allow`). */
-function isAllowedStep({ rules, version }: Rollout, node: NodeView): boolean {
+export function isAllowedStep({ rules, version }: Rollout, node: NodeView): boolean {
   return rules.allowedSteps.some(
     (step) => step.to === version && step.from === toTagForm(node.kubeletVersion),
   )

@@ -40,6 +40,7 @@ export interface Rules extends PolicySpec, Verify, Coordinate {
   readonly calendar: Calendar | undefined
   readonly allowedSteps: PolicySpec['versionPath']['allow']
   readonly stepThroughMinors: boolean
+  readonly supervise: Settings['supervise']
   /**
    * The policy that applies, or the readable ones among those in conflict, if they have webhooks.
    */
@@ -59,6 +60,7 @@ function rulesOf(spec: PolicySpec, settings: Settings): Rules {
     ...spec.coordinate,
     allowedSteps: spec.versionPath.allow,
     stepThroughMinors: spec.versionPath.stepThroughMinors,
+    supervise: spec.supervise ?? settings.supervise,
     policy: undefined,
     problem: undefined,
     contenders: [],

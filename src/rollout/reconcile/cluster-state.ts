@@ -147,10 +147,19 @@ export interface PodView extends Ref {
   /** The pod of a SUC Job whose `prepare` has not ended, so it has not cordoned the node yet. */
   readonly prepares?: boolean
   /**
-   * Runs one of Drover's own upgrade images, which roll back by themselves and refuse a version
-   * that failed on the machine before.
+   * Set if the pod runs Drover's payload, which rolls back by itself and refuses a version that
+   * failed on the machine before: the image that it runs from.
    */
-  readonly ownImage?: boolean
+  readonly payloadImage?: string | undefined
+  /** Set for the pod of a controller. */
+  readonly controller?: PayloadImage | undefined
+}
+
+/** An image with Drover's payload, and how to pull it. */
+export interface PayloadImage {
+  readonly image: string
+  readonly pullPolicy?: string | undefined
+  readonly pullSecrets: readonly string[]
 }
 
 /** The mirror pod of one of RKE2's static pods. */

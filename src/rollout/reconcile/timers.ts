@@ -39,6 +39,8 @@ const CONTINUOUS = [
     'claimed',
     'blocked',
     'prepareEnding',
+    'pullErrors',
+    'snapshotDue',
     'cleared',
     'jobCreated',
     'jobStartedElsewhere',

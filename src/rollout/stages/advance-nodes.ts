@@ -26,6 +26,7 @@ import {
   requireClaimNotPaused,
   requireClaimNotRestored,
   requirePrepared,
+  requireSnapshotTaken,
   requireWorkRecorded,
   requireClaimWanted,
 } from './preflight.ts'
@@ -41,6 +42,7 @@ import {
   type ClaimedNode,
 } from './stage.ts'
 import { guardBlockers, startUpgrade, revertInterruptedStart } from './starting.ts'
+import { requireSupervisionDecided } from './supervising.ts'
 import { requireUpgraded } from './upgrading.ts'
 import { requireEndGatesAndHooks, requireVerified } from './verifying.ts'
 import { recordClaim } from './claim.ts'
@@ -52,6 +54,8 @@ const BEFORE_START: readonly Stage<ClaimedNode>[] = [
   requireClaimNotRestored,
   requireBeforeHooks,
   requirePrepared,
+  requireSupervisionDecided,
+  requireSnapshotTaken,
   reconsiderSkippedDrain,
   requireCordoned,
   requireWorkRecorded,

@@ -3,11 +3,13 @@ import { createHash } from 'node:crypto'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { parseDuration } from '../../kube/objects/duration.ts'
+import { reliesOnOwnSnapshot } from '../guards/etcd-snapshot.ts'
 import { hasNodeEnd } from '../guards/gates.ts'
 import { claimKey, patchNode, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { retryOf, type Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
+import { wantsSupervision } from '../supervision/obstacles.ts'
 import { cordon } from './cordon.ts'
 import { precheckDrain } from './drain/precheck.ts'
 import { skipsDrain } from './drain/skip.ts'
@@ -61,8 +63,11 @@ function soakSeconds({ rules, plan }: Pick<Rollout, 'rules' | 'plan'>): number {
   return delay?.ok === true ? Number(delay.ns) / 1e9 : 0
 }
 
+export const hasPreflightJob = (rollout: Rollout): boolean =>
+  rollout.plan.spec.prepare !== undefined || wantsSupervision(rollout)
+
 /**
- * Writes a confirmed claim to the node record, together with the cordon unless `prepare` or hooks
+ * Writes a confirmed claim to the node record, together with the cordon unless a Job or hooks
  * come first. Releases the slot when the node cannot be drained.
  */
 export function recordClaim(rollout: Rollout, node: NodeView, reconcile: Reconcile): SlotResult {
@@ -76,6 +81,7 @@ export function recordClaim(rollout: Rollout, node: NodeView, reconcile: Reconci
   const work = {
     ...newWork(rollout, node, reconcile),
     ...(skipsDrain(rollout, node, reconcile) ? { drainSkipped: true } : {}),
+    ...(reliesOnOwnSnapshot(rollout, node, reconcile) ? { snapshotDue: true } : {}),
   }
   const before = recordOf(node)
   // This Plan takes over a cordon that another Plan was about to remove, unless it disrupts
@@ -89,7 +95,7 @@ export function recordClaim(rollout: Rollout, node: NodeView, reconcile: Reconci
   }
   if (rollout.rules.hooks.before.length > 0)
     reconcile.step(node.name, [{ ...patchNode(node, record), hook: hookToken('before', work) }])
-  else if (rollout.plan.spec.prepare === undefined && rollout.cordons && !node.unschedulable)
+  else if (!hasPreflightJob(rollout) && rollout.cordons && !node.unschedulable)
     cordon({ rollout, node, work }, reconcile)
   else reconcile.step(node.name, [patchNode(node, record)])
   return {

@@ -41,7 +41,9 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
   const { claimedAt, hookedAt = claimedAt, preparedAt = claimedAt } = work
   const cordonedAt = hasCordonOfClaim(node, work) ? recordOf(node).cordon?.at : undefined
   const startedAtMs = Math.max(
-    ...[cordonedAt ?? claimedAt, hookedAt, preparedAt].map((time) => Date.parse(time)),
+    ...[cordonedAt ?? claimedAt, hookedAt, preparedAt, work.supervision?.at ?? claimedAt].map(
+      (time) => Date.parse(time),
+    ),
   )
   const drain = drainNode({ rollout, node, since, startedAtMs }, reconcile)
   if (drain.is === 'overdue') return handleDrainTimeout(visit, drain.message, reconcile)

@@ -2,7 +2,6 @@
  * Checks before the claim: the upgrade image is on the node, and the API server accepts the upgrade
  * pod.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { firstAttempt } from '../../api/attempt.ts'
 import { LABEL_OUR_NODE, LABEL_PULLS, LABEL_ROLE } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
@@ -15,6 +14,8 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView, PodView } from '../reconcile/cluster-state.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
+import { isPullError } from './jobs/check-verdict.ts'
+import { dryRunOf } from './jobs/dry-run.ts'
 import { pullMark, pullPod, pullPodName } from './jobs/pull-pod.ts'
 
 /** A pull that takes longer does not keep other nodes waiting. */
@@ -25,15 +26,6 @@ const SLOW_PULL_MS = 120_000
  * this long.
  */
 const PULL_RETRY_MS = 30_000
-
-/**
- * Answers expire after an hour. The dry run is repeated earlier, so that the Plan is never without
- * one and seems to wait for no reason.
- */
-const ACCEPTED_MAX_AGE_MS = 2_700_000
-
-/** The dry run of a rejected pod is repeated after this long. */
-const REJECTED_MAX_AGE_MS = 60_000
 
 /**
  * When this many nodes fail to pull an image that no node has pulled yet, no further node tries.
@@ -181,10 +173,7 @@ function pullProblem(
 ): { readonly message: string; readonly recreate: boolean } | undefined {
   if (pod.pulled) return undefined
   const { waiting } = pod
-  if (
-    waiting !== undefined &&
-    /^(ErrImage|ImagePull|InvalidImage|ErrImageNeverPull)/.test(waiting.reason)
-  )
+  if (waiting !== undefined && isPullError(waiting))
     return { message: `${waiting.reason}: ${waiting.message}`, recreate: false }
   if (pod.phase !== 'Failed' && pod.phase !== 'Succeeded') return undefined
   const recreate = reconcile.timers.elapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
@@ -199,33 +188,15 @@ function pullProblem(
  * represents all pods of the same hash.
  */
 export function isPodAccepted(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
-  // Most edits leave the hash as it is.
-  const key = `${rollout.key}/${rollout.hash}/${rollout.plan.metadata.generation}`
-  const seen = reconcile.answer('dryRun', key)
-  const accepted = seen?.ok === true
-  if (accepted && reconcile.now.mono < seen.at + ACCEPTED_MAX_AGE_MS) return true
-  const { metadata, spec } = applyJob({
-    ...jobInputOf(rollout, node, reconcile),
-    attempt: firstAttempt(rollout.ref.uid),
-  })
-  const pod: Pod = {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { ...spec?.template.metadata, name: metadata?.name ?? '' },
-    spec: spec?.template.spec ?? { containers: [] },
-  }
-  const maxAgeMs = accepted
-    ? ACCEPTED_MAX_AGE_MS
-    : seen === undefined
-      ? Number.POSITIVE_INFINITY
-      : REJECTED_MAX_AGE_MS
-  reconcile.ask('dryRun', key, maxAgeMs, { namespace: rollout.ref.namespace, pod })
-  if (accepted) return true
-  if (seen === undefined) return false
+  const attempt = firstAttempt(rollout.ref.uid)
+  const build = () => applyJob({ ...jobInputOf(rollout, node, reconcile), attempt })
+  const dryRun = dryRunOf(rollout, '', build, reconcile)
+  if (dryRun.is === 'accepted') return true
+  if (dryRun.error === undefined) return false
   const found =
-    seen.refused === true
-      ? blocker('PodRejected', `the API server rejects the upgrade pod: ${seen.error}`)
-      : blocker('DryRunPending', `cannot check the upgrade pod with a dry run: ${seen.error}`)
+    dryRun.is === 'rejected'
+      ? blocker('PodRejected', `the API server rejects the upgrade pod: ${dryRun.error}`)
+      : blocker('DryRunPending', `cannot check the upgrade pod with a dry run: ${dryRun.error}`)
   if (!reconcile.report(rollout.key).blockers.some(({ reason }) => reason === found.reason))
     reconcile.blockPlan(rollout.key, found)
   return false

@@ -14,7 +14,7 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import type { JobView, NodeView } from '../reconcile/cluster-state.ts'
 import { uncordon, uncordonIf } from './cordon.ts'
 import { pendingRebootMs } from './reboot.ts'
-import { inPhase, type StartedUpgrade, type ClaimedNode } from './stage.ts'
+import { inPhase, isStarted, type StartedUpgrade, type ClaimedNode } from './stage.ts'
 
 /**
  * The node is done. It gets the Plan's labels, and is uncordoned unless that happened at the start
@@ -92,6 +92,8 @@ export interface Failure {
    * that when it is back.
    */
   readonly lost?: FailureRecord['lost']
+  /** Set when the payload's checks have refused the release. */
+  readonly supervision?: 'Refused'
 }
 
 interface FailedAttempt {
@@ -109,7 +111,7 @@ interface FailedAttempt {
  */
 export function fail(
   { rollout, node, work, job }: FailedAttempt,
-  { reason, message, log, intact, lost }: Failure,
+  { reason, message, log, intact, lost, supervision }: Failure,
   reconcile: Reconcile,
 ): NodeReport {
   const record = withoutPast(withoutWork(recordOf(node)), work.plan)
@@ -132,6 +134,7 @@ export function fail(
     ...(!work.kubernetes && job?.complete === true && job.uid === work.jobUID
       ? { jobSucceeded: true }
       : {}),
+    supervision: evidenceAgainstTarget(node, work, intact, supervision),
     planUID: work.planUID,
     target: work.target,
     kubernetes: work.kubernetes,
@@ -151,6 +154,18 @@ export function fail(
   if (rollout !== undefined) actions.push(planWarning(rollout.ref, node, reason, message))
   reconcile.step(node.name, actions)
   return inPhase('Failed')
+}
+
+/** Evidence outlasts later attempts, so that none of them falls back to the stock script. */
+function evidenceAgainstTarget(
+  node: NodeView,
+  work: Work,
+  intact: boolean,
+  refusal: Failure['supervision'],
+): FailureRecord['supervision'] {
+  if (work.supervision?.state === 'Supervised' && isStarted(work) && !intact) return 'Failed'
+  const before = recordOf(node).past?.[work.plan]
+  return (before?.target === work.target ? before.supervision : undefined) ?? refusal
 }
 
 /**

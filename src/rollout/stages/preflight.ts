@@ -2,11 +2,10 @@
  * Preflight: the stages between the claim and the drain. The node is released unchanged when the
  * Plan no longer wants it or a guard blocks it.
  */
-import { LABEL_OUR_NODE } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
-import { prepareJobName, safeName } from '../../suc/names.ts'
+import { prepareJobName } from '../../suc/names.ts'
 import {
   requireEarlierPlansDone,
   planOfPrepare,
@@ -14,26 +13,26 @@ import {
 } from '../guards/earlier-plans.ts'
 import { KEEP_PLAN_GUARDS } from '../guards/all-guards.ts'
 import { checkNode, checkPlan, everyBlocker } from '../guards/guard.ts'
-import { requireNodeNotOnHold, sharedJobName } from '../guards/node-eligibility.ts'
+import { requireNodeNotOnHold } from '../guards/node-eligibility.ts'
 import { requireNotPaused, requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { outrankedBy } from '../guards/queue.ts'
 import { requireOneServerAtATime } from '../guards/quorum.ts'
 import { requireNoEtcdReset } from '../guards/etcd-restore.ts'
+import { missingSnapshot } from '../guards/etcd-snapshot.ts'
 import { requireEtcdUpgradePath, requireVersionAllowed } from '../guards/versions.ts'
 import { requireEarlierWavesDone } from '../guards/waves.ts'
-import { hasEnded, jobRef, livePod, resultText } from '../reconcile/job.ts'
-import { patchWork, recordOf, slotName } from '../reconcile/node.ts'
+import { claimOf, patchWork, recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { retryOf } from '../reconcile/rollout.ts'
 import { precheckDrain } from './drain/precheck.ts'
 import { releaseUnstarted, fail } from './outcomes.ts'
 import { jobInputOf } from './jobs/apply-job.ts'
-import { AFTER_DEADLINE_MS, withPodFailures } from './jobs/failing-pods.ts'
 import { prepareJob } from './jobs/prepare-job.ts'
-import { finalRefusal, refusalText, snapshotOf } from './jobs/payload-result.ts'
-import { inPhase, hasJobOfClaim, isOfAttempt, type Stage, type ClaimedNode } from './stage.ts'
+import { snapshotOf } from './jobs/payload-result.ts'
+import { inPhase, hasJobOfClaim, type Stage, type ClaimedNode } from './stage.ts'
 import { guardBlockers, releaseIfBlocked } from './starting.ts'
-import { recordWork } from './claim.ts'
+import { hasPreflightJob, recordWork } from './claim.ts'
+import { runPreflightJob } from './preflight-job.ts'
 import { cordon } from './cordon.ts'
 
 const DAY_MS = 24 * 3600 * 1000
@@ -136,100 +135,53 @@ export const requirePrepared: Stage<ClaimedNode> = (visit, reconcile) => {
   )
     return undefined
   if (prepareNeverEnds(rollout, reconcile)) return undefined
-  const name = prepareJobName(rollout.plan.metadata.name, node.name, work.hash)
-  const job = reconcile.jobNamed(rollout.ref.namespace, name)
-  const pods = reconcile.podsOf(job?.uid ?? '')
-  // A Plan that `prepare` waits for may have new nodes to upgrade, and a taint may keep the pod
-  // from starting.
-  const earlierPlan =
-    planOfPrepare(rollout, reconcile) === undefined
-      ? undefined
-      : requireEarlierPlansDone(rollout, reconcile)
-  const blockers = pods.some(({ ranContainer }) => ranContainer)
-    ? []
-    : guardBlockers(rollout, node, reconcile)
-  const released = releaseIfBlocked(visit, blockers.concat(earlierPlan ?? []), reconcile)
-  if (released !== undefined) return released
-  if (job === undefined) {
-    const earlier = reconcile.cluster.pods.filter(({ labels }) => labels['job-name'] === name)
-    const left = livePod(earlier, reconcile)
-    if (left !== undefined)
-      return inPhase(
-        'Preflight',
-        blocker(
-          'WaitingForPods',
-          `waiting for pod ${left.name} of an earlier prepare Job to finish`,
-        ),
-      )
-    const created = prepareJob({ ...jobInputOf(rollout, node, reconcile, work), attempt: work })
-    if (created !== undefined) reconcile.step(node.name, [{ do: 'createJob', job: created }])
-    return inPhase('Preflight', blocker('Preparing', 'creating the prepare Job'))
+  const progress = runPreflightJob(
+    visit,
+    {
+      kind: 'prepare',
+      name: prepareJobName(rollout.plan.metadata.name, node.name, work.hash),
+      build: () => prepareJob({ ...jobInputOf(rollout, node, reconcile, work), attempt: work }),
+      // A Plan that `prepare` waits for may have new nodes to upgrade.
+      blocker:
+        planOfPrepare(rollout, reconcile) === undefined
+          ? undefined
+          : requireEarlierPlansDone(rollout, reconcile),
+    },
+    reconcile,
+  )
+  if (progress.is === 'failed')
+    return fail({ ...visit, job: progress.job }, progress.failure, reconcile)
+  if (progress.is !== 'complete') return progress.report
+  const snapshot = snapshotOf(progress.pods)
+  visit.work = {
+    ...work,
+    preparedAt: formatTime(reconcile.now.wall),
+    ...(snapshot === undefined ? {} : { snapshot }),
   }
-  const owner = job.labels[LABEL_OUR_NODE]
-  if (owner !== safeName(node.name))
-    return inPhase('Preflight', sharedJobName(node.name, owner ?? ''))
-  if (!isOfAttempt(job, visit) || job.deleting) {
-    if (!job.deleting) reconcile.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
-    return inPhase(
-      'Preflight',
-      blocker(
-        'WaitingForPods',
-        `waiting for prepare Job ${name} of an earlier attempt to be deleted`,
-      ),
-    )
-  }
-  const result = hasEnded(job) ? job : job.ending
-  const left = livePod(pods, reconcile)
-  // Before 1.31, Kubernetes reports the end of a Job while its pod is still terminating.
-  if (
-    result !== undefined &&
-    left !== undefined &&
-    (left.deleting || job.ending?.failed !== undefined)
-  ) {
-    const message =
-      `the prepare Job ${name} ${resultText(result)}, ` +
-      `but its pod ${left.name} is still terminating`
-    if (!reconcile.timers.elapsed('prepareEnding', job.uid, rollout.rules.timeoutMs))
-      return inPhase('Preflight', blocker('WaitingForPods', message))
-    return fail(
-      { rollout, node, work, job },
-      { reason: 'PrepareFailed', message, intact: true },
-      reconcile,
-    )
-  }
-  if (result?.complete === true) {
-    const snapshot = snapshotOf(pods)
-    visit.work = {
-      ...work,
-      preparedAt: formatTime(reconcile.now.wall),
-      ...(snapshot === undefined ? {} : { snapshot }),
-    }
+  return undefined
+}
+
+/**
+ * A server may have been claimed without a recent etcd snapshot, because Drover was about to take
+ * one. Fails it if that has not happened.
+ */
+export const requireSnapshotTaken: Stage<ClaimedNode> = (visit, reconcile) => {
+  const { rollout, node, work } = visit
+  if (work.snapshotDue !== true) return undefined
+  const since = reconcile.timers.since('snapshotDue', claimOf(node, work)).mono
+  const found =
+    work.snapshot === undefined ? missingSnapshot(rollout, node, since, reconcile) : undefined
+  if (found === undefined) {
+    const { snapshotDue: _done, ...rest } = work
+    visit.work = rest
     return undefined
   }
-  const refusal = finalRefusal(pods)
-  if (result?.failed !== undefined || refusal !== undefined) {
-    const why =
-      refusal === undefined
-        ? `${result?.failed?.reason}: ${result?.failed?.message}`
-        : refusalText(refusal)
-    const message = `Job ${job.namespace}/${job.name} failed: ${why}`
-    return fail(
-      { rollout, node, work, job },
-      { reason: 'PrepareFailed', message, log: refusal?.log, intact: true },
-      reconcile,
-    )
+  if (!found.isFinal) {
+    recordWork(visit, reconcile)
+    return inPhase('Preflight', found.blocker)
   }
-  const waiting = pods.find((pod) => pod.waiting !== undefined)?.waiting
-  const detail = waiting === undefined ? '' : `: ${waiting.reason} ${waiting.message}`
-  const state =
-    node.ready === 'Unknown'
-      ? `has not finished, and node ${node.name} has stopped reporting its status`
-      : 'is running'
-  const running = blocker('Preparing', `the prepare Job ${name} ${state}${detail}`)
-  const found = withPodFailures(running, { role: 'prepare', rollout, node, pods }, reconcile)
-  if (found === running || job.deadlineSeconds === undefined) return inPhase('Preflight', found)
-  const failsAt = job.createdAt + job.deadlineSeconds * 1000 + AFTER_DEADLINE_MS
-  return inPhase('Preflight', { ...found, failsAt })
+  const message = `Drover took no etcd snapshot, but the policy requires one: ${found.blocker.message}`
+  return fail(visit, { reason: 'PrepareFailed', message, intact: true }, reconcile)
 }
 
 /**
@@ -242,7 +194,7 @@ export const requireCordoned: Stage<ClaimedNode> = (visit, reconcile) => {
   if (!rollout.disruptive || node.unschedulable) return undefined
   const blockers = guardBlockers(rollout, node, reconcile)
   if (
-    rollout.plan.spec.prepare !== undefined &&
+    hasPreflightJob(rollout) &&
     rollout.rules.drain.forecast === 'Enforce' &&
     recordOf(node).cordon === undefined
   ) {

@@ -7,7 +7,6 @@ import { blocker, type Blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
-import { jobDeadlineSeconds } from '../../suc/job.ts'
 import { applyJobName } from '../../suc/names.ts'
 import { NODE_GUARDS, START_PLAN_GUARDS } from '../guards/all-guards.ts'
 import { checkNode, checkPlan } from '../guards/guard.ts'
@@ -24,7 +23,7 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import { staticPodsBeforeUpgrade } from '../reconcile/static-pods.ts'
 import { type JobView, type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
 import { releaseUnstarted } from './outcomes.ts'
-import { applyJob, jobInputOf } from './jobs/apply-job.ts'
+import { applyJob, jobInputOf, supervisorOf } from './jobs/apply-job.ts'
 import { expectedReboot } from './reboot.ts'
 import {
   inPhase,
@@ -125,12 +124,12 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
   }
   const members = reconcile.etcdMembers.length
   const losesQuorum = node.etcd && rollout.disruptive && members < 3
-  const seconds = jobDeadlineSeconds(rollout.plan, reconcile.cluster.settings.job)
+  const seconds = job.deadlineSeconds
   const deadline = seconds === undefined ? 'no deadline' : `deadline ${seconds} s`
   const snapshot = work.snapshot === undefined ? '' : `, etcd snapshot ${work.snapshot}`
   const message =
     `started Job ${name} to upgrade from ${node.kubeletVersion} to ${work.target}, ` +
-    `${deadline}${snapshot}`
+    `${deadline}${snapshot}${work.supervision?.state === 'Supervised' ? ', supervised' : ''}`
   const quorumWarning =
     `etcd has only ${plural(members, 'member')}, ` +
     'so etcd will be unavailable while this node is upgraded'
@@ -168,12 +167,10 @@ function createUpgradeJob(
       releaseIfBlocked(visit, guardBlockers(rollout, node, reconcile), reconcile) ??
       inPhase('Preflight', ...blockers)
     )
-  reconcile.step(node.name, [
-    {
-      do: 'createJob',
-      job: applyJob({ ...jobInputOf(rollout, node, reconcile, work), attempt: work }),
-    },
-  ])
+  const supervisor =
+    work.supervision?.state === 'Supervised' ? supervisorOf(rollout, node, reconcile) : undefined
+  const job = applyJob({ ...jobInputOf(rollout, node, reconcile, work), attempt: work, supervisor })
+  reconcile.step(node.name, [{ do: 'createJob', job }])
   return inPhase('Preflight', ...refused)
 }
 

@@ -47,7 +47,7 @@ export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
   }
   const ran = pods.some((pod) => pod.ranContainer) || (job !== undefined && job.failedPods > 0)
   // Drover's own payload may be rolling back on the silent node, and must finish to report that.
-  const ownPayload = pods.some(({ ownImage }) => ownImage === true)
+  const ownPayload = pods.some(({ payloadImage }) => payloadImage !== undefined)
   // A Job that runs again at the same version installs no new release, and only its success can
   // verify the node.
   const newRelease = work.kubernetes && compareToTarget(work.from, work.target) !== 0

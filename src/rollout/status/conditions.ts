@@ -3,6 +3,7 @@
  * bounded list of nodes.
  */
 import {
+  ADDED_CONDITIONS,
   KSTATUS_CONDITIONS,
   type LeadingBlocker,
   type NodeCounts,
@@ -23,6 +24,7 @@ import { historyOf } from './history.ts'
 import { mainBlocker, type Progress } from './progress.ts'
 import { qualifiedStatus } from './qualified.ts'
 import { hasSoak, type Unready, unreadyOf } from './soak.ts'
+import { supervisedCondition } from './supervision.ts'
 
 /**
  * @param before what the status shows now. Its time is kept, because a new leader knows only when
@@ -68,11 +70,14 @@ export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus
   const { rollout, applying, queued, counts, report, leading, upcoming } = progress
   const { kstatus } = cluster.settings
   const old = rollout.plan.status
-  const wanted = conditions(progress, kstatus ? reconcile : undefined)
-  // The conditions of kstatus are removed when they do not apply, because nothing would update
+  const wanted = [
+    ...conditions(progress, kstatus ? reconcile : undefined),
+    ...[supervisedCondition(rollout, reconcile) ?? []].flat(),
+  ]
+  // Drover's own conditions are removed when they do not apply, because nothing would update
   // them.
   const kept = old.conditions.filter(
-    ({ type }) => !KSTATUS_CONDITIONS.has(type) && !wanted.some((other) => other.type === type),
+    ({ type }) => !ADDED_CONDITIONS.has(type) && !wanted.some((other) => other.type === type),
   )
   const merged = [...kept, ...wanted.map((condition) => dated(condition, old.conditions, now))]
   // A complete Plan waits for nothing.

@@ -12,6 +12,7 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import type { Slots } from '../stages/stage.ts'
 import type { Assessment } from './health.ts'
 import { rememberBlocked, rememberWithdrawn } from './qualified.ts'
+import { rememberSupervision } from './supervision.ts'
 
 /** Longest time that a status waits while delivered notifications are recorded. */
 const RECORDING_MS = 2_000
@@ -50,6 +51,7 @@ export function writePlanState(
     etcd: rememberEtcdMembers(rollout, reconcile),
     blocked: rememberBlocked(rollout),
     withdrawn: rememberWithdrawn(rollout),
+    supervision: rememberSupervision(rollout, reconcile),
     gate: reconcile.notes(rollout.key).gate,
   }
   const changed = [

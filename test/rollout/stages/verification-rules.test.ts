@@ -436,7 +436,9 @@ describe('while the node has not proven itself', () => {
     expect(runs({ ...silent, pods: [{ ranContainer: true }] }).does).toEqual(['suspendJob'])
     expect(runs({ ...silent, job: { ...job, failedPods: 1 } }).does).toEqual(['suspendJob'])
     expect(runs({ ...silent, pods: [{}] }).does).toEqual([])
-    expect(runs({ ...silent, pods: [{ ranContainer: true, ownImage: true }] }).does).toEqual([])
+    expect(
+      runs({ ...silent, pods: [{ ranContainer: true, payloadImage: 'drover-rke2-upgrade' }] }).does,
+    ).toEqual([])
     expect(
       runs({ ...silent, pods: [{ ranContainer: true }], work: { kubernetes: false } }).does,
     ).toEqual([])

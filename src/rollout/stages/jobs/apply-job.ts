@@ -3,12 +3,16 @@ import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { type Attempt, attemptMark } from '../../../api/attempt.ts'
 import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, LABEL_CONTROLLER } from '../../../api/names.ts'
 import type { Work } from '../../../api/record.ts'
+import { runsOwnPayload } from '../../../api/supervision.ts'
 import { jobOf } from '../../../suc/job.ts'
 import { withMarks } from '../../../suc/ownership.ts'
 import { jobHostname, type JobInput } from '../../../suc/pod.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
+import { isAllowedStep } from '../../guards/versions.ts'
+import { payloadImageOf } from '../../supervision/payload-image.ts'
+import { type Supervisor, supervised } from './supervised-pod.ts'
 
 /** Returns the input for the node's current work, or for a first attempt when there is none. */
 export function jobInputOf(
@@ -27,17 +31,49 @@ export function jobInputOf(
   }
 }
 
+/** Undefined when Drover's image is unknown. */
+export function supervisorOf(
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+): Supervisor | undefined {
+  const image = payloadImageOf(reconcile)
+  return image && { ...image, isExemptStep: isAllowedStep(rollout, node) }
+}
+
+export interface AttemptInput extends JobInput {
+  readonly attempt: Attempt
+  /** Set for a supervised upgrade. */
+  readonly supervisor?: Supervisor | undefined
+}
+
 /**
  * Builds the upgrade Job, paused (parallelism 0). It has the name, labels and pod of SUC's apply
- * Job, but no init containers, because Drover prepares, cordons and drains itself, and no
+ * Job, but none of its init containers, because Drover prepares, cordons and drains itself, and no
  * ownerReference, so that an upgrade survives the deletion of its Plan.
  */
-export function applyJob(input: JobInput & { readonly attempt: Attempt }): Job {
-  const { plan, settings, attempt } = input
+export function applyJob(input: AttemptInput): Job {
+  const { plan, settings, attempt, supervisor } = input
+  const hasPayload = supervisor !== undefined || runsOwnPayload(plan.spec.upgrade)
+  const stock = jobOf(hasPayload ? withTimeForPayload(input) : input)
+  const job = supervisor === undefined ? stock : supervised(stock, 'upgrade', supervisor)
   return hiddenIfMisnamed(
-    withMarks(withAttempt(withoutTtl(jobOf(input)), attempt), plan, settings.name),
+    withMarks(withAttempt(withoutTtl(job), attempt), plan, settings.name),
     input,
   )
+}
+
+/**
+ * With its default limits, the payload needs up to 48 minutes to wait for its lock, images and
+ * etcd, to verify the new release, and to roll it back.
+ */
+const PAYLOAD_DEADLINE_SECONDS = 3600
+
+/** Raises the default deadline. The Plan's own deadline and the controller's maximum still apply. */
+export function withTimeForPayload(input: JobInput): JobInput {
+  const { job } = input.settings
+  const activeDeadlineSeconds = Math.max(job.activeDeadlineSeconds, PAYLOAD_DEADLINE_SECONDS)
+  return { ...input, settings: { ...input.settings, job: { ...job, activeDeadlineSeconds } } }
 }
 
 /**

@@ -1,33 +1,70 @@
-/** The Job that runs a Plan's `prepare` container on one node. */
+/** The Jobs that run on a node before its cordon: the Plan's `prepare`, and the payload's checks. */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Attempt } from '../../../api/attempt.ts'
+import type { Container } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_CONTROLLER } from '../../../api/names.ts'
-import { jobDeadlineSeconds, jobTtlSeconds, podBasics, prepareContainer } from '../../../suc/job.ts'
+import type { HostPathVolume } from '../../../api/plan.ts'
+import {
+  jobDeadlineSeconds,
+  jobTtlSeconds,
+  podBasics,
+  prepareContainer,
+  upgradeContainer,
+} from '../../../suc/job.ts'
 import { copiedAnnotations } from '../../../suc/labels.ts'
-import { prepareJobName } from '../../../suc/names.ts'
-import { type JobInput, onNode, volumesOf } from '../../../suc/pod.ts'
-import { withAttempt } from './apply-job.ts'
+import { checkJobName, prepareJobName } from '../../../suc/names.ts'
+import { onNode, volumesOf } from '../../../suc/pod.ts'
+import { type AttemptInput, withAttempt, withTimeForPayload } from './apply-job.ts'
 import { roleLabels } from './labels.ts'
+import { type Supervisor, supervised } from './supervised-pod.ts'
 
 /** A Job that is deleted before its result was seen would be created again. */
 const MIN_TTL_SECONDS = 600
 
-/**
- * Builds a Job that runs the Plan's `prepare` container at once; undefined if the Plan has none.
- * The Job has none of SUC's labels: SUC, if started again, would mistake it for a broken apply Job
- * and delete it. Its pod has the controller's label, so that drains leave it alone.
- */
-export function prepareJob(input: JobInput & { readonly attempt: Attempt }): Job | undefined {
-  const { plan, node, settings, attempt } = input
+/** A check that keeps failing should not occupy the node's slot for long. */
+const CHECK_RETRIES = 2
+
+/** Builds a Job that runs the Plan's `prepare` container; undefined if the Plan has none. */
+export function prepareJob(input: AttemptInput): Job | undefined {
+  const { plan, node, latestHash } = input
   const container = prepareContainer(input)
   if (container === undefined) return undefined
+  const name = prepareJobName(plan.metadata.name, node.name, latestHash)
+  return preflightJob(input, name, container, plan.spec.prepare?.volumes)
+}
+
+/** Builds a Job that runs the payload's `prepare` in a pod like that of the supervised upgrade. */
+export function checkJob(input: AttemptInput & { readonly supervisor: Supervisor }): Job {
+  const { plan, node, latestHash, supervisor } = input
+  const { settings } = withTimeForPayload(input)
+  const job = { ...settings.job, backoffLimit: CHECK_RETRIES }
+  const stock = preflightJob(
+    { ...input, settings: { ...settings, job } },
+    checkJobName(plan.metadata.name, node.name, latestHash),
+    { ...upgradeContainer(input), name: 'prepare' },
+    plan.spec.upgrade.volumes,
+  )
+  return supervised(stock, 'prepare', supervisor)
+}
+
+/**
+ * The Job starts at once. It has none of SUC's labels: SUC, if started again, would mistake it for
+ * a broken apply Job and delete it. Its pod has the controller's label, so that drains leave it
+ * alone.
+ */
+function preflightJob(
+  input: AttemptInput,
+  name: string,
+  container: Container,
+  hostPaths: readonly HostPathVolume[] = [],
+): Job {
+  const { plan, node, settings, attempt } = input
   const labels = roleLabels('prepare', input)
   const deadline = jobDeadlineSeconds(plan, settings.job)
   const job: Job = {
     apiVersion: 'batch/v1',
     kind: 'Job',
     metadata: {
-      name: prepareJobName(plan.metadata.name, node.name, input.latestHash),
+      name,
       namespace: plan.metadata.namespace,
       labels,
     },
@@ -46,7 +83,7 @@ export function prepareJob(input: JobInput & { readonly attempt: Attempt }): Job
         spec: {
           ...podBasics(input),
           affinity: onNode(node),
-          volumes: volumesOf(plan, plan.spec.prepare?.volumes ?? []),
+          volumes: volumesOf(plan, hostPaths),
           containers: [container],
         },
       },

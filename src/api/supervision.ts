@@ -1,0 +1,32 @@
+/**
+ * Supervision: for a Plan that names a stock upgrade image, Drover's payload installs that image's
+ * binary in place of the image's script, so that a release that does not start is rolled back.
+ */
+import { entrypointArgs, isOwnImage } from './classify.ts'
+import type { ContainerSpec } from './plan.ts'
+
+export const SUPERVISE_MODES = ['Auto', 'Required', 'Off'] as const
+
+/** Type of the Plan's condition, which exists only while its upgrades are meant to be supervised. */
+export const SUPERVISED = 'Supervised'
+
+/** Something that keeps only the payload from running, not the stock script. */
+export interface Obstacle {
+  readonly reason: string
+  readonly message: string
+}
+
+/** Returns true when the container would run the `upgrade` script of a stock image. */
+export function runsStockScript(container: ContainerSpec): boolean {
+  const [verb, ...more] = entrypointArgs(container) ?? []
+  return !isOwnImage(container.image) && verb === 'upgrade' && more.length === 0
+}
+
+/** Returns true when the container runs the payload from one of Drover's own upgrade images. */
+export const runsOwnPayload = (container: ContainerSpec): boolean =>
+  isOwnImage(container.image) && entrypointArgs(container) !== undefined
+
+/** Returns true when the container's arguments or variables turn off the payload's backups. */
+export const skipsBackup = ({ args = [], envs = [] }: ContainerSpec): boolean =>
+  /--snapshot[= ]off\b/.test(args.join(' ')) ||
+  envs.some(({ name, value }) => name === 'DROVER_PAYLOAD_SNAPSHOT' && value === 'off')

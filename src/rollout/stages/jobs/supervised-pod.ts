@@ -1,0 +1,120 @@
+/**
+ * Turns a Job of the stock script into a supervised one: an init container copies the binary out of
+ * the Plan's image, and the payload installs it from Drover's image.
+ */
+import type { Job } from 'kubernetes-types/batch/v1.d.ts'
+import type { Container, EnvVar, PodSpec, VolumeMount } from 'kubernetes-types/core/v1.d.ts'
+import { ANNOTATION_SUPERVISED, COPY_CONTAINER } from '../../../api/names.ts'
+import type { PayloadResult } from '../../../api/payload-result.ts'
+import { imageBasename } from '../../../kube/objects/image.ts'
+import type { PayloadImage } from '../../reconcile/cluster-state.ts'
+
+export interface Supervisor extends PayloadImage {
+  /** The policy allows a downgrade or a skipped minor version (`versionPath.allow`). */
+  readonly isExemptStep: boolean
+}
+
+const RELEASE: VolumeMount = { name: 'drover-release', mountPath: '/run/drover/release' }
+
+/** The image's entrypoint limits the heap for the controller. */
+const PAYLOAD = ['/nodejs/bin/node', '/drover/dist/main.js', 'payload']
+
+/**
+ * A limit moves the pod out of the BestEffort class, whose pods share the lowest CPU weight. A
+ * request would too, but a full node would reject the pod or evict another one for it. The payload
+ * raises the pod's weight itself (payload/cpu-share.ts).
+ */
+const RESOURCES = { requests: { cpu: '0' }, limits: { cpu: '2' } }
+
+/** The shell's exit codes for a program that cannot be run, and for one that does not exist. */
+export const NOT_EXECUTABLE = 126
+export const NOT_FOUND = 127
+
+const COPY_FAILED: PayloadResult = {
+  drover: 1,
+  result: 'Failed',
+  message: "cannot copy the binary out of the upgrade image; check the node's free disk space",
+  final: false,
+}
+
+/** Can be repeated. A binary that runs nowhere is left to the payload, which refuses it. */
+const copyScript = (program: string): string =>
+  [
+    `[ -f /opt/${program} ] || exit ${NOT_FOUND}`,
+    `cd ${RELEASE.mountPath} &&`,
+    `  (cd /opt && sha256sum ${program}) >SHA256SUMS &&`,
+    `  cp -f /opt/${program} . ||`,
+    `  { echo '${JSON.stringify(COPY_FAILED).replaceAll("'", "'\\''")}' >/dev/termination-log; exit 1; }`,
+    `./${program} --version || ! /opt/${program} --version || exit ${NOT_EXECUTABLE}`,
+  ].join('\n')
+
+/** @param job a Job whose only container is the Plan's `upgrade` container */
+export function supervised(job: Job, command: 'prepare' | 'upgrade', supervisor: Supervisor): Job {
+  const { spec } = job
+  const pod = spec?.template.spec
+  const [stock] = pod?.containers ?? []
+  if (spec === undefined || pod === undefined || stock === undefined) return job
+  const { metadata } = spec.template
+  const annotations = { ...metadata?.annotations, [ANNOTATION_SUPERVISED]: 'true' }
+  const podSpec: PodSpec = {
+    ...pod,
+    ...pullSecretsOf(pod, supervisor),
+    volumes: [...(pod.volumes ?? []), { name: RELEASE.name, emptyDir: {} }],
+    initContainers: [copyContainer(stock)],
+    containers: [payloadContainer(stock, command, supervisor)],
+  }
+  const template = { metadata: { ...metadata, annotations }, spec: podSpec }
+  return { ...job, spec: { ...spec, template } }
+}
+
+function pullSecretsOf(
+  { imagePullSecrets = [] }: PodSpec,
+  { pullSecrets }: Supervisor,
+): Pick<PodSpec, 'imagePullSecrets'> {
+  const added = pullSecrets.filter((own) => !imagePullSecrets.some(({ name }) => name === own))
+  if (added.length === 0) return {}
+  return { imagePullSecrets: [...imagePullSecrets, ...added.map((name) => ({ name }))] }
+}
+
+/** Mounts nothing of the host, and has no privileges. */
+function copyContainer({ image = '', imagePullPolicy }: Container): Container {
+  const program = imageBasename(image) === 'k3s-upgrade' ? 'k3s' : 'rke2'
+  return {
+    name: COPY_CONTAINER,
+    image,
+    ...(imagePullPolicy === undefined ? {} : { imagePullPolicy }),
+    command: ['sh', '-c', copyScript(program)],
+    resources: RESOURCES,
+    securityContext: {
+      allowPrivilegeEscalation: false,
+      capabilities: { drop: ['ALL'] },
+      readOnlyRootFilesystem: true,
+      runAsNonRoot: true,
+      runAsUser: 65_534,
+      runAsGroup: 65_534,
+      seccompProfile: { type: 'RuntimeDefault' },
+    },
+    volumeMounts: [RELEASE],
+  }
+}
+
+function payloadContainer(stock: Container, command: string, supervisor: Supervisor): Container {
+  const { imagePullPolicy: _ofPlan, env = [], ...rest } = stock
+  const { image, pullPolicy, isExemptStep } = supervisor
+  const exemptions = isExemptStep ? ['--allow-downgrade', '--allow-skip'] : []
+  return {
+    ...rest,
+    image,
+    ...(pullPolicy === undefined ? {} : { imagePullPolicy: pullPolicy }),
+    command: PAYLOAD,
+    args: [command, `--folder=${RELEASE.mountPath}`, ...exemptions],
+    env: withDefault(env, { name: 'DROVER_PAYLOAD_RPM', value: 'replace' }),
+    resources: RESOURCES,
+    // Drover's image runs as an unprivileged user by default, and the stock images as root.
+    securityContext: { runAsUser: 0, runAsGroup: 0, ...stock.securityContext },
+    volumeMounts: [...(stock.volumeMounts ?? []), { ...RELEASE, readOnly: true }],
+  }
+}
+
+const withDefault = (env: readonly EnvVar[], variable: EnvVar): EnvVar[] =>
+  env.some(({ name }) => name === variable.name) ? [...env] : [...env, variable]

@@ -1,0 +1,163 @@
+/**
+ * Decides before the cordon whether an upgrade is supervised. The check Job pulls both images, and
+ * runs the payload's checks and backup. If only the payload is unable to run, the node falls back
+ * to the stock script.
+ */
+import { blocker } from '../../api/reasons.ts'
+import type { Supervision } from '../../api/record.ts'
+import type { Obstacle } from '../../api/supervision.ts'
+import { formatTime } from '../../base/clock.ts'
+import { checkJobName } from '../../suc/names.ts'
+import type { NodeReport } from '../reconcile/decision.ts'
+import { warnings } from '../reconcile/events.ts'
+import { jobRef } from '../reconcile/job.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import {
+  cannotSupervise,
+  fallbackBan,
+  knownObstacle,
+  wantsSupervision,
+} from '../supervision/obstacles.ts'
+import { payloadImageOf } from '../supervision/payload-image.ts'
+import { recordWork } from './claim.ts'
+import { applyJob, jobInputOf, supervisorOf } from './jobs/apply-job.ts'
+import { obstacleIn, pullErrorIn } from './jobs/check-verdict.ts'
+import { dryRunOf } from './jobs/dry-run.ts'
+import { finalRefusal, snapshotOf } from './jobs/payload-result.ts'
+import { checkJob } from './jobs/prepare-job.ts'
+import type { Supervisor } from './jobs/supervised-pod.ts'
+import { fail } from './outcomes.ts'
+import { type JobProgress, runPreflightJob } from './preflight-job.ts'
+import { type ClaimedNode, hasJobOfClaim, inPhase, type Stage } from './stage.ts'
+
+/** The kubelet tries a pull four times in this time, so one hiccup of a registry is no obstacle. */
+const PULL_ERRORS_MS = 90_000
+
+const MAX_MESSAGE = 400
+
+export const requireSupervisionDecided: Stage<ClaimedNode> = (visit, reconcile) => {
+  const { rollout, node, work } = visit
+  // Without its policy the mode is unknown, and the guards keep the upgrade from starting.
+  if (rollout.rules.problem !== undefined || hasJobOfClaim(visit)) return undefined
+  if (work.supervision !== undefined) {
+    if (isStillValid(work.supervision, visit, reconcile)) return undefined
+    const { supervision: _outdated, ...undecided } = work
+    visit.work = undecided
+    recordWork(visit, reconcile)
+    return inPhase('Preflight')
+  }
+  if (!wantsSupervision(rollout)) return undefined
+  const obstacle = knownObstacle(rollout, node, reconcile)
+  if (obstacle !== undefined) return fallBack(visit, obstacle, reconcile)
+  const supervisor = supervisorOf(rollout, node, reconcile)
+  return supervisor && checkMachine(visit, supervisor, reconcile)
+}
+
+/** The Plan, its policy or Drover's image may have changed while the node was drained. */
+function isStillValid(
+  supervision: Supervision,
+  { rollout, node }: ClaimedNode,
+  reconcile: Reconcile,
+): boolean {
+  if (!wantsSupervision(rollout)) return false
+  if (supervision.state === 'Unsupervised') return rollout.rules.supervise !== 'Required'
+  return (
+    supervision.image === payloadImageOf(reconcile)?.image &&
+    knownObstacle(rollout, node, reconcile) === undefined
+  )
+}
+
+function checkMachine(
+  visit: ClaimedNode,
+  supervisor: Supervisor,
+  reconcile: Reconcile,
+): NodeReport | undefined {
+  const { rollout, node, work } = visit
+  const input = { ...jobInputOf(rollout, node, reconcile, work), attempt: work, supervisor }
+  const jobs = { upgrade: () => applyJob(input), check: () => checkJob(input) }
+  const dryRuns = Object.entries(jobs).map(([kind, build]) =>
+    dryRunOf(rollout, `/${kind}/${supervisor.image}`, build, reconcile),
+  )
+  const rejected = dryRuns.find((one) => one.is === 'rejected')
+  if (rejected !== undefined) {
+    const message = `the API server rejects the supervised pod: ${rejected.error}`
+    return fallBack(visit, { reason: 'PodRejected', message }, reconcile)
+  }
+  const pending = dryRuns.find((one) => one.is === 'pending')
+  if (pending !== undefined) {
+    const message = `checking the supervised pod with a dry run${pending.error ? `: ${pending.error}` : ''}`
+    return inPhase('Preflight', blocker('DryRunPending', message))
+  }
+  const name = checkJobName(rollout.plan.metadata.name, node.name, work.hash)
+  const progress = runPreflightJob(visit, { kind: 'check', name, build: jobs.check }, reconcile)
+  return handleCheck(visit, progress, supervisor, reconcile)
+}
+
+function handleCheck(
+  visit: ClaimedNode,
+  progress: JobProgress,
+  { image }: Supervisor,
+  reconcile: Reconcile,
+): NodeReport | undefined {
+  if (progress.is === 'waiting') return progress.report
+  const { job, pods } = progress
+  if (progress.is === 'running') {
+    const error = pullErrorIn(pods)
+    if (error === undefined || !reconcile.timers.elapsed('pullErrors', job.uid, PULL_ERRORS_MS))
+      return progress.report
+    const message = `the node cannot pull an image of the supervised pod: ${error}`
+    return fallBack(visit, { reason: 'ImageUnavailable', message }, reconcile)
+  }
+  if (progress.is === 'failed') {
+    const obstacle = obstacleIn(pods, (job.ending ?? job).failed !== undefined)
+    if (obstacle !== undefined) return fallBack(visit, obstacle, reconcile)
+    const evidence = finalRefusal(pods) === undefined ? {} : { supervision: 'Refused' as const }
+    return fail({ ...visit, job }, { ...progress.failure, ...evidence }, reconcile)
+  }
+  // Drover was updated while the Job ran, and its new image may not be on the node.
+  if (pods.some(({ payloadImage }) => payloadImage !== undefined && payloadImage !== image)) {
+    reconcile.step(visit.node.name, [{ do: 'deleteJob', job: jobRef(job) }])
+    return inPhase(
+      'Preflight',
+      blocker('Preparing', "repeating the checks with Drover's new image"),
+    )
+  }
+  const warning = pods.flatMap(({ payloadResult }) => payloadResult?.warning ?? []).at(-1)
+  if (warning !== undefined) warnOnce(visit, 'PackageInstalled', warning, reconcile)
+  const at = formatTime(reconcile.now.wall)
+  visit.work = {
+    ...visit.work,
+    supervision: { state: 'Supervised', at, image, warning },
+    snapshot: snapshotOf(pods) ?? visit.work.snapshot,
+  }
+  return undefined
+}
+
+function fallBack(
+  visit: ClaimedNode,
+  obstacle: Obstacle,
+  reconcile: Reconcile,
+): NodeReport | undefined {
+  const { rollout, node, work } = visit
+  const ban = fallbackBan(rollout, node, reconcile)
+  if (ban !== undefined) {
+    const message = cannotSupervise(node, obstacle, ban)
+    return fail(visit, { reason: 'PrepareFailed', message, intact: true }, reconcile)
+  }
+  const message = obstacle.message.slice(0, MAX_MESSAGE)
+  const at = formatTime(reconcile.now.wall)
+  visit.work = { ...work, supervision: { state: 'Unsupervised', at, ...obstacle, message } }
+  const text = `upgrading with the stock script, which cannot roll back: ${message}`
+  warnOnce(visit, 'Unsupervised', text, reconcile)
+  return undefined
+}
+
+function warnOnce(
+  { rollout, node, work }: ClaimedNode,
+  reason: string,
+  message: string,
+  reconcile: Reconcile,
+): void {
+  if (reconcile.timers.isNew('warned', `${reason} ${node.uid} ${work.claim}`))
+    reconcile.step(`supervision ${node.name}`, warnings(node, rollout, reason, message))
+}

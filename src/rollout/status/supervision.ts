@@ -1,0 +1,90 @@
+/**
+ * The condition Supervised. A node's record is removed when the node is done, so the Plan's
+ * persisted state keeps what there is to say about it.
+ */
+import type { PlanState, SupervisionNote } from '../../api/memory.ts'
+import type { PlanCondition } from '../../api/plan.ts'
+import type { Supervision } from '../../api/record.ts'
+import { SUPERVISED } from '../../api/supervision.ts'
+import { workOn } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import { planObstacle, wantsSupervision } from '../supervision/obstacles.ts'
+
+const PACKAGE = 'PackageInstalled'
+
+/** Each name costs a write of the Plan. One more than this is kept, to show that there are more. */
+const MAX_NAMES = 5
+
+/** There are fewer reasons, but a kubelet can write any into its record. */
+const MAX_NOTES = 12
+
+const notesOf = ({ state, hash }: Rollout): readonly SupervisionNote[] =>
+  state.supervision?.hash === hash ? state.supervision.notes : []
+
+/** The new value of `supervision` in the persisted state; undefined when it does not change. */
+export function rememberSupervision(
+  rollout: Rollout,
+  reconcile: Reconcile,
+): PlanState['supervision'] {
+  const before = notesOf(rollout)
+  let notes = before
+  for (const node of reconcile.nodesInSlots(rollout.key)) {
+    const work = workOn(node, rollout.key)
+    const remark = work?.hash === rollout.hash ? remarkOn(work.supervision) : undefined
+    if (remark !== undefined) notes = withNode(notes, remark, node.name)
+  }
+  return notes === before ? undefined : { hash: rollout.hash, notes: [...notes] }
+}
+
+type Remark = Pick<SupervisionNote, 'reason' | 'message'>
+
+function remarkOn(supervision: Supervision | undefined): Remark | undefined {
+  if (supervision?.state === 'Unsupervised')
+    return { reason: supervision.reason, message: supervision.message }
+  const warning = supervision?.warning
+  return warning === undefined ? undefined : { reason: PACKAGE, message: warning }
+}
+
+function withNode(
+  notes: readonly SupervisionNote[],
+  remark: Remark,
+  name: string,
+): readonly SupervisionNote[] {
+  const note = notes.find(({ reason }) => reason === remark.reason)
+  if (note === undefined)
+    return notes.length < MAX_NOTES ? [...notes, { ...remark, nodes: [name] }] : notes
+  if (note.nodes.includes(name) || note.nodes.length > MAX_NAMES) return notes
+  return notes.with(notes.indexOf(note), { ...note, nodes: [...note.nodes, name] })
+}
+
+/** Undefined when the Plan's upgrades are not meant to be supervised. */
+export function supervisedCondition(
+  rollout: Rollout,
+  reconcile: Reconcile,
+): PlanCondition | undefined {
+  const { plan, rules } = rollout
+  if (rules.problem !== undefined)
+    return plan.status.conditions.find(({ type }) => type === SUPERVISED)
+  if (!wantsSupervision(rollout)) return undefined
+  const obstacle = planObstacle(rollout, reconcile)
+  if (obstacle !== undefined) {
+    const message = `upgrades are not supervised and cannot roll back: ${obstacle.message}`
+    return { type: SUPERVISED, status: 'False', reason: obstacle.reason, message }
+  }
+  const notes = notesOf(rollout)
+  const fallback = notes.find(({ reason }) => reason !== PACKAGE)
+  return {
+    type: SUPERVISED,
+    status: fallback === undefined ? 'True' : 'False',
+    reason: (fallback ?? notes[0])?.reason ?? SUPERVISED,
+    message: notes.map(noteText).join('; '),
+  }
+}
+
+function noteText({ reason, message, nodes }: SupervisionNote): string {
+  const names = nodes.slice(0, MAX_NAMES).join(', ')
+  const subject = nodes.length > MAX_NAMES ? `${names} and others` : names
+  if (reason === PACKAGE) return `on ${subject}, ${message}`
+  return `${subject} ${nodes.length === 1 ? 'was' : 'were'} not supervised and cannot roll back: ${message}`
+}

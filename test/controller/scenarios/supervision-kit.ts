@@ -1,0 +1,28 @@
+/** Helpers for stories about supervised upgrades. */
+import type { Job } from 'kubernetes-types/batch/v1.d.ts'
+import type { Story } from './story.ts'
+
+export const IMAGE = 'drover:1'
+export const AUTO = { DROVER_SUPERVISE: 'Auto', DROVER_SUPERVISE_IMAGE: IMAGE }
+export const AGENTS = ['agent-1', 'agent-2', 'agent-3']
+export const PLAN = 'system-upgrade/agents'
+
+export const policy = (spec: object) => ({
+  apiVersion: 'drover.io/v1alpha1',
+  kind: 'RolloutPolicy',
+  metadata: { name: 'default', namespace: 'system-upgrade' },
+  spec,
+})
+
+export const machine = (s: Story, name: string) => s.sandbox.machines.get(name)!
+
+/** The programs that were started on the machine, as the image and its last command. */
+export const programsOn = (s: Story, name: string): string[] =>
+  machine(s, name)
+    .timeline.filter(({ what }) => what === 'programStart')
+    .map(({ detail }) => detail.replace(/ \/nodejs.* payload| --folder\S+/g, '').trim())
+
+export const createdJobs = (s: Story): Job[] =>
+  s.writes({ resource: 'jobs', verb: 'create' }).map(({ after }) => after as unknown as Job)
+
+export const failureOf = (s: Story, name: string) => s.record(name).past?.[PLAN]
