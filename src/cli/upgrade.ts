@@ -3,7 +3,7 @@ import { DroverError, messageOf } from '../base/errors.ts'
 import { createClient } from '../kube/client/client.ts'
 import { checkCluster } from '../preflight/check.ts'
 import type { CheckResult } from '../preflight/result.ts'
-import { checkText } from '../preflight/text.ts'
+import { checkText, rollbackSentences } from '../preflight/text.ts'
 import { rehearse } from '../rehearsal/rehearse.ts'
 import { readSnapshot } from '../rehearsal/snapshot.ts'
 import { withManifests } from '../rehearsal/unapplied-manifests.ts'
@@ -176,6 +176,7 @@ async function carryOut(context: Context): Promise<Result> {
     ...changesText(proposal),
     '',
     ...bullets(consequences(proposal, inventory, session)),
+    ...bullets(checked === undefined ? [] : rollbackSentences(checked)),
     ...bullets(repeatedWarnings(checked?.findings ?? [])),
   ])
   if (dryRun) return failure ?? { outcome: 'Started', message: 'Dry run. Nothing was changed.' }

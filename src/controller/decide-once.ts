@@ -13,6 +13,7 @@ import { decide } from '../rollout/decide.ts'
 import type { Decision } from '../rollout/reconcile/decision.ts'
 import { keyOf, type Question } from '../rollout/reconcile/questions.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
+import { readLeaderMode, withLeaderMode } from './setup/published-settings.ts'
 import { createCaches } from './watch/caches.ts'
 import { createGather } from './gather/gather.ts'
 import { createLeaderCache, updateLeaderCache } from './gather/leader-cache.ts'
@@ -162,8 +163,10 @@ export async function decideOnce(
         )
       await process.clock.sleep(POLL_MS, signal)
     }
+    // The roles for people may not read the Lease.
+    const mode = await readLeaderMode(client, settings).catch(() => undefined)
     const gather = createGather(
-      { process, client, settings, caches, metrics: noMetrics },
+      { process, client, settings: withLeaderMode(settings, mode), caches, metrics: noMetrics },
       leaderCache,
       () => undefined,
     )

@@ -2,6 +2,7 @@
  * A report as Markdown. Text from the cluster goes into code spans and blocks, because backslashes
  * would not stop a ticket system from turning it into links and mentions.
  */
+import type { Rollback } from '../api/rollback.ts'
 import { formatMs } from '../kube/objects/duration.ts'
 import { plainLogLine, stripControlCharacters } from '../view/terminal-format.ts'
 import type { Hold } from './holds.ts'
@@ -91,6 +92,7 @@ function planBlocks(plan: PlanReport): Block[] {
       Nodes: results.map((one) => `${having(one).length} ${word(one).toLowerCase()}`).join(', '),
       ...periodFields(plan),
       'Main blocker': plan.blocker && code(plan.blocker),
+      'Automatic rollback': plan.rollback && rollbackText(plan.rollback),
       ...outlookFields(plan),
       RolloutPolicy: plan.policy && code(plan.policy),
       Approvals: plan.approvals.map(code).join(', '),
@@ -118,6 +120,9 @@ function planBlocks(plan: PlanReport): Block[] {
     ),
   ]
 }
+
+const rollbackText = ({ automatic, message, fix }: Rollback): string =>
+  `${automatic ? 'yes' : 'no'}: ${code(message)}${fix === undefined ? '' : ` ${code(fix)}`}`
 
 function outlookFields({ health, lastQualified, withdrawn = [], silentSince }: PlanReport) {
   const at = (version: string, time: string): string => `${code(version)} at ${code(time)}`

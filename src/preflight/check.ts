@@ -7,6 +7,7 @@ import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
 import { createLeaderCache } from '../controller/gather/leader-cache.ts'
 import { requireSupportedKubernetes } from '../controller/setup/kubernetes-version.ts'
+import { readLeaderMode, withLeaderMode } from '../controller/setup/published-settings.ts'
 import { STATIC_PODS, staticPodView } from '../controller/watch/static-pods.ts'
 import { nodeView, planView } from '../controller/watch/views.ts'
 import { isForbidden } from '../kube/client/api-error.ts'
@@ -23,6 +24,7 @@ import { checkPlans } from './plans.ts'
 import { attempt, failureOf, listNodes, valuesOf } from './read.ts'
 import { checkRemovedApis } from './removed-apis.ts'
 import type { CheckName, CheckResult, Outcome, Problem, Severity } from './result.ts'
+import { checkRollback } from './rollback.ts'
 import { checkSqliteBackup, hasDatastoreEndpoint } from './sqlite.ts'
 import { type CheckOptions, plannedUpgrade, type Upgrade, versionsOf } from './upgrade.ts'
 import { checkSkew, checkVersionPath } from './versions.ts'
@@ -46,7 +48,7 @@ export async function checkCluster(
     checkCharts(client, process.clock.wall()),
     checkRemovedApis(client, options.to),
   ])
-  const { cluster, nodes, pressures, withEndpoint, staticPods, unread } = await readState(
+  const { cluster, nodes, pressures, withEndpoint, staticPods, mode, unread } = await readState(
     process,
     client,
     settings,
@@ -64,11 +66,13 @@ export async function checkCluster(
     independent,
   ])
   signal.throwIfAborted()
+  const rollback = upgrade && checkRollback(upgrade, failureOf(mode))
   const { findings, passed, notChecked } = collect({
     version: { ...version, problems: [...unsupported, ...(version.problems ?? [])] },
     skew: await withNodes(checkSkew),
     etcd: await withNodes((of) => checkEtcd(of, staticPods)),
     snapshot,
+    rollback: rollback ?? {},
     nodes: await withNodes((of) => checkNodes(of, pressures)),
     cgroups: upgrade === undefined ? {} : checkCgroups(upgrade),
     drain,
@@ -86,6 +90,7 @@ export async function checkCluster(
     findings,
     passed,
     notChecked,
+    rollback: rollback?.statements ?? [],
   }
 }
 
@@ -118,7 +123,7 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     if (hasDatastoreEndpoint(raw)) withEndpoint.add(view.name)
     return view
   }
-  const [nodes, staticPods, plans, policies] = await Promise.all([
+  const [nodes, staticPods, plans, policies, mode] = await Promise.all([
     attempt('nodes', listNodes(client, reduceNode)),
     attempt(
       'the pods of the control plane',
@@ -126,10 +131,11 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     ),
     attempt('Plans', listReduced(client, plansPath(settings.namespace), planView)),
     attempt('RolloutPolicies', listReduced(client, policiesPath(settings.namespace), decodePolicy)),
+    attempt("the controller's Lease", readLeaderMode(client, settings)),
   ])
   const memory = createLeaderCache()
   const cluster: ClusterState = {
-    settings,
+    settings: withLeaderMode(settings, mode.ok ? mode.value : undefined),
     now: { wall: clock.wall(), mono: clock.mono() },
     plans: valuesOf(plans),
     policies: valuesOf(policies),
@@ -144,7 +150,7 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     confirmed: memory.confirmed,
   }
   const unread = failureOf(...[plans, policies].filter((read) => !read.ok && !read.absent))
-  return { cluster, nodes, pressures, withEndpoint, staticPods, unread }
+  return { cluster, nodes, pressures, withEndpoint, staticPods, mode, unread }
 }
 
 const RANK: Readonly<Record<Severity, number>> = { error: 0, warning: 1, info: 2 }

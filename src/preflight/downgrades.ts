@@ -4,6 +4,7 @@ import type { ContainerSpec } from '../api/plan.ts'
 import { compareVersions, parseVersion, type Version } from '../api/version.ts'
 import { imageBasename } from '../kube/objects/image.ts'
 import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
+import { expectsSupervision } from '../rollout/supervision/obstacles.ts'
 import type { Problem } from './result.ts'
 import { nodeRef, type Upgrade } from './upgrade.ts'
 
@@ -16,8 +17,11 @@ export function refusedDowngrade(
 ): Problem | undefined {
   const from = parseVersion(node.kubeletVersion)
   if (from === undefined || compareVersions(from, to) <= 0) return undefined
-  const spec = upgrade.specOf(node)
-  const container = spec?.upgrade ?? { image: `rancher/${to.distribution}-upgrade` }
+  const intent = upgrade.intentOf(node)
+  // The controller passes the policy's exception to a supervised upgrade.
+  if (expectsSupervision(intent, node, upgrade.reconcile)) return undefined
+  const { spec } = intent.plan
+  const container = spec.upgrade
   const problem = (image: string, fix: string): Problem => ({
     code: 'ImageRefusesDowngrade',
     severity: 'warning',
@@ -28,8 +32,11 @@ export function refusedDowngrade(
   // The script ignores the revision (k3s-upgrade, `compare_versions` in scripts/upgrade.sh).
   const isSamePatch = from.minor === to.minor && from.patch === to.patch
   if (runsK3sScript(container) && !isSamePatch)
-    return problem(container.image, "Use Drover's upgrade image, and set")
-  const payload = [container, spec?.prepare].find((one) => one !== undefined && payloadRefuses(one))
+    return problem(
+      container.image,
+      "Set supervise: Auto in the RolloutPolicy, or use Drover's upgrade image and set",
+    )
+  const payload = [container, spec.prepare].find((one) => one !== undefined && payloadRefuses(one))
   return payload && problem(payload.image, 'Set')
 }
 

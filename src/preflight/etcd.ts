@@ -10,7 +10,7 @@ import { plural } from '../base/text.ts'
 import { listSnapshots } from '../controller/gather/etcd-snapshots.ts'
 import type { Client } from '../kube/client/client.ts'
 import { formatMs } from '../kube/objects/duration.ts'
-import { newestSnapshot } from '../rollout/guards/etcd-snapshot.ts'
+import { newestSnapshot, takesSnapshot } from '../rollout/guards/etcd-snapshot.ts'
 import { requireEtcdQuorum, requireOtherControlPlanesReady } from '../rollout/guards/quorum.ts'
 import { requireEtcdUpgradePath } from '../rollout/guards/versions.ts'
 import { componentDown } from '../rollout/reconcile/control-plane.ts'
@@ -104,9 +104,15 @@ function versionProblems({ to, reconcile, pending, rolloutOf }: Upgrade): readon
 }
 
 export async function checkSnapshot(client: Client, upgrade: Upgrade): Promise<Outcome> {
-  const { reconcile, pending, rolloutOf } = upgrade
+  const { reconcile, pending, rolloutOf, intentOf } = upgrade
   const { etcdMembers, servers, now } = reconcile
   if (etcdMembers.length === 0) return { notChecked: `${NO_ETCD}; back it up before the upgrade` }
+  const upgraded = servers.filter((node) => pending.has(node))
+  if (
+    upgraded.length > 0 &&
+    upgraded.every((node) => takesSnapshot(intentOf(node), node, reconcile))
+  )
+    return { passed: 'Drover takes an etcd snapshot on each server before its upgrade' }
   const read = await attempt('ETCDSnapshotFiles', listSnapshots(client))
   if (!read.ok) return { notChecked: read.why }
   const policies = servers.map((node) => ({ node, ...rolloutOf(node).rules.etcdSnapshot }))

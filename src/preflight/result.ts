@@ -1,4 +1,5 @@
 /** The result of `drover check`, which is also its JSON output. */
+import type { Rollback } from '../api/rollback.ts'
 import type { Distribution } from '../api/version.ts'
 
 export type CheckName =
@@ -6,6 +7,7 @@ export type CheckName =
   | 'skew'
   | 'etcd'
   | 'snapshot'
+  | 'rollback'
   | 'nodes'
   | 'cgroups'
   | 'drain'
@@ -35,6 +37,8 @@ export const FINDING_CODES = [
   'ControlPlaneAway',
   'NoRecentEtcdSnapshot',
   'NoSQLiteBackup',
+  'NoRollback',
+  'CannotSupervise',
   'NodeNotReady',
   'NodePressure',
   'UntoleratedTaint',
@@ -88,6 +92,8 @@ export interface CheckResult {
   readonly findings: readonly Finding[]
   readonly passed: readonly Note[]
   readonly notChecked: readonly Note[]
+  /** Whether the nodes that need the upgrade can roll back. Several entries if they differ. */
+  readonly rollback: readonly Rollback[]
 }
 
 export type Problem = Omit<Finding, 'check'>

@@ -1,9 +1,9 @@
 /** Checks the backup of a cluster that runs no etcd. */
-import { isOwnImage } from '../api/classify.ts'
-import type { ContainerSpec } from '../api/plan.ts'
+import { runsOwnPayload, skipsBackup } from '../api/supervision.ts'
 import { parseVersion } from '../api/version.ts'
 import type { JsonObject } from '../base/json.ts'
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import { expectsSupervision } from '../rollout/supervision/obstacles.ts'
 import type { Outcome } from './result.ts'
 import { nodeRef, type Upgrade } from './upgrade.ts'
 
@@ -22,7 +22,7 @@ export function hasDatastoreEndpoint(raw: JsonObject): boolean {
  * @param withEndpoint the names of the nodes that have a datastore endpoint
  */
 export function checkSqliteBackup(
-  { reconcile, pending, specOf }: Upgrade,
+  { reconcile, pending, intentOf }: Upgrade,
   withEndpoint: ReadonlySet<string>,
 ): Outcome | undefined {
   const [server, another] = reconcile.servers
@@ -30,9 +30,11 @@ export function checkSqliteBackup(
   const isK3s = parseVersion(server.kubeletVersion)?.distribution === 'k3s'
   if (!isK3s || server.etcd || withEndpoint.has(server.name)) return undefined
   if (!pending.has(server)) return { passed: `${server.name} uses SQLite, and is not upgraded` }
-  const container = specOf(server)?.upgrade
-  if (container !== undefined && takesBackup(container))
-    return { passed: `Drover's upgrade image backs up the SQLite database on ${server.name}` }
+  const intent = intentOf(server)
+  const { upgrade } = intent.plan.spec
+  const hasPayload = runsOwnPayload(upgrade) || expectsSupervision(intent, server, reconcile)
+  if (hasPayload && !skipsBackup(upgrade))
+    return { passed: `Drover backs up the SQLite database on ${server.name}` }
   return {
     problems: [
       {
@@ -40,13 +42,8 @@ export function checkSqliteBackup(
         severity: 'warning',
         object: nodeRef(server),
         message: `server ${server.name} keeps the cluster's data in SQLite, and Drover does not back it up in this upgrade`,
-        fix: "Back it up as docs/manual-rollback.md shows, or use Drover's upgrade image. A backup is the only way back to an earlier minor version.",
+        fix: 'Back it up as docs/manual-rollback.md shows, or set supervise: Auto in the RolloutPolicy. A backup is the only way back to an earlier minor version.',
       },
     ],
   }
 }
-
-const takesBackup = ({ image, args = [], envs = [] }: ContainerSpec): boolean =>
-  isOwnImage(image) &&
-  !/--snapshot[= ]off\b/.test(args.join(' ')) &&
-  !envs.some(({ name, value }) => name === 'DROVER_PAYLOAD_SNAPSHOT' && value === 'off')

@@ -1,7 +1,8 @@
 /** Formats the result of a check for a terminal. The verdict is the last line. */
 import { groupedBy } from '../base/cached.ts'
 import { plural } from '../base/text.ts'
-import { wrap } from '../view/terminal-format.ts'
+import { capitalize } from '../view/notices.ts'
+import { endSentence, wrap } from '../view/terminal-format.ts'
 import { type CheckResult, type Finding, type Note } from './result.ts'
 
 const WIDTH = 100
@@ -16,6 +17,7 @@ export function checkText(result: CheckResult): string[] {
   const blocks = [
     notesText('Passed', passed),
     notesText('Not checked', notChecked),
+    rollbackSentences(result).flatMap((text) => indented('Rollback:', text)),
     ...['info', 'warning', 'error'].flatMap((severity) =>
       [...groups.values()].filter(([first]) => first?.severity === severity).map(groupText),
     ),
@@ -25,6 +27,9 @@ export function checkText(result: CheckResult): string[] {
     verdictText(result),
   ]
 }
+
+export const rollbackSentences = ({ rollback }: CheckResult): string[] =>
+  rollback.map(({ message, fix }) => [endSentence(capitalize(message)), fix ?? []].flat().join(' '))
 
 function notesText(title: string, notes: readonly Note[]): readonly string[] {
   if (notes.length === 0) return []

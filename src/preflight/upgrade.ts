@@ -42,8 +42,8 @@ export interface Upgrade {
   /** Has the policy, drain and tolerations of the Plan that upgrades the node today, if any. */
   readonly rolloutOf: (node: NodeView) => Rollout
   readonly hasPlan: (node: NodeView) => boolean
-  /** The spec of that Plan. */
-  readonly specOf: (node: NodeView) => Plan['spec'] | undefined
+  /** That Plan as it is written, or else a Plan with the stock image. */
+  readonly intentOf: (node: NodeView) => Pick<Rollout, 'plan' | 'rules'>
 }
 
 const PLAN_NAME = 'drover-check'
@@ -92,7 +92,12 @@ export function plannedUpgrade(stored: ClusterState, { to, amend }: CheckOptions
   const planOf = ({ name }: NodeView) => existing.find(({ own }) => own.selected.has(name))
   const rolloutOf = (node: NodeView): Rollout => planOf(node)?.planned ?? fallback
   const hasPlan = (node: NodeView): boolean => planOf(node) !== undefined
-  const specOf = (node: NodeView): Plan['spec'] | undefined => planOf(node)?.own.plan.spec
+  const image = to === undefined ? undefined : `rancher/${to.distribution}-upgrade`
+  const assumed = {
+    ...base.plan,
+    spec: { ...base.plan.spec, ...(image && { upgrade: { image } }) },
+  }
+  const intentOf = (node: NodeView) => planOf(node)?.own ?? { plan: assumed, rules: base.rules }
   const isDone = (node: NodeView): boolean => {
     // Whether a newer node is a downgrade depends on its own Plan's past, and on its other nodes.
     const { key, label, selected } = planOf(node)?.own ?? base
@@ -106,7 +111,7 @@ export function plannedUpgrade(stored: ClusterState, { to, amend }: CheckOptions
       (node) => (amend === undefined || hasPlan(node)) && (to === undefined || !isDone(node)),
     ),
   )
-  return { to, reconcile, nodes, pending, rolloutOf, hasPlan, specOf }
+  return { to, reconcile, nodes, pending, rolloutOf, hasPlan, intentOf }
 }
 
 /** The different versions of RKE2 or K3s on the nodes, oldest first. */

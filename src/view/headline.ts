@@ -46,6 +46,8 @@ const TOPICS: Readonly<Record<Topic, Headline>> = {
   Upcoming: { words: 'Upcoming release', sign: '…', style: undefined },
   Soaking: { words: 'Soaking', sign: '…', style: undefined },
   Qualified: { words: 'Qualified', sign: '✓', style: 'green' },
+  Rollback: { words: 'Automatic rollback', sign: '·', style: undefined },
+  NoRollback: { words: 'No automatic rollback', sign: '·', style: undefined },
 }
 
 /** The most important notice about the rollouts themselves. */

@@ -1,5 +1,6 @@
 /** Turns the outlooks of Plans into notices. Plans that say the same share one. */
 import type { ComponentHealth } from '../api/plan.ts'
+import { SUPERVISED } from '../api/supervision.ts'
 import { groupedBy } from '../base/cached.ts'
 import { summaryOf } from '../rollout/health/cluster-health.ts'
 import { hasCompleteCondition } from '../rollout/reconcile/rollout.ts'
@@ -31,6 +32,8 @@ const ORDER: readonly Topic[] = [
   'Qualified',
   'Soaking',
   'Upcoming',
+  'NoRollback',
+  'Rollback',
 ]
 
 /**
@@ -43,7 +46,7 @@ export function outlookNotices(
 ): Notice[] {
   const all = plans.flatMap((view) => {
     const outlook = outlookOf(view)
-    return [aboutHealth, aboutChannel, aboutUpcoming]
+    return [aboutHealth, aboutChannel, aboutUpcoming, aboutRollback]
       .flatMap((about) => about(outlook, view))
       .map((statement) => ({ ...statement, plan: view.name }))
   })
@@ -159,4 +162,14 @@ function aboutUpcoming({ upcoming = [] }: Outlook, { plan: { status } }: ReadPla
       ? [{ topic: 'Skipped', key, release, text }]
       : [{ topic: 'NotStarting', release, text }]
   })
+}
+
+/** After a rollout this matters only if a node was an exception, or a channel brings the next. */
+function aboutRollback({ rollback }: Outlook, { plan: { spec, status } }: ReadPlan): Statement[] {
+  if (rollback === undefined) return []
+  const { automatic, message: text, fix } = rollback
+  const hasRemark = status.conditions.some(({ type, message }) => type === SUPERVISED && message)
+  const isOver = hasCompleteCondition(status.conditions) && Boolean(spec.version)
+  if (isOver && !hasRemark) return []
+  return [{ topic: automatic ? 'Rollback' : 'NoRollback', text, ...details(fix) }]
 }

@@ -78,6 +78,8 @@ export type Topic =
   | 'Upcoming'
   | 'Soaking'
   | 'Qualified'
+  | 'Rollback'
+  | 'NoRollback'
 
 export type Role = 'control-plane' | 'etcd'
 

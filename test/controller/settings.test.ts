@@ -64,6 +64,7 @@ test('defaults are those of SUC, and for other settings as documented', () => {
     statusDelayMs: 25_000,
     trustedNamespaces: undefined,
     failureLog: true,
+    supervise: 'Off',
     selfCheck: true,
     channelAgreementMs: 60_000,
     channelTimeoutMs: 10_000,

@@ -87,6 +87,7 @@ const outlook = {
     components: [{ name: '', state: '', reason: '', message: '', deadline: '' }],
   },
   lastQualified: { version: '', from: '', healthySince: '', qualifiedAt: '', revoked: '' },
+  rollback: { automatic: true, reason: '', message: '', fix: '' },
 } as const
 
 const STATUS: Complete<View> = {
@@ -201,7 +202,7 @@ test.each([
   // The table of `status` has the keys inside of these.
   [
     'explain plan',
-    { ...EXPLAINED_PLAN, upcoming: [], withdrawn: [], health: {}, lastQualified: {} },
+    { ...EXPLAINED_PLAN, upcoming: [], withdrawn: [], health: {}, lastQualified: {}, rollback: {} },
   ],
 ] as const)('the keys of %s are exactly those of its type', (command, sample) => {
   expect(documentedKeys(command)).toEqual(keysOf(sample))

@@ -165,6 +165,8 @@ const TOPICS = Object.keys({
   Upcoming: 0,
   Soaking: 0,
   Qualified: 0,
+  Rollback: 0,
+  NoRollback: 0,
 } satisfies Record<Topic, 0>) as Topic[]
 
 test('each topic has the headline of the terminal', async () => {

@@ -106,6 +106,7 @@ test('new Plans explain once why their release waits', () => {
     [undefined, 'a'],
     [undefined, 'c'],
     ['Upcoming', ['a', 'b']],
+    ['NoRollback', ['a', 'b', 'c']],
   ])
   expect(outcomeOf(shown)).toBe('waiting')
 })

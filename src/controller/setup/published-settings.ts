@@ -5,7 +5,7 @@
 import { SUPERVISE_MODES } from '../../api/supervision.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Settings } from '../../base/settings.ts'
-import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
+import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { leasePath } from '../../kube/client/lease.ts'
 import { annotationsOf, holderOf } from '../../kube/client/lease-fields.ts'
@@ -20,20 +20,30 @@ export const leaseAnnotations = (
   supervise === 'Off' ? undefined : { [ANNOTATION]: `${supervise} ${holder}` }
 
 /**
- * Returns a command's settings with those of the leader. They are unchanged when there is no leader
- * or its Lease must not be read.
+ * Returns the leader's default; undefined when it has published none, which means Off.
+ * @throws when the Lease exists but cannot be read
  */
-export async function withLeaderSettings(client: Client, settings: Settings): Promise<Settings> {
-  const lease = await client
-    .get<JsonObject>(leasePath(settings.namespace, settings.name))
-    .catch((error: unknown) => {
-      if (isNotFound(error) || isForbidden(error)) return undefined
-      throw error
-    })
+export async function readLeaderMode(
+  client: Client,
+  { namespace, name }: Settings,
+): Promise<Settings['supervise'] | undefined> {
+  const lease = await client.get<JsonObject>(leasePath(namespace, name)).catch((error: unknown) => {
+    if (isNotFound(error)) return undefined
+    throw error
+  })
   const holder = holderOf((lease?.['spec'] ?? {}) as JsonObject)
-  const published = annotationsOf(lease)[ANNOTATION]
-  const supervise = SUPERVISE_MODES.find((mode) => published === `${mode} ${holder}`)
-  // Commands create no Jobs. If the leader cannot find its image, the Plans' status says so.
-  const superviseImage = settings.superviseImage ?? "Drover's image"
-  return { ...settings, supervise: supervise ?? settings.supervise, superviseImage }
+  return SUPERVISE_MODES.find((mode) => annotationsOf(lease)[ANNOTATION] === `${mode} ${holder}`)
 }
+
+/**
+ * A command's settings for deciding as the leader would. Commands create no Jobs, so any image will
+ * do.
+ */
+export const withLeaderMode = (
+  settings: Settings,
+  mode: Settings['supervise'] | undefined,
+): Settings => ({
+  ...settings,
+  supervise: mode ?? settings.supervise,
+  superviseImage: settings.superviseImage ?? 'drover',
+})

@@ -12,7 +12,7 @@ import { isServer, workOn } from '../reconcile/node.ts'
 import type { SnapshotView } from '../reconcile/questions.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
-import { knownObstacle, wantsSupervision } from '../supervision/obstacles.ts'
+import { expectsSupervision } from '../supervision/obstacles.ts'
 import type { NodeGuard } from './guard.ts'
 
 /** How often the snapshots are listed while a server waits. */
@@ -68,11 +68,7 @@ export function takesSnapshot(
   const { prepare, upgrade } = intent.plan.spec
   if (!node.etcd) return false
   if (prepare !== undefined && runsOwnPayload(prepare) && !skipsBackup(prepare)) return true
-  return (
-    wantsSupervision(intent) &&
-    !skipsBackup(upgrade) &&
-    knownObstacle(intent, node, reconcile) === undefined
-  )
+  return expectsSupervision(intent, node, reconcile) && !skipsBackup(upgrade)
 }
 
 export const reliesOnOwnSnapshot = (

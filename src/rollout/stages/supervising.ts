@@ -123,7 +123,8 @@ function handleCheck(
     )
   }
   const warning = pods.flatMap(({ payloadResult }) => payloadResult?.warning ?? []).at(-1)
-  if (warning !== undefined) warnOnce(visit, 'PackageInstalled', warning, reconcile)
+  if (warning !== undefined)
+    warnOnce(visit, warnings(visit.node, visit.rollout, 'PackageInstalled', warning), reconcile)
   const at = formatTime(reconcile.now.wall)
   visit.work = {
     ...visit.work,
@@ -148,16 +149,15 @@ function fallBack(
   const at = formatTime(reconcile.now.wall)
   visit.work = { ...work, supervision: { state: 'Unsupervised', at, ...obstacle, message } }
   const text = `upgrading with the stock script, which cannot roll back: ${message}`
-  warnOnce(visit, 'Unsupervised', text, reconcile)
+  warnOnce(visit, warnings(node, rollout, 'Unsupervised', text), reconcile)
   return undefined
 }
 
 function warnOnce(
-  { rollout, node, work }: ClaimedNode,
-  reason: string,
-  message: string,
+  { node, work }: ClaimedNode,
+  events: ReturnType<typeof warnings>,
   reconcile: Reconcile,
 ): void {
-  if (reconcile.timers.isNew('warned', `${reason} ${node.uid} ${work.claim}`))
-    reconcile.step(`supervision ${node.name}`, warnings(node, rollout, reason, message))
+  if (reconcile.timers.isNew('warned', `supervision ${node.uid} ${work.claim}`))
+    reconcile.step(`supervision ${node.name}`, events)
 }

@@ -49,6 +49,9 @@ export function knownObstacle(
   }
 }
 
+export const expectsSupervision = (intent: Intent, node: NodeView, reconcile: Reconcile): boolean =>
+  wantsSupervision(intent) && knownObstacle(intent, node, reconcile) === undefined
+
 /** Why the node must not be upgraded by the stock script; undefined when it may. */
 export function fallbackBan(
   rollout: Rollout,

@@ -263,10 +263,10 @@ describe('listing etcd snapshots', () => {
   })
 })
 
-test('the wait says that the snapshot of prepare comes too late', () => {
-  const view = aPlan('p', { prepare: { image: 'drover-rke2-upgrade', args: ['prepare'] } })
-  const { reports } = decided({ policy: 'Require' }, seen([]), undefined, { view })
-  expect(reports.get(PLAN)?.nodes.get('s1')?.blockers[0]?.message).toContain(
-    "the Plan's prepare step runs only after this check, so create one",
-  )
+test.each([
+  [[], false],
+  [[{ name: 'DROVER_PAYLOAD_SNAPSHOT', value: 'off' }], true],
+])("with %j in prepare of Drover's image, a server waits for a snapshot: %s", (envs, waits) => {
+  const view = aPlan('p', { prepare: { image: 'drover-rke2-upgrade', args: ['prepare'], envs } })
+  expect(held(decided({ policy: 'Require' }, seen([]), undefined, { view }))).toBe(waits)
 })

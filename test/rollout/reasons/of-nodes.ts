@@ -144,6 +144,15 @@ export const OF_NODES: Cases = {
       })(now),
     says: /no etcd snapshot from the last/,
   },
+  CannotSupervise: {
+    node: 'a',
+    world: ready(
+      aPlan('p', { upgrade: { image: 'rancher/rke2-upgrade' } }),
+      [aNode('a', { labels: { 'kubernetes.io/arch': 's390x' } })],
+      { policy: { supervise: 'Required' } },
+    ),
+    says: /architecture s390x; .* supervise is set to Required/,
+  },
   ControlPlaneBusy: {
     node: 'a',
     world: () => {
