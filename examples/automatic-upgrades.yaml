@@ -1,4 +1,4 @@
-# Keep an RKE2 cluster on the stable channel without supervision. See docs/automatic-upgrades.md.
+# Keep an RKE2 cluster on the stable channel, unattended. See docs/automatic-upgrades.md.
 apiVersion: drover.io/v1alpha1
 kind: RolloutPolicy
 metadata:
@@ -6,6 +6,7 @@ metadata:
   namespace: system-upgrade
 spec:
   planNames: [server-plan, agent-plan]
+  supervise: Auto # Roll back a release that does not start.
   release:
     minAge: 168h # Wait a week before installing a release.
     soak: 48h # Qualify it after two healthy days.

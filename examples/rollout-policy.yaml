@@ -6,6 +6,8 @@ metadata:
   name: default
   namespace: system-upgrade
 spec:
+  # Check and back up each node first, and roll back a release that does not start.
+  supervise: Auto
   # At most 10% of the nodes, and one per zone, can be unavailable at once for any reason.
   budget:
     maxUnavailable: 10%
