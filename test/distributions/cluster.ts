@@ -8,7 +8,8 @@ import { startRegistry } from '../nodes/registry.ts'
 import { type CommandOptions, runCommand, type RunningCommand } from './command.ts'
 import type { Part } from './configuration.ts'
 import { installMachine, type RealMachine, staticPodsOn } from './machine.ts'
-import { manifestFile, npmPrefix } from './prepared.ts'
+import { manifestsWith, type Supervise } from './manifests.ts'
+import { npmPrefix } from './prepared.ts'
 import type { RealRelease } from './releases.ts'
 import { note, until } from './until.ts'
 
@@ -20,6 +21,8 @@ const JOURNAL_LINES = 10
 export interface ClusterSpec {
   readonly release: RealRelease
   readonly parts: readonly Part[]
+  /** The controller's setting. Default `Off`, so that a Plan with upstream's image runs its script. */
+  readonly supervise?: Supervise
 }
 
 export interface RealCluster {
@@ -39,10 +42,10 @@ export interface RealCluster {
 }
 
 /** Starts a cluster, plays the scenario, and removes the cluster whatever the result. */
-export async function withCluster(
+export async function withCluster<T>(
   spec: ClusterSpec,
-  scenario: (cluster: RealCluster) => Promise<void>,
-): Promise<void> {
+  scenario: (cluster: RealCluster) => Promise<T>,
+): Promise<T> {
   const folder = process.env[FOLDER_VARIABLE]
   if (folder === undefined) throw new Error('Run these tests with: npm run test:distributions')
   const paths = layout(folder)
@@ -52,15 +55,15 @@ export async function withCluster(
   const registry = await startRegistry(paths.registry)
   const machines: RealMachine[] = []
   const life = new AbortController()
-  const play = async (): Promise<void> => {
+  const play = async (): Promise<T> => {
     for (const [index, part] of spec.parts.entries())
       machines.push(await installMachine(paths, spec.release, part, index + 1))
     const cluster = clusterOf(paths, machines, life.signal)
-    await start(paths, cluster, spec.release)
-    await scenario(cluster)
+    await start(paths, cluster, spec)
+    return scenario(cluster)
   }
   try {
-    await Promise.race([play(), deadline(life.signal)])
+    return await Promise.race([play(), deadline(life.signal)])
   } catch (error) {
     for (const machine of machines) await showJournal(machine)
     throw error
@@ -129,14 +132,20 @@ function clusterOf(
   }
 }
 
-async function start(paths: Layout, cluster: RealCluster, release: RealRelease): Promise<void> {
+async function start(
+  paths: Layout,
+  cluster: RealCluster,
+  { release, supervise = 'Off' }: ClusterSpec,
+): Promise<void> {
   const first = cluster.machine('server-1')
   await first.startService()
   cluster.useServer(first)
   // etcd admits one new member at a time, and the others try again.
   await Promise.all(cluster.machines.slice(1).map((machine) => machine.startService()))
   await untilNodesRun(cluster, release)
-  await cluster.kubectl('apply', '--server-side', '--filename', manifestFile(paths))
+  const manifests = join(paths.folder, 'applied.json')
+  writeFileSync(manifests, JSON.stringify(manifestsWith(paths, supervise)))
+  await cluster.kubectl('apply', '--server-side', '--filename', manifests)
   await until('Drover is available', () =>
     cluster.kubectl(
       '--namespace=system-upgrade',

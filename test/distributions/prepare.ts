@@ -7,6 +7,7 @@ import {
   mkdirSync,
   readdirSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
@@ -97,6 +98,9 @@ function ownImages(
   cpSync(join(npmPrefix(paths), 'lib/node_modules/drover'), join(drover, 'drover'), {
     recursive: true,
   })
+  // Supervised Jobs start Node.js by this path.
+  mkdirSync(join(drover, 'nodejs/bin'), { recursive: true })
+  symlinkSync('/usr/bin/node', join(drover, 'nodejs/bin/node'))
   const command = ['node', '/drover/dist/main.js']
   const payloads = releases.map((release): Image => {
     const { distribution, version } = release
@@ -113,7 +117,7 @@ function ownImages(
   })
   return [
     { name: TOOLS_IMAGE, layers: [shell], entrypoint: ['/bin/sh'] },
-    { name: CONTROLLER_IMAGE, layers: [shell, drover], entrypoint: command },
+    { name: CONTROLLER_IMAGE, layers: [shell, drover], entrypoint: command, user: '65534:65534' },
     ...payloads,
   ]
 }

@@ -17,6 +17,8 @@ export interface Image {
   readonly cmd?: readonly string[]
   /** Environment variables as `NAME=VALUE`, in addition to PATH. */
   readonly env?: readonly string[]
+  /** As `UID:GID`. Default: root. */
+  readonly user?: string
 }
 
 interface Blob {
@@ -60,6 +62,7 @@ export function writeImages(archive: string, images: readonly Image[]): void {
         config: {
           Entrypoint: image.entrypoint,
           Cmd: image.cmd ?? [],
+          User: image.user,
           Env: [`PATH=${PATH}`, ...(image.env ?? [])],
         },
         rootfs: { type: 'layers', diff_ids: stack.map(({ digest }) => digest) },
