@@ -1,21 +1,15 @@
 /** Applies examples/automatic-upgrades.yaml with shorter times, and a local channel and webhook. */
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { parseAllDocuments } from 'yaml'
 import type { Plan, PlanStatus } from '../../src/api/plan.ts'
-import { answerChannel } from '../../src/fleet/protocol.ts'
 import { root } from '../kubernetes/root.ts'
-import { BRIDGE_ADDRESS } from '../nodes/layout.ts'
+import { ORIGIN, serveChannel } from './channel.ts'
 import { chartPodLog } from './charts.ts'
 import type { RealCluster } from './cluster.ts'
 import type { RealRelease } from './releases.ts'
 import { note, until } from './until.ts'
-
-const PORT = 8080
-const ORIGIN = `http://${BRIDGE_ADDRESS}:${PORT}`
 
 /** kubectl competes with the cluster for the processor. */
 const PAUSE_MS = 4000
@@ -29,18 +23,8 @@ export interface Progress {
 type Wait = (what: string, holds: (progress: Progress) => boolean) => Promise<Progress>
 
 /** Returns a function that waits for the rollout, and logs its course meanwhile. */
-export async function followChannel(cluster: RealCluster, { version }: RealRelease): Promise<Wait> {
-  const server = createServer(({ method = '', url = '' }, response) => {
-    const { status, headers } =
-      method === 'POST'
-        ? { status: 200, headers: {} }
-        : answerChannel({ stable: version }, method, url)
-    response.writeHead(status, { ...headers, connection: 'close' }).end()
-  })
-  await once(
-    server.listen({ host: BRIDGE_ADDRESS, port: PORT, signal: cluster.signal }),
-    'listening',
-  )
+export async function followChannel(cluster: RealCluster, release: RealRelease): Promise<Wait> {
+  await serveChannel(cluster, release)
   await cluster.apply({
     apiVersion: 'v1',
     kind: 'Secret',

@@ -2,16 +2,15 @@
  * Watches a cluster without Drover: writes through every server, and counts the members of etcd
  * that accept connections.
  */
-import { Agent, request } from 'node:https'
 import { connect } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { expect } from '@jest/globals'
 import type { RealCluster } from './cluster.ts'
 import type { RealMachine } from './machine.ts'
+import { connectToApi, REQUEST_MS } from './server-api.ts'
 import { note } from './until.ts'
 
 const PAUSE_MS = 500
-const REQUEST_MS = 3000
 /** An election begins 5 to 10 s after the leader has gone, and a write may be pending then. */
 const LONGEST_ELECTION_MS = 15_000
 const ETCD_PORT = 2379
@@ -43,13 +42,12 @@ export function startObserver(cluster: RealCluster): Observer {
   }
 
   async function writeThrough(server: RealMachine): Promise<void> {
-    const agent = adminAgent(server)
+    const api = connectToApi(server, cluster.signal)
     await repeat(async () => {
       const name = `write-${server.name}-${Date.now()}`
-      if (await createConfigMap(agent, server, name))
+      if (await api.createConfigMap(name))
         writes.push({ name, server: server.name, confirmedAt: performance.now() })
     })
-    agent.destroy()
   }
 
   async function countMembers(): Promise<void> {
@@ -86,28 +84,6 @@ export function startObserver(cluster: RealCluster): Observer {
 
 const longestGap = (times: readonly number[]): number =>
   Math.max(...times.map((time, index) => time - (times[index - 1] ?? time)))
-
-function adminAgent(server: RealMachine): Agent {
-  const read = (name: string): string => server.read(`${server.dataDir}/server/tls/${name}`)
-  return new Agent({
-    keepAlive: true,
-    ca: read('server-ca.crt'),
-    cert: read('client-admin.crt'),
-    key: read('client-admin.key'),
-  })
-}
-
-/** Returns true if the server has confirmed the write. */
-function createConfigMap(agent: Agent, { address }: RealMachine, name: string): Promise<boolean> {
-  const url = `https://${address}:6443/api/v1/namespaces/default/configmaps`
-  const headers = { 'content-type': 'application/json' }
-  return new Promise((resolve) => {
-    request(url, { agent, method: 'POST', headers, signal: AbortSignal.timeout(REQUEST_MS) })
-      .on('response', (response) => resolve(response.resume().statusCode === 201))
-      .on('error', () => resolve(false))
-      .end(JSON.stringify({ metadata: { name } }))
-  })
-}
 
 function etcdListens({ address }: RealMachine): Promise<boolean> {
   return new Promise((resolve) => {

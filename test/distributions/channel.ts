@@ -1,0 +1,25 @@
+/** A release channel and a webhook on the bridge. */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { answerChannel } from '../../src/fleet/protocol.ts'
+import { BRIDGE_ADDRESS } from '../nodes/layout.ts'
+import type { RealCluster } from './cluster.ts'
+import type { RealRelease } from './releases.ts'
+
+const PORT = 8080
+export const ORIGIN = `http://${BRIDGE_ADDRESS}:${PORT}`
+
+/** Offers the release as `stable` and accepts every POST, until the scenario ends. */
+export async function serveChannel(
+  { signal }: RealCluster,
+  { version }: RealRelease,
+): Promise<void> {
+  const server = createServer(({ method = '', url = '' }, response) => {
+    const { status, headers } =
+      method === 'POST'
+        ? { status: 200, headers: {} }
+        : answerChannel({ stable: version }, method, url)
+    response.writeHead(status, { ...headers, connection: 'close' }).end()
+  })
+  await once(server.listen({ host: BRIDGE_ADDRESS, port: PORT, signal }), 'listening')
+}

@@ -1,0 +1,25 @@
+import { test } from '@jest/globals'
+import { SCENARIO_MS, withCluster } from './cluster.ts'
+import { REJECTED_FLAG, rejectFlagIn } from './faults.ts'
+import { writeDocumentedPlans } from './plans.ts'
+import { findReleases } from './releases.ts'
+import { rollBackThenUpgrade } from './supervised.ts'
+
+const { previousPatch, newest } = findReleases().rke2
+
+test(
+  "the Plans of RKE2's docs roll a release back whose API server does not start, and install a good one",
+  () =>
+    withCluster(
+      { release: previousPatch, parts: ['founder', 'agent'], supervise: 'Auto' },
+      (cluster) =>
+        rollBackThenUpgrade(cluster, {
+          from: previousPatch,
+          to: newest,
+          writePlans: writeDocumentedPlans,
+          breakRelease: (server) => rejectFlagIn(server, newest, 'kube-apiserver'),
+          cause: REJECTED_FLAG,
+        }),
+    ),
+  SCENARIO_MS,
+)
