@@ -73,7 +73,7 @@ const tasks = {
     run: (args) => build(PRODUCT).then(() => start(program('test/nodes/main.ts', 'nodes'), args)),
   },
   'test:distributions': {
-    help: 'the tests on real RKE2 and K3s, from the folder in DROVER_TEST_RELEASES (root on Linux)',
+    help: 'the tests on real RKE2 and K3s, from the folder in DROVER_TEST_RELEASES (root on Linux); -- --bench: supervised and stock upgrades, measured',
     run: (args) =>
       build(PRODUCT).then(() =>
         start(program('test/distributions/main.ts', 'distributions'), args),

@@ -27,9 +27,18 @@ const NAME = /^drover-nodes-(\d+)(?:-|$)/
 export const say = (text: string): void => void process.stderr.write(`${text}\n`)
 
 /** Returns the exit code. */
-export async function runIsolated(suite: Suite, jestArgs: readonly string[]): Promise<number> {
+export function runIsolated(suite: Suite, jestArgs: readonly string[]): Promise<number> {
   const args = [...jestArgs, '--selectProjects', suite.project]
-  const lacking = missing(suite.programs)
+  return runNodeIsolated(suite.programs, (paths) => suite.prepare(paths, chosen(args)), jest(args))
+}
+
+/** The same for another program than jest. `args`: the arguments of Node.js. */
+export async function runNodeIsolated(
+  programs: Suite['programs'],
+  prepare: (paths: Layout) => Promise<void>,
+  args: readonly string[],
+): Promise<number> {
+  const lacking = missing(programs)
   if (lacking.length > 0) {
     say(`these tests run real kubelets and need ${lacking.join('; ')}`)
     return 1
@@ -38,7 +47,7 @@ export async function runIsolated(suite: Suite, jestArgs: readonly string[]): Pr
   const folder = mkdtempSync(join(tmpdir(), `drover-nodes-${process.pid}-`))
   try {
     const started = Date.now()
-    await suite.prepare(layout(folder), chosen(args))
+    await prepare(layout(folder))
     say(
       `programs, releases and images are ready after ${((Date.now() - started) / 1000).toFixed(1)} s`,
     )
@@ -82,7 +91,7 @@ function world(folder: string, args: readonly string[]): Promise<number> {
   ]
   const child = spawn(
     'setpriv',
-    ['--pdeathsig', 'KILL', 'unshare', ...namespaces, process.execPath, ...jest(args)],
+    ['--pdeathsig', 'KILL', 'unshare', ...namespaces, process.execPath, ...args],
     {
       cwd: root,
       stdio: 'inherit',
