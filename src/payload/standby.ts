@@ -25,25 +25,14 @@ const OTHER_STEPS_MS = 3_600_000
  * Call this with the lock, before the binary is replaced. If no standby starts, the upgrade
  * continues without one, and the log says so.
  */
-export async function startStandby(
-  host: Host,
-  { options, say, signal }: Run,
-  { supervisor }: Journal,
-): Promise<void> {
+export async function startStandby(host: Host, run: Run, { supervisor }: Journal): Promise<void> {
+  const { options, say, signal } = run
   if (!options.standby) return
-  const { machine, clock } = host
-  machine.remove(READY)
+  host.machine.remove(READY)
   try {
-    const where = await host.startOutside(['standby', ...flagsOf(options)], {
-      systemd: supervisor === 'systemd',
-      log: LOG,
-    })
-    const deadline = clock.mono() + START_MS
-    while (machine.stat(READY) === undefined) {
-      if (clock.mono() >= deadline)
-        throw new Error(`${where} did not start within ${START_MS / 1000} s`)
-      await clock.sleep(POLL_MS, signal)
-    }
+    const where = await (supervisor === 'systemd'
+      ? startPreferringUnit(host, run)
+      : startAndWait(host, run, { systemd: false }))
     say(`standby started: ${where}`)
   } catch (error) {
     signal.throwIfAborted()
@@ -51,7 +40,38 @@ export async function startStandby(
       `warning: cannot start the helper process that takes over the upgrade if this pod is killed; continuing without it: ${messageOf(error)}`,
     )
   }
-  machine.remove(READY)
+  host.machine.remove(READY)
+}
+
+/**
+ * A unit runs in an SELinux domain of the machine, where Node.js may be denied executable memory. A
+ * child process keeps the container's domain. If the unit was only slow, the lock lets one of the
+ * two act.
+ */
+async function startPreferringUnit(host: Host, run: Run): Promise<string> {
+  try {
+    return await startAndWait(host, run, { systemd: true })
+  } catch (error) {
+    run.signal.throwIfAborted()
+    run.say(`${messageOf(error)}; starting the standby without systemd`)
+    return startAndWait(host, run, { systemd: false })
+  }
+}
+
+async function startAndWait(
+  host: Host,
+  { options, signal }: Run,
+  { systemd }: { readonly systemd: boolean },
+): Promise<string> {
+  const { machine, clock } = host
+  const where = await host.startOutside(['standby', ...flagsOf(options)], { systemd, log: LOG })
+  const deadline = clock.mono() + START_MS
+  while (machine.stat(READY) === undefined) {
+    if (clock.mono() >= deadline)
+      throw new Error(`${where} did not start within ${START_MS / 1000} s`)
+    await clock.sleep(POLL_MS, signal)
+  }
+  return where
 }
 
 function flagsOf({

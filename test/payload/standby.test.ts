@@ -2,6 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { payloadOptions } from '../../src/cli/payload.ts'
 import { lineOf } from '../cli/line.ts'
+import type { Host } from '../../src/payload/host.ts'
 import { readJournal } from '../../src/payload/journal.ts'
 import { DEFAULTS } from '../../src/payload/options.ts'
 import {
@@ -195,6 +196,22 @@ test('it gets the options that decide the verdict', async () => {
     ...DEFAULTS,
     ...options,
   })
+})
+
+test('the standby starts without systemd if its unit does not report', async () => {
+  const { machine } = server(GOOD)
+  const startOutside: Host['startOutside'] = async (args, how) => {
+    if (how.systemd) return 'unit x.service'
+    await machine.host.startOutside(args, how)
+    return 'process 7'
+  }
+
+  const { said } = await run({ ...machine, host: { ...machine.host, startOutside } })
+
+  expect(said.filter((line) => line.includes('standby'))).toEqual([
+    'unit x.service did not start within 30 s; starting the standby without systemd',
+    'standby started: process 7',
+  ])
 })
 
 describe('the upgrade continues without a standby', () => {
