@@ -2,8 +2,8 @@
 
 # The digest decides which image is used; the tag is for readers. For a mirror: --build-arg NODE_IMAGE=registry.example.com/node:26-trixie-slim
 ARG NODE_IMAGE=node:26-trixie-slim@sha256:5adad64f9a1fca2d51972caa65983634c8a774eb300d72b20f7f2a0f60368072
-# The newest LTS release of Node, without a shell or a package manager.
-ARG RUNTIME_IMAGE=gcr.io/distroless/nodejs26-debian13:nonroot@sha256:a84242e747fbb5aaaa0180c273b6f7130ca34b3300082192ef58eea96089eb3c
+# The stage below, or an image with /nodejs/bin/node. See docs/supply-chain.md.
+ARG RUNTIME_IMAGE=runtime
 
 # The bundle is plain JavaScript, so it is built once, on the builder's own platform, for all platforms.
 FROM --platform=$BUILDPLATFORM ${NODE_IMAGE} AS build
@@ -14,6 +14,21 @@ COPY tools tools
 COPY crds crds
 COPY src src
 RUN npm run build
+
+FROM ${NODE_IMAGE} AS base
+
+# Edits the target platform's files on the builder's platform, so that no build needs an emulator.
+# The payload also runs from this image, and needs GNU cp, flock and nsenter.
+FROM --platform=$BUILDPLATFORM ${NODE_IMAGE} AS trim
+COPY --from=base / /rootfs/
+WORKDIR /rootfs
+RUN rm -rf usr/local/lib/node_modules usr/local/bin/npm usr/local/bin/npx usr/local/bin/corepack usr/local/bin/yarn* opt/yarn* \
+  && ls usr/local/bin/node usr/bin/cp usr/bin/flock usr/bin/nsenter \
+  && mkdir -p nodejs/bin && ln -s /usr/local/bin/node nodejs/bin/node
+
+FROM scratch AS runtime
+COPY --from=trim /rootfs/ /
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 FROM ${RUNTIME_IMAGE}
 LABEL org.opencontainers.image.title="drover" \

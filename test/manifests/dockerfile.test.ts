@@ -34,6 +34,7 @@ function instructions(): readonly Instruction[] {
 }
 
 const all = instructions()
+const LAST = Math.max(...all.map(({ stage }) => stage))
 const named = (stage: number, name: string) =>
   all.filter((line) => line.stage === stage && line.name === name).map((line) => line.rest)
 
@@ -49,23 +50,31 @@ const defaults = (file: string): Readonly<Record<string, string>> =>
 /** Files copied into the build stage, relative to its work directory. */
 const brought = named(0, 'COPY').flatMap((rest) => rest.split(' ').slice(0, -1))
 
-test('two stages: one builds on the builder, one runs without a shell', () => {
-  expect(named(0, 'FROM')).toEqual(['--platform=$BUILDPLATFORM ${NODE_IMAGE} AS build'])
-  expect(named(1, 'FROM')).toEqual(['${RUNTIME_IMAGE}'])
+test("only stages on the builder's platform run programs, so no build needs an emulator", () => {
+  const running = new Set(all.filter(({ name }) => name === 'RUN').map(({ stage }) => stage))
+
+  expect([...running].flatMap((stage) => named(stage, 'FROM'))).toEqual([
+    '--platform=$BUILDPLATFORM ${NODE_IMAGE} AS build',
+    '--platform=$BUILDPLATFORM ${NODE_IMAGE} AS trim',
+  ])
+})
+
+test('the image has a supported Node.js for the target platform, unless RUNTIME_IMAGE replaces it', () => {
   const { NODE_IMAGE = '', RUNTIME_IMAGE = '' } = defaults('Dockerfile')
-  const built = /^node:(\d+)-/.exec(NODE_IMAGE)?.[1]
-  expect(RUNTIME_IMAGE).toMatch(
-    new RegExp(`^gcr\\.io/distroless/nodejs${built}-debian\\d+:nonroot@`),
-  )
-  expect(Number(built)).toBeGreaterThanOrEqual(Number(/\d+/.exec(pkg.engines.node)?.[0]))
+  const major = /^node:(\d+)-\w+-slim@/.exec(NODE_IMAGE)?.[1]
+
+  expect(named(1, 'FROM')).toEqual(['${NODE_IMAGE} AS base'])
+  expect(named(LAST - 1, 'FROM')).toEqual([`scratch AS ${RUNTIME_IMAGE}`])
+  expect(named(LAST, 'FROM')).toEqual(['${RUNTIME_IMAGE}'])
+  expect(Number(major)).toBeGreaterThanOrEqual(Number(/\d+/.exec(pkg.engines.node)?.[0]))
 })
 
 test.each(['Dockerfile', 'payload/Dockerfile'])(
   '%s takes base images by digest, from arguments that can replace them',
   (file) => {
     const text = readFileSync(file, 'utf8')
-    const bases = [...text.matchAll(/^FROM (?:--\S+ )?\$\{(\w+)\}/gm)].map(
-      (match) => defaults(file)[match[1]!] ?? '',
+    const bases = [...text.matchAll(/^FROM (?:--\S+ )?(?:\$\{(\w+)\}|scratch\b)/gm)].map(
+      ([, argument]) => (argument === undefined ? 'scratch' : (defaults(file)[argument] ?? '')),
     )
     const stages = [...text.matchAll(/^FROM .* AS (\w+)$/gm)].map((match) => match[1])
 
@@ -111,19 +120,19 @@ test('every npm script it runs exists', () => {
 
 test('what runs is what package.json calls drover, copied with the package.json that makes it a module', () => {
   const work = named(0, 'WORKDIR')[0]
-  const copies = named(1, 'COPY').map((rest) => rest.replace('--from=build ', '').split(' '))
-  const [entry] = named(1, 'ENTRYPOINT').map((rest) => JSON.parse(rest) as string[])
+  const copies = named(LAST, 'COPY').map((rest) => rest.replace('--from=build ', '').split(' '))
+  const [entry] = named(LAST, 'ENTRYPOINT').map((rest) => JSON.parse(rest) as string[])
 
   // Flags for Node.js come first.
   expect(entry?.slice(1).find((arg) => !arg.startsWith('--'))).toBe(`${work}/${pkg.bin.drover}`)
   expect(copies).toContainEqual([`${work}/dist`, `${work}/dist`])
   expect(copies.find((copy) => copy.includes(`${work}/package.json`))?.at(-1)).toBe(`${work}/`)
-  expect(named(1, 'CMD')).toEqual([])
+  expect(named(LAST, 'CMD')).toEqual([])
 })
 
 test('the command for people is on the PATH, runs the same program with the same Node.js, and never a second controller', () => {
-  const [entry = []] = named(1, 'ENTRYPOINT').map((rest) => JSON.parse(rest) as string[])
-  expect(named(1, 'COPY')).toContain('bin/drover /usr/local/bin/drover')
+  const [entry = []] = named(LAST, 'ENTRYPOINT').map((rest) => JSON.parse(rest) as string[])
+  expect(named(LAST, 'COPY')).toContain('bin/drover /usr/local/bin/drover')
   const text = readFileSync('bin/drover', 'utf8')
   expect(text).toMatch(new RegExp(`^#!${entry[0]} --max-old-space-size=\\d+\n`))
   expect(text).toContain(`import('${entry.at(-1)}')`)
@@ -164,8 +173,8 @@ test('the command for people is on the PATH, runs the same program with the same
 test('user and port agree with the manifests', () => {
   const pod = only<Deployment>(manifestsOf('manifests'), 'Deployment').spec?.template.spec
 
-  expect(named(1, 'USER')).toEqual([
+  expect(named(LAST, 'USER')).toEqual([
     `${pod?.securityContext?.runAsUser}:${pod?.securityContext?.runAsGroup}`,
   ])
-  expect(named(1, 'EXPOSE').map((port) => `:${port}`)).toEqual([SETTINGS.metricsAddress.default])
+  expect(named(LAST, 'EXPOSE').map((port) => `:${port}`)).toEqual([SETTINGS.metricsAddress.default])
 })

@@ -32,10 +32,8 @@ const AUTHORITIES = '/etc/ssl/extra-authorities.crt'
  */
 export function buildImages(paths: Layout, shell: string, carried: string, packages: string): void {
   const work = join(paths.folder, 'builder')
-  const [builder, runtime] = [join(work, 'builder'), join(work, 'runtime')]
+  const builder = join(work, 'builder')
   const env = furnishBuilder(builder, packages)
-  place(process.execPath, join(runtime, 'nodejs/bin/node'))
-  placeLibraries([process.execPath], runtime, packages)
   const base = (name: string, image: Omit<Image, 'name' | 'entrypoint'>): string => {
     const archive = join(work, `${name}.tar`)
     writeImages(archive, [{ name, entrypoint: [], ...image }])
@@ -45,7 +43,6 @@ export function buildImages(paths: Layout, shell: string, carried: string, packa
   const bases = {
     NODE_IMAGE: node,
     DEBIAN_IMAGE: node,
-    RUNTIME_IMAGE: base('runtime', { layers: [runtime] }),
     UPGRADE_IMAGE: base('upgrade', { layers: [carried] }),
   }
   const storage = join(work, 'storage.conf')

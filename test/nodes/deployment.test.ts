@@ -146,6 +146,13 @@ test(
     // Without a command it must not be a third controller.
     expect(await kubectlDrover('help')).toEqual([0, expect.stringContaining('usage: drover')])
     expect(await replicas()).toEqual(before)
+    // The payload's programs are in the image, and npm is not.
+    const script = 'cp --version && flock --version && nsenter --version && ! command -v npm'
+    const exec = ['exec', '--namespace=system-upgrade', 'deployment/drover', '--']
+    expect(await run('kubectl', ...exec, 'sh', '-c', script)).toEqual([
+      0,
+      expect.stringContaining('GNU coreutils'),
+    ])
     // It stops the very pods that it may run in.
     expect(await kubectlDrover('uninstall')).toEqual([
       0,
