@@ -39,6 +39,7 @@ const PATHS = {
   kubernetes: ['kubernetes/'],
   nodes: ['nodes/'],
   distributions: ['distributions/'],
+  qemu: ['qemu/'],
 
   compatibility: ['compatibility/'],
   promises: Object.values(PROMISES),

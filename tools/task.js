@@ -79,6 +79,10 @@ const tasks = {
         start(program('test/distributions/main.ts', 'distributions'), args),
       ),
   },
+  'test:qemu': {
+    help: 'the tests of the payload on a kernel with SELinux and cgroup v2 (root on Debian)',
+    run: testQemu,
+  },
   check: { help: 'types, lint, format, unused code, and the tests of single parts', run: check },
   format: {
     help: 'fix the formatting of all code',
@@ -184,6 +188,15 @@ async function testPage(args) {
     )
   }
   return jestBelow(PAGE_TESTS, args)
+}
+
+async function testQemu(args) {
+  const missing = ['qemu-system-x86_64', 'mmdebstrap', 'mke2fs', 'go'].find(
+    (command) => spawnSync(command, ['--version'], { stdio: 'ignore' }).error !== undefined,
+  )
+  if (missing !== undefined) refuse(`these tests need ${missing} on the PATH, and it is not there`)
+  if (process.getuid?.() !== 0) refuse('these tests need root, to build the disk of the guest')
+  return jestProjects(args, ['qemu'])
 }
 
 /** Runs the tests of a folder, or those that are named. */

@@ -16,26 +16,40 @@ const ENABLED = [
 ]
 const BUILD_MS = 600_000
 
-export const debianRoot = (): string =>
-  join(cacheFolder(), [SUITE, process.arch, ...PACKAGES].join('-'))
+export const cachedRoot = (packages: readonly string[]): string =>
+  join(cacheFolder(), [SUITE, process.arch, ...packages].join('-'))
+
+export const debianRoot = (): string => cachedRoot(PACKAGES)
 
 export function buildDebian(say: (text: string) => void): void {
-  if (existsSync(debianRoot())) return
-  say(`building a minimal Debian in ${debianRoot()} (once)`)
+  bootstrapDebian(PACKAGES, say, (root) => {
+    for (const units of ['etc/systemd/system', 'lib/systemd/system'])
+      disableUnits(join(root, units))
+    // The kernel's log is the host's.
+    writeFileSync(join(root, 'etc/systemd/journald.conf'), '[Journal]\nReadKMsg=no\n')
+  })
+}
+
+/** Builds `cachedRoot(packages)`, unless it exists. */
+export function bootstrapDebian(
+  packages: readonly string[],
+  say: (text: string) => void,
+  adjust?: (root: string) => void,
+): void {
+  const root = cachedRoot(packages)
+  if (existsSync(root)) return
+  say(`building a minimal Debian in ${root} (once)`)
   mkdirSync(cacheFolder(), { recursive: true })
-  const unfinished = `${debianRoot()}.${process.pid}`
-  const options = ['--variant=essential', '--format=directory', `--include=${PACKAGES.join(',')}`]
+  const unfinished = `${root}.${process.pid}`
+  const options = ['--variant=essential', '--format=directory', `--include=${packages.join(',')}`]
   try {
     // Its mounts end with the namespace, also if it is killed.
     execFileSync('unshare', ['--mount', 'mmdebstrap', ...options, SUITE, unfinished], {
       timeout: BUILD_MS,
       stdio: 'pipe',
     })
-    for (const units of ['etc/systemd/system', 'lib/systemd/system'])
-      disableUnits(join(unfinished, units))
-    // The kernel's log is the host's.
-    writeFileSync(join(unfinished, 'etc/systemd/journald.conf'), '[Journal]\nReadKMsg=no\n')
-    renameSync(unfinished, debianRoot())
+    adjust?.(unfinished)
+    renameSync(unfinished, root)
   } finally {
     rmSync(unfinished, { recursive: true, force: true })
   }
