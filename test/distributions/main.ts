@@ -27,11 +27,11 @@ function suiteOf({ k3s, rke2 }: RealReleases): Suite {
 }
 
 /** Starts this program again in the namespaces, where it measures. */
-function bench({ rke2: { previousPatch, newest } }: RealReleases): Promise<number> {
-  if (process.env[FOLDER_VARIABLE] !== undefined) return compareModes(previousPatch, newest)
+function bench({ rke2: { previousMinor, newest } }: RealReleases): Promise<number> {
+  if (process.env[FOLDER_VARIABLE] !== undefined) return compareModes(previousMinor, newest)
   return runNodeIsolated(
     PROGRAMS,
-    (paths) => prepareDistributions(paths, [previousPatch, newest], say),
+    (paths) => prepareDistributions(paths, [previousMinor, newest], say),
     process.argv.slice(1),
   )
 }

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { withRepeatedRatios } from '../../../bench/compare.ts'
 import { exceeded, type Figure, line } from '../../../bench/figure.ts'
 import { untilNodesRun, withCluster } from '../cluster.ts'
+import type { RealMachine } from '../machine.ts'
 import type { Supervise } from '../manifests.ts'
 import { untilNodesAre, writeDocumentedPlans } from '../plans.ts'
 import type { RealRelease } from '../releases.ts'
@@ -54,6 +55,7 @@ function measure(
   const mode = supervise === 'Off' ? 'stock' : 'supervised'
   const parts = ['founder', 'server', 'server'] as const
   return withCluster({ release: from, parts, supervise }, async (cluster) => {
+    const before = cluster.servers.map(etcdManifestOf)
     const stop = startRecorder(cluster)
     await writeDocumentedPlans(cluster, to)
     await untilNodesAre(cluster, 'done', parts.length)
@@ -63,11 +65,18 @@ function measure(
     for (const { name, path } of cluster.servers)
       if (existsSync(path('/var/lib/drover/journal.json')) !== (mode === 'supervised'))
         throw new Error(`The upgrade of ${name} was not ${mode}.`)
+    if (cluster.servers.some((server, index) => etcdManifestOf(server) === before[index]))
+      throw new Error(
+        `${from.version} and ${to.version} have the same etcd, so it did not restart.`,
+      )
     if (!restarts.some(({ wasLeader }) => wasLeader))
       throw new Error(`The ${mode} rollout never restarted the leader of etcd.`)
     return restarts
   })
 }
+
+const etcdManifestOf = (server: RealMachine): string =>
+  server.read(`${server.dataDir}/agent/pod-manifests/etcd.yaml`)
 
 function describe(restart: Restart): string {
   const { server, wasLeader, writeStall, etcdAbsence, cordoned } = restart
