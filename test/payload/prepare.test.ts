@@ -140,7 +140,9 @@ describe('etcd snapshot of a server', () => {
 
     expect(result).toMatchObject({
       result: 'SnapshotFailed',
-      message: expect.stringContaining("SNAPSHOT=off in the envs of the Plan's spec.upgrade and spec.prepare"),
+      message: expect.stringContaining(
+        "SNAPSHOT=off in the envs of the Plan's spec.upgrade and spec.prepare",
+      ),
       log: expect.stringContaining('no etcd leader'),
     })
     expect(code).toBe(24)

@@ -44,7 +44,7 @@ test("only Drover's image backs up SQLite", () => {
   expect(check({ ...OWN, envs })?.problems).toHaveLength(1)
   expect(check({ ...OWN, args: ['upgrade', '--snapshot=off'] })?.problems).toHaveLength(1)
   expect(check(OWN)).toEqual({
-    passed: "Drover backs up the SQLite database on s1",
+    passed: 'Drover backs up the SQLite database on s1',
   })
 })
 

@@ -84,7 +84,16 @@ const ROOMS: Readonly<Record<string, Room>> = {
  * Folders of `src/rollout/` in the order of a pass. Each imports only folders to its left; files in
  * `src/rollout/` itself import all.
  */
-const ROLLOUT = ['policy', 'reconcile', 'supervision', 'health', 'plans', 'guards', 'stages', 'status'] as const
+const ROLLOUT = [
+  'policy',
+  'reconcile',
+  'supervision',
+  'health',
+  'plans',
+  'guards',
+  'stages',
+  'status',
+] as const
 
 /** Files that serve HTTP. */
 const LISTENERS = [/^src\/sandbox\/(?:.*\/)?listen(?:er)?\.ts$/]

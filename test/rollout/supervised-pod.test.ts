@@ -32,7 +32,10 @@ test('only the payload is privileged and sees the host, and nothing requests CPU
   expect(containers).toMatchObject([
     { name: 'upgrade', image: 'drover:1', securityContext: { privileged: true, runAsUser: 0 } },
   ])
-  expect(copy?.securityContext).toMatchObject({ runAsNonRoot: true, capabilities: { drop: ['ALL'] } })
+  expect(copy?.securityContext).toMatchObject({
+    runAsNonRoot: true,
+    capabilities: { drop: ['ALL'] },
+  })
   expect(copy?.volumeMounts?.map(({ name }) => name)).toEqual(['drover-release'])
   for (const container of [copy, ...containers])
     expect(container?.resources).toEqual({ requests: { cpu: '0' }, limits: { cpu: '2' } })
@@ -68,11 +71,15 @@ const failedPod = (container: string, exitCode: number, reason = 'Error') =>
       initContainerStatuses: [
         {
           name: 'copy-release',
-          state: { terminated: container === 'copy-release' ? { exitCode, reason } : { exitCode: 0 } },
+          state: {
+            terminated: container === 'copy-release' ? { exitCode, reason } : { exitCode: 0 },
+          },
         },
       ],
       containerStatuses:
-        container === 'prepare' ? [{ name: container, state: { terminated: { exitCode, reason } } }] : [],
+        container === 'prepare'
+          ? [{ name: container, state: { terminated: { exitCode, reason } } }]
+          : [],
     },
   } as never)!
 
@@ -108,7 +115,8 @@ describe('the script that copies the release', () => {
 
   function copy(): number | null {
     const [, , script = ''] =
-      podOf({ upgrade: { image: 'mirror.example/rancher/k3s-upgrade' } }).initContainers?.[0]?.command ?? []
+      podOf({ upgrade: { image: 'mirror.example/rancher/k3s-upgrade' } }).initContainers?.[0]
+        ?.command ?? []
     const moved = script
       .replaceAll('/opt', `${root}/opt`)
       .replace('/run/drover/release', `${root}/release`)

@@ -23,10 +23,21 @@ async function clusterWith(env: Record<string, string>): Promise<Cluster> {
 }
 
 function statusAndReport({ sandbox }: Cluster): [status: string, report: string] {
-  const plans = sandbox.server.peekAll('plans.upgrade.cattle.io').map((raw) => planView(raw as never)!)
+  const plans = sandbox.server
+    .peekAll('plans.upgrade.cattle.io')
+    .map((raw) => planView(raw as never)!)
   const [settings, now] = [settingsFor(), sandbox.clock.wall()]
-  const status = drawStatus(viewOf({ settings, plans, nodes: [], now }), { width: 200, color: false })
-  const inventory = { plans, nodes: [], namespace: settings.namespace, policies: [], namespaces: [] }
+  const status = drawStatus(viewOf({ settings, plans, nodes: [], now }), {
+    width: 200,
+    color: false,
+  })
+  const inventory = {
+    plans,
+    nodes: [],
+    namespace: settings.namespace,
+    policies: [],
+    namespaces: [],
+  }
   const report = reportOf(inventory, { settings, plans: [], cluster: undefined, now })
   return [flat(status.join('\n')), reportMarkdown(report).join('\n')]
 }
