@@ -11,11 +11,11 @@ const WIDTH = 100
 const MAX_PER_GROUP = 5
 
 export function checkText(result: CheckResult): string[] {
-  const { findings, passed, notChecked } = result
+  const { findings, notChecked } = result
   const groups = groupedBy(findings, ({ severity, code, fix }) => `${severity} ${code} ${fix}`)
   // The most urgent comes last, next to the verdict, where it stays on the screen.
   const blocks = [
-    notesText('Passed', passed),
+    passedText(result),
     notesText('Not checked', notChecked),
     rollbackSentences(result).flatMap((text) => indented('Rollback:', text)),
     ...['info', 'warning', 'error'].flatMap((severity) =>
@@ -30,6 +30,12 @@ export function checkText(result: CheckResult): string[] {
 
 export const rollbackSentences = ({ rollback }: CheckResult): string[] =>
   rollback.map(({ message, fix }) => [endSentence(capitalize(message)), fix ?? []].flat().join(' '))
+
+/** Beside errors, only the names, so that the errors fit on the screen. */
+function passedText({ passed, verdict }: CheckResult): readonly string[] {
+  if (verdict !== 'NotReady') return notesText('Passed', passed)
+  return indented('Passed:', passed.map(({ check }) => check).join(', '))
+}
 
 function notesText(title: string, notes: readonly Note[]): readonly string[] {
   if (notes.length === 0) return []

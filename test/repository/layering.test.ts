@@ -26,7 +26,7 @@ test('docs/architecture.md names every package of src, and the order of those in
   )
   expect(folders.filter((name) => !text.includes(`| \`${name}/`))).toEqual([])
   expect(text).toContain(
-    'policy < reconcile < health < plans < guards < stages < status < files at the root',
+    'policy < reconcile < supervision < health < plans < guards < stages < status < files at the root',
   )
 })
 
@@ -65,7 +65,7 @@ describe('circles', () => {
 })
 
 describe('import order inside src/rollout', () => {
-  const order = 'the order is policy < reconcile < health < plans < guards < stages < status < root'
+  const order = 'the order is policy < reconcile < supervision < health < plans < guards < stages < status < root'
 
   test.each([
     ['policy', '../reconcile/reconcile.ts', 'policy comes before reconcile'],
