@@ -25,7 +25,7 @@ export function restartText(nodes: readonly NodeView[]): string | undefined {
       : `Server ${server.name} is restarting, and the kubeconfig may point to it.`
   return (
     `${cause} If it lasts, run "journalctl -u ${unitOf(server)}" there. ` +
-    "With Drover's upgrade image, see also /var/lib/drover/rollback.txt."
+    'If it exists, see also /var/lib/drover/rollback.txt.'
   )
 }
 

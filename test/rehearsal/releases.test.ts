@@ -96,6 +96,7 @@ scenario('all commands say when the waiting release starts, and it does', async 
   expect(view.say.map(({ topic, text, run }) => [topic, text, run])).toEqual([
     [undefined, `All 3 nodes run ${OLD}`, undefined],
     ['Upcoming', upcoming?.message, [['Start it now', 'drover start']]],
+    ['NoRollback', 'Nodes cannot roll back, because upgrades are not supervised', undefined],
   ])
   expect(drawStatus(view, { width: 80, color: false, timeZone: 'UTC' })).toContain(
     `… ${NEW} first seen ${upcoming?.firstSeen.slice(11, 16)}; starts ${upcoming?.startsAt?.slice(11, 16)}`,
@@ -104,6 +105,7 @@ scenario('all commands say when the waiting release starts, and it does', async 
   expect(explainPlan('system-upgrade/agent-plan', cluster, decision)?.slice(1)).toEqual([
     'the rollout is complete',
     upcoming?.message,
+    expect.stringContaining('Nodes cannot roll back'),
   ])
   const inventory = await s.sandbox.finish(
     readInventory(createClient(operator(s)), 'system-upgrade'),
@@ -195,6 +197,7 @@ scenario(
       undefined,
       'ChannelSilent',
       'Upcoming',
+      'NoRollback',
     ])
     const silent = await rehearsed(s)
     expect(versionsOf(silent, 'server-1')).toEqual([NEW])
@@ -204,6 +207,7 @@ scenario(
     await s.wait(8 * MINUTE)
     expect((await status(s)).say.slice(1)).toMatchObject([
       { topic: 'Skipped', text: `The channel has withdrawn ${NEW}` },
+      { topic: 'NoRollback' },
     ])
     const { upgrades, releases } = await rehearsed(s)
     expect([upgrades, releases?.map(({ version, reason }) => [version, reason])]).toEqual([
@@ -247,7 +251,7 @@ scenario(
     const view = await status(s)
     expect([outcomeOf(view), view.say.map(({ topic }) => topic)]).toEqual([
       'complete',
-      [undefined, 'Soaking', 'Upcoming'],
+      [undefined, 'Soaking', 'Upcoming', 'NoRollback'],
     ])
     const rehearsal = await rehearsed(s)
     const hoursTo = (ms = Number.NaN): number => Math.round((ms - rehearsal.fromMs) / HOUR)

@@ -65,7 +65,8 @@ describe('circles', () => {
 })
 
 describe('import order inside src/rollout', () => {
-  const order = 'the order is policy < reconcile < supervision < health < plans < guards < stages < status < root'
+  const order =
+    'the order is policy < reconcile < supervision < health < plans < guards < stages < status < root'
 
   test.each([
     ['policy', '../reconcile/reconcile.ts', 'policy comes before reconcile'],

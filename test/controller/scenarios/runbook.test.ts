@@ -368,6 +368,18 @@ const CASES: readonly Case[] = [
     },
     after: (s) => completes(s),
   },
+  {
+    in: ['CannotSupervise'],
+    command: 'drover explain node agent-1',
+    async before(s) {
+      const labels = { 'kubernetes.io/arch': 's390x' }
+      await s.patch('/api/v1/nodes/agent-1', { metadata: { labels } })
+      await s.apply(policy({ supervise: 'Required' }))
+      await s.apply(plan())
+      await waitsFor(s, 'CannotSupervise')
+    },
+    after: (_s, said) => expect(said).toMatch(/CannotSupervise: .* architecture s390x/),
+  },
 ]
 
 test('each command is typed below', () => {

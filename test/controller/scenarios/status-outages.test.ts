@@ -236,6 +236,7 @@ observing('an agent that does not come back', {}, async (s, observer) => {
   const { say } = await observer.until('NodeDown', 5 * MINUTE)
   expect(say).toEqual([
     expect.objectContaining({ node: s.slots()[0], ready: 'Unknown', failsAt: expect.any(String) }),
+    expect.objectContaining({ topic: 'NoRollback' }),
   ])
 })
 
@@ -279,7 +280,11 @@ observing('a Plan that is paused while no replica leads', {}, async (s, observer
   await s.wait(SECOND)
   expect((await observer.until(() => true)).say[0].reason).toBe('Paused')
   const view = await observer.until('NoLeader', 75 * SECOND)
-  expect(view.say).toMatchObject([{ endedBy: 'cluster' }, { reason: 'Paused' }])
+  expect(view.say).toMatchObject([
+    { endedBy: 'cluster' },
+    { reason: 'Paused' },
+    { topic: 'NoRollback' },
+  ])
   expect(view.endUnknown).toBe(true)
   await observer.until('NoController', 6 * MINUTE)
 })

@@ -68,7 +68,8 @@ async function look({ sandbox }: Story, forbidden = 'none'): Promise<View> {
     )
   ).view()
   end.abort()
-  return view
+  // It is the same in every state. See test/upgrade/rollback.test.ts.
+  return { ...view, say: view.say.filter(({ topic }) => topic !== 'NoRollback') }
 }
 
 async function keep(s: Story, name: string): Promise<View> {
