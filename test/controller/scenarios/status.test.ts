@@ -68,8 +68,9 @@ async function look({ sandbox }: Story, forbidden = 'none'): Promise<View> {
     )
   ).view()
   end.abort()
-  // It is the same in every state. See test/upgrade/rollback.test.ts.
-  return { ...view, say: view.say.filter(({ topic }) => topic !== 'NoRollback') }
+  const [first, ...others] = view.say
+  // That notice is the same in every state. See test/upgrade/rollback.test.ts.
+  return { ...view, say: [first, ...others.filter(({ topic }) => topic !== 'NoRollback')] }
 }
 
 async function keep(s: Story, name: string): Promise<View> {
