@@ -1,7 +1,7 @@
 /** Measures `drover check` as its own process, on a large cluster with realistic objects. */
 import { gzipSync } from 'node:zlib'
 import type { JsonObject } from '../src/base/json.ts'
-import type { CheckResult } from '../src/preflight/result.ts'
+import type { CheckResult } from '../src/commands/check/result.ts'
 import { commandsOn } from './command.ts'
 import type { Figure } from './figure.ts'
 import type { Shipped } from './shipped.ts'

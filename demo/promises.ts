@@ -2,8 +2,8 @@
  * Checks the demo's upgrade with the invariant checkers of the simulation, which are not part of
  * the `drover` command.
  */
-import { NAMESPACE } from '../src/demo/scenario.ts'
-import type { Verdict } from '../src/demo/summary.ts'
+import { NAMESPACE } from '../src/commands/demo/scenario.ts'
+import type { Verdict } from '../src/commands/demo/summary.ts'
 import type { Sandbox } from '../src/sandbox/cluster.ts'
 import { createJudge, type Judge } from '../test/simulation/checkers/judge.ts'
 

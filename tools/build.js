@@ -84,17 +84,17 @@ function newest(paths) {
 async function pages(esbuild) {
   const { outputFiles } = await esbuild({
     absWorkingDir: root,
-    entryPoints: ['src/fleet/page/fleet.ts'],
+    entryPoints: ['src/commands/fleet/page/fleet.ts'],
     outdir: PRODUCT.outdir,
     bundle: true,
     write: false,
   })
-  const contents = readFileSync(at('src/view/page.html'))
+  const contents = readFileSync(at('src/commands/view/page.html'))
   return [...outputFiles, { path: at(PRODUCT.outdir, 'page.html'), contents }]
 }
 
 async function loadInstallFiles() {
-  const sources = ['tools', 'src/install']
+  const sources = ['tools', 'src/commands/install']
   const file = await build({ ...program('tools/install-files.ts', 'install-files'), sources })
   return (await import(pathToFileURL(file).href)).installFiles
 }

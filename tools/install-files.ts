@@ -4,15 +4,15 @@ import { existsSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { brotliCompressSync, constants } from 'node:zlib'
 import { parse, parseAllDocuments } from 'yaml'
-import type { Build } from '../src/install/build.ts'
-import type { Manifest } from '../src/install/manifest.ts'
+import type { Build } from '../src/commands/install/build.ts'
+import type { Manifest } from '../src/commands/install/manifest.ts'
 import {
   BUNDLE_FILE,
   DESCRIPTION_FILE,
   type Description,
   type Kustomization,
   PARTS,
-} from '../src/install/shipped.ts'
+} from '../src/commands/install/shipped.ts'
 
 export interface OutputFile {
   readonly path: string

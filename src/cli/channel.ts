@@ -2,7 +2,7 @@
 import { whenAborted } from '../base/abort.ts'
 import { serveHttp } from '../base/http-server.ts'
 import { pinoLog } from '../base/pino-log.ts'
-import { ringChannel } from '../fleet/channel.ts'
+import { ringChannel } from '../commands/fleet/channel.ts'
 import { channelMetrics } from '../observability/channel-metrics.ts'
 import { createHealth } from '../observability/health.ts'
 import { serveObservability } from '../observability/server.ts'

@@ -1,8 +1,8 @@
 /** Finds out which build the leading controller runs. */
 import { bundleIn } from '../api/bundle.ts'
-import { type Build, buildOf } from '../install/build.ts'
-import { leaderAmong, readLeadership } from '../install/replicas.ts'
-import { imageOf } from '../install/runtime.ts'
+import { type Build, buildOf } from '../commands/install/build.ts'
+import { leaderAmong, readLeadership } from '../commands/install/replicas.ts'
+import { imageOf } from '../commands/install/runtime.ts'
 import { createClient } from '../kube/client/client.ts'
 import type { CommandLine } from './command-line.ts'
 import { openSession } from './connect.ts'

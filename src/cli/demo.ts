@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { systemClock } from '../base/clock.ts'
 import { serveHttp } from '../base/http-server.ts'
 import { silentLog } from '../base/log.ts'
-import { FLEET_INTRODUCTION, fleetDemo } from '../demo/fleet.ts'
-import { instructions, PRACTICE_CLUSTER, practice } from '../demo/practice.ts'
+import { FLEET_INTRODUCTION, fleetDemo } from '../commands/demo/fleet.ts'
+import { instructions, PRACTICE_CLUSTER, practice } from '../commands/demo/practice.ts'
 import {
   AGENTS,
   FROM,
@@ -16,15 +16,15 @@ import {
   SERVERS,
   SHORTENED,
   TARGET,
-} from '../demo/scenario.ts'
-import { passed, verdictLines } from '../demo/summary.ts'
-import { buildCluster, type DemoOptions, upgrade } from '../demo/upgrade.ts'
-import { answerChannel } from '../fleet/protocol.ts'
+} from '../commands/demo/scenario.ts'
+import { passed, verdictLines } from '../commands/demo/summary.ts'
+import { buildCluster, type DemoOptions, upgrade } from '../commands/demo/upgrade.ts'
+import { answerChannel } from '../commands/fleet/protocol.ts'
 import { createOutside } from '../kube/client/outside.ts'
 import { createSandbox } from '../sandbox/cluster.ts'
 import { openToUser } from '../sandbox/interactive.ts'
 import { listen } from '../sandbox/listen.ts'
-import { openScreen } from '../view/screen.ts'
+import { openScreen } from '../commands/view/screen.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
 import { openFleetScreen } from './fleet/status.ts'
 import { exportKubeconfig } from './sandbox.ts'

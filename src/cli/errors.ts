@@ -1,7 +1,7 @@
 /** How every command prints an error. */
 import { DroverError, messageOf, TransportError } from '../base/errors.ts'
 import { ApiError, isForbidden, NETWORK_HINT } from '../kube/client/api-error.ts'
-import { harmless } from '../view/write-lines.ts'
+import { harmless } from '../commands/view/write-lines.ts'
 
 /** Returns `error: MESSAGE (CODE). HINT`, without the parts that the error does not have. */
 export const formatError = (error: unknown): string => `${harmless(lineOf(error))}\n`

@@ -15,10 +15,10 @@ import {
   nodeExplanation,
   type PlanExplanation,
   planExplanation,
-} from '../view/explanation.ts'
-import { listReplicasCommand } from '../view/leader.ts'
-import { outlookNotices } from '../view/outlook-notices.ts'
-import { endSentence } from '../view/terminal-format.ts'
+} from '../commands/view/explanation.ts'
+import { listReplicasCommand } from '../commands/view/leader.ts'
+import { outlookNotices } from '../commands/view/outlook-notices.ts'
+import { endSentence } from '../commands/view/terminal-format.ts'
 import { type CommandLine, seeHelp, UsageError } from './command-line.ts'
 import { openSession, type Session } from './connect.ts'
 import { warnWithoutController } from './no-controller.ts'

@@ -1,7 +1,7 @@
 /** `drover holds`: lists what operators have stopped. It only reads. */
 import { createClient } from '../kube/client/client.ts'
-import { type Hold, holdsOf, readInventory } from '../operations/holds.ts'
-import { writeLines } from '../view/write-lines.ts'
+import { type Hold, holdsOf, readInventory } from '../commands/operations/holds.ts'
+import { writeLines } from '../commands/view/write-lines.ts'
 import type { CommandLine } from './command-line.ts'
 import { openSession } from './connect.ts'
 import { printResult } from './output.ts'

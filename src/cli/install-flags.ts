@@ -1,7 +1,7 @@
 /** Validates the command line of `drover install`. */
-import type { InstallRequest } from '../install/propose.ts'
-import type { Source } from '../install/runtime.ts'
-import { PARTS, type Part } from '../install/shipped.ts'
+import type { InstallRequest } from '../commands/install/propose.ts'
+import type { Source } from '../commands/install/runtime.ts'
+import { PARTS, type Part } from '../commands/install/shipped.ts'
 import { parseImage } from '../kube/objects/image.ts'
 import { choicesHint, type CommandLine, invalidValue, UsageError } from './command-line.ts'
 import { durationOf } from './flag-values.ts'

@@ -1,27 +1,31 @@
-/** `drover install`: shows the changes, asks, writes them and waits. See src/install. */
+/** `drover install`: shows the changes, asks, writes them and waits. See src/commands/install. */
 import { messageOf } from '../base/errors.ts'
 import { requireSupportedKubernetes } from '../controller/setup/kubernetes-version.ts'
-import { buildText } from '../install/build.ts'
-import { bundlesOfJobs, bundlesOfReplicas, deleteBundlesExcept } from '../install/bundles.ts'
-import { changesText, consequences } from '../install/describe.ts'
-import { cannotInstall } from '../install/manifest.ts'
-import { isDeployment } from '../install/objects.ts'
-import { exportedObjects, type Installation, propose } from '../install/propose.ts'
+import { buildText } from '../commands/install/build.ts'
+import {
+  bundlesOfJobs,
+  bundlesOfReplicas,
+  deleteBundlesExcept,
+} from '../commands/install/bundles.ts'
+import { changesText, consequences } from '../commands/install/describe.ts'
+import { cannotInstall } from '../commands/install/manifest.ts'
+import { isDeployment } from '../commands/install/objects.ts'
+import { exportedObjects, type Installation, propose } from '../commands/install/propose.ts'
 import {
   requireNoDowngrade,
   requireNoOtherOwner,
   requireRemovableBundle,
   requireServedKinds,
-} from '../install/refusals.ts'
-import type { Shipped } from '../install/shipped.ts'
-import { readSurvey, sucBeside, type Survey } from '../install/survey.ts'
-import { waitForLeader } from '../install/wait.ts'
-import { dryRunChanges, stopSuc, writeChanges } from '../install/write.ts'
+} from '../commands/install/refusals.ts'
+import type { Shipped } from '../commands/install/shipped.ts'
+import { readSurvey, sucBeside, type Survey } from '../commands/install/survey.ts'
+import { waitForLeader } from '../commands/install/wait.ts'
+import { dryRunChanges, stopSuc, writeChanges } from '../commands/install/write.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
-import { DEFAULT_NAMESPACE } from '../view/find-namespace.ts'
-import { listReplicasCommand } from '../view/leader.ts'
-import { capitalize } from '../view/notices.ts'
-import { endSentence } from '../view/terminal-format.ts'
+import { DEFAULT_NAMESPACE } from '../commands/view/find-namespace.ts'
+import { listReplicasCommand } from '../commands/view/leader.ts'
+import { capitalize } from '../commands/view/notices.ts'
+import { endSentence } from '../commands/view/terminal-format.ts'
 import type { CommandLine } from './command-line.ts'
 import { namespaceIn, openSession, type Session } from './connect.ts'
 import { type InstallFlags, readInstallFlags } from './install-flags.ts'

@@ -2,9 +2,9 @@
 import { once } from 'node:events'
 import { stripControlCharacters } from '../base/plain-text.ts'
 import { createClient } from '../kube/client/client.ts'
-import { type LogEvent, nodeLogs } from '../operations/node-logs.ts'
-import { plainLogLine } from '../view/terminal-format.ts'
-import { writeLines } from '../view/write-lines.ts'
+import { type LogEvent, nodeLogs } from '../commands/operations/node-logs.ts'
+import { plainLogLine } from '../commands/view/terminal-format.ts'
+import { writeLines } from '../commands/view/write-lines.ts'
 import {
   type CommandLine,
   invalidValue,

@@ -1,7 +1,7 @@
 /** Warns that no controller is running, because Plans make no progress without one. */
 import { createClient } from '../kube/client/client.ts'
-import { createLeaderCheck, isInstalled } from '../view/leader.ts'
-import { writeLines } from '../view/write-lines.ts'
+import { createLeaderCheck, isInstalled } from '../commands/view/leader.ts'
+import { writeLines } from '../commands/view/write-lines.ts'
 import type { Session } from './connect.ts'
 
 const TAKEOVER_MS = 2_000

@@ -12,7 +12,7 @@ import {
   type ActionName,
   type Input,
   JOBS_FINISH,
-} from '../operations/actions.ts'
+} from '../commands/operations/actions.ts'
 import {
   applyChanges,
   type ChangeResult,
@@ -20,11 +20,11 @@ import {
   planChanges,
   type Proposal,
   warningsOf,
-} from '../operations/apply-changes.ts'
-import { NOT_SET } from '../operations/holds.ts'
-import { planNodeRetries } from '../operations/retry-node.ts'
-import type { Targets } from '../operations/subjects.ts'
-import { writeLines } from '../view/write-lines.ts'
+} from '../commands/operations/apply-changes.ts'
+import { NOT_SET } from '../commands/operations/holds.ts'
+import { planNodeRetries } from '../commands/operations/retry-node.ts'
+import type { Targets } from '../commands/operations/subjects.ts'
+import { writeLines } from '../commands/view/write-lines.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from './command-line.ts'
 import { confirm } from './confirm.ts'
 import { isFleet, openSession, type Session } from './connect.ts'

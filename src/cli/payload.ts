@@ -7,7 +7,7 @@ import { DEFAULTS, type PayloadOptions } from '../payload/options.ts'
 import { readAttempt } from '../payload/pod-info.ts'
 import { runPayload } from '../payload/run.ts'
 import { standBy } from '../payload/standby.ts'
-import { writeLines } from '../view/write-lines.ts'
+import { writeLines } from '../commands/view/write-lines.ts'
 import {
   type CommandLine,
   invalidValue,

@@ -1,9 +1,9 @@
 /** Prints the warnings of `drover validate` for the Plans and RolloutPolicies of a cluster. */
 import { metadataOf } from '../rollout/policy/select.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
-import { findingText, SEVERITIES } from '../validation/finding.ts'
-import { review } from '../validation/review.ts'
-import { writeLines } from '../view/write-lines.ts'
+import { findingText, SEVERITIES } from '../commands/validate/finding.ts'
+import { review } from '../commands/validate/review.ts'
+import { writeLines } from '../commands/view/write-lines.ts'
 
 /**
  * Writes to standard error. Errors are left out, because they appear as blockers.

@@ -12,10 +12,10 @@ import {
   type Problem,
   placeText,
   printable,
-} from '../manifests/manifest.ts'
-import { type InputFile, NOTHING_FOUND, parseManifests } from '../manifests/parse-manifests.ts'
-import { type Diagnostic, objectProblems } from '../validation/validate.ts'
-import { writeLines } from '../view/write-lines.ts'
+} from '../commands/files/manifest.ts'
+import { type InputFile, NOTHING_FOUND, parseManifests } from '../commands/files/parse-manifests.ts'
+import { type Diagnostic, objectProblems } from '../commands/validate/validate.ts'
+import { writeLines } from '../commands/view/write-lines.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
 import { withDefaultSignals } from './default-signals.ts'
 import { findFiles, isURL, splitPaths } from './find-files.ts'

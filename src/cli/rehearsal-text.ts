@@ -1,12 +1,12 @@
 /** The text of `drover rehearse`. */
 import { getOrSet, groupedBy } from '../base/cached.ts'
 import { stripControlCharacters } from '../base/plain-text.ts'
-import type { Halt } from '../rehearsal/decision-loop.ts'
-import { ASSUMED } from '../rehearsal/durations.ts'
-import { isIncomplete, type Rehearsal } from '../rehearsal/rehearse.ts'
-import type { RehearsedRelease } from '../rehearsal/releases.ts'
+import type { Halt } from '../commands/rehearsal/decision-loop.ts'
+import { ASSUMED } from '../commands/rehearsal/durations.ts'
+import { isIncomplete, type Rehearsal } from '../commands/rehearsal/rehearse.ts'
+import type { RehearsedRelease } from '../commands/rehearsal/releases.ts'
 import { nodeCount } from '../rollout/reconcile/events.ts'
-import { replaceTimes } from '../view/time-format.ts'
+import { replaceTimes } from '../commands/view/time-format.ts'
 import { wrap } from './help.ts'
 
 /** Further nodes are only counted. */

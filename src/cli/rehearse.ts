@@ -1,9 +1,9 @@
 /** `drover rehearse`: simulates rollouts and prints the result. It only reads from the cluster. */
 import { formatTime } from '../base/clock.ts'
 import { notFound } from '../base/errors.ts'
-import { withManifests } from '../rehearsal/unapplied-manifests.ts'
-import { isIncomplete, rehearse } from '../rehearsal/rehearse.ts'
-import { readSnapshot } from '../rehearsal/snapshot.ts'
+import { withManifests } from '../commands/rehearsal/unapplied-manifests.ts'
+import { isIncomplete, rehearse } from '../commands/rehearsal/rehearse.ts'
+import { readSnapshot } from '../commands/rehearsal/snapshot.ts'
 import type { CommandLine } from './command-line.ts'
 import { openSession } from './connect.ts'
 import { withDefaultSignals } from './default-signals.ts'

@@ -12,7 +12,7 @@ import {
   serviceCommand,
   stopServer,
 } from '../payload/rollback-commands.ts'
-import type { Restore, RestoredMachine } from '../upgrade/restore.ts'
+import type { Restore, RestoredMachine } from '../commands/upgrade/restore.ts'
 
 /** Printed as JSON, so its keys are released names. */
 export interface RestoreStep {

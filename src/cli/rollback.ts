@@ -1,4 +1,4 @@
-/** `drover rollback`: checks, rehearses, asks, sets the Plans back and watches. See src/upgrade. */
+/** `drover rollback`: checks, rehearses, asks, sets the Plans back and watches. See src/commands/upgrade. */
 import type { Version } from '../api/version.ts'
 import { formatTime } from '../base/clock.ts'
 import { createClient } from '../kube/client/client.ts'
@@ -6,26 +6,26 @@ import {
   rollbackChangesText,
   rollbackConsequences,
   sourceChangeText,
-} from '../upgrade/describe-rollback.ts'
-import { type Inventory, readInventory } from '../upgrade/inventory.ts'
-import { type Proposal, writesOf } from '../upgrade/propose.ts'
+} from '../commands/upgrade/describe-rollback.ts'
+import { type Inventory, readInventory } from '../commands/upgrade/inventory.ts'
+import { type Proposal, writesOf } from '../commands/upgrade/propose.ts'
 import {
   isRolledBack,
   proposeRollback,
   type RollbackProposal,
-} from '../upgrade/propose-rollback.ts'
+} from '../commands/upgrade/propose-rollback.ts'
 import {
   ownedWrites,
   requireInstalled,
   requireNotBlocked,
   requireNotManagedElsewhere,
   requireUsablePlans,
-} from '../upgrade/refusals.ts'
-import { planRestore, reasonForRestore } from '../upgrade/restore.ts'
-import { distributionOf, resolveTarget } from '../upgrade/target.ts'
-import { resolveWanted } from '../upgrade/wanted.ts'
-import { dryRunWrites } from '../upgrade/write.ts'
-import { writeLines } from '../view/write-lines.ts'
+} from '../commands/upgrade/refusals.ts'
+import { planRestore, reasonForRestore } from '../commands/upgrade/restore.ts'
+import { distributionOf, resolveTarget } from '../commands/upgrade/target.ts'
+import { resolveWanted } from '../commands/upgrade/wanted.ts'
+import { dryRunWrites } from '../commands/upgrade/write.ts'
+import { writeLines } from '../commands/view/write-lines.ts'
 import {
   type Context,
   print,

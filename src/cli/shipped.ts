@@ -6,7 +6,7 @@ import {
   DESCRIPTION_FILE,
   type Description,
   type Shipped,
-} from '../install/shipped.ts'
+} from '../commands/install/shipped.ts'
 
 export function readDescription(): Description | undefined {
   try {

@@ -1,5 +1,5 @@
 /** `drover start`: starts a waiting release now, once. */
-import { planStart } from '../operations/start.ts'
+import { planStart } from '../commands/operations/start.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from './command-line.ts'
 import { perform } from './operator-actions.ts'
 import { continueWithoutReader } from './output.ts'

@@ -1,7 +1,7 @@
 /** The terminal of a command that shows what it will do, and asks. */
 import { withoutPassword } from '../base/url.ts'
-import { columns, wrap } from '../view/terminal-format.ts'
-import { type Output, writeLines } from '../view/write-lines.ts'
+import { columns, wrap } from '../commands/view/terminal-format.ts'
+import { type Output, writeLines } from '../commands/view/write-lines.ts'
 import { confirm } from './confirm.ts'
 import type { Session } from './connect.ts'
 

@@ -1,7 +1,7 @@
 /** `drover test-notify`: has the controller notify the webhooks of a RolloutPolicy. */
 import type { WebhookResult } from '../api/notify.ts'
-import { type TestResult, testNotification } from '../operations/test-notification.ts'
-import { writeLines } from '../view/write-lines.ts'
+import { type TestResult, testNotification } from '../commands/operations/test-notification.ts'
+import { writeLines } from '../commands/view/write-lines.ts'
 import { type CommandLine, unexpectedArgument } from './command-line.ts'
 import { openSession } from './connect.ts'
 import { durationOf } from './flag-values.ts'

@@ -4,8 +4,8 @@
  */
 import { hostname } from 'node:os'
 import { uninstall } from '../controller/uninstall.ts'
-import { proposeRemoval, type Removal, remove } from '../install/remove.ts'
-import { readSurvey } from '../install/survey.ts'
+import { proposeRemoval, type Removal, remove } from '../commands/install/remove.ts'
+import { readSurvey } from '../commands/install/survey.ts'
 import { createClient } from '../kube/client/client.ts'
 import type { CommandLine } from './command-line.ts'
 import { confirm } from './confirm.ts'

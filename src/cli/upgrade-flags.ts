@@ -4,8 +4,8 @@ import type { RollbackOptions } from '../api/rollback-request.ts'
 import { durationToMs, parseDuration } from '../kube/objects/duration.ts'
 import { parseImage } from '../kube/objects/image.ts'
 import { checkChannelURL } from '../suc/channel.ts'
-import type { NewPlanOptions } from '../upgrade/new-plans.ts'
-import { parseWanted, type Wanted } from '../upgrade/wanted.ts'
+import type { NewPlanOptions } from '../commands/upgrade/new-plans.ts'
+import { parseWanted, type Wanted } from '../commands/upgrade/wanted.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from './command-line.ts'
 
 export interface UpgradeRequest extends NewPlanOptions {

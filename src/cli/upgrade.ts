@@ -1,22 +1,27 @@
-/** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. See src/upgrade. */
+/** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. See src/commands/upgrade. */
 import { DroverError } from '../base/errors.ts'
 import { createClient } from '../kube/client/client.ts'
-import { availableText } from '../upgrade/available.ts'
-import { changesText, consequences, omissions } from '../upgrade/describe.ts'
-import { readInventory } from '../upgrade/inventory.ts'
-import { isUpToDate, propose, writesOf } from '../upgrade/propose.ts'
+import { availableText } from '../commands/upgrade/available.ts'
+import { changesText, consequences, omissions } from '../commands/upgrade/describe.ts'
+import { readInventory } from '../commands/upgrade/inventory.ts'
+import { isUpToDate, propose, writesOf } from '../commands/upgrade/propose.ts'
 import {
   requireController,
   requireEditable,
   requireNotBlocked,
   requireNotManagedElsewhere,
   requireUsablePlans,
-} from '../upgrade/refusals.ts'
-import { distributionOf, resolveTarget, targetBehind, targetText } from '../upgrade/target.ts'
-import { resolveWanted } from '../upgrade/wanted.ts'
-import { dryRunWrites } from '../upgrade/write.ts'
-import { capitalize } from '../view/notices.ts'
-import { endSentence } from '../view/terminal-format.ts'
+} from '../commands/upgrade/refusals.ts'
+import {
+  distributionOf,
+  resolveTarget,
+  targetBehind,
+  targetText,
+} from '../commands/upgrade/target.ts'
+import { resolveWanted } from '../commands/upgrade/wanted.ts'
+import { dryRunWrites } from '../commands/upgrade/write.ts'
+import { capitalize } from '../commands/view/notices.ts'
+import { endSentence } from '../commands/view/terminal-format.ts'
 import { type Context, print, printPlans, type Result, report, writeAndWatch } from './carry-out.ts'
 import type { CommandLine } from './command-line.ts'
 import { openSession, type Session } from './connect.ts'

@@ -1,9 +1,9 @@
 /** `drover validate`: checks files of Plans and RolloutPolicies. It never connects to a cluster. */
 import { systemClock } from '../base/clock.ts'
 import { plural } from '../base/text.ts'
-import { placeText } from '../manifests/manifest.ts'
-import type { Severity } from '../validation/finding.ts'
-import { type Diagnostic, validate } from '../validation/validate.ts'
+import { placeText } from '../commands/files/manifest.ts'
+import type { Severity } from '../commands/validate/finding.ts'
+import { type Diagnostic, validate } from '../commands/validate/validate.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
 import { withDefaultSignals } from './default-signals.ts'
 import { outputFormat, printResult } from './output.ts'

@@ -1,8 +1,8 @@
 /** `drover view`: serves the status as a live web page on localhost. It only reads. */
 import { linkedController, whenAborted } from '../base/abort.ts'
 import { createClient } from '../kube/client/client.ts'
-import { follow } from '../view/follow.ts'
-import { servePage } from '../view/page-server.ts'
+import { follow } from '../commands/view/follow.ts'
+import { servePage } from '../commands/view/page-server.ts'
 import type { CommandLine } from './command-line.ts'
 import { isFleet, openSession } from './connect.ts'
 import { portOf } from './flag-values.ts'

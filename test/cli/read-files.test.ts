@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { objectsText, readManifests } from '../../src/cli/read-files.ts'
-import { MAX_INPUT_BYTES, placeText } from '../../src/manifests/manifest.ts'
+import { MAX_INPUT_BYTES, placeText } from '../../src/commands/files/manifest.ts'
 import { PATHS, plan, secret, TREE } from '../manifests/reader/samples.ts'
 import { folderWith } from './folder.ts'
 import { lineOf } from './line.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { rehearsalText } from '../../src/cli/rehearsal-text.ts'
 import { toJsonOutput } from '../../src/cli/rehearse.ts'
-import type { Rehearsal } from '../../src/rehearsal/rehearse.ts'
+import type { Rehearsal } from '../../src/commands/rehearsal/rehearse.ts'
 
 const at = (time: string): number => Date.parse(`2026-12-24T${time}:00Z`)
 const plan = 'system-upgrade/agent-plan'

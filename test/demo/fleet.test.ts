@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { fleetDemo } from '../../src/demo/fleet.ts'
+import { fleetDemo } from '../../src/commands/demo/fleet.ts'
 
 test('a good release passes through the rings in order, and a bad one stops in the first', async () => {
   const seen = new Set<string>()

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { countRequests, passed, summary } from '../../src/demo/summary.ts'
+import { countRequests, passed, summary } from '../../src/commands/demo/summary.ts'
 
 const kept = { what: 'promise 1 (Concurrency limit)', ok: true, seen: 'checked 8 times' }
 const broken = { what: 'etcd had quorum', ok: false, seen: 'lost once' }

@@ -2,14 +2,14 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import type { Outside } from '../../src/base/process.ts'
-import { answerChannel } from '../../src/fleet/protocol.ts'
+import { answerChannel } from '../../src/commands/fleet/protocol.ts'
 import { checkPromises } from '../../demo/promises.ts'
-import { HEARTBEAT_MS, SEED, TARGET } from '../../src/demo/scenario.ts'
-import { buildCluster, upgrade } from '../../src/demo/upgrade.ts'
+import { HEARTBEAT_MS, SEED, TARGET } from '../../src/commands/demo/scenario.ts'
+import { buildCluster, upgrade } from '../../src/commands/demo/upgrade.ts'
 import { createSandbox, type Sandbox } from '../../src/sandbox/cluster.ts'
 import { noOutsideAccess } from '../../src/base/no-outside-access.ts'
-import { openScreen } from '../../src/view/screen.ts'
-import { drawStatus } from '../../src/view/status-text.ts'
+import { openScreen } from '../../src/commands/view/screen.ts'
+import { drawStatus } from '../../src/commands/view/status-text.ts'
 import { terminalSvg } from './terminal-svg.ts'
 
 const PICTURE = new URL('../../docs/demo.svg', import.meta.url)
@@ -106,7 +106,7 @@ test('the demo draws every line of docs/demo.svg; `UPDATE_DOCS=1 npm test -- tes
     const moment = moments[Math.floor(moments.length / 2)]
     if (moment === undefined)
       throw new Error(
-        `the demo never shows ${telling.join(', ')} at once; choose another SEED in src/demo/scenario.ts`,
+        `the demo never shows ${telling.join(', ')} at once; choose another SEED in src/commands/demo/scenario.ts`,
       )
     writeFileSync(PICTURE, draw(moment))
   }

@@ -12,7 +12,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { toTagForm } from '../../src/api/version.ts'
-import { CONTROLLER_COMMAND, CONTROLLER_ENV } from '../../src/install/runtime.ts'
+import { CONTROLLER_COMMAND, CONTROLLER_ENV } from '../../src/commands/install/runtime.ts'
 import { buildRelease } from '../compatibility/build-release.ts'
 import { installFromGit, runIn } from '../install/install.ts'
 import { root } from '../kubernetes/root.ts'

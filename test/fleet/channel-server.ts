@@ -1,7 +1,7 @@
 /** A release channel server with fixed releases, which records its requests. */
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { answerChannel, type Channels, CHANNELS_PATH } from '../../src/fleet/protocol.ts'
+import { answerChannel, type Channels, CHANNELS_PATH } from '../../src/commands/fleet/protocol.ts'
 
 export interface ChannelRequest {
   readonly method: string

@@ -1,7 +1,7 @@
 /** What a ring's channel responds, given the Plans of its clusters. */
 import { describe, expect, test } from '@jest/globals'
 import { silentLog } from '../../src/base/log.ts'
-import { ringChannel } from '../../src/fleet/channel.ts'
+import { ringChannel } from '../../src/commands/fleet/channel.ts'
 import { virtualClock } from '../../src/sandbox/clock.ts'
 import { interpretAnswer, withdrawnBy } from '../../src/suc/channel.ts'
 import { fleetWith, type PlanFacts, planWith, type Served, v } from './kit.ts'

@@ -2,9 +2,9 @@
 import { expect, test } from '@jest/globals'
 import { TransportError } from '../../src/base/errors.ts'
 import type { Request } from '../../src/base/process.ts'
-import { pollClusters } from '../../src/fleet/identity.ts'
-import { type Member, readPlans } from '../../src/fleet/members.ts'
-import { ringOf } from '../../src/fleet/ring.ts'
+import { pollClusters } from '../../src/commands/fleet/identity.ts'
+import { type Member, readPlans } from '../../src/commands/fleet/members.ts'
+import { ringOf } from '../../src/commands/fleet/ring.ts'
 import { virtualClock } from '../../src/sandbox/clock.ts'
 import { fleetWith, inCluster, planWith, v } from './kit.ts'
 

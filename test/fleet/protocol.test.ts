@@ -1,6 +1,6 @@
 import { get, request } from 'node:http'
 import { describe, expect, test } from '@jest/globals'
-import { answerChannel } from '../../src/fleet/protocol.ts'
+import { answerChannel } from '../../src/commands/fleet/protocol.ts'
 import { startChannelServer } from './channel-server.ts'
 
 const channels = { stable: 'v1.33.5+rke2r1', empty: '' }

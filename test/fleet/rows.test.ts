@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
-import { STATES } from '../../src/fleet/states.ts'
-import { drawFleet, drawSummary } from '../../src/fleet/table.ts'
-import { columns } from '../../src/view/terminal-format.ts'
+import { STATES } from '../../src/commands/fleet/states.ts'
+import { drawFleet, drawSummary } from '../../src/commands/fleet/table.ts'
+import { columns } from '../../src/commands/view/terminal-format.ts'
 import { blockedBy, planWith, type Served, v } from './kit.ts'
 import { followed, IN_STATE } from './views.ts'
 

@@ -8,7 +8,7 @@ import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import { brotliDecompressSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import type { Manifest } from '../../src/install/manifest.ts'
+import type { Manifest } from '../../src/commands/install/manifest.ts'
 import { runIn } from './install.ts'
 
 export const { version: VERSION } = JSON.parse(readFileSync('package.json', 'utf8')) as {
@@ -116,7 +116,9 @@ export function testCommands(commands: () => string, programs: readonly string[]
 
   test('drover view serves its page', async () => {
     const { child, found } = await start('drover view', /http:\/\/127\.0\.0\.1:\d+\//)
-    expect(await (await fetch(found)).text()).toBe(readFileSync('src/view/page.html', 'utf8'))
+    expect(await (await fetch(found)).text()).toBe(
+      readFileSync('src/commands/view/page.html', 'utf8'),
+    )
     expect(await (await fetch(`${found}view.json`)).json()).toMatchObject({ cluster: 'sandbox' })
     expect(await interrupt(child)).toBe(0)
   })

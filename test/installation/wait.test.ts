@@ -1,8 +1,8 @@
 /** Why `drover install` says that no leader has come. */
 import { expect, test } from '@jest/globals'
-import { progressOf } from '../../src/install/progress.ts'
-import type { Replicas } from '../../src/install/replicas.ts'
-import { waitForLeader } from '../../src/install/wait.ts'
+import { progressOf } from '../../src/commands/install/progress.ts'
+import type { Replicas } from '../../src/commands/install/replicas.ts'
+import { waitForLeader } from '../../src/commands/install/wait.ts'
 import type { Client } from '../../src/kube/client/client.ts'
 import { createSandbox } from '../../src/sandbox/cluster.ts'
 import { settingsFor } from '../controller/harness.ts'

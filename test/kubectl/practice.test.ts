@@ -7,11 +7,16 @@ import { expect, test } from '@jest/globals'
 import type { Outside } from '../../src/base/process.ts'
 import { noOutsideAccess } from '../../src/base/no-outside-access.ts'
 import { seededRandom } from '../../src/base/random.ts'
-import { answerChannel } from '../../src/fleet/protocol.ts'
+import { answerChannel } from '../../src/commands/fleet/protocol.ts'
 import { exportKubeconfig } from '../../src/cli/sandbox.ts'
-import { instructions, NEXT_VERSION, PRACTICE_CLUSTER, practice } from '../../src/demo/practice.ts'
-import { HEARTBEAT_MS, SEED, TARGET } from '../../src/demo/scenario.ts'
-import { buildCluster, upgrade } from '../../src/demo/upgrade.ts'
+import {
+  instructions,
+  NEXT_VERSION,
+  PRACTICE_CLUSTER,
+  practice,
+} from '../../src/commands/demo/practice.ts'
+import { HEARTBEAT_MS, SEED, TARGET } from '../../src/commands/demo/scenario.ts'
+import { buildCluster, upgrade } from '../../src/commands/demo/upgrade.ts'
 import { createSandbox } from '../../src/sandbox/cluster.ts'
 import { createFaults } from '../../src/sandbox/faults.ts'
 import { openToUser } from '../../src/sandbox/interactive.ts'

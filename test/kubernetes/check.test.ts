@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
-import type { CheckResult } from '../../src/preflight/result.ts'
+import type { CheckResult } from '../../src/commands/check/result.ts'
 import { found } from '../preflight/kit.ts'
 import { snapshotDefinition } from '../../src/sandbox/etcd-snapshots.ts'
 import { followAudit } from './asked.ts'

@@ -6,7 +6,7 @@
 import { expect } from '@jest/globals'
 import type { PlanStatus } from '../../src/api/plan.ts'
 import { systemClock } from '../../src/base/clock.ts'
-import { POLL_MS } from '../../src/fleet/members.ts'
+import { POLL_MS } from '../../src/commands/fleet/members.ts'
 import { startChannel } from '../fleet/channel-process.ts'
 import { startChannelServer } from '../fleet/channel-server.ts'
 import { type Cluster, NAMESPACE, startCluster } from './cluster.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { parseManifests } from '../../src/manifests/parse-manifests.ts'
+import { parseManifests } from '../../src/commands/files/parse-manifests.ts'
 
 const PATCH = '- {op: replace, path: /spec/interval, value: 1h}\n'
 

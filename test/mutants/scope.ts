@@ -1,17 +1,17 @@
 /** Which code gets generated mutants, and which tests may catch them. */
 import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { root } from './bundle.ts'
 
 /** The mutants of `src/FOLDER` are tried on the tests in `test/FOLDER`. */
-export const FOLDERS: readonly string[] = ['rollout', 'payload', 'fleet']
+export const FOLDERS: readonly string[] = ['rollout', 'payload', 'commands/fleet']
 
 /**
  * Beginnings of paths. These need a browser, real processes or real time. A mutant of the Linux
  * adapters could also signal or delete the wrong thing on the machine that runs it.
  */
 const EXCLUDED_PATHS: readonly string[] = [
-  'src/fleet/page/',
+  'src/commands/fleet/page/',
   'src/payload/linux-',
   'test/fleet/commands.test.ts',
   'test/payload/air-gap.test.ts',
@@ -34,7 +34,7 @@ export const EXCLUDED_TESTS: ReadonlySet<string> = new Set([
 export const sourcesOf = (folder: string): readonly string[] => filesIn(`src/${folder}`, '.ts')
 
 export const testFilesOf = (folder: string): readonly string[] =>
-  filesIn(`test/${folder}`, '.test.ts')
+  filesIn(`test/${basename(folder)}`, '.test.ts')
 
 function filesIn(folder: string, ending: string): readonly string[] {
   return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })

@@ -7,27 +7,27 @@
 # gap         A test is missing. "No test" means none of the in-process tests of the mutant's own
 #             folder: scenarios and simulations were not tried.
 
-- file: src/fleet/channel.ts
+- file: src/commands/fleet/channel.ts
   name: "ringChannel: always true: name !== undefined"
   kind: equivalent
   reason: The pattern does not match the text "undefined".
 
-- file: src/fleet/members.ts
+- file: src/commands/fleet/members.ts
   name: "locatePlans: always true: !isForbidden(error)"
   kind: gap
   reason: No test is forbidden to list Plans in the likely namespace.
 
-- file: src/fleet/pages.ts
+- file: src/commands/fleet/pages.ts
   name: "fleetSite: never true: entry === undefined"
   kind: gap
   reason: No test opens a cluster's page.
 
-- file: src/fleet/pages.ts
+- file: src/commands/fleet/pages.ts
   name: "fleetSite: left out: followed.delete(name)"
   kind: gap
   reason: No test opens a cluster's page, so none lets it expire.
 
-- file: src/fleet/rows.ts
+- file: src/commands/fleet/rows.ts
   name: "versionsOf: always true: one"
   kind: gap
   reason: No test has a missing or empty version among those of a row.

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals'
 import { TransportError } from '../../src/base/errors.ts'
 import type { Client } from '../../src/kube/client/client.ts'
-import { ACTIONS, type ActionName, type Input } from '../../src/operations/actions.ts'
-import { applyChanges, type ChangeResult } from '../../src/operations/apply-changes.ts'
+import { ACTIONS, type ActionName, type Input } from '../../src/commands/operations/actions.ts'
+import { applyChanges, type ChangeResult } from '../../src/commands/operations/apply-changes.ts'
 
 const [PAUSED, HOLD, ABORT] = ['drover.io/paused', 'drover.io/hold', 'drover.io/abort']
 const command = 'drover --context prod -n other'

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { TransportError } from '../../src/base/errors.ts'
 import type { Client } from '../../src/kube/client/client.ts'
-import { openContainerLog } from '../../src/operations/container-log.ts'
+import { openContainerLog } from '../../src/commands/operations/container-log.ts'
 import { createSandbox } from '../../src/sandbox/cluster.ts'
 
 /** Reads once for each response, which is a list of chunks that may break or fall silent. */

@@ -3,7 +3,7 @@ import { expect } from '@jest/globals'
 import type { DroverError } from '../../src/base/errors.ts'
 import type { Request, Response } from '../../src/base/process.ts'
 import { createClient } from '../../src/kube/client/client.ts'
-import { type LogQuery, nodeLogs } from '../../src/operations/node-logs.ts'
+import { type LogQuery, nodeLogs } from '../../src/commands/operations/node-logs.ts'
 import { agents, HOUR, MINUTE, type Story, story } from '../controller/scenarios/story.ts'
 
 const ONE = { cluster: { servers: 1, agents: 1 } }

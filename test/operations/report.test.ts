@@ -1,9 +1,9 @@
 /** Reports and holds of rollouts that the controller has run. */
 import { expect } from '@jest/globals'
 import { createClient } from '../../src/kube/client/client.ts'
-import { readInventory } from '../../src/operations/holds.ts'
-import { reportOf } from '../../src/operations/report.ts'
-import { reportMarkdown } from '../../src/operations/report-markdown.ts'
+import { readInventory } from '../../src/commands/operations/holds.ts'
+import { reportOf } from '../../src/commands/operations/report.ts'
+import { reportMarkdown } from '../../src/commands/operations/report-markdown.ts'
 import { settingsFor } from '../controller/harness.ts'
 import {
   agents,

@@ -2,9 +2,9 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
-import { type PageServer, servePage } from '../../src/view/page-server.ts'
-import { drawStatus } from '../../src/view/status-text.ts'
-import type { Situation, Topic, View } from '../../src/view/view.ts'
+import { type PageServer, servePage } from '../../src/commands/view/page-server.ts'
+import { drawStatus } from '../../src/commands/view/status-text.ts'
+import type { Situation, Topic, View } from '../../src/commands/view/view.ts'
 import { example, states } from '../view/states.ts'
 import { type Chromium, startChromium, type Tab } from './chromium.ts'
 

@@ -1,7 +1,7 @@
 /** `drover check` on a simulated cluster, compared with what the controller then does. */
 import { expect } from '@jest/globals'
 import { planCRD } from '../../src/api/crd.ts'
-import { checkText } from '../../src/preflight/text.ts'
+import { checkText } from '../../src/commands/check/text.ts'
 import { agentPlan, NEW, serverPlan } from '../controller/harness.ts'
 import { story } from '../controller/scenarios/story.ts'
 import { check, found } from './kit.ts'

@@ -1,10 +1,10 @@
 /** The warnings that depend on the Plan's upgrade image. */
 import { expect, test } from '@jest/globals'
 import type { PlanSpec } from '../../src/api/plan.ts'
-import { checkSqliteBackup, hasDatastoreEndpoint } from '../../src/preflight/sqlite.ts'
-import { parseTarget } from '../../src/preflight/target.ts'
-import { plannedUpgrade, type Upgrade } from '../../src/preflight/upgrade.ts'
-import { checkVersionPath } from '../../src/preflight/versions.ts'
+import { checkSqliteBackup, hasDatastoreEndpoint } from '../../src/commands/check/sqlite.ts'
+import { parseTarget } from '../../src/commands/check/target.ts'
+import { plannedUpgrade, type Upgrade } from '../../src/commands/check/upgrade.ts'
+import { checkVersionPath } from '../../src/commands/check/versions.ts'
 import { aPlan, aPolicy, aServer, aWorld } from '../rollout/build.ts'
 
 const FROM = 'v1.33.4+k3s2'

@@ -3,9 +3,9 @@
  * decisions.
  */
 import { expect, test } from '@jest/globals'
-import { durationsFor } from '../../src/rehearsal/durations.ts'
-import { runDecisionSteps } from '../../src/rehearsal/decision-loop.ts'
-import type { Snapshot } from '../../src/rehearsal/snapshot.ts'
+import { durationsFor } from '../../src/commands/rehearsal/durations.ts'
+import { runDecisionSteps } from '../../src/commands/rehearsal/decision-loop.ts'
+import type { Snapshot } from '../../src/commands/rehearsal/snapshot.ts'
 import { aNode, aPlan, aPolicy, aServer, aWorld } from '../rollout/build.ts'
 
 const AGENTS = 45

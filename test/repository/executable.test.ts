@@ -11,7 +11,7 @@ test('only known source files depend on where the bundle is', () => {
     'base/executable.ts',
     'cli/shipped.ts',
     'cli/simulate.ts',
-    'fleet/pages.ts',
-    'view/page-server.ts',
+    'commands/fleet/pages.ts',
+    'commands/view/page-server.ts',
   ])
 })

@@ -23,9 +23,9 @@ const ROOMS: Readonly<Record<string, Room>> = {
   api: { rooms: ['base', 'kube/objects'], node: 'pure' },
   suc: { rooms: ['api', 'base', 'kube/objects'], node: 'pure' },
   rollout: { rooms: ['api', 'base', 'kube/objects', 'suc'], node: 'pure' },
-  manifests: { rooms: ['api', 'base', 'kube/objects'], node: 'pure' },
-  validation: {
-    rooms: ['api', 'base', 'kube/objects', 'manifests', 'rollout', 'suc'],
+  'commands/files': { rooms: ['api', 'base', 'kube/objects'], node: 'pure' },
+  'commands/validate': {
+    rooms: ['api', 'base', 'kube/objects', 'commands/files', 'rollout', 'suc'],
     node: 'pure',
   },
   observability: { rooms: ['base'], node: 'pure' },
@@ -33,58 +33,37 @@ const ROOMS: Readonly<Record<string, Room>> = {
     rooms: ['api', 'base', 'kube/client', 'kube/objects', 'observability', 'rollout', 'suc'],
     node: 'pure',
   },
-  view: {
+  'commands/view': {
     rooms: [
       'api',
       'base',
       'controller',
       'kube/client',
       'kube/objects',
-      'rehearsal',
+      'commands/rehearsal',
       'rollout',
       'suc',
     ],
     node: 'pure',
   },
-  rehearsal: {
+  'commands/rehearsal': {
     rooms: ['api', 'base', 'controller', 'kube/client', 'kube/objects', 'rollout', 'suc'],
     node: 'pure',
   },
-  preflight: {
-    rooms: ['api', 'base', 'controller', 'kube/client', 'kube/objects', 'rollout', 'suc', 'view'],
-    node: 'pure',
-  },
-  operations: {
-    rooms: ['api', 'base', 'controller', 'kube/client', 'kube/objects', 'rollout', 'suc', 'view'],
-    node: 'pure',
-  },
-  // Runs in a browser.
-  'fleet/page': { rooms: ['fleet'], node: 'pure', world: true },
-  fleet: {
-    rooms: ['api', 'base', 'controller', 'kube/client', 'rollout', 'suc', 'view'],
-    node: 'pure',
-  },
-  sandbox: { rooms: ['base', 'kube/objects'], node: 'pure' },
-  demo: {
-    rooms: ['api', 'base', 'controller', 'fleet', 'kube/client', 'rollout', 'sandbox', 'view'],
-    node: 'pure',
-  },
-  upgrade: {
+  'commands/check': {
     rooms: [
       'api',
       'base',
       'controller',
       'kube/client',
       'kube/objects',
-      'preflight',
-      'rehearsal',
       'rollout',
       'suc',
-      'view',
+      'commands/view',
     ],
     node: 'pure',
   },
-  install: {
+  'commands/operations': {
     rooms: [
       'api',
       'base',
@@ -92,8 +71,56 @@ const ROOMS: Readonly<Record<string, Room>> = {
       'kube/client',
       'kube/objects',
       'rollout',
-      'upgrade',
-      'view',
+      'suc',
+      'commands/view',
+    ],
+    node: 'pure',
+  },
+  // Runs in a browser.
+  'commands/fleet/page': { rooms: ['commands/fleet'], node: 'pure', world: true },
+  'commands/fleet': {
+    rooms: ['api', 'base', 'controller', 'kube/client', 'rollout', 'suc', 'commands/view'],
+    node: 'pure',
+  },
+  sandbox: { rooms: ['base', 'kube/objects'], node: 'pure' },
+  'commands/demo': {
+    rooms: [
+      'api',
+      'base',
+      'controller',
+      'commands/fleet',
+      'kube/client',
+      'rollout',
+      'sandbox',
+      'commands/view',
+    ],
+    node: 'pure',
+  },
+  'commands/upgrade': {
+    rooms: [
+      'api',
+      'base',
+      'controller',
+      'kube/client',
+      'kube/objects',
+      'commands/check',
+      'commands/rehearsal',
+      'rollout',
+      'suc',
+      'commands/view',
+    ],
+    node: 'pure',
+  },
+  'commands/install': {
+    rooms: [
+      'api',
+      'base',
+      'controller',
+      'kube/client',
+      'kube/objects',
+      'rollout',
+      'commands/upgrade',
+      'commands/view',
     ],
     node: 'pure',
   },
@@ -193,7 +220,7 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   // Writes the kubeconfig for the address on which it listens.
   'src/sandbox/listen.ts': ['node:fs/promises'],
   // Reads page.html, which it serves.
-  'src/view/page-server.ts': ['node:fs'],
+  'src/commands/view/page-server.ts': ['node:fs'],
   // The only files through which the payload accesses its machine.
   'src/payload/linux-detach.ts': ['node:child_process', 'node:events', 'node:fs'],
   'src/payload/linux-exec.ts': ['node:child_process'],

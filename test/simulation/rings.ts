@@ -8,10 +8,15 @@ import { TransportError } from '../../src/base/errors.ts'
 import { silentLog } from '../../src/base/log.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
-import { fleetOf, networkOf, type RingCluster, startCluster } from '../../src/demo/rings.ts'
-import { FROM, NAMESPACE } from '../../src/demo/scenario.ts'
-import { type RingChannel, ringChannel } from '../../src/fleet/channel.ts'
-import { answerChannel } from '../../src/fleet/protocol.ts'
+import {
+  fleetOf,
+  networkOf,
+  type RingCluster,
+  startCluster,
+} from '../../src/commands/demo/rings.ts'
+import { FROM, NAMESPACE } from '../../src/commands/demo/scenario.ts'
+import { type RingChannel, ringChannel } from '../../src/commands/fleet/channel.ts'
+import { answerChannel } from '../../src/commands/fleet/protocol.ts'
 import { createClient } from '../../src/kube/client/client.ts'
 import { virtualClock } from '../../src/sandbox/clock.ts'
 import { apply } from '../../src/sandbox/standard-cluster.ts'

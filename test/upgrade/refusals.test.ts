@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals'
 import { readUpgradeFlags } from '../../src/cli/upgrade-flags.ts'
 import type { MachineSpec } from '../../src/sandbox/machines/model.ts'
-import { ownerOf } from '../../src/upgrade/owner.ts'
+import { ownerOf } from '../../src/commands/upgrade/owner.ts'
 import { lineOf } from '../cli/line.ts'
 import { agentPlan, DEPLOYMENT, NEW, OLD, serverPlan } from '../controller/harness.ts'
 import { type Cluster, channels, createCluster, withMetadata } from './harness.ts'

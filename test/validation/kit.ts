@@ -1,6 +1,6 @@
 /** Builds Plans and policies, and validates them as a file. */
-import { parseManifests } from '../../src/manifests/parse-manifests.ts'
-import { validate } from '../../src/validation/validate.ts'
+import { parseManifests } from '../../src/commands/files/parse-manifests.ts'
+import { validate } from '../../src/commands/validate/validate.ts'
 
 const NOW = Date.parse('2026-11-20T12:00:00Z')
 export const VERSION = 'v1.33.4+rke2r1'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { type Code, SEVERITIES } from '../../src/validation/finding.ts'
+import { type Code, SEVERITIES } from '../../src/commands/validate/finding.ts'
 import { IMAGE, plan, policy, VERSION, validateObjects, validateText } from './kit.ts'
 
 const role = (name: string, operator: string, values?: string[]) => ({

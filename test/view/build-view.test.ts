@@ -1,7 +1,7 @@
 /** The view of hand-made Plans and Nodes. */
 import { describe, expect, test } from '@jest/globals'
 import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
-import { viewOf } from '../../src/view/build-view.ts'
+import { viewOf } from '../../src/commands/view/build-view.ts'
 import {
   aFailed,
   aNode,

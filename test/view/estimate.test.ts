@@ -1,8 +1,8 @@
 /** What the view makes of a rehearsal. */
 import { expect, test } from '@jest/globals'
-import type { Halt, RunResult } from '../../src/rehearsal/decision-loop.ts'
-import { scheduleOf } from '../../src/view/estimate.ts'
-import type { Notice } from '../../src/view/view.ts'
+import type { Halt, RunResult } from '../../src/commands/rehearsal/decision-loop.ts'
+import { scheduleOf } from '../../src/commands/view/estimate.ts'
+import type { Notice } from '../../src/commands/view/view.ts'
 
 const MINUTE = 60_000
 const from = Date.parse('2026-12-17T01:00:00Z')

@@ -4,7 +4,7 @@ import { planCRD } from '../../src/api/crd.ts'
 import { createClient } from '../../src/kube/client/client.ts'
 import { createSandbox } from '../../src/sandbox/cluster.ts'
 import { apply } from '../../src/sandbox/standard-cluster.ts'
-import { follow } from '../../src/view/follow.ts'
+import { follow } from '../../src/commands/view/follow.ts'
 import { settingsFor } from '../controller/harness.ts'
 
 const MINUTE = 60_000

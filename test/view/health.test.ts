@@ -6,8 +6,8 @@ import { expect, test } from '@jest/globals'
 import type { PolicyView } from '../../src/api/policy.ts'
 import type { Work } from '../../src/api/record.ts'
 import { formatTime } from '../../src/base/clock.ts'
-import { healthNotices } from '../../src/view/health.ts'
-import type { ObservedNode } from '../../src/view/observed.ts'
+import { healthNotices } from '../../src/commands/view/health.ts'
+import type { ObservedNode } from '../../src/commands/view/observed.ts'
 import {
   aNode,
   aPlan,

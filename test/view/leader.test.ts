@@ -4,8 +4,8 @@ import { formatMicroTime } from '../../src/base/clock.ts'
 import type { JsonObject } from '../../src/base/json.ts'
 import type { Client } from '../../src/kube/client/client.ts'
 import { createSandbox } from '../../src/sandbox/cluster.ts'
-import { createLeaderCheck } from '../../src/view/leader.ts'
-import type { Notice } from '../../src/view/view.ts'
+import { createLeaderCheck } from '../../src/commands/view/leader.ts'
+import type { Notice } from '../../src/commands/view/view.ts'
 import { settings } from '../rollout/build.ts'
 
 interface Cluster {

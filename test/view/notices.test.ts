@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { pluginPrefixes } from '../../src/api/advice.ts'
 import type { NodeStatus, PlanStatus } from '../../src/api/plan.ts'
-import { noticesOf } from '../../src/view/notices.ts'
+import { noticesOf } from '../../src/commands/view/notices.ts'
 import { aPlan } from '../rollout/build.ts'
 
 const since = '2026-03-02T11:00:00Z'

@@ -3,11 +3,11 @@ import { describe, expect, test } from '@jest/globals'
 import type { PlanStatus } from '../../src/api/plan.ts'
 import { BLOCKER_REASONS, type BlockerReason } from '../../src/api/reasons.ts'
 import type { NodeView, PlanView } from '../../src/rollout/reconcile/cluster-state.ts'
-import { type ViewInput, viewOf } from '../../src/view/build-view.ts'
-import { outcomeOf } from '../../src/view/outcome.ts'
-import { changes } from '../../src/view/status-changes.ts'
-import { drawStatus } from '../../src/view/status-text.ts'
-import type { Notice, View } from '../../src/view/view.ts'
+import { type ViewInput, viewOf } from '../../src/commands/view/build-view.ts'
+import { outcomeOf } from '../../src/commands/view/outcome.ts'
+import { changes } from '../../src/commands/view/status-changes.ts'
+import { drawStatus } from '../../src/commands/view/status-text.ts'
+import type { Notice, View } from '../../src/commands/view/view.ts'
 import {
   aFailed,
   aNode,

@@ -1,7 +1,7 @@
 import { request } from 'node:http'
 import { createHash } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import { type PageServer, servePage } from '../../src/view/page-server.ts'
+import { type PageServer, servePage } from '../../src/commands/view/page-server.ts'
 import { example } from './states.ts'
 
 let server: PageServer

@@ -8,10 +8,10 @@ import { explainNode } from '../../src/cli/explain.ts'
 import { decide } from '../../src/rollout/decide.ts'
 import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
 import { candidateOrder } from '../../src/suc/order.ts'
-import { changes } from '../../src/view/status-changes.ts'
-import { type ViewInput, viewOf } from '../../src/view/build-view.ts'
-import { drawStatus } from '../../src/view/status-text.ts'
-import type { View } from '../../src/view/view.ts'
+import { changes } from '../../src/commands/view/status-changes.ts'
+import { type ViewInput, viewOf } from '../../src/commands/view/build-view.ts'
+import { drawStatus } from '../../src/commands/view/status-text.ts'
+import type { View } from '../../src/commands/view/view.ts'
 import {
   aBlocked,
   aFailed,

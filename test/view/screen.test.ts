@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import { openScreen } from '../../src/view/screen.ts'
+import { openScreen } from '../../src/commands/view/screen.ts'
 import { example as blocked, states } from './states.ts'
 
 const { done } = states

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { changes } from '../../src/view/status-changes.ts'
-import type { NodeRow, View } from '../../src/view/view.ts'
+import { changes } from '../../src/commands/view/status-changes.ts'
+import type { NodeRow, View } from '../../src/commands/view/view.ts'
 import { example, states } from './states.ts'
 
 const since = (before: View | undefined, after: View) => changes(before, after, 'Europe/Berlin')

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { foldedAxis, type Interval } from '../../src/view/time-axis.ts'
+import { foldedAxis, type Interval } from '../../src/commands/view/time-axis.ts'
 
 /** The columns of a gap, and of the upgrade of 22 seconds that follows it. */
 function widthsAround(gapMs: number): number[] {

@@ -1,7 +1,7 @@
 /** What the view says while the API server does not respond. */
 import { expect, test } from '@jest/globals'
-import { viewOf } from '../../src/view/build-view.ts'
-import { unreachableNotice } from '../../src/view/unreachable.ts'
+import { viewOf } from '../../src/commands/view/build-view.ts'
+import { unreachableNotice } from '../../src/commands/view/unreachable.ts'
 import { aPlan, aRecord, aServer, aWork, NOW, settings } from '../rollout/build.ts'
 
 const work = aWork(aPlan('p'), { startedAt: '2026-03-02T11:50:00Z', jobUID: 'job' })

@@ -1,5 +1,5 @@
 /** Commands that stop and continue rollouts. */
-import type { ActionName } from '../../operations/actions.ts'
+import type { ActionName } from '../../commands/operations/actions.ts'
 import { type CommandModule, type Commands, flag } from './command.ts'
 import { COMMON_FLAGS, FLEET_FLAGS, RELEASE_ALL_FLAGS } from './shared-flags.ts'
 

@@ -3,9 +3,13 @@ import pLimit from 'p-limit'
 import { codeOf, messageOf } from '../../base/errors.ts'
 import { plural } from '../../base/text.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { applyChanges, type ChangeResult, warningsOf } from '../../operations/apply-changes.ts'
-import type { Targets } from '../../operations/subjects.ts'
-import { writeLines } from '../../view/write-lines.ts'
+import {
+  applyChanges,
+  type ChangeResult,
+  warningsOf,
+} from '../../commands/operations/apply-changes.ts'
+import type { Targets } from '../../commands/operations/subjects.ts'
+import { writeLines } from '../../commands/view/write-lines.ts'
 import { type CommandLine, UsageError } from '../command-line.ts'
 import { confirm } from '../confirm.ts'
 import type { Session } from '../connect.ts'

@@ -1,7 +1,7 @@
 /** Runs a command's work once in each cluster of a fleet. */
 import pLimit from 'p-limit'
-import { pollClusters } from '../../fleet/identity.ts'
-import { type Member, poll, readPlans, type Reading } from '../../fleet/members.ts'
+import { pollClusters } from '../../commands/fleet/identity.ts'
+import { type Member, poll, readPlans, type Reading } from '../../commands/fleet/members.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import type { Session } from '../connect.ts'
 import type { OpenFleet } from './open-fleet.ts'

@@ -2,7 +2,7 @@
 import pLimit from 'p-limit'
 import { systemClock } from '../../base/clock.ts'
 import type { Settings } from '../../base/settings.ts'
-import type { Fleet, Member } from '../../fleet/members.ts'
+import type { Fleet, Member } from '../../commands/fleet/members.ts'
 import { isFolder } from '../../kube/client/kubeconfig-folder.ts'
 import { type CommandLine, UsageError } from '../command-line.ts'
 import { isPlugin, prefixesOf } from '../command-prefix.ts'

@@ -3,7 +3,7 @@ import { expect } from '@jest/globals'
 import type { NotifyMessage } from '../../../src/api/notify.ts'
 import type { PlanStatus } from '../../../src/api/plan.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
-import { headlineOf } from '../../../src/view/headline.ts'
+import { headlineOf } from '../../../src/commands/view/headline.ts'
 import { conditionOf, ENV, statusView } from './rancher-kit.ts'
 import {
   labelByRancher,

@@ -6,7 +6,10 @@ import { TransportError } from '../../../src/base/errors.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
-import { type TestOptions, testNotification } from '../../../src/operations/test-notification.ts'
+import {
+  type TestOptions,
+  testNotification,
+} from '../../../src/commands/operations/test-notification.ts'
 import { MINUTE, SECOND, story, type Story } from './story.ts'
 
 const namespace = 'system-upgrade'

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { MAX_DEPTH, MAX_VALUES } from '../../../src/manifests/manifest.ts'
-import { MAX_PROBLEMS, parseManifests } from '../../../src/manifests/parse-manifests.ts'
+import { MAX_DEPTH, MAX_VALUES } from '../../../src/commands/files/manifest.ts'
+import { MAX_PROBLEMS, parseManifests } from '../../../src/commands/files/parse-manifests.ts'
 import { ACCEPTED, INVALID, list, plan, planObject, policy, secret, UNREADABLE } from './samples.ts'
 
 function read(...contents: readonly (string | Buffer)[]) {

@@ -1,0 +1,92 @@
+/** Turns what keeps a pod from being evicted into a finding. */
+import type { Rollout } from '../../rollout/reconcile/rollout.ts'
+import {
+  budgetName,
+  isRunByOperator,
+  type Obstacle,
+  type ObstacleCause,
+} from '../../rollout/stages/drain/obstacles.ts'
+import { drainLimitMs } from '../../rollout/stages/drain/time-limit.ts'
+import type { Problem, Severity } from './result.ts'
+import type { Upgrade } from './upgrade.ts'
+
+/** `info` if the Plan does not drain, `warning` if it continues after a timeout. */
+export function worstDrainSeverity(rollout: Rollout, { reconcile }: Upgrade): Severity {
+  if (rollout.plan.spec.drain === undefined) return 'info'
+  const hasLimit = drainLimitMs(rollout, reconcile.cluster.settings.job) !== undefined
+  return rollout.rules.drain.onTimeout === 'Proceed' && hasLimit ? 'warning' : 'error'
+}
+
+type Kind = Pick<Problem, 'code' | 'severity' | 'fix'>
+
+const KINDS: Readonly<Record<ObstacleCause, Kind>> = {
+  Exhausted: {
+    code: 'BudgetExhausted',
+    severity: 'warning',
+    fix: "Repair the budget's unhealthy pods. The drain waits for them.",
+  },
+  // An operator would undo an edit, and may have a reason: Rook blocks evictions while Ceph heals.
+  Managed: {
+    code: 'BudgetOfOperator',
+    severity: 'warning',
+    fix: 'Make sure that the owner is healthy and has a replica on another node. The drain waits for it.',
+  },
+  NeverAllows: {
+    code: 'BudgetNeverAllows',
+    severity: 'error',
+    fix: 'Add a replica, or relax minAvailable or maxUnavailable. If an operator frees the pod in a drain, select the pod in drain.freedByOperator of a RolloutPolicy.',
+  },
+  Overlap: {
+    code: 'BudgetsOverlap',
+    severity: 'error',
+    fix: 'Change the selectors so that each pod has only one budget.',
+  },
+  SyncFailed: {
+    code: 'BudgetSyncFailed',
+    severity: 'error',
+    fix: "Use a number in minAvailable. Percentages and maxUnavailable work only if the pods' controller has a scale subresource.",
+  },
+}
+
+/** The usual state of a pod that its operator moves after the cordon. */
+const FREED: Kind = {
+  code: 'BudgetOfOperator',
+  severity: 'info',
+  fix: 'None needed if its volumes or its database have a healthy replica on another node, or its virtual machine can migrate. That is not checked.',
+}
+
+const NO_REPLICA: Kind = {
+  code: 'BudgetNeverAllows',
+  severity: 'error',
+  fix: 'Add a replica on another node. The operator frees its primary only by promoting one.',
+}
+
+const ORDER: readonly Severity[] = ['info', 'warning', 'error']
+
+/** @param lacksReplica the pod is an instance of a database that has no other */
+export function budgetProblem(
+  obstacle: Obstacle,
+  lacksReplica: boolean,
+  rollout: Rollout,
+  upgrade: Upgrade,
+): Problem[] {
+  const [budget] = obstacle.budgets
+  const { code, severity, fix } = kindOf(obstacle, lacksReplica, rollout)
+  const worst = worstDrainSeverity(rollout, upgrade)
+  if (budget === undefined || (severity === 'info' && worst === 'info')) return []
+  return [
+    {
+      code,
+      severity: ORDER.indexOf(severity) > ORDER.indexOf(worst) ? worst : severity,
+      object: `PodDisruptionBudget/${budgetName(budget)}`,
+      message: obstacle.message,
+      fix: worst === 'info' ? `None needed while the Plans do not drain. Otherwise: ${fix}` : fix,
+    },
+  ]
+}
+
+function kindOf({ cause, pod }: Obstacle, lacksReplica: boolean, { rules }: Rollout): Kind {
+  if (cause !== 'Managed') return KINDS[cause]
+  if (lacksReplica) return NO_REPLICA
+  return isRunByOperator(pod, rules.drain.freedByOperator) ? FREED : KINDS.Managed
+}

@@ -1,0 +1,214 @@
+/** Checks whether a cluster is ready for an upgrade. It sends only GET requests. */
+import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import { decodePolicy } from '../../api/decode-policy.ts'
+import { policiesPath, plansPath } from '../../api/names.ts'
+import { DroverError } from '../../base/errors.ts'
+import type { JsonObject } from '../../base/json.ts'
+import type { Process } from '../../base/process.ts'
+import type { Settings } from '../../base/settings.ts'
+import { createLeaderCache } from '../../controller/gather/leader-cache.ts'
+import { requireSupportedKubernetes } from '../../controller/setup/kubernetes-version.ts'
+import { readLeaderMode, withLeaderMode } from '../../controller/setup/published-settings.ts'
+import { STATIC_PODS, staticPodView } from '../../controller/watch/static-pods.ts'
+import { nodeView, planView } from '../../controller/watch/views.ts'
+import { isForbidden } from '../../kube/client/api-error.ts'
+import { type Client, createClient } from '../../kube/client/client.ts'
+import { listReduced } from '../../kube/client/list-reduced.ts'
+import { amountsOf, type Resources } from '../../kube/objects/placement.ts'
+import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
+import { checkCharts } from './add-ons.ts'
+import { checkDrains } from './drains.ts'
+import { checkEtcd, checkSnapshot } from './etcd.ts'
+import { checkHealth } from './health.ts'
+import { checkHelmReleases } from './helm-releases.ts'
+import { checkNodes, pressuresOf } from './nodes.ts'
+import { checkPlans } from './plans.ts'
+import { attempt, failureOf, listNodes, valuesOf } from './read.ts'
+import { checkRemovedApis } from './removed-apis.ts'
+import type { CheckName, CheckResult, Finding, Outcome, Problem, Severity } from './result.ts'
+import { checkCgroups, checkRisks } from './risks.ts'
+import { checkRollback } from './rollback.ts'
+import { checkSqliteBackup, hasDatastoreEndpoint } from './sqlite.ts'
+import { type CheckOptions, plannedUpgrade, type Upgrade, versionsOf } from './upgrade.ts'
+import { checkSkew, checkVersionPath } from './versions.ts'
+
+/** `/version` needs no etcd, so a healthy API server answers at once. */
+const CONTACT_TIMEOUT_MS = 10_000
+
+/**
+ * A read that fails ends only the checks that need it.
+ * @throws when the API server is unreachable or rejects the credentials, or the signal's reason
+ */
+export async function checkCluster(
+  process: Process,
+  settings: Settings,
+  options: CheckOptions,
+  signal: AbortSignal,
+): Promise<CheckResult> {
+  const client = createClient(process, { signal })
+  const unsupported = await contact(client, signal)
+  const independent = Promise.all([
+    checkCharts(client, process.clock.wall()),
+    checkRemovedApis(client, options.to),
+    checkHelmReleases(client, options.to),
+  ])
+  const { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, mode, unread } =
+    await readState(process, client, settings)
+  const upgrade = nodes.ok && nodes.value.length > 0 ? plannedUpgrade(cluster, options) : undefined
+  const withNodes = async (check: (of: Upgrade) => Outcome | Promise<Outcome>): Promise<Outcome> =>
+    upgrade === undefined
+      ? { notChecked: failureOf(nodes) ?? 'the cluster has no nodes' }
+      : check(upgrade)
+  const [version, snapshot, drain, workloads, [charts, apis, helm]] = await Promise.all([
+    withNodes((of) => checkVersionPath(of, cluster.plans)),
+    withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
+    withNodes((of) => checkDrains(client, of, allocatable)),
+    checkHealth(client, cluster),
+    independent,
+  ])
+  signal.throwIfAborted()
+  const rollback = upgrade && checkRollback(upgrade, failureOf(mode))
+  const {
+    findings: found,
+    passed,
+    notChecked,
+  } = collect({
+    version: { ...version, problems: [...unsupported, ...(version.problems ?? [])] },
+    skew: await withNodes(checkSkew),
+    etcd: await withNodes((of) => checkEtcd(of, staticPods)),
+    snapshot,
+    rollback: rollback ?? {},
+    nodes: await withNodes((of) => checkNodes(of, pressures)),
+    cgroups: upgrade === undefined ? {} : checkCgroups(upgrade),
+    risks: await withNodes((of) => checkRisks(of, charts.names)),
+    drain,
+    charts,
+    helm,
+    workloads,
+    apis,
+    plans: await withNodes((of) => ({ ...checkPlans(cluster.plans, of), notChecked: unread })),
+  })
+  const findings = options.isRollback === true ? forRollback(found) : found
+  const [distribution, another] = new Set(versionsOf(cluster.nodes).map((one) => one.distribution))
+  const hasErrors = findings.some(({ severity }) => severity === 'error')
+  return {
+    verdict: hasErrors ? 'NotReady' : upgrade === undefined ? 'Unknown' : 'Ready',
+    ...(options.to === undefined ? {} : { target: options.to.text }),
+    ...(distribution === undefined || another !== undefined ? {} : { distribution }),
+    findings,
+    passed,
+    notChecked,
+    rollback: rollback?.statements ?? [],
+  }
+}
+
+/** The first request, which ends the check if the API server cannot be used at all. */
+async function contact(client: Client, signal: AbortSignal): Promise<readonly Problem[]> {
+  const impatient: Client = {
+    ...client,
+    get: (path) => client.get(path, { timeoutMs: CONTACT_TIMEOUT_MS, retries: 1 }),
+  }
+  try {
+    await requireSupportedKubernetes(impatient, signal)
+  } catch (error) {
+    if (error instanceof DroverError && error.code === 'UnsupportedKubernetes') {
+      const fix = 'Upgrade without Drover until the cluster runs a supported version.'
+      return [{ code: 'UnsupportedKubernetes', severity: 'error', message: error.message, fix }]
+    }
+    if (!isForbidden(error)) throw error
+  }
+  return []
+}
+
+/** Reads what the guards need. Without their CRDs, there are no Plans and no policies. */
+async function readState({ clock }: Process, client: Client, settings: Settings) {
+  const pressures = new Map<string, readonly string[]>()
+  const allocatable = new Map<string, Resources>()
+  const withEndpoint = new Set<string>()
+  const reduceNode = (raw: JsonObject) => {
+    const view = nodeView(raw)
+    if (view === undefined) return undefined
+    pressures.set(view.name, pressuresOf(raw))
+    const resources = (raw as Node).status?.allocatable
+    if (resources !== undefined) allocatable.set(view.name, amountsOf(resources))
+    if (hasDatastoreEndpoint(raw)) withEndpoint.add(view.name)
+    return view
+  }
+  const [nodes, staticPods, plans, policies, mode] = await Promise.all([
+    attempt('nodes', listNodes(client, reduceNode)),
+    attempt(
+      'the pods of the control plane',
+      listReduced(client, STATIC_PODS.path, staticPodView, { query: STATIC_PODS.queryAll }),
+    ),
+    attempt('Plans', listReduced(client, plansPath(settings.namespace), planView)),
+    attempt('RolloutPolicies', listReduced(client, policiesPath(settings.namespace), decodePolicy)),
+    attempt("the controller's Lease", readLeaderMode(client, settings)),
+  ])
+  const memory = createLeaderCache()
+  const cluster: ClusterState = {
+    settings: withLeaderMode(settings, mode.ok ? mode.value : undefined),
+    now: { wall: clock.wall(), mono: clock.mono() },
+    plans: valuesOf(plans),
+    policies: valuesOf(policies),
+    nodes: valuesOf(nodes),
+    jobs: [],
+    pods: [],
+    staticPods: valuesOf(staticPods),
+    namespaceHold: undefined,
+    observed: { ...memory, heartbeats: new Map() },
+    answers: memory.answers,
+    timers: memory.since,
+    confirmed: memory.confirmed,
+  }
+  const unread = failureOf(...[plans, policies].filter((read) => !read.ok && !read.absent))
+  return { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, mode, unread }
+}
+
+const RANK: Readonly<Record<Severity, number>> = { error: 0, warning: 1, info: 2 }
+
+/** The bad release often causes these, and the controller waits for them by itself. */
+const AWAITED: ReadonlySet<Finding['code']> = new Set([
+  'NodeNotReady',
+  'NodePressure',
+  'EtcdQuorum',
+  'ControlPlaneAway',
+])
+
+/** The advice for these is to repair first what the rollback is meant to repair. */
+const EXPECTED: ReadonlySet<Finding['code']> = new Set([
+  'ChartFailed',
+  'ChartNotInstalled',
+  'ClusterDegraded',
+  'UpgradeInProgress',
+  'NodeFailed',
+])
+
+const forRollback = (findings: readonly Finding[]): readonly Finding[] =>
+  findings
+    .filter(({ code }) => !EXPECTED.has(code))
+    .map(
+      (finding): Finding =>
+        AWAITED.has(finding.code) ? { ...finding, severity: 'warning' } : finding,
+    )
+    .toSorted((a, b) => RANK[a.severity] - RANK[b.severity])
+
+function collect(
+  outcomes: Readonly<Record<CheckName, Outcome>>,
+): Pick<CheckResult, 'findings' | 'passed' | 'notChecked'> {
+  const all = Object.entries(outcomes) as [CheckName, Outcome][]
+  return {
+    findings: all
+      .flatMap(([check, { problems = [] }]) => problems.map((problem) => ({ check, ...problem })))
+      .toSorted((a, b) => RANK[a.severity] - RANK[b.severity]),
+    passed: all.flatMap(([check, { problems = [], passed, notChecked }]) =>
+      passed === undefined ||
+      notChecked !== undefined ||
+      problems.some(({ severity }) => severity !== 'info')
+        ? []
+        : [{ check, message: passed }],
+    ),
+    notChecked: all.flatMap(([check, { notChecked }]) =>
+      notChecked === undefined ? [] : [{ check, message: notChecked }],
+    ),
+  }
+}

@@ -1,0 +1,239 @@
+/** Finds what would block a drain, and what a drain would destroy. Pods are read page by page. */
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
+import { minorsBetween, parseCore } from '../../api/version.ts'
+import { getOrSet, groupedBy } from '../../base/cached.ts'
+import { plural } from '../../base/text.ts'
+import { drainPod } from '../../controller/gather/drain-pod.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { listReduced } from '../../kube/client/list-reduced.ts'
+import { databaseOf } from '../../kube/objects/cloudnative-pg.ts'
+import type { Resources } from '../../kube/objects/placement.ts'
+import { budgetsFor, podReady } from '../../kube/objects/pod-disruption-budget.ts'
+import type { DrainPod } from '../../rollout/reconcile/questions.ts'
+import type { Rollout } from '../../rollout/reconcile/rollout.ts'
+import {
+  controllerOf,
+  daemonSetOf,
+  filterPods,
+  hasLocalStorage,
+  podName,
+} from '../../rollout/stages/drain/filters.ts'
+import {
+  findEvictionObstacles,
+  managerOf,
+  isRunByOperator,
+} from '../../rollout/stages/drain/obstacles.ts'
+import { applyRules } from '../../rollout/stages/drain/rules.ts'
+import { skipsDrain } from '../../rollout/stages/drain/skip.ts'
+import { budgetProblem } from './budgets.ts'
+import { checkOutages } from './outages.ts'
+import { countPod, emptyCensus, type MovingPod, type PodCensus } from './pod-census.ts'
+import { attempt, failureOf, type Read, valuesOf } from './read.ts'
+import type { Outcome, Problem } from './result.ts'
+import { DEFAULT_DRAIN, type Upgrade } from './upgrade.ts'
+
+/** A page of larger pods is read in smaller parts. */
+const MAX_PAGE_BYTES = 16_000_000
+
+interface Scan {
+  /** By the name of each node whose pods are checked. */
+  readonly rollouts: ReadonlyMap<string, Rollout>
+  /** By namespace. */
+  readonly budgets: ReadonlyMap<string, readonly PodDisruptionBudget[]>
+  /** The DaemonSets that have been looked up, by path. */
+  readonly daemonSets: Map<string, Read<unknown>>
+  readonly upgrade: Upgrade
+}
+
+/** @param allocatable by the name of the node */
+export async function checkDrains(
+  client: Client,
+  upgrade: Upgrade,
+  allocatable: ReadonlyMap<string, Resources>,
+): Promise<Outcome> {
+  const { pending, reconcile, rolloutOf } = upgrade
+  if (pending.size === 0) return { passed: 'no node needs to be drained' }
+  const rollouts = new Map(
+    [...pending].flatMap((node) =>
+      skipsDrain(rolloutOf(node), node, reconcile) ? [] : [[node.name, rolloutOf(node)] as const],
+    ),
+  )
+  if (rollouts.size === 0)
+    return { passed: 'the drain is skipped, because no other node can run the pods' }
+  const budgets = await attempt(
+    'PodDisruptionBudgets',
+    listReduced(client, '/apis/policy/v1/poddisruptionbudgets', shortBudget),
+  )
+  const byNamespace = groupedBy(valuesOf(budgets), ({ metadata }) => metadata?.namespace ?? '')
+  const daemonSets = new Map<string, Read<unknown>>()
+  const scan = { rollouts, budgets: byNamespace, daemonSets, upgrade }
+  const pods = await attempt('pods', scanPods(client, scan))
+  const { problems = [], census = emptyCensus() } = pods.ok ? pods.value : {}
+  const outages = await checkOutages(client, upgrade, census, allocatable)
+  const unread = [...daemonSets.values()].filter((read) => !read.ok && !read.absent)
+  const drains = [...rollouts.values()].some(({ plan }) => plan.spec.drain !== undefined)
+  return {
+    problems: [...problems, ...distinct(outages.problems ?? []), ...undrainedMinor(upgrade)],
+    passed: drains
+      ? `no pod or PodDisruptionBudget blocks the drain of ${plural(rollouts.size, 'node')}`
+      : 'the Plans do not drain nodes',
+    notChecked: failureOf(budgets, pods, ...unread.slice(0, 1)) ?? outages.notChecked,
+  }
+}
+
+const shortBudget = ({ metadata, ...rest }: PodDisruptionBudget): PodDisruptionBudget => {
+  const { name = '', namespace = '', generation = 0, ownerReferences = [] } = metadata ?? {}
+  return { ...rest, metadata: { name, namespace, generation, ownerReferences } }
+}
+
+/** https://kubernetes.io/releases/version-skew-policy/#kubelet-1 */
+function undrainedMinor({ to, pending, rolloutOf }: Upgrade): readonly Problem[] {
+  const nodes = [...pending].filter((node) => {
+    const from = parseCore(node.kubeletVersion)
+    return to && from && minorsBetween(from, to) > 0 && !rolloutOf(node).plan.spec.drain
+  })
+  if (nodes.length === 0) return []
+  return [
+    {
+      code: 'MinorWithoutDrain',
+      severity: 'warning',
+      message: `${plural(nodes.length, 'node')} would get a new minor version without a drain`,
+      fix: 'Set spec.drain in the Plans. Kubernetes requires a drain before a minor upgrade of the kubelet.',
+    },
+  ]
+}
+
+const keyOf = ({ code, severity, object }: Problem): string => `${code} ${severity} ${object}`
+
+/** The first of each kind about an object. */
+const distinct = (problems: readonly Problem[]): Problem[] =>
+  [...groupedBy(problems, keyOf).values()].flatMap(([first]) => first ?? [])
+
+interface Scanned {
+  /** Each once, however many pods have it. */
+  readonly problems: readonly Problem[]
+  readonly census: PodCensus
+}
+
+async function scanPods(client: Client, scan: Scan): Promise<Scanned> {
+  const { rollouts, daemonSets } = scan
+  const problems = new Map<string, Problem>()
+  const add = (found: readonly Problem[]): void => {
+    for (const problem of found) getOrSet(problems, keyOf(problem), () => problem)
+  }
+  let census = emptyCensus()
+  // Instances of databases are evaluated at the end, when it is known where the Ready ones are.
+  const readyOn = new Map<string, string[]>()
+  const instances = new Set<{ pod: DrainPod; node: string; database: string; rollout: Rollout }>()
+  const isDeleted = async (namespace: string | undefined, name: string): Promise<boolean> => {
+    const path = `/apis/apps/v1/namespaces/${namespace}/daemonsets/${encodeURIComponent(name)}`
+    const read = daemonSets.get(path) ?? (await attempt('DaemonSets', client.get(path)))
+    daemonSets.set(path, read)
+    return !read.ok && read.absent
+  }
+  const pages = client.pages<Pod>('/api/v1/pods', { maxBytes: MAX_PAGE_BYTES })
+  for await (const { items, first } of pages) {
+    if (first) {
+      for (const found of [problems, readyOn, instances]) found.clear()
+      census = emptyCensus()
+    }
+    for (const raw of items) {
+      const [database, node] = [databaseOf(raw), raw.spec?.nodeName ?? '']
+      if (database !== undefined && podReady(raw)) getOrSet(readyOn, database, () => []).push(node)
+      const rollout = rollouts.get(node)
+      if (rollout === undefined || database !== undefined) {
+        countPod(census, raw, undefined)
+        if (rollout && database) instances.add({ pod: drainPod(raw), node, database, rollout })
+        continue
+      }
+      const pod = drainPod(raw)
+      const { drain = DEFAULT_DRAIN } = rollout.plan.spec
+      const daemonSet = daemonSetOf(pod)
+      // With `force`, the pod of a deleted DaemonSet blocks nothing.
+      const isOrphan =
+        daemonSet !== undefined &&
+        drain.force !== true &&
+        (await isDeleted(pod.metadata?.namespace, daemonSet))
+      const fate = fateOf(pod, { isOrphan, lacksReplica: false }, rollout, scan)
+      add(fate.problems)
+      countPod(census, raw, fate.eviction)
+    }
+  }
+  for (const { pod, node, database, rollout } of instances) {
+    const lacksReplica = (readyOn.get(database) ?? []).every((other) => other === node)
+    add(fateOf(pod, { isOrphan: false, lacksReplica }, rollout, scan).problems)
+  }
+  return { problems: [...problems.values()], census }
+}
+
+interface Fate {
+  readonly problems: readonly Problem[]
+  /** Set if the pod has to find another node by itself. */
+  readonly eviction?: Pick<MovingPod, 'budget'>
+}
+
+function fateOf(
+  pod: DrainPod,
+  { isOrphan, lacksReplica }: { readonly isOrphan: boolean; readonly lacksReplica: boolean },
+  rollout: Rollout,
+  { budgets, upgrade }: Scan,
+): Fate {
+  const { drain } = rollout.plan.spec
+  const { rules, freedByOperator: freed } = rollout.rules.drain
+  const found = filterPods({
+    pods: [pod],
+    drain: drain ?? DEFAULT_DRAIN,
+    daemonSetExists: () => !isOrphan,
+    terminatingMs: () => 0,
+  })
+  const impossible = (problem: Pick<Problem, 'object' | 'message' | 'fix'>): Fate => ({
+    problems: [{ code: 'DrainImpossible', severity: 'error', ...problem }],
+  })
+  if (!found.ok)
+    return impossible({ message: found.error, fix: 'Correct drain.podSelector in the Plan.' })
+  const [verdict] = applyRules(found.verdicts, rules, undefined)
+  if (verdict?.action === 'refuse')
+    return impossible({
+      object: `Pod/${podName(pod)}`,
+      message: `pod ${podName(pod)}: ${verdict.reason}`,
+      fix: "Delete the pod, or change the Plan's drain options.",
+    })
+  if (verdict?.action !== 'evict') return { problems: [] }
+  const inNamespace = budgets.get(pod.metadata?.namespace ?? '') ?? []
+  const inForce = drain?.disableEviction === true ? [] : budgetsFor(pod, inNamespace)
+  const blocked = findEvictionObstacles([pod], inForce, freed).flatMap((obstacle) =>
+    budgetProblem(obstacle, lacksReplica, rollout, upgrade),
+  )
+  if (drain === undefined) return { problems: blocked }
+  const problems = [...blocked, ...(verdict.warning === undefined ? [] : losses(pod))]
+  const [budget] = inForce
+  const isManaged =
+    budget === undefined ? isRunByOperator(pod, freed) : !!managerOf(budget, pod, freed)
+  return isManaged ? { problems } : { problems, eviction: { budget } }
+}
+
+function losses(pod: DrainPod): readonly Problem[] {
+  const owner = controllerOf(pod)
+  if (owner === undefined)
+    return [
+      {
+        code: 'PodWithoutController',
+        severity: 'warning',
+        object: `Pod/${podName(pod)}`,
+        message: `pod ${podName(pod)} has no controller, so the drain deletes it permanently`,
+        fix: 'Run the pod under a Deployment or another controller, or recreate it after the upgrade.',
+      },
+    ]
+  if (!hasLocalStorage(pod)) return []
+  const name = `${pod.metadata?.namespace}/${owner.name}`
+  return [
+    {
+      code: 'EmptyDirData',
+      severity: 'info',
+      object: `${owner.kind}/${name}`,
+      message: `the pods of ${owner.kind} ${name} lose their emptyDir data in the drain`,
+      fix: 'None needed for caches and temporary files. Move other data to a persistent volume.',
+    },
+  ]
+}

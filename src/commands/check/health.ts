@@ -1,0 +1,73 @@
+/** Checks the workloads and static pods that count for the cluster's health. */
+import { plural } from '../../base/text.ts'
+import {
+  ADD_ON_NAMESPACE,
+  listWorkloads,
+  WORKLOAD_KINDS,
+  workloadFault,
+} from '../../controller/gather/workloads.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { isInScope } from '../../rollout/health/add-on-faults.ts'
+import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
+import { componentDown } from '../../rollout/reconcile/control-plane.ts'
+import { createReconcile } from '../../rollout/reconcile/reconcile.ts'
+import { staticPodsDown } from '../../rollout/health/static-pods-down.ts'
+import { attempt, failureOf } from './read.ts'
+import type { Outcome, Problem } from './result.ts'
+
+export async function checkHealth(client: Client, cluster: ClusterState): Promise<Outcome> {
+  const added = (cluster.policies ?? []).flatMap((view) =>
+    view.ok ? view.policy.spec.health.namespaces : [],
+  )
+  const reads = await Promise.all(
+    WORKLOAD_KINDS.map((kind) =>
+      attempt(`${kind}s in ${ADD_ON_NAMESPACE}`, listWorkloads(client, kind, added)),
+    ),
+  )
+  const lists = reads.flatMap((read) => (read.ok ? read.value : []))
+  const workloads = lists
+    .flatMap((list) => list.workloads)
+    .filter((workload) => isInScope(workload, added))
+  const unavailable = workloads.flatMap(workloadFault).map(
+    ({ kind, namespace = ADD_ON_NAMESPACE, name, message }): Problem => ({
+      code: 'WorkloadUnavailable',
+      severity: 'warning',
+      object: `${kind}/${namespace}/${name}`,
+      message,
+      fix: 'Repair the workload first. The upgrade may restart its remaining pods.',
+    }),
+  )
+  const [gap] = lists.flatMap((list) => list.unread ?? [])
+  return {
+    problems: [...degradation(cluster), ...staticPodProblems(cluster), ...unavailable],
+    passed: `${plural(workloads.length, 'system workload')}, none with unavailable pods`,
+    notChecked:
+      failureOf(...reads) ??
+      (gap && `cannot read workloads outside ${gap.except.join(', ')}: ${gap.why}`),
+  }
+}
+
+/** The controller also knows what has vanished, and what keeps failing. */
+function degradation({ plans }: ClusterState): readonly Problem[] {
+  const health = plans
+    .map(({ plan }) => plan?.status.health)
+    .find((found) => found?.state === 'Degraded')
+  if (health === undefined) return []
+  const message = `the cluster has been degraded since ${health.since}: ${health.message}`
+  const fix = 'Repair that first, unless this upgrade is the fix.'
+  return [{ code: 'ClusterDegraded', severity: 'warning', message, fix }]
+}
+
+/** Other checks report a node that is not Ready, and one whose etcd or API server is down. */
+function staticPodProblems(cluster: ClusterState): readonly Problem[] {
+  const reconcile = createReconcile(cluster)
+  return staticPodsDown(reconcile)
+    .filter(({ node }) => node.ready === 'True' && componentDown(node, reconcile) === undefined)
+    .map(({ name, message }) => ({
+      code: 'StaticPodDown',
+      severity: 'warning',
+      object: `Pod/${ADD_ON_NAMESPACE}/${name}`,
+      message,
+      fix: "Read the pod's log, and repair it first. An upgrade does not verify a pod that was already down.",
+    }))
+}

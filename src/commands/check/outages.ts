@@ -1,0 +1,152 @@
+/** Reports what pods that cannot move mean: a workload that is down, or a drain that cannot end. */
+import type { PersistentVolume } from 'kubernetes-types/core/v1.d.ts'
+import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
+import { getOrSet, groupedBy } from '../../base/cached.ts'
+import { plural } from '../../base/text.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { NodeTerms, Resources } from '../../kube/objects/placement.ts'
+import { isCordonedByOthers } from '../../rollout/guards/node-in-use.ts'
+import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
+import { isLongOffline } from '../../rollout/reconcile/offline.ts'
+import { budgetName } from '../../rollout/stages/drain/obstacles.ts'
+import { worstDrainSeverity } from './budgets.ts'
+import type { PodCensus } from './pod-census.ts'
+import { attempt, type Read, valuesOf } from './read.ts'
+import type { Outcome, Problem } from './result.ts'
+import { type StrandedPod, strandedPodsIn } from './stranded-pods.ts'
+import type { Upgrade } from './upgrade.ts'
+
+export async function checkOutages(
+  client: Client,
+  upgrade: Upgrade,
+  census: PodCensus,
+  allocatable: ReadonlyMap<string, Resources>,
+): Promise<Outcome> {
+  const { nodes, reconcile, pending } = upgrade
+  const hasClaims = [...census.moving.values()].some((pods) =>
+    pods.some(({ claims }) => claims.length > 0),
+  )
+  const volumes = hasClaims ? await listBoundVolumes(client) : undefined
+  const strandedOn = strandedPodsIn({
+    census,
+    nodes: new Map(nodes.map((node) => [node.name, node])),
+    destinations: nodes.filter(
+      (node) => !isCordonedByOthers(node) && !isLongOffline(node, reconcile),
+    ),
+    allocatable,
+    volumes: new Map(volumes && valuesOf(volumes)),
+  })
+  const drains = [...pending].map((node) => ({ node, stranded: strandedOn(node) }))
+  return {
+    problems: [
+      ...drains.flatMap((drain) => [...blockedBudgets(drain, upgrade), ...downWorkloads(drain)]),
+      ...deadlocks(drains, upgrade),
+    ],
+    notChecked: volumes?.ok === false && !volumes.absent ? volumes.why : undefined,
+  }
+}
+
+/** The volumes that only some nodes can reach, by their claim. */
+const listBoundVolumes = (client: Client): Promise<Read<(readonly [string, NodeTerms])[]>> =>
+  attempt(
+    'PersistentVolumes',
+    listReduced(client, '/api/v1/persistentvolumes', ({ spec }: PersistentVolume) => {
+      const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms
+      return terms && ([`${spec.claimRef?.namespace}/${spec.claimRef?.name}`, terms] as const)
+    }),
+  )
+
+interface Drain {
+  readonly node: NodeView
+  readonly stranded: readonly StrandedPod[]
+}
+
+/** The budgets that count an evicted pod as missing until the node is back. */
+function budgetsOf({ stranded }: Drain): Map<PodDisruptionBudget, StrandedPod[]> {
+  const groups = new Map<PodDisruptionBudget, StrandedPod[]>()
+  for (const one of stranded)
+    if (one.pod.isReady && one.pod.budget !== undefined)
+      getOrSet(groups, one.pod.budget, () => []).push(one)
+  return groups
+}
+
+/** With all pods healthy. */
+const allowanceOf = ({ status }: PodDisruptionBudget): number =>
+  (status?.expectedPods ?? 0) - (status?.desiredHealthy ?? 0)
+
+function blockedBudgets(drain: Drain, upgrade: Upgrade): Problem[] {
+  const { node } = drain
+  return [...budgetsOf(drain)].flatMap(([budget, pods]): Problem[] => {
+    const allowance = allowanceOf(budget)
+    // A budget that allows nothing has its own finding.
+    if (allowance <= 0 || pods.length <= allowance) return []
+    const isCertain = pods.filter(({ isPinned }) => isPinned).length > allowance
+    return [
+      {
+        code: 'BudgetCannotRecover',
+        severity: isCertain ? worstDrainSeverity(upgrade.rolloutOf(node), upgrade) : 'warning',
+        object: `PodDisruptionBudget/${budgetName(budget)}`,
+        message:
+          `the drain of ${node.name} cannot end: PodDisruptionBudget ${budgetName(budget)} lets ` +
+          `${plural(allowance, 'pod')} go, but ${pods.length} there cannot move (${pods[0]?.why})`,
+        fix: 'Make room for the pods on other nodes, relax the budget, or exclude the pods with a drain rule.',
+      },
+    ]
+  })
+}
+
+function downWorkloads({ node, stranded }: Drain): Problem[] {
+  const ready = stranded.filter(({ pod }) => pod.isReady)
+  return [...groupedBy(ready, ({ pod }) => pod.workload.ref)].flatMap(([ref, pods]): Problem[] => {
+    // Such a workload serves only its own node, as Rook's crash collectors do.
+    if (ref.endsWith(`-${node.name}`)) return []
+    const total = pods[0]?.pod.workload.readyOn.length ?? 0
+    const isDown = pods.length >= total
+    const effect = isDown ? 'is down' : `lacks ${pods.length} of its ${total} pods`
+    return [
+      {
+        code: 'WorkloadCannotMove',
+        severity: isDown ? 'warning' : 'info',
+        object: ref,
+        message: `${ref.replace('/', ' ')} ${effect} while ${node.name} is drained, because ${pods[0]?.why}`,
+        fix: isDown
+          ? 'Plan for the outage, or leave the pods running with a drain rule or without a drain (--no-drain).'
+          : 'None needed if the other pods can carry the load.',
+      },
+    ]
+  })
+}
+
+/** Comparing more would take too long, and one pair is enough to warn. */
+const MAX_BUDGETS_PER_NODE = 20
+
+/** Two drains can each take the allowance of a budget that the other one still needs. */
+function deadlocks(drains: readonly Drain[], { intentOf }: Upgrade): Problem[] {
+  const firstWith = new Map<string, NodeView>()
+  for (const drain of drains) {
+    const { metadata, spec } = intentOf(drain.node).plan
+    const concurrency = spec.concurrency ?? 1
+    if (concurrency <= 1) continue
+    const tight = [...budgetsOf(drain)]
+      .filter(([budget, pods]) => allowanceOf(budget) > 0 && allowanceOf(budget) < 2 * pods.length)
+      .map(([budget]) => budgetName(budget))
+      .toSorted()
+      .slice(0, MAX_BUDGETS_PER_NODE)
+    const pairs = tight.flatMap((a, index) => tight.slice(index + 1).map((b) => `${a} and ${b}`))
+    for (const pair of pairs) {
+      const other = getOrSet(firstWith, `${metadata.name} ${pair}`, () => drain.node)
+      if (other === drain.node) continue
+      return [
+        {
+          code: 'BudgetCannotRecover',
+          severity: 'warning',
+          object: `Plan/${metadata.namespace}/${metadata.name}`,
+          message: `the drains of ${other.name} and ${drain.node.name} can block each other: both have pods of PodDisruptionBudgets ${pair} that cannot move`,
+          fix: 'Set the concurrency of the Plan to 1, or set drain.onTimeout: Release in a RolloutPolicy.',
+        },
+      ]
+    }
+  }
+  return []
+}

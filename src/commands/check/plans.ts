@@ -1,0 +1,37 @@
+/** Checks the Plans and RolloutPolicies that exist already, under Drover or SUC. */
+import { plural } from '../../base/text.ts'
+import { upToFive } from '../../rollout/reconcile/events.ts'
+import { type Outcome, type Problem } from './result.ts'
+import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
+import type { Upgrade } from './upgrade.ts'
+
+export function checkPlans(plans: readonly PlanView[], { pending, rolloutOf }: Upgrade): Outcome {
+  const busy = plans.flatMap((view): Problem[] => {
+    const applying = view.plan === undefined ? view.applying : view.plan.status.applying
+    if (applying.length === 0) return []
+    return [
+      {
+        code: 'UpgradeInProgress',
+        severity: 'warning',
+        object: `Plan/${view.key}`,
+        message: `Plan ${view.name} has not finished upgrading ${upToFive(applying)}`,
+        fix: 'Wait for the Plan, or repair the node if its upgrade has failed. Other findings may be temporary.',
+      },
+    ]
+  })
+  const messages = new Set(
+    [...pending].flatMap((node) => rolloutOf(node).rules.problem?.message ?? []),
+  )
+  const unusable = [...messages].map(
+    (message): Problem => ({
+      code: 'PolicyUnusable',
+      severity: 'error',
+      message,
+      fix: 'Correct the RolloutPolicies. Drover upgrades no node until then.',
+    }),
+  )
+  return {
+    problems: [...busy, ...unusable],
+    passed: `no upgrade is in progress (${plural(plans.length, 'Plan')})`,
+  }
+}

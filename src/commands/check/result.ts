@@ -1,0 +1,121 @@
+/** The result of `drover check`, which is also its JSON output. */
+import type { Rollback } from '../../api/rollback.ts'
+import type { Distribution } from '../../api/version.ts'
+
+export type CheckName =
+  | 'version'
+  | 'skew'
+  | 'etcd'
+  | 'snapshot'
+  | 'rollback'
+  | 'nodes'
+  | 'cgroups'
+  | 'risks'
+  | 'drain'
+  | 'charts'
+  | 'helm'
+  | 'workloads'
+  | 'apis'
+  | 'plans'
+
+/** `error` needs evidence that the upgrade would be refused, be stuck or do harm. */
+export type Severity = 'error' | 'warning' | 'info'
+
+/** Listed in docs/check.md. Where the controller has a blocker for it, the code is its reason. */
+export const FINDING_CODES = [
+  'UnsupportedKubernetes',
+  'WrongDistribution',
+  'UnknownDistribution',
+  'VersionUnknown',
+  'Downgrade',
+  'CannotRollBack',
+  'ImageRefusesDowngrade',
+  'SkippedMinor',
+  'ReleaseBlocked',
+  'ReleaseWithdrawn',
+  'VersionSkew',
+  'EtcdQuorum',
+  'EtcdMemberUnhealthy',
+  'EtcdNotRedundant',
+  'EtcdTooOld',
+  'ControlPlaneAway',
+  'NoRecentEtcdSnapshot',
+  'NoSQLiteBackup',
+  'NoRollback',
+  'CannotSupervise',
+  'NodeNotReady',
+  'NodeFailed',
+  'NodePressure',
+  'UntoleratedTaint',
+  'CordonedByOthers',
+  'NodeHeld',
+  'ManagedElsewhere',
+  'HostnameInvalid',
+  'WindowsNode',
+  'VirtualNode',
+  'OptionRejected',
+  'KnownRisk',
+  'RisksUnknown',
+  'BudgetNeverAllows',
+  'BudgetsOverlap',
+  'BudgetSyncFailed',
+  'BudgetCannotRecover',
+  'BudgetExhausted',
+  'BudgetOfOperator',
+  'DrainImpossible',
+  'WorkloadCannotMove',
+  'PodWithoutController',
+  'EmptyDirData',
+  'MinorWithoutDrain',
+  'ChartFailed',
+  'ChartNotInstalled',
+  'ChartExcludesVersion',
+  'WorkloadUnavailable',
+  'StaticPodDown',
+  'ClusterDegraded',
+  'RemovedAPI',
+  'DeprecatedAPI',
+  'UpgradeInProgress',
+  'PolicyUnusable',
+] as const
+
+export interface Finding {
+  readonly check: CheckName
+  readonly code: (typeof FINDING_CODES)[number]
+  readonly severity: Severity
+  /** As `Kind/name` or `Kind/namespace/name`. Missing if the finding is about the cluster. */
+  readonly object?: string
+  readonly message: string
+  readonly fix: string
+}
+
+/** Why a check passed, or why it could not be completed. */
+export interface Note {
+  readonly check: CheckName
+  readonly message: string
+}
+
+export interface CheckResult {
+  /** `NotReady` with any error. Otherwise `Unknown` if the nodes could not be read. */
+  readonly verdict: 'Ready' | 'NotReady' | 'Unknown'
+  readonly target?: string
+  /** Missing unless the nodes report exactly one. */
+  readonly distribution?: Distribution
+  /** Errors first. */
+  readonly findings: readonly Finding[]
+  readonly passed: readonly Note[]
+  readonly notChecked: readonly Note[]
+  /** Whether the nodes that need the upgrade can roll back. Several entries if they differ. */
+  readonly rollback: readonly Rollback[]
+}
+
+export type Problem = Omit<Finding, 'check'>
+
+/** What one check found. */
+export interface Outcome {
+  readonly problems?: readonly Problem[]
+  /** Shown if the check is complete, and has found no error and no warning. */
+  readonly passed?: string
+  /** Why the check is incomplete. */
+  readonly notChecked?: string | undefined
+}

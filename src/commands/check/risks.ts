@@ -1,0 +1,74 @@
+/** Reports the known risks of the target version. Those of etcd that block are in etcd.ts. */
+import { CGROUP_V1, crosses } from '../../api/known-risks.ts'
+import { parseCore } from '../../api/version.ts'
+import { plural } from '../../base/text.ts'
+import {
+  type OptionSeverity,
+  optionRisks,
+  type RiskReport,
+  riskWarnings,
+} from '../../rollout/guards/known-risks.ts'
+import { isAllowedStep } from '../../rollout/guards/versions.ts'
+import type { Outcome, Problem } from './result.ts'
+import { nodeRef, type Upgrade } from './upgrade.ts'
+import { NO_TARGET } from './versions.ts'
+
+/** @param charts the names of the HelmCharts; undefined if they cannot be read */
+export function checkRisks(upgrade: Upgrade, charts: readonly string[] | undefined): Outcome {
+  const { to, pending, reconcile, rolloutOf } = upgrade
+  if (to === undefined) return { notChecked: NO_TARGET }
+  const nodes = [...pending]
+  const rejected = nodes.flatMap((node) => {
+    const rollout = rolloutOf(node)
+    const blocks = rollout.kubernetes && !isAllowedStep(rollout, node)
+    const rejections = (kind: OptionSeverity, severity: Problem['severity']): Problem[] =>
+      optionRisks(node, to, kind, reconcile).map((report) =>
+        problemOf(report, 'OptionRejected', severity),
+      )
+    return [
+      ...rejections('Blocks', blocks ? 'error' : 'warning'),
+      ...rejections('RejectedAlready', 'warning'),
+    ]
+  })
+  const first = nodes.find(({ etcd }) => etcd) ?? nodes[0]
+  const warnings = first ? riskWarnings(rolloutOf(first), nodes, to, charts, reconcile) : []
+  return {
+    problems: [
+      ...rejected,
+      ...warnings.map((report) =>
+        problemOf(report, report.risk === undefined ? 'RisksUnknown' : 'KnownRisk', 'warning'),
+      ),
+    ],
+    passed: `no known risk of ${to.text} applies`,
+  }
+}
+
+const problemOf = (
+  { risk, node, message, remedy }: RiskReport,
+  code: Problem['code'],
+  severity: Problem['severity'],
+): Problem => ({
+  code,
+  severity,
+  ...(node && { object: nodeRef(node) }),
+  message,
+  fix: risk?.severity === 'Warns' ? `${remedy} See ${risk.source}` : remedy,
+})
+
+/**
+ * No API object says which version a node uses: the kubelet's CgroupV1 event is sent only at its
+ * start and expires after an hour, and its metric needs access to nodes/proxy (kubernetes v1.36,
+ * pkg/kubelet/kubelet_linux.go).
+ */
+export function checkCgroups({ to, pending }: Upgrade): Outcome {
+  if (to === undefined) return {}
+  const crossing = [...pending].filter(({ kubeletVersion }) =>
+    crosses(CGROUP_V1, parseCore(kubeletVersion) ?? { major: 1, minor: 0, patch: 0 }, to),
+  )
+  if (crossing.length === 0) return {}
+  return {
+    notChecked:
+      `${to.text} ${CGROUP_V1.problem}, and Node objects do not show the cgroup version; ` +
+      `on the ${plural(crossing.length, 'older node')}, ${CGROUP_V1.remedy}`,
+  }
+}

@@ -1,0 +1,66 @@
+/** Checks whether the nodes would roll back a release that does not start. */
+import {
+  disabledIn,
+  OBSTACLE_FIX,
+  type Rollback,
+  rollbackOfContainer,
+  rollbackOfPlan,
+  SUPERVISED_ROLLBACK,
+  SUPERVISION_OFF,
+} from '../../api/rollback.ts'
+import { groupedBy } from '../../base/cached.ts'
+import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
+import { upToFive } from '../../rollout/reconcile/events.ts'
+import { knownObstacle, wantsSupervision } from '../../rollout/supervision/obstacles.ts'
+import type { Outcome, Problem } from './result.ts'
+import type { Upgrade } from './upgrade.ts'
+
+function rollbackOn(node: NodeView, { intentOf, reconcile }: Upgrade): Rollback {
+  const intent = intentOf(node)
+  const { upgrade } = intent.plan.spec
+  const fixed = rollbackOfContainer(upgrade)
+  if (fixed !== undefined) return fixed
+  if (!wantsSupervision(intent)) return SUPERVISION_OFF
+  // Only the controller knows whether it has found its image.
+  const reported = rollbackOfPlan(intent.plan)
+  if (reported?.reason === 'ImageUnknown') return reported
+  const obstacle = knownObstacle(intent, node, reconcile)
+  if (obstacle === undefined) return disabledIn(upgrade) ?? SUPERVISED_ROLLBACK
+  const message = `upgrades cannot be supervised or rolled back: ${obstacle.message}`
+  return { automatic: false, reason: obstacle.reason, message, fix: OBSTACLE_FIX }
+}
+
+/** The owner has chosen these, so they are no findings. */
+const CHOSEN: ReadonlySet<string> = new Set(['Off', 'CustomCommand', 'Disabled'])
+
+/** @param unread why the controller's default for `supervise` is unknown */
+export function checkRollback(
+  upgrade: Upgrade,
+  unread: string | undefined,
+): Outcome & { readonly statements: readonly Rollback[] } {
+  const all = [...upgrade.pending].map((node) => ({
+    name: node.name,
+    rollback: rollbackOn(node, upgrade),
+    isRequired: upgrade.intentOf(node).rules.supervise === 'Required',
+  }))
+  if (unread !== undefined && all.some(({ rollback }) => rollback === SUPERVISION_OFF))
+    return { statements: [], notChecked: `cannot tell whether upgrades are supervised: ${unread}` }
+  const statements: Rollback[] = []
+  const problems: Problem[] = []
+  const groups = groupedBy(all, ({ rollback, isRequired }) => `${isRequired} ${rollback.message}`)
+  for (const group of groups.values()) {
+    const [first] = group
+    if (first === undefined) continue
+    const { rollback, isRequired } = first
+    const where = groups.size === 1 ? '' : `on ${upToFive(group.map(({ name }) => name))}, `
+    const message = `${where}${rollback.message}`
+    statements.push({ ...rollback, message })
+    if (rollback.automatic || CHOSEN.has(rollback.reason)) continue
+    problems.push(
+      isRequired
+        ? { code: 'CannotSupervise', severity: 'error', message, fix: OBSTACLE_FIX }
+        : { code: 'NoRollback', severity: 'warning', message, fix: OBSTACLE_FIX },
+    )
+  }
+  return { statements, problems }
+}

@@ -1,0 +1,119 @@
+/** The text that `drover install` shows before it asks. */
+import type { ConfigMap } from 'kubernetes-types/core/v1.d.ts'
+import { groupedBy } from '../../base/cached.ts'
+import { plural } from '../../base/text.ts'
+import { covers } from '../../controller/setup/install-crds.ts'
+import { capitalize } from '../view/notices.ts'
+import { buildOf, buildText } from './build.ts'
+import { isBundlePart } from './bundles.ts'
+import { nameOf } from './manifest.ts'
+import { isSettings } from './objects.ts'
+import type { Change, Installation, InstallRequest } from './propose.ts'
+import { imageOf, sourceOf, templateOf } from './runtime.ts'
+import { sucBeside, type Survey } from './survey.ts'
+
+/** One line for each action and kind. */
+export function changesText({ changes }: Installation, { namespace }: Survey): string[] {
+  const groups = groupedBy(
+    changes,
+    ({ action, object }) => `${action} ${isBundlePart(object) ? 'bundle' : object.kind}`,
+  )
+  const qualified = ({ object: { metadata } }: Change): string =>
+    (metadata.namespace ?? namespace) === namespace
+      ? metadata.name
+      : `${metadata.namespace}/${metadata.name}`
+  return [...groups.values()].flatMap((group) => {
+    const [first] = group
+    if (first === undefined) return []
+    const what = isBundlePart(first.object)
+      ? `${plural(group.length, 'ConfigMap')} with Drover's code`
+      : `${first.object.kind} ${group.map(qualified).join(', ')}`
+    return `  ${capitalize(first.action)} ${what}`
+  })
+}
+
+/** What the user may not expect, as sentences. */
+export function consequences(
+  installation: Installation,
+  survey: Survey,
+  request: InstallRequest,
+): string[] {
+  const { ownedElsewhere, keptFields } = installation
+  return [
+    ...aboutRuntime(installation, survey, request),
+    ...(survey.deployment === undefined
+      ? aboutFirstInstallation(installation, survey)
+      : ['Your settings are kept, and a rollout in progress continues.']),
+    ...aboutNamespace(installation, survey),
+    ...aboutSuc(survey),
+    ...ownedElsewhere.map(
+      ({ object, owner }) =>
+        `${nameOf(object)} is managed by ${owner.tool} and is left alone. Change it ${owner.where}.`,
+    ),
+    ...(keptFields.length === 0
+      ? []
+      : [
+          `These fields keep the values that you or another program have set: ${keptFields.join(', ')}. To reset them, add --force-conflicts.`,
+        ]),
+  ]
+}
+
+function aboutRuntime(
+  { runtime }: Installation,
+  survey: Survey,
+  request: InstallRequest,
+): string[] {
+  const pod = templateOf(survey.deployment)
+  const [image, build] = [imageOf(pod), buildOf(pod)]
+  if (runtime.bundle === undefined)
+    return request.source === undefined
+      ? [`The controller keeps its image, ${runtime.image}. To update that, add --image.`]
+      : [`The controller runs the image ${runtime.image}.`]
+  const name = runtime.image.replace(/@.*/, ' (pinned by digest)')
+  const runs = `The controller runs on the image ${name}. Image scanners do not see Drover's code.`
+  if (build !== undefined && sourceOf(pod)?.from === 'Bundle')
+    return [`This replaces Drover ${buildText(build)}.`, runs]
+  return image === undefined
+    ? [runs]
+    : [`This replaces the image ${image}. To keep using your own image, add --image.`, runs]
+}
+
+/** An existing namespace may be in use by others. */
+function aboutNamespace({ changes }: Installation, survey: Survey): string[] {
+  const namespace = changes.find(({ object }) => object.kind === 'Namespace')?.object
+  const live = namespace && survey.live(namespace)
+  if (live === undefined || covers(live.metadata.labels ?? {}, namespace?.metadata.labels ?? {}))
+    return []
+  return [
+    `Namespace ${survey.namespace} will admit privileged pods, so whoever can create pods in it is root on every node.`,
+  ]
+}
+
+function aboutFirstInstallation(
+  { changes, ownedElsewhere }: Installation,
+  survey: Survey,
+): string[] {
+  const objects = [
+    ...changes.map(({ object }) => object),
+    ...ownedElsewhere.flatMap(({ object }) => survey.live(object) ?? []),
+  ]
+  const settings = objects.find(isSettings) as ConfigMap | undefined
+  const supervise = settings?.data?.['DROVER_SUPERVISE'] ?? 'Off'
+  return [
+    'It carries out the Plans in this namespace, as root on the nodes.',
+    supervise === 'Off'
+      ? 'Automatic rollback is off. To turn it on, set DROVER_SUPERVISE=Auto.'
+      : 'A node whose new release does not start is rolled back automatically.',
+  ]
+}
+
+function aboutSuc(survey: Survey): string[] {
+  const beside = sucBeside(survey)
+  return survey.controllers.flatMap((controller) => {
+    const { program, name, namespace, replicas } = controller
+    if (program !== 'SUC' || replicas === 0) return []
+    return beside.includes(controller)
+      ? `Drover replaces system-upgrade-controller: Deployment ${name} is scaled to 0. Its settings, Plans and running Jobs stay, and no upgrade is repeated.`
+      : `system-upgrade-controller keeps running in namespace ${namespace}, with the Plans there. To replace it instead, add -n ${namespace}.`
+  })
+}

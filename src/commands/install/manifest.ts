@@ -1,0 +1,45 @@
+/** Names and addresses of the objects that `drover install` writes. */
+import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
+import { DroverError } from '../../base/errors.ts'
+import { isNotFound } from '../../kube/client/api-error.ts'
+import type { Client } from '../../kube/client/client.ts'
+
+export interface Manifest {
+  readonly apiVersion: string
+  readonly kind: string
+  readonly metadata: ObjectMeta & { readonly name: string }
+  readonly [field: string]: unknown
+}
+
+export const DEPLOYMENT = 'drover'
+export const SETTINGS_CONFIG_MAP = 'default-controller-env'
+export const OWN_LABELS = { 'app.kubernetes.io/name': 'drover' } as const
+
+export const isNamed = ({ kind, metadata }: Manifest, wantedKind: string, name: string): boolean =>
+  kind === wantedKind && metadata.name === name
+
+export const nameOf = ({ kind, metadata }: Manifest): string => `${kind} ${metadata.name}`
+
+export const groupPath = ({ apiVersion }: Manifest): string =>
+  apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`
+
+/** The plural follows from the kind for all kinds in the manifests. */
+export function pathOf(manifest: Manifest): string {
+  const { namespace, name } = manifest.metadata
+  const scope = namespace === undefined ? '' : `/namespaces/${namespace}`
+  const resource = `${manifest.kind.toLowerCase().replace(/y$/, 'ie')}s`
+  return `${groupPath(manifest)}${scope}/${resource}/${name}`
+}
+
+export const unlessMissing = <T>(request: Promise<T>): Promise<T | undefined> =>
+  request.catch((error: unknown) => {
+    if (isNotFound(error)) return undefined
+    throw error
+  })
+
+export const deleteObject = (client: Client, object: Manifest): Promise<unknown> =>
+  unlessMissing(client.delete(pathOf(object), { propagationPolicy: 'Background' }))
+
+/** `drover install` has changed nothing. */
+export const cannotInstall = (message: string, hint: string): DroverError =>
+  new DroverError('CannotInstall', message, { retry: 'never', hint })

@@ -1,0 +1,105 @@
+/** Says how far the new controller has come, and what stops it. It performs no I/O. */
+import type { ContainerStatus, Pod } from 'kubernetes-types/core/v1.d.ts'
+import { UNPACK_CONTAINER } from '../../api/bundle.ts'
+import { shortenLine } from '../../base/log-excerpt.ts'
+import { isPullError } from '../../rollout/stages/jobs/check-verdict.ts'
+import { leaderAmong, type Replicas } from './replicas.ts'
+
+export interface Obstacle {
+  readonly reason: 'Admission' | 'Scheduling' | 'ImagePull' | 'Start' | 'Permission' | 'Paused'
+  readonly message: string
+  readonly fix: string
+}
+
+export type Progress =
+  | { readonly state: 'Leading'; readonly leader: string }
+  | { readonly state: 'Starting'; readonly message: string }
+  /** A pod runs, but is not the leader or not Ready. */
+  | { readonly state: 'Running'; readonly message: string }
+  | ({ readonly state: 'Blocked' } & Obstacle)
+
+const MAX_DETAIL = 400
+
+export function progressOf(replicas: Replicas): Progress {
+  const { deployment, replicaSet, holder } = replicas
+  const isOwnedBy = (pod: Pod, uid: string | undefined): boolean =>
+    pod.metadata?.ownerReferences?.some((owner) => owner.uid === uid) === true
+  const pods = replicas.pods.filter((pod) => isOwnedBy(pod, replicaSet?.metadata?.uid))
+  const { replicas: total = 0, updatedReplicas = 0 } = deployment.status ?? {}
+  const hasOldPods = total > updatedReplicas
+  const leader = leaderAmong({ pods, holder })
+  // The ReplicaSet of a paused Deployment has its old template.
+  const isPaused = deployment.spec?.paused === true
+  if (leader !== undefined && isReady(leader) && !hasOldPods && !isPaused)
+    return { state: 'Leading', leader: leader.metadata?.name ?? '' }
+  const obstacle = deploymentObstacle(replicas) ?? pods.flatMap((pod) => podObstacle(pod) ?? [])[0]
+  if (obstacle !== undefined) return { state: 'Blocked', ...obstacle }
+  if (!pods.some(({ status }) => status?.phase === 'Running'))
+    return { state: 'Starting', message: 'no pod has started yet; the first pull can take minutes' }
+  if (hasOldPods) return { state: 'Running', message: 'the old pods have not been replaced yet' }
+  if (leader !== undefined) return { state: 'Running', message: 'the leader is not Ready' }
+  const who = holder === '' ? 'no pod has acquired' : `${holder} still holds`
+  return { state: 'Running', message: `${who} the leader election Lease` }
+}
+
+const isReady = ({ status }: Pod): boolean =>
+  status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True') ===
+  true
+
+const detail = (text = ''): string => shortenLine(text.trim().split('\n').at(-1) ?? '', MAX_DETAIL)
+
+function deploymentObstacle({ deployment, replicaSet }: Replicas): Obstacle | undefined {
+  if (deployment.spec?.paused === true)
+    return {
+      reason: 'Paused',
+      message: 'the Deployment is paused',
+      fix: 'Resume it with "kubectl rollout resume"',
+    }
+  const failure = replicaSet?.status?.conditions?.find(({ type }) => type === 'ReplicaFailure')
+  return (
+    failure && {
+      reason: 'Admission',
+      message: `the API server rejects the pods: ${detail(failure.message)}`,
+      fix: 'Allow them in the admission policy or quota that the message names',
+    }
+  )
+}
+
+function podObstacle({ status }: Pod): Obstacle | undefined {
+  const unscheduled = status?.conditions?.find(
+    (condition) => condition.type === 'PodScheduled' && condition.status === 'False',
+  )
+  if (unscheduled !== undefined)
+    return {
+      reason: 'Scheduling',
+      message: `no node can run the pods: ${detail(unscheduled.message)}`,
+      fix: 'If no node has the label node-role.kubernetes.io/control-plane, add --with any-node. For a custom taint, add a toleration to the Deployment',
+    }
+  const containers = [
+    ...(status?.initContainerStatuses ?? []),
+    ...(status?.containerStatuses ?? []),
+  ]
+  return containers.flatMap((container) => containerObstacle(container) ?? [])[0]
+}
+
+function containerObstacle({ name, state, lastState }: ContainerStatus): Obstacle | undefined {
+  const { reason = '', message } = state?.waiting ?? {}
+  if (isPullError({ reason }))
+    return {
+      reason: 'ImagePull',
+      message: `the node cannot pull the image: ${detail(message ?? reason)}`,
+      fix: 'Name a mirror with --base-image or --image, or credentials with --image-pull-secret',
+    }
+  const ended = state?.terminated ?? (state?.waiting && lastState?.terminated)
+  const hasFailed = ended !== undefined && ended.exitCode !== 0
+  if (!hasFailed && !reason.endsWith('Error')) return undefined
+  const why = hasFailed ? (ended.message ?? `exit code ${ended.exitCode}`) : (message ?? reason)
+  return {
+    reason: 'Start',
+    message: `container ${name} does not start: ${detail(why)}`,
+    fix:
+      name === UNPACK_CONTAINER
+        ? 'Check that the base image has Node.js, and that nothing changes the ConfigMaps'
+        : "Read the container's log",
+  }
+}

@@ -1,0 +1,146 @@
+/** Decides what `drover install` writes. It performs no I/O. */
+import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
+import { covers } from '../../controller/setup/install-crds.ts'
+import { type Owner, ownerOf } from '../upgrade/owner.ts'
+import { isBundlePart } from './bundles.ts'
+import { withoutFieldsOfOthers } from './field-owners.ts'
+import { type Manifest, nameOf, pathOf } from './manifest.ts'
+import { isDeployment, isSettings, objectsOf, objectsOfPart, withFirstSettings } from './objects.ts'
+import {
+  type Runtime,
+  runtimeOf,
+  type Source,
+  sourceOf,
+  templateOf,
+  withRuntime,
+} from './runtime.ts'
+import { PARTS, type Part, type Shipped } from './shipped.ts'
+import type { Survey } from './survey.ts'
+
+export interface InstallRequest {
+  /** Undefined keeps the choice of the last installation. */
+  readonly source: Source | undefined
+  readonly pullSecrets: readonly string[]
+  readonly addParts: readonly Part[]
+  readonly removeParts: readonly Part[]
+  readonly allowDowngrade: boolean
+  /** Also write the fields that users or other programs have set. */
+  readonly forceConflicts: boolean
+}
+
+export interface Change {
+  /** `replace` deletes and creates an immutable object. */
+  readonly action: 'create' | 'update' | 'replace' | 'delete'
+  readonly object: Manifest
+}
+
+export interface Installation {
+  readonly runtime: Runtime
+  /** In the order in which they are made. */
+  readonly changes: readonly Change[]
+  /** Objects that another tool would change back. */
+  readonly ownedElsewhere: readonly { readonly object: Manifest; readonly owner: Owner }[]
+  /** The fields that keep another value than Drover's, each after the name of its object. */
+  readonly keptFields: readonly string[]
+}
+
+/** The controller does not work with other CRDs or permissions than those of its build. */
+const ALWAYS_WRITTEN = /^(CustomResourceDefinition|(Cluster)?Role(Binding)?)$/
+
+/** The objects of a first installation, for `--export`. */
+export function exportedObjects(
+  shipped: Shipped,
+  namespace: string,
+  request: InstallRequest,
+): readonly Manifest[] {
+  const empty = { namespace, controllers: [], deployment: undefined, live: () => undefined }
+  return propose(shipped, empty, request).changes.map(({ object }) => object)
+}
+
+export function propose(shipped: Shipped, survey: Survey, request: InstallRequest): Installation {
+  const { namespace } = survey
+  const runtime = chooseRuntime(shipped, survey, request)
+  const parts = PARTS.filter(
+    (part) =>
+      !request.removeParts.includes(part) &&
+      (request.addParts.includes(part) || hasPart(shipped, survey, part)),
+  )
+  const core = new Set(objectsOf(shipped, namespace, []).map(pathOf))
+  const objects = objectsOf(shipped, namespace, parts)
+  const ownerOfLive = (object: Manifest): Owner | undefined =>
+    ownerOf(survey.live(object)?.metadata ?? {})
+  const isOurs = (object: Manifest): boolean => ownerOfLive(object) === undefined
+  const removed = request.removeParts
+    .flatMap((part) => objectsOfPart(shipped, namespace, part))
+    .filter((object) => survey.live(object) !== undefined)
+
+  const keptFields: string[] = []
+  function keepingUsersValues(object: Manifest): Manifest {
+    const live = survey.live(object)
+    if (isSettings(object)) {
+      const settings = live === undefined ? object : { ...object, data: live['data'] }
+      return survey.deployment === undefined ? withFirstSettings(settings) : settings
+    }
+    const isForced =
+      request.forceConflicts || (core.has(pathOf(object)) && ALWAYS_WRITTEN.test(object.kind))
+    if (live === undefined || isForced) return object
+    const { object: reduced, differing } = withoutFieldsOfOthers(object, live)
+    // `drover uninstall` leaves no replicas, and the runtime chooses the image.
+    const isStopped = isDeployment(object) && (live as Deployment).spec?.replicas === 0
+    const isOverridden = (path: string): boolean =>
+      path.endsWith('].image') || (isStopped && path === '.spec.replicas')
+    for (const path of differing)
+      if (!isOverridden(path)) keptFields.push(`${nameOf(object)} ${path}`)
+    return isStopped ? withReplicasOf(object, reduced) : reduced
+  }
+
+  const own = objects.filter(isOurs).map(keepingUsersValues)
+  const written = [
+    ...own.filter((object) => !isDeployment(object)),
+    ...runtime.configMaps,
+    ...own.filter(isDeployment).map((deployment) => withRuntime(deployment, runtime)),
+  ]
+  return {
+    runtime,
+    changes: [
+      ...removed.filter(isOurs).map((object): Change => ({ action: 'delete', object })),
+      ...written.map((object) => ({ action: actionFor(object, survey.live(object)), object })),
+    ],
+    ownedElsewhere: [...objects, ...removed].flatMap((object) => {
+      const owner = ownerOfLive(object)
+      return owner === undefined ? [] : [{ object, owner }]
+    }),
+    keptFields,
+  }
+}
+
+function chooseRuntime(shipped: Shipped, survey: Survey, request: InstallRequest): Runtime {
+  const pod = templateOf(survey.deployment)
+  const secrets = (pod?.spec?.imagePullSecrets ?? []).flatMap(({ name }) => name ?? [])
+  const source = request.source ?? sourceOf(pod) ?? { from: 'Bundle' }
+  return runtimeOf(shipped, source, survey.namespace, [
+    ...new Set([...secrets, ...request.pullSecrets]),
+  ])
+}
+
+function hasPart(shipped: Shipped, survey: Survey, part: Part): boolean {
+  const { patches } = shipped.parts[part]
+  return (
+    objectsOfPart(shipped, survey.namespace, part).some((object) => survey.live(object)) ||
+    patches.some((patch) => covers(survey.deployment?.['spec'], patch['spec']))
+  )
+}
+
+function withReplicasOf(wanted: Manifest, deployment: Manifest): Manifest {
+  const replicas = (wanted as Deployment).spec?.replicas
+  return { ...deployment, spec: { ...(deployment['spec'] as object), replicas } }
+}
+
+function actionFor(object: Manifest, live: Manifest | undefined): Change['action'] {
+  if (live === undefined) return 'create'
+  const isDamaged =
+    isBundlePart(object) &&
+    (live['data'] !== undefined ||
+      JSON.stringify(live['binaryData']) !== JSON.stringify(object['binaryData']))
+  return isDamaged ? 'replace' : 'update'
+}

@@ -1,0 +1,86 @@
+/** Reasons not to install. Each function throws `CannotInstall`. */
+import type { Prefixes } from '../../api/advice.ts'
+import { UNPACK_CONTAINER } from '../../api/bundle.ts'
+import { shellCommand } from '../../base/shell.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { parseImage } from '../../kube/objects/image.ts'
+import { type Build, buildOf, buildText, isOlderBuild, releaseBuild } from './build.ts'
+import { fieldsOfOthers } from './field-owners.ts'
+import { cannotInstall, groupPath, unlessMissing } from './manifest.ts'
+import { objectsOfPart } from './objects.ts'
+import type { Installation } from './propose.ts'
+import { imageOf, templateOf } from './runtime.ts'
+import type { Part, Shipped } from './shipped.ts'
+import type { Survey } from './survey.ts'
+
+const RANCHER_NAMESPACE = 'cattle-system'
+
+export function requireNoOtherOwner({ controllers, namespace }: Survey): void {
+  for (const { program, name, owner, replicas, namespace: its } of controllers) {
+    if (its === RANCHER_NAMESPACE && owner !== undefined)
+      throw cannotInstall(
+        `Rancher runs its own upgrade controller in this cluster, in namespace ${its}`,
+        "To use Drover, override the image of Rancher's chart; see docs/fleets.md",
+      )
+    if (program === 'Drover' && owner !== undefined)
+      throw cannotInstall(
+        `Drover in namespace ${its} is managed by ${owner.tool}, which would undo a change`,
+        `Update it ${owner.where}`,
+      )
+    // The names of the ClusterRoleBindings allow only one installation.
+    if (program === 'Drover' && its !== namespace)
+      throw cannotInstall(
+        `Drover is already installed in namespace ${its}`,
+        `To update it, add -n ${its}`,
+      )
+    if (owner !== undefined && its === namespace && replicas > 0)
+      throw cannotInstall(
+        `Deployment ${name} runs system-upgrade-controller and is managed by ${owner.tool}, which would start it again`,
+        `Set its replicas to 0 ${owner.where}, and run this command again`,
+      )
+  }
+}
+
+export function requireNoDowngrade(build: Build, { deployment }: Survey): void {
+  const pod = templateOf(deployment)
+  const installed = buildOf(pod) ?? releaseBuild(parseImage(imageOf(pod) ?? '')?.tag)
+  if (installed !== undefined && isOlderBuild(build, installed))
+    throw cannotInstall(
+      `the cluster has Drover ${buildText(installed)}, which is newer than this command, ${buildText(build)}`,
+      'Use a newer command. To go back, read "Roll back" in docs/upgrading.md and add --allow-downgrade',
+    )
+}
+
+/** Server-side apply removes only the fields that nobody else has set. */
+export function requireRemovableBundle(
+  { runtime }: Installation,
+  { deployment }: Survey,
+  { command, kubectl }: Prefixes,
+): void {
+  if (runtime.bundle !== undefined || deployment === undefined) return
+  if (JSON.stringify(fieldsOfOthers(deployment)).includes(UNPACK_CONTAINER))
+    throw cannotInstall(
+      'the bundle was applied by another program, so this command cannot replace it with an image',
+      `Run: ${shellCommand(command, ['install'], { '--export': true, '--image': runtime.image })} | ${kubectl} apply -f -`,
+    )
+}
+
+export async function requireServedKinds(
+  client: Client,
+  shipped: Shipped,
+  parts: readonly Part[],
+): Promise<void> {
+  for (const part of parts)
+    for (const object of objectsOfPart(shipped, 'default', part)) {
+      const group = await unlessMissing(
+        client.get<{ readonly resources?: readonly { readonly kind: string }[] }>(
+          groupPath(object),
+        ),
+      )
+      if (group?.resources?.some(({ kind }) => kind === object.kind) !== true)
+        throw cannotInstall(
+          `the part ${part} needs ${object.kind} in ${object.apiVersion}, which this cluster does not serve`,
+          'Leave the part out. admission needs Kubernetes 1.30, and monitoring the Prometheus Operator',
+        )
+    }
+}

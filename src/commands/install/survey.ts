@@ -1,0 +1,70 @@
+/** Reads what a cluster already has of Drover, and of other upgrade controllers. */
+import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
+import { LABEL_CONTROLLER } from '../../api/names.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { listReduced } from '../../kube/client/list-reduced.ts'
+import { imageBasename } from '../../kube/objects/image.ts'
+import { type Owner, ownerOf } from '../upgrade/owner.ts'
+import { splitBundle } from './bundles.ts'
+import { DEPLOYMENT, type Manifest, pathOf, unlessMissing } from './manifest.ts'
+import { objectsOf } from './objects.ts'
+import { PARTS, type Shipped } from './shipped.ts'
+
+export interface Controller {
+  readonly program: 'Drover' | 'SUC'
+  readonly namespace: string
+  readonly name: string
+  readonly replicas: number
+  readonly owner: Owner | undefined
+}
+
+export interface Survey {
+  readonly namespace: string
+  /** The Deployments of upgrade controllers in all namespaces. */
+  readonly controllers: readonly Controller[]
+  /** Drover's Deployment in the namespace. */
+  readonly deployment: Manifest | undefined
+  /** The cluster's version of one of Drover's objects. */
+  live(object: Manifest): Manifest | undefined
+}
+
+export async function readSurvey(
+  client: Client,
+  shipped: Shipped,
+  namespace: string,
+): Promise<Survey> {
+  const controllers = await listReduced(client, '/apis/apps/v1/deployments', controllerIn)
+  const { parts } = splitBundle(shipped.bundle, namespace)
+  const paths = [...objectsOf(shipped, namespace, PARTS), ...parts].map(pathOf)
+  const found = new Map(
+    await Promise.all(
+      paths.map(async (path) => [path, await unlessMissing(client.get<Manifest>(path))] as const),
+    ),
+  )
+  return {
+    namespace,
+    controllers,
+    deployment: found.get(`/apis/apps/v1/namespaces/${namespace}/deployments/${DEPLOYMENT}`),
+    live: (object) => found.get(pathOf(object)),
+  }
+}
+
+function controllerIn({ metadata = {}, spec }: Deployment): Controller | undefined {
+  const { name = '', namespace = '' } = metadata
+  const { metadata: pod, spec: podSpec } = spec?.template ?? {}
+  const runsSuc = podSpec?.containers.some(
+    ({ image = '' }) => imageBasename(image) === 'system-upgrade-controller',
+  )
+  if (runsSuc !== true && pod?.labels?.[LABEL_CONTROLLER] === undefined) return undefined
+  return {
+    program: name === DEPLOYMENT ? 'Drover' : 'SUC',
+    namespace,
+    name,
+    replicas: spec?.replicas ?? 1,
+    owner: ownerOf(metadata),
+  }
+}
+
+/** The Deployments of SUC that share Drover's namespace, and so its Plans and settings. */
+export const sucBeside = ({ controllers, namespace }: Survey): readonly Controller[] =>
+  controllers.filter((other) => other.program === 'SUC' && other.namespace === namespace)

@@ -1,0 +1,80 @@
+/** Waits until a pod of the new controller is the leader. */
+import { DroverError, messageOf } from '../../base/errors.ts'
+import type { Process } from '../../base/process.ts'
+import type { Settings } from '../../base/settings.ts'
+import { neededPermissions } from '../../controller/setup/permissions.ts'
+import { missingPermissions } from '../../controller/setup/self-check.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { upToFive } from '../../rollout/reconcile/events.ts'
+import { formatSpan } from '../view/time-format.ts'
+import { DEPLOYMENT } from './manifest.ts'
+import { type Obstacle, type Progress, progressOf } from './progress.ts'
+import { readReplicas } from './replicas.ts'
+
+export interface WaitOptions {
+  readonly timeoutMs: number
+  /** Called when something new stops the controller. It may still resolve. */
+  readonly onObstacle: (obstacle: Obstacle) => void
+  /** Ends the error's hint. */
+  readonly advice: string
+}
+
+const POLL_MS = 500
+/** A controller with its permissions is the leader by then, unless it waits for another one. */
+const REVIEW_AFTER_MS = 15_000
+
+/**
+ * Returns the name of the leader's pod.
+ * @throws DroverError `NoLeader`, with the reason
+ */
+export async function waitForLeader(
+  { clock }: Process,
+  client: Client,
+  settings: Settings,
+  { timeoutMs, onObstacle, advice }: WaitOptions,
+  signal: AbortSignal,
+): Promise<string> {
+  const began = clock.mono()
+  const reported = new Set<Obstacle['reason']>()
+  let review: Promise<Obstacle | undefined> | undefined
+  for (;;) {
+    // During a rollout, the API server may be restarting.
+    const progress = await readReplicas(client, settings).then(progressOf, unreadable)
+    signal.throwIfAborted()
+    if (progress.state === 'Leading') return progress.leader
+    const waitedMs = clock.mono() - began
+    if (progress.state === 'Running' && waitedMs >= Math.min(REVIEW_AFTER_MS, timeoutMs))
+      review ??= reviewPermissions(client, settings, signal)
+    const obstacle = progress.state === 'Blocked' ? progress : await review
+    if (waitedMs >= timeoutMs)
+      throw new DroverError(
+        'NoLeader',
+        `the new controller is not running after ${formatSpan(timeoutMs)}: ${(obstacle ?? progress).message}`,
+        { retry: 'never', hint: obstacle === undefined ? advice : `${obstacle.fix}. ${advice}` },
+      )
+    if (obstacle !== undefined && !reported.has(obstacle.reason)) {
+      reported.add(obstacle.reason)
+      onObstacle(obstacle)
+    }
+    await clock.sleep(POLL_MS, signal)
+  }
+}
+
+const unreadable = (error: unknown): Progress => ({ state: 'Starting', message: messageOf(error) })
+
+async function reviewPermissions(
+  client: Client,
+  { namespace, name }: Settings,
+  signal: AbortSignal,
+): Promise<Obstacle | undefined> {
+  const account = { namespace, name: DEPLOYMENT }
+  const needed = neededPermissions(namespace, name)
+  // Without the review, the error still says how far the pods have come.
+  const missing = await missingPermissions(client, needed, signal, account).catch(() => [])
+  if (missing.length === 0) return undefined
+  return {
+    reason: 'Permission',
+    message: `the ServiceAccount ${DEPLOYMENT} may not ${upToFive(missing.map(({ access }) => access))}`,
+    fix: "Grant these permissions in Drover's roles",
+  }
+}

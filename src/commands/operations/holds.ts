@@ -1,0 +1,98 @@
+/** Lists what operators have stopped: nodes, Plans, or a whole namespace. */
+import { ANNOTATION_ABORT, ANNOTATION_PAUSED, plansPath } from '../../api/names.ts'
+import type { PolicyView } from '../../api/policy.ts'
+import { namespaceView, nodeView, planView } from '../../controller/watch/views.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { listReduced } from '../../kube/client/list-reduced.ts'
+import { selectPolicy } from '../../rollout/policy/select.ts'
+import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
+import { NODES_PATH, named, readPolicies, unlessForbidden } from './read.ts'
+
+/** All keys are released names. */
+export interface Hold {
+  readonly kind: 'Namespace' | 'Plan' | 'Node'
+  readonly name: string
+  readonly state: 'Held' | 'Paused' | 'Aborted'
+  readonly reason?: string | undefined
+  /** The RolloutPolicy whose `spec.paused` pauses the Plan. */
+  readonly policy?: string
+}
+
+export interface Holds {
+  readonly holds: readonly Hold[]
+  /** What could not be checked, as sentences. */
+  readonly notes: readonly string[]
+}
+
+export interface Inventory {
+  readonly namespace: string
+  readonly plans: readonly PlanView[]
+  readonly nodes: readonly NodeView[]
+  /** Undefined if the caller may not list them. */
+  readonly policies: readonly PolicyView[] | undefined
+  readonly namespaces: readonly { readonly hold: string | undefined }[] | undefined
+}
+
+/** The value of the pause and hold annotations when no reason is given. */
+export const NO_REASON = 'true'
+
+/** The value that the controller reads as "not paused" or "not on hold". */
+export const NOT_SET = 'false'
+
+/** Whether a pause or hold annotation with this value applies. */
+export const isSet = (value: string | undefined): boolean => (value ?? NOT_SET) !== NOT_SET
+
+export const reasonOf = (value: string | undefined): string | undefined =>
+  isSet(value) && value !== NO_REASON && value !== '' ? value : undefined
+
+export const isAborted = (annotations: Readonly<Record<string, string>>, hash = ''): boolean =>
+  hash !== '' && annotations[ANNOTATION_ABORT] === hash.slice(0, 8)
+
+export async function readInventory(client: Client, namespace: string): Promise<Inventory> {
+  const [plans, nodes, policies, namespaces] = await Promise.all([
+    listReduced(client, plansPath(namespace), planView),
+    listReduced(client, NODES_PATH, nodeView),
+    readPolicies(client, namespace),
+    unlessForbidden(
+      listReduced(client, '/api/v1/namespaces', namespaceView, { query: named(namespace) }),
+    ),
+  ])
+  return { namespace, plans, nodes, policies, namespaces }
+}
+
+export function holdsOf({ namespace, plans, nodes, policies, namespaces }: Inventory): Holds {
+  const held = (kind: Hold['kind'], name: string, value: string | undefined): Hold[] =>
+    isSet(value)
+      ? [{ kind, name, state: kind === 'Plan' ? 'Paused' : 'Held', reason: reasonOf(value) }]
+      : []
+  const ofPlan = ({ name, plan }: PlanView): Hold[] => {
+    if (plan === undefined) return []
+    const { annotations } = plan.metadata
+    const holds = held('Plan', name, annotations[ANNOTATION_PAUSED])
+    const selected = selectPolicy(plan, policies ?? [])
+    if (selected.ok && selected.policy?.spec.paused === true)
+      holds.push({ kind: 'Plan', name, state: 'Paused', policy: selected.policy.metadata.name })
+    if (isAborted(annotations, plan.status.latestHash))
+      holds.push({ kind: 'Plan', name, state: 'Aborted' })
+    return holds
+  }
+  return {
+    holds: [
+      ...held('Namespace', namespace, namespaces?.[0]?.hold),
+      ...plans.flatMap(ofPlan),
+      ...nodes.flatMap(({ name, hold }) => held('Node', name, hold)),
+    ],
+    notes: [
+      namespaces === undefined &&
+        `A hold on namespace ${namespace} would not be shown: you cannot list namespaces.`,
+      namespaces?.length === 0 && `Namespace ${namespace} does not exist.`,
+      policies === undefined &&
+        'Plans that a RolloutPolicy pauses are not shown: you cannot list RolloutPolicies.',
+      ...plans.map(
+        (view) =>
+          view.plan === undefined &&
+          `Plan ${view.name} is left out because it cannot be read: ${view.error}`,
+      ),
+    ].filter((note) => note !== false),
+  }
+}

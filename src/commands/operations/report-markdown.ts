@@ -1,0 +1,209 @@
+/**
+ * A report as Markdown. Text from the cluster goes into code spans and blocks, because backslashes
+ * would not stop a ticket system from turning it into links and mentions.
+ */
+import type { Rollback } from '../../api/rollback.ts'
+import { stripControlCharacters } from '../../base/plain-text.ts'
+import { formatMs } from '../../kube/objects/duration.ts'
+import { plainLogLine } from '../view/terminal-format.ts'
+import type { Hold } from './holds.ts'
+import type { NodeReport, Period, PlanReport, Report } from './report.ts'
+
+const WORDS: Readonly<Record<string, string>> = {
+  InProgress: 'In progress',
+  NoNodes: 'No nodes selected',
+}
+
+const word = (name: string): string => WORDS[name] ?? name
+
+type Block = readonly string[]
+
+export function reportMarkdown(report: Report): string[] {
+  const { cluster, namespace, now, outcome, plans, holds, notes } = report
+  const blocks: Block[] = [
+    ['# Upgrade report'],
+    fields({
+      Cluster: cluster && code(cluster),
+      Namespace: code(namespace),
+      Outcome: word(outcome),
+      ...periodFields(report),
+      Generated: now,
+    }),
+    ...plans.flatMap(planBlocks),
+    ...section('## Holds and pauses', holds.map(holdItem)),
+    ...section(
+      '## Limits of this report',
+      notes.map((note) => `- ${sentence(note)}`),
+    ),
+  ]
+  return blocks.flatMap((block, index) => (index === 0 ? block : ['', ...block]))
+}
+
+/** A list of the clusters, then the report of each. */
+export function fleetMarkdown(
+  entries: readonly { cluster: string; report?: Report | undefined; error?: string | undefined }[],
+): string[] {
+  return [
+    '# Upgrade report of a fleet',
+    '',
+    ...entries.map(
+      ({ cluster, report, error = '' }) =>
+        `- ${code(cluster)}: ${report ? word(report.outcome) : `no report: ${code(error)}`}`,
+    ),
+    ...entries.flatMap(({ report }) => (report ? ['', ...reportMarkdown(report)] : [])),
+  ]
+}
+
+const section = (heading: string, lines: Block): Block[] =>
+  lines.length === 0 ? [] : [[heading], lines]
+
+const fields = (values: Readonly<Record<string, string | undefined>>): Block =>
+  Object.entries(values).flatMap(([name, value]) => (value ? `- **${name}:** ${value}` : []))
+
+function periodFields({ start, end, seconds, partial, outcome }: Period & Pick<Report, 'outcome'>) {
+  if (outcome === 'NoNodes') return {}
+  const unfinished = outcome === 'Complete' ? 'not recorded' : 'not finished'
+  return {
+    Start:
+      start === undefined
+        ? partial
+          ? 'not recorded'
+          : 'no node has started'
+        : `${start}${partial ? ' or earlier' : ''}`,
+    End: end === undefined ? unfinished : `${end}${partial ? ' (last recorded upgrade)' : ''}`,
+    Duration: seconds === undefined ? undefined : `${partial ? 'at least ' : ''}${span(seconds)}`,
+  }
+}
+
+const span = (seconds: number): string => formatMs(seconds * 1000)
+
+function planBlocks(plan: PlanReport): Block[] {
+  const { nodes, earlier } = plan
+  const results = [...new Set(nodes.map(({ result }) => result))]
+  const known = nodes.filter(({ from }) => from !== undefined).length
+  const share = known < nodes.length ? ` (recorded for ${known} of ${nodes.length} nodes)` : ''
+  const having = (wanted: NodeReport['result']) => nodes.filter(({ result }) => result === wanted)
+  return [
+    [`## Plan ${code(plan.name)}`],
+    fields({
+      Outcome: word(plan.outcome),
+      From: known === 0 ? 'not recorded' : `${plan.from.map(code).join(', ')}${share}`,
+      To: plan.to === undefined ? 'not resolved' : code(plan.to),
+      'Final target': plan.finalTarget && code(plan.finalTarget),
+      Nodes: results.map((one) => `${having(one).length} ${word(one).toLowerCase()}`).join(', '),
+      ...periodFields(plan),
+      'Main blocker': plan.blocker && code(plan.blocker),
+      'Automatic rollback': plan.rollback && rollbackText(plan.rollback),
+      ...outlookFields(plan),
+      RolloutPolicy: plan.policy && code(plan.policy),
+      Approvals: plan.approvals.map(code).join(', '),
+      Hash: plan.hash && code(plan.hash),
+    }),
+    ...(nodes.length === 0 ? [] : [table(NODE_COLUMNS, nodes.map(nodeRow))]),
+    ...section(
+      '### Upcoming releases',
+      (plan.upcoming ?? []).map(({ message }) => `- ${code(message)}`),
+    ),
+    ...section('### Failed nodes', having('Failed').flatMap(nodeItem)),
+    ...section(
+      '### Nodes with failing pods',
+      nodes.filter(({ reason }) => reason === 'PodsFailing').flatMap(nodeItem),
+    ),
+    ...section('### Skipped nodes', having('Skipped').flatMap(nodeItem)),
+    ...section(
+      '### Earlier upgrades that are still recorded',
+      earlier.length === 0
+        ? []
+        : table(
+            ['Node', 'To', 'End'],
+            earlier.map(({ name, to, end }) => [code(name), code(to), code(end)]),
+          ),
+    ),
+  ]
+}
+
+const rollbackText = ({ automatic, message, fix }: Rollback): string =>
+  `${automatic ? 'yes' : 'no'}: ${code(message)}${fix === undefined ? '' : ` ${code(fix)}`}`
+
+function outlookFields({ health, lastQualified, withdrawn = [], silentSince }: PlanReport) {
+  const at = (version: string, time: string): string => `${code(version)} at ${code(time)}`
+  const why = health?.message === undefined ? '' : `: ${code(health.message)}`
+  const scope =
+    health?.state === 'Healthy' ? ' (covers add-ons and upgraded nodes, not failed ones)' : ''
+  const components = health?.components ?? []
+  const isSettling =
+    health?.state === 'Healthy' && components.some(({ state }) => state === 'Settling')
+  return {
+    'Cluster health': isSettling
+      ? `${code('Settling')}${why}`
+      : health && `${code(health.state)} since ${code(health.since)}${why}${scope}`,
+    'Components that are not up': components
+      .map(({ name, state }) => `${code(name)} (${code(state)})`)
+      .join(', '),
+    'Soak ends': health?.qualifiesAt && code(health.qualifiesAt),
+    'Last qualified': lastQualified && at(lastQualified.version, lastQualified.qualifiedAt),
+    'Withdrawn from the channel': withdrawn
+      .map((one) => at(one.version, one.withdrawnAt))
+      .join(', '),
+    'Channel not responding since': silentSince,
+  }
+}
+
+const NODE_COLUMNS = ['Node', 'Result', 'Start', 'End', 'Duration', 'Kubelet now', 'Notes']
+
+function nodeRow(node: NodeReport): Block {
+  const notes = [
+    node.wave && `wave ${code(node.wave)}`,
+    node.reason && code(node.reason),
+    (node.attempts ?? 0) > 1 && `attempt ${node.attempts}`,
+    node.drainSkipped && 'drain skipped',
+    node.snapshot && `etcd snapshot ${code(node.snapshot)}`,
+    node.cordoned && 'cordoned',
+    !node.ready && 'not Ready',
+  ]
+  return [
+    code(node.name),
+    word(node.result),
+    node.start ?? '',
+    node.end ?? '',
+    node.seconds === undefined ? '' : span(node.seconds),
+    code(node.version),
+    notes.filter(Boolean).join(', '),
+  ]
+}
+
+function nodeItem({ name, reason, message, log }: NodeReport): Block {
+  const item = `- ${code(name)}: ${code([reason, message].filter(Boolean).join(': '))}`
+  if (!log) return [item]
+  const lines = log.trimEnd().split('\n').map(plainLogLine)
+  const fence = backticksFor(lines.join('\n'), 3)
+  return [item, '', ...[`${fence}text`, ...lines, fence].map((line) => `  ${line}`)]
+}
+
+function holdItem({ kind, name, state, reason, policy }: Hold): string {
+  const by = policy === undefined ? '' : ` by RolloutPolicy ${code(policy)}`
+  const why = reason === undefined ? '' : `: ${code(reason)}`
+  return `- ${kind} ${code(name)} is ${state === 'Held' ? 'on hold' : state.toLowerCase()}${by}${why}`
+}
+
+/** Parsers disagree about an escaped bar in a code span, so a similar character replaces it. */
+const table = (columns: Block, rows: readonly Block[]): Block =>
+  [columns, columns.map(() => '---'), ...rows].map(
+    (cells) => `| ${cells.map((cell) => cell.replaceAll('|', '¦')).join(' | ')} |`,
+  )
+
+function code(raw: string): string {
+  const text = stripControlCharacters(raw).trim()
+  if (text === '') return ''
+  const ticks = backticksFor(text, 1)
+  return ticks.length === 1 ? `\`${text}\`` : `${ticks} ${text} ${ticks}`
+}
+
+/**
+ * A code span or block ends only at a run of backticks that is as long as the one that began it.
+ */
+const backticksFor = (text: string, least: number): string =>
+  '`'.repeat((text.match(/`+/g) ?? []).reduce((most, run) => Math.max(most, run.length + 1), least))
+
+/** A note can quote an error, so anything but plain words becomes code. */
+const sentence = (text: string): string => (/^[a-z\d ,.:'-]*$/i.test(text) ? text : code(text))

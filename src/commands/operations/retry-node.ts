@@ -1,0 +1,43 @@
+/** `drover retry --node`: retries one node, and leaves the Plan's other failed nodes alone. */
+import { ANNOTATION_RETRY } from '../../api/names.ts'
+import { notFound } from '../../base/errors.ts'
+import { nodeView } from '../../controller/watch/views.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
+import { recordOf } from '../../rollout/reconcile/node.ts'
+import { type Change, type Input, unchanged } from './actions.ts'
+import { type ChangeResult, plannedChange } from './apply-changes.ts'
+import { NODES_PATH, named } from './read.ts'
+
+/** @throws CommandError `NotFound` */
+export async function planNodeRetries(
+  client: Client,
+  names: readonly string[],
+  input: Input,
+): Promise<ChangeResult[]> {
+  const changes: ChangeResult[] = []
+  for (const name of new Set(names)) {
+    const [node] = await listReduced(client, NODES_PATH, nodeView, { query: named(name) })
+    if (node === undefined) throw notFound('node', name, '')
+    const path = `${NODES_PATH}/${name}`
+    changes.push(
+      plannedChange({ ...retryOf(node, input), kind: 'Node', name, path, uid: node.uid }),
+    )
+  }
+  return changes
+}
+
+/** A needless value would retry a node in progress as soon as that fails. */
+function retryOf(node: NodeView, { now }: Input): Change {
+  const { work, past, blocked } = recordOf(node)
+  const plans = Object.keys({ ...past, ...blocked })
+    .filter((key) => key !== work?.plan)
+    .map((key) => key.slice(key.indexOf('/') + 1))
+  if (plans.length === 0) return unchanged(`Node ${node.name} has not failed. Nothing to retry.`)
+  return {
+    effect: `Plan ${plans.join(', ')} will retry node ${node.name}, and no other.`,
+    result: `Retry requested for node ${node.name}.`,
+    annotations: { [ANNOTATION_RETRY]: String(Math.floor(now / 1000)) },
+  }
+}

@@ -1,0 +1,57 @@
+/** What `drover upgrade` says about the cluster once all nodes are upgraded, and when it says it. */
+import type { ComponentHealth, Plan } from '../../api/plan.ts'
+import { summaryOf } from '../../rollout/health/cluster-health.ts'
+import { POLL_MS } from '../../rollout/health/read-add-ons.ts'
+
+/** By then the status shows a read of the workloads from after the last node. */
+const OBSERVE_MS = POLL_MS.rollout + 5_000
+
+/** Longer than a component may stay Settling after the last node. */
+const SETTLE_MS = 900_000
+
+export interface Aftermath {
+  /** How long after the last node the result is final, as things are. */
+  readonly afterMs: number
+  /** Shown until then. */
+  readonly notes: readonly string[]
+  /** Without final periods. */
+  readonly sentences: readonly string[]
+  /** What is worse than before the upgrade. */
+  readonly unhealthy: readonly ComponentHealth[]
+}
+
+export function aftermathOf(plans: readonly Plan[]): Aftermath {
+  const reports = plans.flatMap(({ status }) => status.health ?? [])
+  const byName = new Map(
+    reports.flatMap(({ components = [] }) => components).map((found) => [found.name, found]),
+  )
+  const unhealthy = [...byName.values()].filter(({ state }) => state !== 'AlreadyDown')
+  const settling = unhealthy.filter(({ state }) => state === 'Settling')
+  const isRecovering = unhealthy.some(({ reason }) => reason === 'Recovering')
+  const degraded = reports.find(({ state }) => state === 'Degraded')
+  const unchecked = reports.find(({ message }) => message !== undefined)
+  const warnings = [
+    ...(degraded === undefined ? [] : [`the cluster is degraded: ${degraded.message}`]),
+    ...(settling.length === 0 ? [] : [`the cluster has not settled: ${summaryOf(settling)}`]),
+  ]
+  if (warnings.length === 0 && unchecked?.message !== undefined) warnings.push(unchecked.message)
+  const sentences = [
+    ...warnings.map((warning) => `Warning: ${warning}`),
+    ...(degraded === undefined ? soaksOf(plans).slice(0, 1) : []),
+  ]
+  if (reports.length === 0) return { afterMs: 0, notes: [], sentences, unhealthy }
+  return {
+    afterMs: settling.length > 0 || isRecovering ? SETTLE_MS : OBSERVE_MS,
+    notes: ["All nodes are upgraded. Checking the cluster's health"],
+    sentences,
+    unhealthy,
+  }
+}
+
+/** A soak may take days, so the command reports it instead of waiting for it. */
+const soaksOf = (plans: readonly Plan[]): readonly string[] =>
+  plans.flatMap(({ metadata, status }) =>
+    status.conditions
+      .filter((condition) => condition.type === 'Ready' && condition.status === 'False')
+      .map(({ message }) => `Plan ${metadata.name} is not Ready yet: ${message}`),
+  )

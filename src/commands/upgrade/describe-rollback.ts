@@ -1,0 +1,101 @@
+/** The text that `drover rollback` shows before it asks. */
+import type { Prefixes } from '../../api/advice.ts'
+import { ANNOTATION_ROLLBACK } from '../../api/names.ts'
+import { compareVersionTexts, runsExactly } from '../../api/version.ts'
+import { shellCommand } from '../../base/shell.ts'
+import { plural } from '../../base/text.ts'
+import { upToFive } from '../../rollout/reconcile/events.ts'
+import { isServer } from '../../rollout/reconcile/node.ts'
+import { disruptionText, isPaused, settingsText, unreadText } from './describe.ts'
+import type { Inventory } from './inventory.ts'
+import { type Change, nodesInProgress, writesOf } from './propose.ts'
+import type { RollbackProposal } from './propose-rollback.ts'
+
+const nodesGoingBack = ({ nodes }: Change, { target }: RollbackProposal): Change['nodes'] =>
+  nodes.filter(({ kubeletVersion }) => runsExactly(kubeletVersion, target.rollback.from.text))
+
+/** Two lines for each Plan. */
+export function rollbackChangesText(proposal: RollbackProposal): string[] {
+  const { from, to } = proposal.target.rollback
+  return proposal.changes.flatMap((change) => {
+    const { action, plan, nodes } = change
+    const count = `${nodesGoingBack(change, proposal).length} of ${plural(nodes.length, 'node')}`
+    const versions = `${plan.spec.version || from.text} -> ${to.text}`
+    return [
+      action === 'none'
+        ? `  Keep Plan ${plan.metadata.name}: ${to.text}`
+        : `  Update Plan ${plan.metadata.name}: ${versions}`,
+      `    ${[count, ...settingsText(change)].join(', ')}`,
+    ]
+  })
+}
+
+/** What the user may not expect, as sentences. */
+export function rollbackConsequences(
+  proposal: RollbackProposal,
+  inventory: Inventory,
+  { command }: Prefixes,
+): string[] {
+  const { changes, target, leftOut } = proposal
+  const { from, inWindow, skipsGates } = target.rollback
+  const changing = changes.map((change) => ({ ...change, nodes: nodesGoingBack(change, proposal) }))
+  const nodes = changing.flatMap((change) => change.nodes)
+  const followers = changes.filter(({ plan }) => !plan.spec.version)
+  const next = followers
+    .flatMap(({ plan: { status } }) => (status.upcoming ?? []).map(({ version }) => version))
+    .findLast((version) => compareVersionTexts(version, from.text) === 1)
+  const busy = nodesInProgress(changes).map(({ name }) => name)
+  const hasWindows = changes.some(({ plan, rules }) => plan.spec.window || rules.windows.length > 0)
+  const hasPolicy = changes.some(({ rules }) => rules.policy !== undefined)
+  const sentences: readonly (readonly [applies: boolean, text: string])[] = [
+    [
+      nodes.length > 0,
+      'RKE2 and K3s do not promise that a downgrade works. The older charts are installed again, but data that the newer ones have migrated stays as it is.',
+    ],
+    [nodes.length === 0, `No node runs ${from.text}, so only the Plans are set back.`],
+    [busy.length > 0, `An upgrade Job is still running on ${upToFive(busy)}. It finishes first.`],
+    [
+      followers.length > 0,
+      `The Plans keep following their channel. They skip ${from.text}, and install ${next ?? 'the next release'} as usual.`,
+    ],
+    [
+      nodes.length > 0 && hasWindows,
+      inWindow
+        ? 'It waits for a maintenance window.'
+        : 'It ignores maintenance windows for 24 hours, but not exclusions. To wait for a window, add --in-window.',
+    ],
+    [
+      nodes.length > 0 && hasPolicy,
+      skipsGates
+        ? 'It does not wait for degraded health, soaks, approvals or gates.'
+        : 'It does not wait for degraded health, soaks or approvals. Gates around each node apply, unless you add --skip-gates.',
+    ],
+    [
+      leftOut.length > 0,
+      `These nodes keep ${from.text}, because none of these Plans selects them: ${upToFive(leftOut.map(({ name }) => name))}.`,
+    ],
+  ]
+  return [
+    ...sentences.flatMap(([applies, text]) => (applies ? text : [])),
+    ...(nodes.length === 0 ? [] : disruptionText(changing, inventory, nodes.some(isServer))),
+    ...changes.flatMap(({ plan }) =>
+      isPaused(plan)
+        ? `Plan ${plan.metadata.name} stays paused until you run: ${shellCommand(command, ['resume', plan.metadata.name])}`
+        : [],
+    ),
+    ...unreadText(inventory),
+  ]
+}
+
+/** The change to commit, for Plans that a tool applies. */
+export function sourceChangeText(proposal: RollbackProposal): string[] {
+  const { to, value } = proposal.target.rollback
+  return writesOf(proposal).flatMap(({ plan: { metadata, spec }, owner }) => [
+    '',
+    `# Plan ${metadata.name}, ${owner === undefined ? 'with kubectl' : `${owner.where} (${owner.tool})`}`,
+    'metadata:',
+    '  annotations:',
+    `    ${ANNOTATION_ROLLBACK}: "${value}"`,
+    ...(spec.version ? ['spec:', `  version: ${to.text}`] : []),
+  ])
+}

@@ -1,0 +1,148 @@
+/** Decides which Plans `drover rollback` changes, and how. It performs no I/O. */
+import type { Plan } from '../../api/plan.ts'
+import { isBlocked } from '../../api/release.ts'
+import {
+  createRollbackRequest,
+  isSameStep,
+  type RollbackOptions,
+  type RollbackRequest,
+  type RollbackStep,
+} from '../../api/rollback-request.ts'
+import { compareVersions, compareVersionTexts, type Version } from '../../api/version.ts'
+import { notFound } from '../../base/errors.ts'
+import type { Settings } from '../../base/settings.ts'
+import { phaseIn } from '../../rollout/plans/rollback.ts'
+import { mayHaveRelease } from '../../rollout/reconcile/rollout.ts'
+import { cannotRollBack } from './error.ts'
+import type { Inventory } from './inventory.ts'
+import { findRollbackStep, keyOf } from './last-rollout.ts'
+import { type Change, existingPlans, type Proposal } from './propose.ts'
+import { requireNotManagedByRancher } from './refusals.ts'
+import { distributionOf, hasTarget } from './target.ts'
+
+export interface RollbackWish extends RollbackOptions {
+  /** Defaults to the version that the last rollout came from. */
+  readonly to: Version | undefined
+  /** Empty for all Plans that upgrade Kubernetes. */
+  readonly plans: readonly string[]
+  /** Tells a repeated request from an earlier one. */
+  readonly serial: number
+}
+
+export interface RollbackProposal extends Proposal {
+  readonly target: Proposal['target'] & { readonly rollback: RollbackRequest }
+}
+
+/** @throws DroverError `CannotRollBack`, `NotFound` */
+export function proposeRollback(
+  inventory: Inventory,
+  wish: RollbackWish,
+  settings: Settings,
+): RollbackProposal {
+  const distribution = distributionOf(inventory.nodes)
+  const { existing, elsewhere } = existingPlans(inventory, distribution, settings)
+  requireNotManagedByRancher({ changes: existing, elsewhere }, inventory)
+  const chosen = chosenPlans(existing, elsewhere, wish.plans, settings)
+  const step = findRollbackStep(
+    chosen.map(({ plan }) => plan),
+    inventory.nodes,
+    wish.to,
+  )
+  if (step === undefined)
+    throw cannotRollBack(
+      `no node or Plan has a version above ${wish.to?.text}`,
+      'Check the version, or omit --to',
+    )
+  // A Plan that is further behind has no part in the bad rollout, and must not be upgraded.
+  const affected = chosen.filter(
+    ({ plan }) => (compareVersionTexts(targetOf(plan), step.to.text) ?? 0) >= 0,
+  )
+  if (affected.length === 0)
+    throw cannotRollBack(
+      `the Plans already target a version below ${step.to.text}`,
+      'Name their version with --to',
+    )
+  requireEarlierRollbacksKept(affected, step)
+  const target = { version: step.to, rollback: requestFor(step, wish, affected, inventory) }
+  const changes = affected.map(
+    (change): Change => ({ ...change, action: hasTarget(change.plan, target) ? 'none' : 'update' }),
+  )
+  const selected = new Set(changes.flatMap(({ nodes }) => nodes))
+  const leftOut = inventory.nodes.filter(
+    (node) => !selected.has(node) && mayHaveRelease(node, '', step.from),
+  )
+  return { target, changes, elsewhere, others: [], leftOut }
+}
+
+const targetOf = ({ spec, status }: Plan): string => spec.version || status.latestVersion
+
+function chosenPlans(
+  existing: readonly Change[],
+  elsewhere: readonly Change[],
+  names: readonly string[],
+  { namespace }: Settings,
+): readonly Change[] {
+  const known = existing.map(({ plan }) => plan.metadata)
+  const other = elsewhere[0]?.plan.metadata.namespace
+  if (existing.length === 0)
+    throw cannotRollBack(
+      `no Plan in namespace ${namespace} upgrades this cluster, so there is no rollout to undo`,
+      other === undefined ? 'Check the cluster and the namespace' : `Add -n ${other}`,
+    )
+  const unknown = names.find((name) => !known.some((metadata) => metadata.name === name))
+  if (unknown !== undefined) throw notFound('plan', unknown, namespace, known)
+  return existing.filter(({ plan }) => names.length === 0 || names.includes(plan.metadata.name))
+}
+
+/** A Plan has one request, so the next one would let its channel bring the first bad release back. */
+function requireEarlierRollbacksKept(changes: readonly Change[], { from }: RollbackStep): void {
+  for (const { plan, rules } of changes) {
+    const earlier = rules.rollback?.from
+    if (plan.spec.version || earlier === undefined || compareVersions(earlier, from) <= 0) continue
+    // The last entry is the one that the request has added.
+    if (isBlocked({ block: rules.release.block.slice(0, -1) }, earlier.text)) continue
+    throw cannotRollBack(
+      `Plan ${plan.metadata.name} has already rolled back ${earlier.text}, and would take it from its channel again`,
+      "Add that version to the RolloutPolicy's spec.release.block first",
+    )
+  }
+}
+
+function requestFor(
+  step: RollbackStep,
+  wish: RollbackWish,
+  changes: readonly Change[],
+  { plans }: Inventory,
+): RollbackRequest {
+  const earlier = changes.flatMap(({ plan, rules: { rollback }, owner }) => {
+    const view = plans.find((stored) => stored.view.key === keyOf(plan))?.view
+    return rollback !== undefined && view !== undefined && isSameStep(step, rollback)
+      ? [{ request: rollback, phase: phaseIn(rollback, view), isOwned: owner !== undefined }]
+      : []
+  })
+  const isUsable = ({ request, phase, isOwned }: (typeof earlier)[number]): boolean => {
+    if (phase === 'Served') return !hasNodesToRollBack(changes, step)
+    const hasOptions = request.inWindow === wish.inWindow && request.skipsGates === wish.skipsGates
+    return isOwned || (phase === 'Urgent' && hasOptions)
+  }
+  return (
+    earlier.find(isUsable)?.request ??
+    createRollbackRequest(step, wish, earlier.length === 0 ? undefined : wish.serial)
+  )
+}
+
+export const hasNodesToRollBack = (changes: readonly Change[], { from }: RollbackStep): boolean =>
+  changes.some(({ plan, nodes }) => nodes.some((node) => mayHaveRelease(node, keyOf(plan), from)))
+
+/** The Plans have the request, and the controller has served it. */
+export const isRolledBack = (
+  { changes, target }: RollbackProposal,
+  { plans }: Inventory,
+): boolean =>
+  changes.every(
+    ({ action, plan }) =>
+      action === 'none' &&
+      plans.some(
+        ({ view }) => view.key === keyOf(plan) && phaseIn(target.rollback, view) === 'Served',
+      ),
+  )

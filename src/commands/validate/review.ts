@@ -1,0 +1,179 @@
+/** Finds what is legal but probably wrong in a set of Plans and RolloutPolicies. */
+import { classify } from '../../api/classify.ts'
+import { faultAt } from '../../api/fault.ts'
+import type { Plan } from '../../api/plan.ts'
+import type { PolicyView, RolloutPolicy } from '../../api/policy.ts'
+import { toTagForm } from '../../api/version.ts'
+import { groupedBy } from '../../base/cached.ts'
+import { requireConcurrency } from '../../rollout/guards/plan-eligibility.ts'
+import {
+  DEFAULT_POLICY,
+  metadataOf,
+  type Selected,
+  selectPolicy,
+} from '../../rollout/policy/select.ts'
+import { ENGINE_WARNING } from '../../rollout/status/policy.ts'
+import { about, type Finding, type ObjectFinding, withCode } from './finding.ts'
+import { jobProblems } from './jobs.ts'
+import { type Namespace, orderProblems, unknownPlan } from './order.ts'
+import { planReleaseProblems, policyReleaseProblems } from './release.ts'
+import { roleOf, selectorProblems } from './roles.ts'
+import { allowedStepProblems, targetProblems } from './targets.ts'
+import { planWindowProblems, policyWindowProblems } from './windows.ts'
+
+/** `plan` is undefined if the Plan cannot be read. */
+export interface NamedPlan {
+  readonly namespace: string
+  readonly name: string
+  readonly plan: Plan | undefined
+}
+
+/**
+ * Returns warnings and notes, and the errors that arise only from several fields or objects
+ * together, such as a cycle.
+ */
+export function review(
+  plans: readonly NamedPlan[],
+  policies: readonly PolicyView[],
+  nowMs: number,
+): readonly ObjectFinding[] {
+  const plansIn = groupedBy(plans, ({ namespace }) => namespace)
+  const policiesIn = groupedBy(policies, (view) => metadataOf(view).namespace)
+  return [...new Set([...plansIn.keys(), ...policiesIn.keys()])].flatMap((namespace) =>
+    reviewNamespace(plansIn.get(namespace) ?? [], policiesIn.get(namespace) ?? [], {
+      nowMs,
+      hasPlans: plans.length > 0,
+    }),
+  )
+}
+
+const policyOf = (selected: Selected): RolloutPolicy | undefined =>
+  selected.ok ? selected.policy : undefined
+
+function reviewNamespace(
+  named: readonly NamedPlan[],
+  policies: readonly PolicyView[],
+  { nowMs, hasPlans }: { readonly nowMs: number; readonly hasPlans: boolean },
+): readonly ObjectFinding[] {
+  const plans = named.flatMap(({ plan }) => plan ?? [])
+  const rollouts = plans.map((plan) => {
+    const selected = selectPolicy(plan, policies)
+    const policy = policyOf(selected)
+    const rules = { after: policy?.spec.after ?? [] }
+    return { plan, selected, policy, rules, version: toTagForm(plan.spec.version ?? '') }
+  })
+  const all: Namespace = {
+    rollouts: new Map(rollouts.map((one) => [keyOf(one.plan), one])),
+    names: new Set(named.map(({ name }) => name)),
+    serverPlans: plans.filter((plan) => classify(plan).installs && roleOf(plan) === 'server'),
+  }
+  const inUse = new Set(
+    rollouts.flatMap(({ selected }) =>
+      selected.ok ? [selected.policy] : selected.contenders.map((one) => one.ok && one.policy),
+    ),
+  )
+  // A Plan or policy that cannot be read may be the reason why a policy or a rule is not in use.
+  const isKnown = plans.length === named.length && policies.every(({ ok }) => ok)
+  const governed = isKnown ? rollouts.filter(({ selected }) => selected.ok) : []
+  const plansOf = (policy: RolloutPolicy): readonly Plan[] =>
+    governed.flatMap((one) => (one.policy === policy ? one.plan : []))
+  const usage = (view: ReadablePolicy): readonly Finding[] => {
+    if (!canMatch(view)) return [SELECTS_NOTHING]
+    if (!hasPlans) return [NO_PLANS]
+    const unused = inUse.has(view.policy) || !isKnown ? [] : unusedPolicy(view, plans)
+    return unused[0]?.code === 'PolicyUnused' ? unused : [...unused, ...unknownNames(view, all)]
+  }
+  return [
+    ...rollouts.flatMap((rollout) =>
+      about('Plan', rollout.plan.metadata, [
+        ...planProblems(rollout.plan),
+        ...conflict(rollout.selected),
+        ...orderProblems(rollout, all, rollout.selected.ok),
+        ...planWindowProblems(rollout.plan, rollout.policy, nowMs),
+        ...(rollout.selected.ok ? planReleaseProblems(rollout, governed) : []),
+      ]),
+    ),
+    ...policies.flatMap((view) =>
+      view.ok
+        ? about('RolloutPolicy', view.policy.metadata, [
+            ...usage(view),
+            ...allowedStepProblems(view.policy),
+            ...policyReleaseProblems(view.policy, plansOf(view.policy)),
+            ...policyWindowProblems(view.policy, nowMs),
+            ...(view.policy.spec.drain.engine === undefined ? [] : [DEPRECATED_ENGINE]),
+          ])
+        : [],
+    ),
+  ]
+}
+
+const keyOf = ({ metadata }: Plan): string => `${metadata.namespace}/${metadata.name}`
+
+function planProblems(plan: Plan): readonly Finding[] {
+  const zero = requireConcurrency({ plan })
+  return [
+    ...(zero === undefined
+      ? []
+      : withCode('ConcurrencyZero', [{ path: ['spec', 'concurrency'], message: zero.message }])),
+    ...targetProblems(plan),
+    ...selectorProblems(plan),
+    ...jobProblems(plan),
+  ]
+}
+
+/** A policy that cannot be read counts as matching, but is reported for its own errors. */
+const conflict = (selected: Selected): readonly Finding[] =>
+  selected.ok || selected.contenders.filter(({ ok }) => ok).length < 2
+    ? []
+    : [{ code: 'PolicyConflict', path: ['metadata', 'name'], message: selected.blocker.message }]
+
+type ReadablePolicy = Extract<PolicyView, { ok: true }>
+
+const canMatch = ({ policy: { metadata, spec } }: ReadablePolicy): boolean =>
+  metadata.name === DEFAULT_POLICY || spec.planNames.length > 0 || spec.planSelector !== undefined
+
+const NAME = ['metadata', 'name']
+
+const SELECTS_NOTHING: Finding = {
+  code: 'PolicyUnused',
+  path: NAME,
+  message: 'the policy cannot match any Plan',
+  fix: `Set spec.planNames or spec.planSelector, or name the policy "${DEFAULT_POLICY}"`,
+}
+
+const NO_PLANS: Finding = {
+  code: 'NoPlans',
+  path: NAME,
+  message: 'there are no Plans to check the policy against',
+}
+
+const DEPRECATED_ENGINE: Finding = {
+  code: 'DeprecatedField',
+  path: ['spec', 'drain', 'engine'],
+  message: ENGINE_WARNING.replace(/\.$/, ''),
+}
+
+function unusedPolicy(view: ReadablePolicy, plans: readonly Plan[]): readonly Finding[] {
+  const { metadata, spec } = view.policy
+  const alone = [view]
+  if (plans.some((plan) => policyOf(selectPolicy(plan, alone)) !== undefined))
+    return [
+      {
+        code: 'PolicyOverridden',
+        path: NAME,
+        message: 'none of its settings apply, because other policies take precedence for all Plans',
+      },
+    ]
+  const field = spec.planNames.length > 0 ? 'planNames' : 'planSelector'
+  const problem = `matches no Plan in namespace ${metadata.namespace}`
+  return withCode('PolicyUnused', [
+    plans.length === 0
+      ? faultAt(['metadata', 'namespace'], problem, 'Put the policy in the namespace of its Plans')
+      : faultAt(['spec', field], problem, 'Compare it with the names and labels of the Plans'),
+  ])
+}
+
+const unknownNames = ({ policy }: ReadablePolicy, all: Namespace): readonly Finding[] =>
+  (['planNames', 'after'] as const).flatMap((field) =>
+    policy.spec[field].flatMap((name, index) => unknownPlan(['spec', field, index], name, all)),
+  )

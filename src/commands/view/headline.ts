@@ -1,0 +1,89 @@
+/** The headline of a notice, such as "Needs manual action". page.html has the same words. */
+import { parseCore } from '../../api/version.ts'
+import type { Style } from './terminal-format.ts'
+import type { Notice, Situation, Topic, View } from './view.ts'
+
+export interface Headline {
+  readonly words: string
+  readonly sign: string
+  readonly style: Style | undefined
+}
+
+export const HEADLINES = {
+  failed: { words: 'Failed, needs manual action', sign: '✗', style: 'red' },
+  person: { words: 'Needs manual action', sign: '!', style: 'yellow' },
+  stalled: { words: 'Stalled', sign: '!', style: 'yellow' },
+  failing: { words: 'Pods failing', sign: '!', style: 'red' },
+  // For the first minute, the controller reports even a budget that can never allow an eviction as
+  // a wait for the cluster, so this headline promises nothing.
+  drain: { words: 'Drain blocked', sign: '…', style: undefined },
+  cluster: { words: 'Waiting for the cluster', sign: '…', style: undefined },
+  time: { words: 'Scheduled wait', sign: '…', style: undefined },
+  progressing: { words: 'Progressing', sign: '>', style: 'cyan' },
+  done: { words: 'Done', sign: '✓', style: 'green' },
+  idle: { words: 'Nothing to do', sign: '·', style: undefined },
+} as const satisfies Record<string, Headline>
+
+const SITUATIONS: Readonly<Record<Situation, Headline>> = {
+  Unreachable: { words: 'Status unknown', sign: '!', style: 'red' },
+  NoController: HEADLINES.person,
+  NoLeader: { words: 'No leader', sign: '!', style: 'yellow' },
+  ServerDown: { words: 'Server down', sign: '!', style: 'red' },
+  NodeDown: { words: 'Node down', sign: '!', style: 'red' },
+  NotUpgraded: { words: 'Not upgraded', sign: '!', style: 'yellow' },
+  Overdue: { words: 'Overdue', sign: '!', style: 'yellow' },
+  ServerUpgrading: { words: 'Upgrading a server', sign: '…', style: undefined },
+}
+
+const TOPICS: Readonly<Record<Topic, Headline>> = {
+  Degraded: { words: 'Cluster degraded', sign: '!', style: 'red' },
+  Settling: { words: 'Cluster settling', sign: '…', style: 'yellow' },
+  HealthUnknown: { words: 'Health unknown', sign: '·', style: undefined },
+  RunsWithdrawn: { words: 'Release withdrawn', sign: '!', style: 'yellow' },
+  RunsBlocked: { words: 'Release blocked', sign: '!', style: 'yellow' },
+  ChannelSilent: { words: 'Channel not responding', sign: '!', style: 'yellow' },
+  NotStarting: { words: 'Release not starting', sign: '!', style: 'yellow' },
+  Skipped: { words: 'Release skipped', sign: '·', style: undefined },
+  Upcoming: { words: 'Upcoming release', sign: '…', style: undefined },
+  Soaking: { words: 'Soaking', sign: '…', style: undefined },
+  Qualified: { words: 'Qualified', sign: '✓', style: 'green' },
+  Rollback: { words: 'Automatic rollback', sign: '·', style: undefined },
+  NoRollback: { words: 'No automatic rollback', sign: '·', style: undefined },
+}
+
+/** The most important notice about the rollouts themselves. */
+export const mainRolloutNotice = (say: View['say']): Notice =>
+  say.find(({ topic }) => topic === undefined) ?? say[0]
+
+/** Something is wrong, and its end cannot be estimated. */
+export const isHealthProblem = ({ situation, reason }: Notice): boolean =>
+  reason === 'PodsFailing' || (situation !== undefined && situation !== 'ServerUpgrading')
+
+export function headlineOf(
+  { situation, topic, failed, stalled, reason, endedBy }: Notice,
+  view: View,
+): Headline {
+  if (situation !== undefined) return SITUATIONS[situation]
+  if (topic !== undefined) return TOPICS[topic]
+  if (failed === true && (endedBy ?? 'person') === 'person') return HEADLINES.failed
+  if (stalled === true) return HEADLINES.stalled
+  if (reason === 'PodsFailing') return HEADLINES.failing
+  if (endedBy === 'cluster' && (reason === 'DrainBlocked' || reason === 'DrainForecastBlocked'))
+    return HEADLINES.drain
+  if (endedBy !== undefined) return HEADLINES[endedBy]
+  if (view.nodeCounts.selected === 0) return HEADLINES.idle
+  // All nodes are also done between two minor versions, and right after a change to a Plan.
+  return view.plans.every(({ complete }) => complete === true)
+    ? HEADLINES.done
+    : HEADLINES.progressing
+}
+
+/** The nodes that a notice is about. Empty when it is about a whole Plan. */
+export const nodesOf = ({ node, alsoNodes = [] }: Notice): readonly string[] =>
+  node === undefined ? alsoNodes : [node, ...alsoNodes]
+
+/** A Plan's version such as `v1` or `v0.15.0-suc` has nothing to do with that of the kubelets. */
+export const versionsShown = ({ from, to }: View): readonly string[] =>
+  to !== undefined && parseCore(to) === undefined
+    ? []
+    : [...new Set([from, to])].filter((version) => version !== undefined)

@@ -1,0 +1,33 @@
+/**
+ * What a Plan records beside its rollout: the releases that are coming or were withdrawn, and how the
+ * cluster has fared. `status`, `explain` and `report` print it as JSON, so its keys are released names.
+ */
+import type { Plan, PlanStatus, QualifiedVersion } from '../../api/plan.ts'
+import { type Rollback, rollbackOfPlan } from '../../api/rollback.ts'
+import { formatTime } from '../../base/clock.ts'
+import { type WithdrawnRelease, withdrawnReleases } from '../rehearsal/withdrawn-releases.ts'
+import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
+
+export interface Outlook extends Pick<PlanStatus, 'upcoming' | 'health'> {
+  readonly withdrawn?: readonly WithdrawnRelease[]
+  /** Since when each request to the channel has failed. */
+  readonly silentSince?: string
+  readonly lastQualified?: QualifiedVersion
+  readonly rollback?: Rollback
+}
+
+export function outlookOf(view: Extract<PlanView, { plan: Plan }>): Outlook {
+  const { upcoming = [], health, qualified = [] } = view.plan.status
+  const withdrawn = withdrawnReleases(view)
+  const silentSince = view.state.ok ? view.state.memory?.silentSince : undefined
+  const lastQualified = qualified.at(-1)
+  const rollback = rollbackOfPlan(view.plan)
+  return {
+    ...(upcoming.length === 0 ? {} : { upcoming }),
+    ...(withdrawn.length === 0 ? {} : { withdrawn }),
+    ...(silentSince === undefined ? {} : { silentSince: formatTime(silentSince) }),
+    ...(health === undefined ? {} : { health }),
+    ...(lastQualified === undefined ? {} : { lastQualified }),
+    ...(rollback === undefined ? {} : { rollback }),
+  }
+}
