@@ -2,11 +2,11 @@
 import { durationFix } from '../api/suggest.ts'
 import { systemClock } from '../base/clock.ts'
 import { parseDuration } from '../kube/objects/duration.ts'
-import { linuxHost } from '../payload/linux-host.ts'
+import { linuxHost } from '../payload/machine/linux-host.ts'
 import { DEFAULTS, type PayloadOptions } from '../payload/options.ts'
-import { readAttempt } from '../payload/pod-info.ts'
+import { readAttempt } from '../payload/machine/pod-info.ts'
 import { runPayload } from '../payload/run.ts'
-import { standBy } from '../payload/standby.ts'
+import { standBy } from '../payload/rollback/standby.ts'
 import { writeLines } from '../commands/view/write-lines.ts'
 import {
   type CommandLine,

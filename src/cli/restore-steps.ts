@@ -3,7 +3,7 @@ import type { RollbackStep } from '../api/rollback-request.ts'
 import type { Distribution } from '../api/version.ts'
 import { groupedBy } from '../base/cached.ts'
 import { shellCommand, shellQuote } from '../base/shell.ts'
-import { restoreScriptCall } from '../payload/restore-script.ts'
+import { restoreScriptCall } from '../payload/rollback/restore-script.ts'
 import {
   type Installation,
   joinServer,
@@ -11,7 +11,7 @@ import {
   resetEtcd,
   serviceCommand,
   stopServer,
-} from '../payload/rollback-commands.ts'
+} from '../payload/rollback/rollback-commands.ts'
 import type { Restore, RestoredMachine } from '../commands/upgrade/restore.ts'
 
 /** Printed as JSON, so its keys are released names. */

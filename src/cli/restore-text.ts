@@ -1,8 +1,8 @@
 /** The text of a guided restore. Commands stay on one line. */
 import type { RollbackStep } from '../api/rollback-request.ts'
 import { formatTime } from '../base/clock.ts'
-import { INSTRUCTIONS_FILE } from '../payload/manual-rollback.ts'
-import { RESTORE_SCRIPT } from '../payload/restore-script.ts'
+import { INSTRUCTIONS_FILE } from '../payload/rollback/manual-rollback.ts'
+import { RESTORE_SCRIPT } from '../payload/rollback/restore-script.ts'
 import type { Restore } from '../commands/upgrade/restore.ts'
 import { wrap } from '../commands/view/terminal-format.ts'
 import { formatSpan } from '../commands/view/time-format.ts'

@@ -1,9 +1,9 @@
 /** The current payload continues from the files that a released payload left when it was killed. */
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
-import type { MachineFiles } from '../../src/payload/host.ts'
-import { readJournal } from '../../src/payload/journal.ts'
-import { readPrevious } from '../../src/payload/replace.ts'
+import type { MachineFiles } from '../../src/payload/machine/host.ts'
+import { readJournal } from '../../src/payload/journal/journal.ts'
+import { readPrevious } from '../../src/payload/swap/replace.ts'
 import { BINARY, OLD, run } from '../payload/kit.ts'
 import { type Machine, program } from '../payload/machine.ts'
 import { FOLDERS, IMAGES, NEXT_POD_MS, restoreMachine, UPGRADES } from './journals/machines.ts'

@@ -2,7 +2,7 @@
 import { expect } from '@jest/globals'
 import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { toTagForm } from '../../src/api/version.ts'
-import type { Journal } from '../../src/payload/journal.ts'
+import type { Journal } from '../../src/payload/journal/journal.ts'
 import { isReady, type RealCluster } from './cluster.ts'
 import { type RealMachine, staticPodsOn } from './machine.ts'
 import type { RealRelease } from './releases.ts'

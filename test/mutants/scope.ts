@@ -12,7 +12,7 @@ export const FOLDERS: readonly string[] = ['rollout', 'payload', 'commands/fleet
  */
 const EXCLUDED_PATHS: readonly string[] = [
   'src/commands/fleet/page/',
-  'src/payload/linux-',
+  'src/payload/machine/linux-',
   'test/fleet/commands.test.ts',
   'test/payload/air-gap.test.ts',
   'test/payload/dockerfile.test.ts',

@@ -6,11 +6,11 @@ const SHARE = 0.07
 
 /** Quorum, skew, verification and rollback. All their mutants are tried. */
 export const CORE_FILES: ReadonlySet<string> = new Set([
-  'src/payload/etcd-quorum.ts',
-  'src/payload/manual-rollback.ts',
-  'src/payload/rollback-commands.ts',
-  'src/payload/rollback.ts',
-  'src/payload/verify.ts',
+  'src/payload/etcd/etcd-quorum.ts',
+  'src/payload/rollback/manual-rollback.ts',
+  'src/payload/rollback/rollback-commands.ts',
+  'src/payload/rollback/rollback.ts',
+  'src/payload/verify/verify.ts',
   'src/rollout/guards/quorum.ts',
   'src/rollout/guards/skew.ts',
   'src/rollout/reconcile/static-pods.ts',

@@ -32,32 +32,32 @@
   kind: gap
   reason: No test has a missing or empty version among those of a row.
 
-- file: src/payload/cgroup-v1.ts
+- file: src/payload/prechecks/cgroup-v1.ts
   name: "checkCgroups: always true: verdict.cause === undefined"
   kind: wording
   reason: The refusal suggests a new drop-in instead of correcting the setting. Its reason is the same.
 
-- file: src/payload/elf.ts
+- file: src/payload/find/elf.ts
   name: "architectureOf: never true: head[3] !== 0x46"
   kind: gap
   reason: No test has a file whose magic number is wrong only in its fourth byte.
 
-- file: src/payload/etcd-snapshot.ts
+- file: src/payload/backup/etcd-snapshot.ts
   name: "removeExpired: always true: problem === undefined"
   kind: wording
   reason: The log reports a failed removal as done. The result is the same.
 
-- file: src/payload/find-service.ts
+- file: src/payload/find/find-service.ts
   name: "dataDirSeen: always true: native"
   kind: gap
   reason: No test has a child of the service in a container whose path looks like RKE2's data directory.
 
-- file: src/payload/home.ts
+- file: src/payload/swap/home.ts
   name: "ensureHome: never true: unit === undefined"
   kind: gap
   reason: No test calls it for an RKE2 service without a unit.
 
-- file: src/payload/journal.ts
+- file: src/payload/journal/journal.ts
   name: "lockMachine: bound moved: clock.mono() >= nextLogAt"
   kind: gap
   reason: No test checks when the wait for the lock is logged. The mutant logs it one poll later.
@@ -67,7 +67,7 @@
   kind: gap
   reason: No test has a release in place for which checking its version against itself changes the result.
 
-- file: src/payload/processes.ts
+- file: src/payload/machine/processes.ts
   name: "userOf: never true: ids === null"
   kind: gap
   reason: No test has a process that ends before its user is read.
@@ -77,12 +77,12 @@
   kind: gap
   reason: No test checks that a failure's result omits an empty log.
 
-- file: src/payload/runtime-archive.ts
+- file: src/payload/images/runtime-archive.ts
   name: "placeRuntimeArchive: left out: say(`exported ${name} to ${archive}`)"
   kind: wording
   reason: Only a log line about the export is missing.
 
-- file: src/payload/sqlite-backup.ts
+- file: src/payload/backup/sqlite-backup.ts
   name: "discardDatabase: always true: machine.stat(path) === undefined"
   kind: gap
   reason: No test checks that a backup which cannot be removed keeps its log.

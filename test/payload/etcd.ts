@@ -1,5 +1,5 @@
 /** An etcd cluster for the machine in memory, whose first member runs on that machine. */
-import { decodeProtobuf } from '../../src/payload/protobuf.ts'
+import { decodeProtobuf } from '../../src/payload/etcd/protobuf.ts'
 import type { Machine } from './machine.ts'
 
 /**

@@ -3,8 +3,8 @@
  * hand; recorded.test.ts has those that installers created.
  */
 import { describe, expect, test } from '@jest/globals'
-import { findServices, onlyService } from '../../src/payload/find-service.ts'
-import { runsInstalledBinary } from '../../src/payload/running-binary.ts'
+import { findServices, onlyService } from '../../src/payload/find/find-service.ts'
+import { runsInstalledBinary } from '../../src/payload/find/running-binary.ts'
 import { createMachine, type Machine, type Proc, program } from './machine.ts'
 
 const HASH = 'a'.repeat(64)

@@ -1,6 +1,6 @@
 /** What a failed K3s release leaves behind: the launcher's links, and the cause. */
 import { describe, expect, test } from '@jest/globals'
-import { readJournal } from '../../src/payload/journal.ts'
+import { readJournal } from '../../src/payload/journal/journal.ts'
 import { A, B, BINARY, DATA, k3sMachine } from './k3s-machine.ts'
 import { carry, podInfo, run, runAndKill, runStandby } from './kit.ts'
 import type { Machine, Program } from './machine.ts'

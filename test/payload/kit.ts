@@ -4,7 +4,7 @@ import { payloadOptions } from '../../src/cli/payload.ts'
 import { lineOf } from '../cli/line.ts'
 import { DEFAULTS, type PayloadOptions } from '../../src/payload/options.ts'
 import { runPayload } from '../../src/payload/run.ts'
-import { standBy } from '../../src/payload/standby.ts'
+import { standBy } from '../../src/payload/rollback/standby.ts'
 import {
   Crash,
   createMachine,

@@ -1,7 +1,7 @@
 /** RKE2 replaces most static pods a minute after the API server. Until then the old ones run. */
 import { describe, expect, test } from '@jest/globals'
-import { podResponds } from '../../src/payload/pod-probes.ts'
-import { failureCauseOf, manifestOf } from '../../src/payload/static-pods.ts'
+import { podResponds } from '../../src/payload/verify/pod-probes.ts'
+import { failureCauseOf, manifestOf } from '../../src/payload/find/static-pods.ts'
 import { BINARY, carry, NEW, OLD, rke2Machine, run, runAndKill, runStandby } from './kit.ts'
 import { BOOT, createMachine, imagesOf, type Machine, type Program } from './machine.ts'
 

@@ -9,9 +9,9 @@ import {
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, test } from '@jest/globals'
 import { systemClock } from '../../src/base/clock.ts'
-import type { GrpcCall } from '../../src/payload/host.ts'
-import { callGrpc } from '../../src/payload/linux-grpc.ts'
-import { linuxHost } from '../../src/payload/linux-host.ts'
+import type { GrpcCall } from '../../src/payload/machine/host.ts'
+import { callGrpc } from '../../src/payload/machine/linux-grpc.ts'
+import { linuxHost } from '../../src/payload/machine/linux-host.ts'
 import { selfSigned } from '../kube/client/certificate.ts'
 
 const { cert, key } = selfSigned()

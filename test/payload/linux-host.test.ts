@@ -18,8 +18,8 @@ import { spawn } from 'node:child_process'
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals'
 import { systemClock } from '../../src/base/clock.ts'
 import { codeOf } from '../../src/base/errors.ts'
-import type { Host } from '../../src/payload/host.ts'
-import { linuxHost } from '../../src/payload/linux-host.ts'
+import type { Host } from '../../src/payload/machine/host.ts'
+import { linuxHost } from '../../src/payload/machine/linux-host.ts'
 import { sha256 } from './machine.ts'
 
 let root: string

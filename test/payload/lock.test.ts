@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals'
 import { build, stop } from 'esbuild'
 import { systemClock } from '../../src/base/clock.ts'
-import { linuxHost } from '../../src/payload/linux-host.ts'
+import { linuxHost } from '../../src/payload/machine/linux-host.ts'
 import { DEFAULTS } from '../../src/payload/options.ts'
 import { runPayload } from '../../src/payload/run.ts'
 

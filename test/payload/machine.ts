@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
-import type { FileStat, Host, MachineFiles, ReadFiles } from '../../src/payload/host.ts'
+import type { FileStat, Host, MachineFiles, ReadFiles } from '../../src/payload/machine/host.ts'
 
 export interface Inode {
   readonly id: number

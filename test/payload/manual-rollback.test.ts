@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from '@jest/globals'
-import { readJournal } from '../../src/payload/journal.ts'
+import { readJournal } from '../../src/payload/journal/journal.ts'
 import {
   BINARY,
   carry,

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { progressDetector } from '../../src/payload/progress.ts'
+import { progressDetector } from '../../src/payload/verify/progress.ts'
 import { carry, NEW, rke2Machine, run } from './kit.ts'
 
 test('three returns of the kubelet are progress, and so are the steps after each', () => {

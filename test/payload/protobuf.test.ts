@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { decodeProtobuf, encodeInteger } from '../../src/payload/protobuf.ts'
+import { decodeProtobuf, encodeInteger } from '../../src/payload/etcd/protobuf.ts'
 
 test('fields are read exactly, and those of a fixed size are skipped', () => {
   const fields = [

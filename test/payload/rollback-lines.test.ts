@@ -1,8 +1,15 @@
 /** How the lines of rollback.txt depend on the machine. rollback-commands.test.ts runs them. */
 import { expect, test } from '@jest/globals'
-import { type Journal, readJournal } from '../../src/payload/journal.ts'
-import { INSTRUCTIONS_FILE, writeRollbackInstructions } from '../../src/payload/manual-rollback.ts'
-import { restoreServer, startOldServer, stopServer } from '../../src/payload/rollback-commands.ts'
+import { type Journal, readJournal } from '../../src/payload/journal/journal.ts'
+import {
+  INSTRUCTIONS_FILE,
+  writeRollbackInstructions,
+} from '../../src/payload/rollback/manual-rollback.ts'
+import {
+  restoreServer,
+  startOldServer,
+  stopServer,
+} from '../../src/payload/rollback/rollback-commands.ts'
 import { B, DB, type K3sSetup, k3sMachine, STATE } from './k3s-machine.ts'
 import { carry, run } from './kit.ts'
 

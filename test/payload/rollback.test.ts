@@ -1,12 +1,12 @@
 /** The automatic rollback and the commands for a manual one, from states that are hard to reach. */
 import { describe, expect, test } from '@jest/globals'
 import { formatTime } from '../../src/base/clock.ts'
-import { interventionIn } from '../../src/payload/intervention.ts'
-import { readJournal } from '../../src/payload/journal.ts'
-import { restoreCommand } from '../../src/payload/manual-rollback.ts'
+import { interventionIn } from '../../src/payload/verify/intervention.ts'
+import { readJournal } from '../../src/payload/journal/journal.ts'
+import { restoreCommand } from '../../src/payload/rollback/manual-rollback.ts'
 import { DEFAULTS } from '../../src/payload/options.ts'
-import { readPrevious, restorePrevious } from '../../src/payload/replace.ts'
-import { restoreOldRelease, rollBack } from '../../src/payload/rollback.ts'
+import { readPrevious, restorePrevious } from '../../src/payload/swap/replace.ts'
+import { restoreOldRelease, rollBack } from '../../src/payload/rollback/rollback.ts'
 import { BINARY, carry, NEW, OLD, rke2Machine, run } from './kit.ts'
 import { type Program, program } from './machine.ts'
 

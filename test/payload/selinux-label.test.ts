@@ -1,7 +1,7 @@
 /** The machine's `stat` and `chcon` are imitated here. test/qemu runs the real ones. */
 import { expect, test } from '@jest/globals'
-import type { Host, RunResult } from '../../src/payload/host.ts'
-import { keepLabel } from '../../src/payload/selinux-label.ts'
+import type { Host, RunResult } from '../../src/payload/machine/host.ts'
+import { keepLabel } from '../../src/payload/machine/selinux-label.ts'
 
 const [OLD, NEW] = ['/usr/bin/rke2', '/usr/bin/.rke2.drover-next']
 const OWN_LABEL = 'system_u:object_r:container_runtime_exec_t:s0'

@@ -2,8 +2,8 @@
  * Which lines of the service's log the payload reports. The lines have the formats of RKE2 and K3s.
  */
 import { expect, test } from '@jest/globals'
-import type { Host } from '../../src/payload/host.ts'
-import { serviceLog, withFatalError } from '../../src/payload/service-log.ts'
+import type { Host } from '../../src/payload/machine/host.ts'
+import { serviceLog, withFatalError } from '../../src/payload/verify/service-log.ts'
 
 /** Like journalctl, the host returns only as many lines as were asked for. */
 async function excerpt(lines: readonly string[]): Promise<string[]> {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals'
-import { readJournal } from '../../src/payload/journal.ts'
-import { tryCopyDatabase } from '../../src/payload/sqlite-copy.ts'
+import { readJournal } from '../../src/payload/journal/journal.ts'
+import { tryCopyDatabase } from '../../src/payload/backup/sqlite-copy.ts'
 import { B, BINARY, DB, k3sMachine, OLD, STATE, wal } from './k3s-machine.ts'
 import { carry, run, runAndKill } from './kit.ts'
 import type { Machine, Program } from './machine.ts'

@@ -2,8 +2,8 @@
 import { describe, expect, test } from '@jest/globals'
 import { payloadOptions } from '../../src/cli/payload.ts'
 import { lineOf } from '../cli/line.ts'
-import type { Host } from '../../src/payload/host.ts'
-import { readJournal } from '../../src/payload/journal.ts'
+import type { Host } from '../../src/payload/machine/host.ts'
+import { readJournal } from '../../src/payload/journal/journal.ts'
 import { DEFAULTS } from '../../src/payload/options.ts'
 import {
   BINARY,

@@ -1,6 +1,6 @@
 /** After the swap, neither an error nor a slow start decides the verdict. */
 import { describe, expect, test } from '@jest/globals'
-import type { MachineFiles } from '../../src/payload/host.ts'
+import type { MachineFiles } from '../../src/payload/machine/host.ts'
 import { BINARY, carry, NEW, OLD, rke2Machine, run } from './kit.ts'
 import { type Machine, type Program, program } from './machine.ts'
 

@@ -1,6 +1,6 @@
 /** `prepare` tries the operations that would otherwise first fail after the drain. */
 import { expect, test } from '@jest/globals'
-import type { MachineFiles } from '../../src/payload/host.ts'
+import type { MachineFiles } from '../../src/payload/machine/host.ts'
 import { BINARY, carry, NEW, rke2Machine, run } from './kit.ts'
 import type { Machine } from './machine.ts'
 

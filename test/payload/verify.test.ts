@@ -1,8 +1,8 @@
 /** Which verdict the payload reaches about a restarted service, and exactly when. */
 import { describe, expect, test } from '@jest/globals'
-import type { Host } from '../../src/payload/host.ts'
-import { observe } from '../../src/payload/observe.ts'
-import { type VerifyOptions, verifyService } from '../../src/payload/verify.ts'
+import type { Host } from '../../src/payload/machine/host.ts'
+import { observe } from '../../src/payload/verify/observe.ts'
+import { type VerifyOptions, verifyService } from '../../src/payload/verify/verify.ts'
 import { BINARY, OLD, rke2Machine } from './kit.ts'
 import { program, sha256 } from './machine.ts'
 

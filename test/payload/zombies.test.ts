@@ -10,9 +10,9 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { systemClock } from '../../src/base/clock.ts'
-import { linuxHost } from '../../src/payload/linux-host.ts'
-import { environmentOf, type Process, userOf } from '../../src/payload/processes.ts'
-import { staticPodProcess } from '../../src/payload/static-pods.ts'
+import { linuxHost } from '../../src/payload/machine/linux-host.ts'
+import { environmentOf, type Process, userOf } from '../../src/payload/machine/processes.ts'
+import { staticPodProcess } from '../../src/payload/find/static-pods.ts'
 
 const { machine } = linuxHost({ clock: systemClock, root: '/', terminationMessage: '' })
 let parent: ChildProcess

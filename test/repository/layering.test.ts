@@ -121,7 +121,7 @@ describe('forbidden imports', () => {
     ['src/payload/a.ts', 'node:fs', 'payload does no I/O'],
     ['src/payload/a.ts', 'node:child_process', 'payload does no I/O'],
     ['src/payload/a.ts', 'node:net', 'time and sockets are given, not taken'],
-    ['src/payload/linux-host.ts', 'node:http2', 'time and sockets are given, not taken'],
+    ['src/payload/machine/linux-host.ts', 'node:http2', 'time and sockets are given, not taken'],
     ['src/payload/a.ts', '../kube/client/client.ts', 'payload may not know kube/client'],
     ['src/payload/a.ts', '../rollout/decide.ts', 'payload may not know rollout'],
     ['src/controller/a.ts', '../payload/upgrade.ts', 'controller may not know payload'],
@@ -167,8 +167,8 @@ describe('allowed imports', () => {
     ['src/base/http-server.ts', 'node:http'],
     ['src/cli/a.ts', '../rollout/decide.ts'],
     ['src/payload/a.ts', '../api/version.ts'],
-    ['src/payload/linux-host.ts', 'node:fs'],
-    ['src/payload/linux-exec.ts', 'node:child_process'],
+    ['src/payload/machine/linux-host.ts', 'node:fs'],
+    ['src/payload/machine/linux-exec.ts', 'node:child_process'],
     ['src/main.ts', './cli/args.ts'],
   ])('%s importing %s', (path, specifier) => {
     expect(violations(path, `import { x } from '${specifier}'\nx()\n`)).toEqual([])

@@ -222,12 +222,12 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   // Reads page.html, which it serves.
   'src/commands/view/page-server.ts': ['node:fs'],
   // The only files through which the payload accesses its machine.
-  'src/payload/linux-detach.ts': ['node:child_process', 'node:events', 'node:fs'],
-  'src/payload/linux-exec.ts': ['node:child_process'],
-  'src/payload/linux-files.ts': ['node:fs', 'node:stream/promises'],
-  'src/payload/linux-grpc.ts': ['node:http2', 'node:tls'],
-  'src/payload/linux-host.ts': ['node:fs', 'node:http', 'node:https', 'node:net'],
-  'src/payload/linux-lock.ts': ['node:child_process', 'node:fs', 'node:net'],
+  'src/payload/machine/linux-detach.ts': ['node:child_process', 'node:events', 'node:fs'],
+  'src/payload/machine/linux-exec.ts': ['node:child_process'],
+  'src/payload/machine/linux-files.ts': ['node:fs', 'node:stream/promises'],
+  'src/payload/machine/linux-grpc.ts': ['node:http2', 'node:tls'],
+  'src/payload/machine/linux-host.ts': ['node:fs', 'node:http', 'node:https', 'node:net'],
+  'src/payload/machine/linux-lock.ts': ['node:child_process', 'node:fs', 'node:net'],
   // A sandbox can run in real time, and its caller has no clock to pass.
   'src/sandbox/cluster.ts': ['systemClock'],
 }

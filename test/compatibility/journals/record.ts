@@ -1,7 +1,7 @@
 /**
  * Kills a release's payload at each of its steps, and records the distinct states that it leaves.
  */
-import type { Host } from '../../../src/payload/host.ts'
+import type { Host } from '../../../src/payload/machine/host.ts'
 import { Crash, type Machine } from '../../payload/machine.ts'
 import type { ReleaseCode } from '../load-release.ts'
 import { filesOf, machineFor, UPGRADES } from './machines.ts'

@@ -1,7 +1,7 @@
 /** Asks a member of etcd for its status, which it answers without the other members. */
 import { systemClock } from '../../../src/base/clock.ts'
-import { callGrpc } from '../../../src/payload/linux-grpc.ts'
-import { decodeProtobuf } from '../../../src/payload/protobuf.ts'
+import { callGrpc } from '../../../src/payload/machine/linux-grpc.ts'
+import { decodeProtobuf } from '../../../src/payload/etcd/protobuf.ts'
 import type { RealMachine } from '../machine.ts'
 import { REQUEST_MS } from '../server-api.ts'
 

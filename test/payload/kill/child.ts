@@ -3,9 +3,9 @@
  * `child.js ROOT SOURCE SUM STEP`.
  */
 import { systemClock } from '../../../src/base/clock.ts'
-import type { Host, MachineFiles } from '../../../src/payload/host.ts'
-import { linuxHost } from '../../../src/payload/linux-host.ts'
-import { replaceBinary } from '../../../src/payload/replace.ts'
+import type { Host, MachineFiles } from '../../../src/payload/machine/host.ts'
+import { linuxHost } from '../../../src/payload/machine/linux-host.ts'
+import { replaceBinary } from '../../../src/payload/swap/replace.ts'
 
 const [root = '', source = '', sum = '', step = ''] = process.argv.slice(2)
 const die = (): void => void process.kill(process.pid, 'SIGKILL')

@@ -1,0 +1,287 @@
+/**
+ * Reads how RKE2 and K3s are installed on a machine: units, environment files, configuration, data
+ * directory.
+ */
+import type { Distribution } from '../../api/version.ts'
+import type { MachineFiles } from '../machine/host.ts'
+import { readYamlEntries } from '../machine/yaml-file.ts'
+
+export interface Unit {
+  /** For example `rke2-server.service`. */
+  readonly name: string
+  /** Undefined when the process is in the unit's control group but the unit file was not found. */
+  readonly path: string | undefined
+  /** Words of ExecStart, drop-ins included. */
+  readonly command: readonly string[]
+  /** All environment files that the unit names, whether they exist or not. */
+  readonly environmentFiles: readonly string[]
+}
+
+/** In systemd's search order. */
+const UNIT_FOLDERS = [
+  '/etc/systemd/system',
+  '/run/systemd/system',
+  '/usr/local/lib/systemd/system',
+  '/usr/lib/systemd/system',
+  '/lib/systemd/system',
+  '/opt/rke2/lib/systemd/system',
+]
+
+export function readUnit(machine: MachineFiles, name: string): Unit {
+  const path = UNIT_FOLDERS.map((folder) => `${folder}/${name}`).find(
+    (candidate) => machine.stat(candidate) !== undefined,
+  )
+  const lines = [...(path === undefined ? [] : [path]), ...dropIns(machine, name)].flatMap((file) =>
+    // A comment may stand between continued lines (systemd.syntax(7)).
+    (machine.text(file) ?? '')
+      .replaceAll(/^[ \t]*[#;].*\r?\n/gm, '')
+      .replaceAll(/\\\r?\n/g, ' ')
+      .split('\n'),
+  )
+  const values = (key: string) =>
+    lines
+      .filter((line) => line.split('=', 1)[0]?.trim() === key)
+      .map((line) => line.slice(line.indexOf('=') + 1).trim())
+  const stem = name.replace(/\.service$/, '')
+  return {
+    name,
+    path,
+    command: unquoted(values('ExecStart').at(-1) ?? ''),
+    environmentFiles: values('EnvironmentFile')
+      .filter((value) => value !== '')
+      .map((value) => value.replace(/^-/, '').replaceAll('%N', stem).replaceAll('%n', name)),
+  }
+}
+
+/**
+ * Returns the drop-ins of operators and Rancher in systemd's order: by name across all folders. Of
+ * two with one name the first counts.
+ */
+function dropIns(machine: MachineFiles, unit: string): readonly string[] {
+  const found = new Map<string, string>()
+  for (const folder of UNIT_FOLDERS) {
+    for (const name of machine.list(`${folder}/${unit}.d`) ?? []) {
+      if (name.endsWith('.conf') && !found.has(name)) found.set(name, `${folder}/${unit}.d/${name}`)
+    }
+  }
+  return [...found].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, path]) => path)
+}
+
+/** K3s' installer writes one quoted argument per line. Operators also quote only the value. */
+function unquoted(command: string): readonly string[] {
+  return (command.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? [])
+    .map((word) => word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'))
+    .filter((word) => word !== '')
+}
+
+export interface Configuration {
+  readonly dataDir: string
+  /** Undefined when it is the default one. */
+  readonly configFile: string | undefined
+  /** True when `datastore-endpoint` names a database other than SQLite. See find-datastore.ts. */
+  readonly externalDatastore: boolean
+  readonly datastoreSettings: DatastoreSettings
+  /** K3s: the port for joining and for snapshots. Undefined when no setting changes it. */
+  readonly supervisorPort: number | undefined
+  /** Folder of the server's etcd snapshots. */
+  readonly snapshots: string
+  /**
+   * RKE2: the registry of its own images. Undefined when the settings name the image of etcd or of
+   * the API server.
+   */
+  readonly imageRegistry?: string | undefined
+  /**
+   * What `server --cluster-reset` needs in an operator's shell to restore a local snapshot.
+   * Undefined when it needs nothing.
+   */
+  readonly restoreFlags?: string[] | undefined
+  readonly kubelet: KubeletSettings
+}
+
+interface DatastoreSettings {
+  /** The path in an SQLite endpoint, which may be empty or relative. Undefined without one. */
+  readonly sqlitePath: string | undefined
+  readonly etcdDisabled: boolean
+  /** True when `server` is set. */
+  readonly joins: boolean
+  /** False when the service may have settings that cannot be seen. */
+  readonly complete: boolean
+}
+
+/** kine, pkg/drivers/sqlite/sqlite.go. The rest is a path or a `file:` URI, with options. */
+const SQLITE_ENDPOINT = /^(?:sqlite|litestream)(?::\/\/)?(?:file:)?([^?]*)/
+
+interface KubeletSettings {
+  /** True for a server with `disable-agent`, which runs no kubelet. */
+  readonly disabled: boolean
+  /** The values of `kubelet-arg` in order, without leading dashes. */
+  readonly args: readonly string[]
+  /** Why these settings may be incomplete, or may not apply to the release's kubelet. */
+  readonly unknown: string | undefined
+}
+
+/** The service's command line, as far as it can be seen. */
+export interface CommandLine {
+  readonly words: readonly string[]
+  /** False when a script or a variable may add arguments. */
+  readonly complete: boolean
+}
+
+/**
+ * Reads the settings in the programs' own order of precedence: command line, environment,
+ * configuration files, defaults. When none of them sets the data directory, it is the one that is
+ * seen in use.
+ */
+export function readConfiguration(
+  machine: MachineFiles,
+  distribution: Distribution,
+  { words: written, complete }: CommandLine,
+  environment: Readonly<Record<string, string>>,
+  dataDirSeen: string | undefined,
+): Configuration {
+  const words = expandVariables(written, environment)
+  const prefix = distribution.toUpperCase()
+  // Here the variable overrides the flag (`findConfigFileFlag` in K3s' pkg/configfilearg).
+  const file =
+    textOf(environment[`${prefix}_CONFIG_FILE`]) ??
+    flag(words, '--config', '-c') ??
+    `/etc/rancher/${distribution}/config.yaml`
+  const { config, invalid } = fromFiles(machine, file)
+  const dataDir =
+    flag(words, '--data-dir', '-d') ??
+    fromEnvironment(environment[`${prefix}_DATA_DIR`]) ??
+    textOf(config['data-dir'])
+  const setting = (name: string) =>
+    flag(words, `--${name}`) ??
+    environment[`${prefix}_${name.toUpperCase().replaceAll('-', '_')}`] ??
+    textOf(config[name])
+  const datastore = setting('datastore-endpoint') ?? ''
+  const sqlitePath = SQLITE_ENDPOINT.exec(datastore)?.[1]
+  const isOn = (name: string): boolean =>
+    words.includes(`--${name}`) || /^(?:1|t|true)$/i.test(String(setting(name) ?? config[name]))
+  // K3s, pkg/cli/server/server.go. RKE2 has neither setting.
+  const supervisorPort = [
+    setting('supervisor-port') ?? config['supervisor-port'],
+    flag(words, '--https-listen-port') ?? config['https-listen-port'],
+  ]
+    .map(Number)
+    .find((port) => port > 0)
+  const configFile = file === `/etc/rancher/${distribution}/config.yaml` ? undefined : file
+  // A reset is refused while `server` is set, and with `etcd-s3` it looks for the snapshot in the
+  // bucket. Flags override the configuration file (K3s, pkg/cli/server and pkg/configfilearg).
+  const restoreFlags = [
+    ...(configFile === undefined ? [] : [`--config=${file}`]),
+    ...(textOf(config['server']) === undefined ? [] : ['--server=']),
+    ...(String(config['etcd-s3']) === 'true' ? ['--etcd-s3=false'] : []),
+  ]
+  const ownImages = ['etcd-image', 'kube-apiserver-image'].some(
+    (name) => setting(name) !== undefined,
+  )
+  const ownKubelet = ['kubelet-path', 'runtime-image'].find((name) => setting(name) !== undefined)
+  const hidden = [
+    !complete && "the service's arguments come from a script or a variable",
+    /^https?:/.test(file) && "the service's configuration comes from a URL",
+    invalid !== undefined && `${invalid} cannot be parsed`,
+  ].find((reason) => reason !== false)
+  const unknown =
+    hidden ?? (ownKubelet === undefined ? undefined : `${ownKubelet} selects another kubelet`)
+  const data = dataDir ?? dataDirSeen ?? `/var/lib/rancher/${distribution}`
+  return {
+    ...(restoreFlags.length === 0 ? {} : { restoreFlags }),
+    dataDir: data,
+    configFile,
+    externalDatastore: datastore !== '' && sqlitePath === undefined,
+    datastoreSettings: {
+      sqlitePath,
+      etcdDisabled: isOn('disable-etcd'),
+      joins:
+        (flag(words, '--server', '-s') ?? environment[`${prefix}_URL`] ?? config['server']) !==
+        undefined,
+      complete: hidden === undefined,
+    },
+    supervisorPort: distribution === 'k3s' ? supervisorPort : undefined,
+    snapshots:
+      flag(words, '--etcd-snapshot-dir') ??
+      textOf(config['etcd-snapshot-dir']) ??
+      `${data}/server/db/snapshots`,
+    imageRegistry: ownImages
+      ? undefined
+      : (setting('system-default-registry') ?? 'index.docker.io'),
+    kubelet: {
+      disabled: isOn('disable-agent'),
+      args: [config['kubelet-arg'] ?? [], flagValues(words, '--kubelet-arg', '-kubelet-arg')]
+        .flat()
+        .flatMap((arg) => textOf(arg)?.replace(/^--/, '') ?? []),
+      unknown,
+    },
+  }
+}
+
+/** systemd splits `$NAME` into words, and inserts a name in braces as it is (systemd.service(5)). */
+function expandVariables(
+  words: readonly string[],
+  environment: Readonly<Record<string, string>>,
+): readonly string[] {
+  return words.flatMap((word) =>
+    /^\$\w+$/.test(word)
+      ? unquoted(environment[word.slice(1)] ?? word)
+      : word.replaceAll(/\$\{(\w+)\}/g, (whole, name: string) => environment[name] ?? whole),
+  )
+}
+
+/**
+ * K3s sets this variable in its own process to the folder of its unpacked programs. Such a value is
+ * ignored.
+ */
+function fromEnvironment(value: string | undefined): string | undefined {
+  return value === undefined || value === '' || /\/data\/[0-9a-f]{64}$/.test(value)
+    ? undefined
+    : value
+}
+
+function flag(words: readonly string[], ...names: readonly string[]): string | undefined {
+  return flagValues(words, ...names)[0]
+}
+
+/** Returns the value of each `name value` and `name=value`, in order. */
+export function flagValues(
+  words: readonly string[],
+  ...names: readonly string[]
+): readonly string[] {
+  return words.flatMap((word, index) =>
+    names.flatMap((name) => {
+      if (word === name) return words[index + 1] ?? []
+      return word.startsWith(`${name}=`) ? word.slice(name.length + 1) : []
+    }),
+  )
+}
+
+/**
+ * Reads `config.yaml`, then `config.yaml.d/*.yaml` in order. The last value wins, unless its key
+ * ends in `+`, which appends (K3s, pkg/configfilearg/parser.go).
+ */
+function fromFiles(
+  machine: MachineFiles,
+  file: string,
+): { readonly config: Readonly<Record<string, unknown>>; readonly invalid: string | undefined } {
+  const folder = `${file}.d`
+  const more = (machine.list(folder) ?? [])
+    .filter((name) => /\.ya?ml$/i.test(name))
+    .map((name) => `${folder}/${name}`)
+  const config = new Map<string, unknown>()
+  let invalid: string | undefined
+  for (const path of [file, ...more]) {
+    // The service runs, so it does not use an invalid file, the file was broken after the start, or
+    // its parser is more lenient.
+    const entries = readYamlEntries(machine, path)
+    if (entries === undefined) invalid = path
+    for (const [key, value] of entries ?? []) {
+      const name = key.replace(/\+$/, '')
+      config.set(name, name !== key && config.has(name) ? [config.get(name), value].flat() : value)
+    }
+  }
+  return { config: Object.fromEntries(config), invalid }
+}
+
+const textOf = (value: unknown): string | undefined =>
+  typeof value === 'string' && value !== '' ? value : undefined

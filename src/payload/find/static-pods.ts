@@ -1,0 +1,151 @@
+/**
+ * RKE2 runs the control plane and kube-proxy as static pods. Their containers survive a restart of
+ * the service. The new kubelet replaces them only after it has reported its version, and much later
+ * when it has to pull their images.
+ */
+import type { Distribution } from '../../api/version.ts'
+import { messageOf } from '../../base/errors.ts'
+import { severityOf, shortenLine } from '../../base/log-excerpt.ts'
+import type { Role } from './find-service.ts'
+import type { MachineFiles } from '../machine/host.ts'
+import type { Process } from '../machine/processes.ts'
+
+/** The pods that RKE2 starts first. Stored journals and fingerprints depend on this exact list. */
+export const STATIC_PODS = ['etcd', 'kube-apiserver'] as const
+/**
+ * RKE2 writes their manifests once the API server is ready, which it notices up to a minute late
+ * (RKE2, pkg/executor/staticpod/staticpod.go).
+ */
+export const LATE_PODS = [
+  'kube-controller-manager',
+  'kube-scheduler',
+  'cloud-controller-manager',
+  'kube-proxy',
+] as const
+type EarlyPod = (typeof STATIC_PODS)[number]
+export type StaticPod = EarlyPod | (typeof LATE_PODS)[number]
+
+const POD_LOGS = '/var/log/pods'
+const MAX_CAUSE = 300
+/** The usage text that follows a rejected flag can have 100 kB. */
+const LOG_BYTES = 256 * 1024
+/** The kernel truncates process names. */
+const MAX_COMM = 15
+
+export const manifestOf = (dataDir: string, pod: string): string =>
+  `${dataDir}/agent/pod-manifests/${pod}.yaml`
+
+export const hasManifest = (machine: MachineFiles, dataDir: string, pod: StaticPod): boolean =>
+  machine.stat(manifestOf(dataDir, pod)) !== undefined
+
+interface Installation {
+  readonly distribution: Distribution
+  readonly role: Role
+  readonly dataDir: string
+}
+
+/** Returns those of `STATIC_PODS` that this machine has: a server may have only one of them. */
+export function staticPodsOf(
+  machine: MachineFiles,
+  { distribution, role, dataDir }: Installation,
+): EarlyPod[] {
+  if (distribution !== 'rke2' || role !== 'server') return []
+  return STATIC_PODS.filter((pod) => hasManifest(machine, dataDir, pod))
+}
+
+/**
+ * Returns the process of the pod that the manifest describes; undefined while only the one of an
+ * older manifest runs. RKE2 derives the pod's UID from the manifest's content, so a pod that the
+ * new release did not change keeps its UID and its process.
+ */
+export function staticPodProcess(
+  machine: MachineFiles,
+  dataDir: string,
+  pod: StaticPod,
+  processes: readonly Process[],
+): Process | undefined {
+  const manifest = machine.text(manifestOf(dataDir, pod))
+  if (manifest === undefined) return undefined
+  // The kubelet mounts files of the pod's folder into each container. RKE2 before v1.24 writes no
+  // UID: then any pod counts.
+  const folder = `/pods/${uidOf(manifest)}`
+  return processes.find(
+    ({ comm, pid }) =>
+      comm === pod.slice(0, MAX_COMM) &&
+      (machine.text(`/proc/${pid}/mountinfo`) ?? '').includes(folder),
+  )
+}
+
+/** Returns the image that the pod's manifest names; empty when there is none. */
+export const imageOf = (machine: MachineFiles, dataDir: string, pod: StaticPod): string =>
+  /image: *"?([^\s"]+)/.exec(machine.text(manifestOf(dataDir, pod)) ?? '')?.[1] ?? ''
+
+/**
+ * Returns true when the manifest names another tag of the API server's image. Either RKE2 has not
+ * rewritten it yet, or the configuration selects that image. The file's age does not tell, because
+ * RKE2 leaves an unchanged manifest alone.
+ */
+export function lagsBehindApiServer(
+  machine: MachineFiles,
+  dataDir: string,
+  pod: StaticPod,
+): boolean {
+  const own = imageOf(machine, dataDir, pod)
+  const apiServer = imageOf(machine, dataDir, 'kube-apiserver')
+  return own !== apiServer && withoutTag(own) === withoutTag(apiServer)
+}
+
+const withoutTag = (image: string): string => image.replace(/:[^:/]+$/, '')
+
+const uidOf = (manifest: string): string => /^ {2}uid: "?([0-9a-f]+)/m.exec(manifest)?.[1] ?? ''
+
+/**
+ * Returns true when a container of the pod that the manifest describes has been started, even if it
+ * has ended since.
+ */
+export const wasStarted = (machine: MachineFiles, dataDir: string, pod: StaticPod): boolean =>
+  lastLogOf(machine, dataDir, pod) !== undefined
+
+/**
+ * Returns the error that the pod's container has logged, or which image was not started. Never
+ * throws.
+ */
+export function failureCauseOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string {
+  try {
+    if (!hasManifest(machine, dataDir, pod))
+      return `RKE2 has not written ${manifestOf(dataDir, pod)}`
+    const log = lastLogOf(machine, dataDir, pod)
+    if (log === undefined)
+      return `no container with image ${imageOf(machine, dataDir, pod)} has been started`
+    return shortenLine(errorLineOf(machine.tail(log, LOG_BYTES) ?? ''), MAX_CAUSE)
+  } catch (error) {
+    return `cannot read the pod's log: ${messageOf(error)}`
+  }
+}
+
+/** The last line is the last choice, because usage text or a stack trace may follow the error. */
+function errorLineOf(log: string): string {
+  const lines = log
+    .split('\n')
+    .map((line) => line.replace(/^\S+ (?:stdout|stderr) [FP] /, ''))
+    .filter((line) => line.trim() !== '')
+  return (
+    lines.findLast((line) => severityOf(line) === 'fatal') ??
+    lines.findLast((line) => severityOf(line) === 'error') ??
+    lines.at(-1) ??
+    'its log is empty'
+  )
+}
+
+function lastLogOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string | undefined {
+  const uid = uidOf(machine.text(manifestOf(dataDir, pod)) ?? '')
+  const folder = machine
+    .list(POD_LOGS)
+    ?.find((name) => name.startsWith(`kube-system_${pod}-`) && name.endsWith(`_${uid}`))
+  const logs = `${POD_LOGS}/${folder}/${pod}`
+  // One file for each start of the container: 0.log, 1.log, …
+  const last = (machine.list(logs) ?? [])
+    .filter((name) => /^\d+\.log$/.test(name))
+    .toSorted((a, b) => parseInt(b) - parseInt(a))[0]
+  return last === undefined ? undefined : `${logs}/${last}`
+}

@@ -1,0 +1,167 @@
+/**
+ * Pulls the images that a new RKE2 release needs to start while the old release still runs.
+ * Otherwise RKE2 or its kubelet pulls them after the restart, and on a server the old etcd is
+ * stopped before that ends.
+ */
+import { messageOf } from '../../base/errors.ts'
+import type { Service } from '../find/find-service.ts'
+import type { Host } from '../machine/host.ts'
+import { imagesFolder } from './images.ts'
+import { checkOwners } from '../prechecks/file-permissions.ts'
+import { Refusal } from '../refusal.ts'
+import type { Release } from '../find/release.ts'
+import { imageOf, staticPodsOf } from '../find/static-pods.ts'
+
+/** For all images together. An upgrade Job has 15 minutes, and the restart may need 7 of them. */
+const PULL_MS = 240_000
+const INSPECT_MS = 10_000
+
+/**
+ * Repositories of RKE2's own images. RKE2 appends them to its default registry or to
+ * `system-default-registry`.
+ */
+const STATIC_POD_IMAGES = ['rancher/hardened-etcd', 'rancher/hardened-kubernetes']
+const RUNTIME_IMAGE = 'rancher/rke2-runtime'
+/** On a server, the new kubelet starts only after these have been pulled, too. */
+const OTHER_IMAGES = ['rancher/mirrored-pause', RUNTIME_IMAGE, 'rancher/rke2-cloud-provider']
+
+/**
+ * Since January 2024, RKE2 writes the name of its runtime image to this file when it downloads the
+ * image (`Stage` in pkg/bootstrap).
+ */
+export const runtimeList = (dataDir: string): string => `${imagesFolder(dataDir)}/runtime-image.txt`
+
+/**
+ * Returns the full name of the new release's runtime image; undefined if `pullImages` does not pull
+ * it.
+ */
+export async function runtimeImage(
+  host: Host,
+  service: Service,
+  release: Release,
+): Promise<string | undefined> {
+  const registry = registryToPullFrom(host, service, release)
+  return registry === undefined
+    ? undefined
+    : await nameInRelease(host, release, registry, RUNTIME_IMAGE)
+}
+
+/**
+ * Logs why an image could not be pulled, and leaves it to RKE2.
+ * @param isRollback nothing is left to RKE2. The machine has imported the archives that it has, so
+ *   those of the older release have been removed.
+ * @throws Refusal `ImageMissing` when the registry does not have an image that etcd or the API
+ *   server needs
+ */
+export async function pullImages(
+  host: Host,
+  service: Service,
+  release: Release,
+  say: (text: string) => void,
+  isRollback = false,
+): Promise<void> {
+  const { dataDir, imageRegistry } = service.configuration
+  const registry = registryToPullFrom(host, service, release)
+  if (registry === undefined) return
+  try {
+    checkOwners(host.machine, `${dataDir}/bin/crictl`)
+  } catch (error) {
+    // Only on agents: on a server, `checkPrograms` has refused the upgrade.
+    return say(`cannot pull images before the restart: ${messageOf(error)}`)
+  }
+  const running = staticPodImages(host, service)
+  const needed = STATIC_POD_IMAGES.filter((repository) =>
+    running.some((name) => name.startsWith(`${registry}/${repository}:`)),
+  )
+  const crictl = (timeoutMs: number, ...words: readonly string[]) =>
+    host.runOnMachine(
+      [`${dataDir}/bin/crictl`, '--config', `${dataDir}/agent/etc/crictl.yaml`, ...words],
+      timeoutMs,
+    )
+  const deadline = host.clock.mono() + PULL_MS
+  for (const repository of service.role === 'server'
+    ? [...needed, ...OTHER_IMAGES]
+    : [RUNTIME_IMAGE]) {
+    const name = await nameInRelease(host, release, registry, repository)
+    if (name === undefined) continue
+    if ((await crictl(INSPECT_MS, 'inspecti', '-q', name)).code === 0) continue
+    say(`pulling ${name}`)
+    const { code, stderr } = await crictl(Math.max(0, deadline - host.clock.mono()), 'pull', name)
+    if (code === 0) continue
+    // Only if the settings lead to the same name after the restart, and no archive on the machine
+    // can have the image.
+    if (
+      needed.includes(repository) &&
+      /code = NotFound/.test(stderr) &&
+      registry === imageRegistry &&
+      !hasArchives(host, dataDir)
+    ) {
+      throw new Refusal(
+        'ImageMissing',
+        `the registry does not have ${name}, which the new release needs; add it to the registry, or use an upgrade image that includes the release's images`,
+      )
+    }
+    const why =
+      code === 124
+        ? `pulling the images took longer than ${PULL_MS / 1000} s`
+        : stderr.trim().split('\n').at(-1)
+    const isNeeded =
+      needed.includes(repository) ||
+      (repository === RUNTIME_IMAGE && !isUnpacked(host, dataDir, name))
+    if (isRollback && isNeeded)
+      throw new Refusal(
+        'ImageMissing',
+        `the older release needs ${name}, which is not on the machine and cannot be pulled (${why}); add it to the registry, or import its archive`,
+      )
+    if (isRollback) continue
+    return say(`cannot pull ${name}, so RKE2 will pull it after the restart: ${why}`)
+  }
+}
+
+/**
+ * Returns the registry of the running release's images; undefined if it is unknown or the upgrade
+ * image contains the images. Agents get `system-default-registry` from their server, so their own
+ * settings do not have it.
+ */
+function registryToPullFrom(host: Host, service: Service, release: Release): string | undefined {
+  if (service.distribution !== 'rke2' || release.images.length > 0) return undefined
+  const names = [
+    ...staticPodImages(host, service),
+    host.machine.text(runtimeList(service.configuration.dataDir)) ?? '',
+  ]
+  return names
+    .map((name) => /^(\w\S*)\/rancher\/(?:hardened-|rke2-runtime:)/.exec(name)?.[1])
+    .find((found) => found !== undefined)
+}
+
+function staticPodImages({ machine }: Host, service: Service): readonly string[] {
+  const { dataDir } = service.configuration
+  return staticPodsOf(machine, { ...service, dataDir }).map((pod) => imageOf(machine, dataDir, pod))
+}
+
+async function nameInRelease(
+  { image }: Host,
+  release: Release,
+  registry: string,
+  repository: string,
+): Promise<string | undefined> {
+  // The linker ends these values with a null byte.
+  const linked = await image.find(release.path, new RegExp(`${repository}:[\\w.-]+(?=\\0)`))
+  return linked === undefined ? undefined : `${registry}/${linked}`
+}
+
+/**
+ * The payload's own archives do not count: they have the images of an earlier release, or only the
+ * runtime image.
+ */
+function hasArchives({ machine }: Host, dataDir: string): boolean {
+  return (machine.list(imagesFolder(dataDir)) ?? []).some(
+    (name) => !/\.(?:txt|json)$|\.drover-/.test(name),
+  )
+}
+
+/** RKE2 needs its runtime image only to fill `data/TAG-HASH` (`Stage` in pkg/bootstrap). */
+function isUnpacked({ machine }: Host, dataDir: string, image: string): boolean {
+  const tag = image.slice(image.lastIndexOf(':') + 1)
+  return (machine.list(`${dataDir}/data`) ?? []).some((name) => name.startsWith(`${tag}-`))
+}

@@ -1,0 +1,174 @@
+/**
+ * One observation of a service that is starting: how far it has come, and what is still missing.
+ */
+import type { Baseline } from './baseline.ts'
+import { findServiceOf, type Service } from '../find/find-service.ts'
+import type { Host } from '../machine/host.ts'
+import type { Journal } from '../journal/journal.ts'
+import { podResponds } from './pod-probes.ts'
+import { identityOf, listProcesses, type Process } from '../machine/processes.ts'
+import { childrenOf } from '../swap/restart.ts'
+import { runsInstalledBinary } from '../find/running-binary.ts'
+import {
+  hasManifest,
+  LATE_PODS,
+  lagsBehindApiServer,
+  STATIC_PODS,
+  staticPodProcess,
+  type StaticPod,
+} from '../find/static-pods.ts'
+import { hasReportedReady, isUnitActive } from './unit-state.ts'
+
+export interface Expected {
+  readonly binary: string
+  readonly dataDir: string
+  readonly phase?: Journal['phase']
+  /** Its static pods must run as in their manifests, and answer. */
+  readonly baseline?: Baseline | undefined
+  /** The pods to verify when no baseline was recorded. */
+  readonly staticPods?: readonly StaticPod[] | undefined
+  /** Identity (pid/start) of the old process, which does not count. */
+  readonly before: string | undefined
+}
+
+export interface Observation {
+  /** True while the old process runs. */
+  readonly old: boolean
+  /**
+   * Identities of the service's process, its kubelet and its static pods, as far as they run. Empty
+   * when no process runs.
+   */
+  readonly identities: string
+  /**
+   * How many checks have passed. They are made in the order in which the parts of the service
+   * start.
+   */
+  readonly checksPassed: number
+  /** What the service still lacks. Empty when it is healthy. */
+  readonly problem: string
+  /** Identity of the process that runs the kubelet, if the kubelet responds. */
+  readonly kubelet?: string
+  /** The static pod that is missing. */
+  readonly pod?: StaticPod
+  /**
+   * Pods whose manifest is missing or has another release's image, although nothing else is wrong.
+   * Either RKE2 is about to write it, or the configuration wants it so.
+   */
+  readonly unsettled?: readonly StaticPod[]
+}
+
+/** The checks up to a responding kubelet. */
+export const SERVICE_CHECKS = 4
+
+const KUBELET_PORT = 10250
+const HEALTH = ['http://127.0.0.1:10248/healthz', 'http://[::1]:10248/healthz']
+
+/** @param known the new processes seen so far, with true for those that run the binary */
+export async function observe(
+  host: Host,
+  expected: Expected,
+  known: Map<string, boolean>,
+): Promise<Observation> {
+  const { binary, before } = expected
+  const service = findServiceOf(host, binary)
+  if (service === undefined)
+    return {
+      old: false,
+      identities: '',
+      checksPassed: 1,
+      problem: 'the RKE2 or K3s service is not running',
+    }
+  const identity = identityOf(service.main)
+  const { pid } = service.main
+  if (identity === before)
+    return {
+      old: true,
+      identities: identity,
+      checksPassed: 0,
+      problem: `the service's old process ${pid} is still running`,
+    }
+  if (known.get(identity) !== true) known.set(identity, await runsInstalledBinary(host, service))
+  const incomplete = (passed: number, problem: string): Observation => ({
+    old: false,
+    identities: identity,
+    checksPassed: passed,
+    problem,
+  })
+  if (known.get(identity) !== true)
+    return incomplete(
+      1,
+      `process ${pid} is not running the binary that is now installed at ${binary}`,
+    )
+  // K3s runs the kubelet in its own process.
+  const processes = listProcesses(host)
+  const kubelet = childrenOf(processes, service).find(({ comm }) => comm === 'kubelet')
+  if (service.distribution === 'rke2' && kubelet === undefined)
+    return incomplete(2, `process ${pid} has not started the kubelet yet`)
+  if (!(await kubeletResponds(host))) return incomplete(3, 'the kubelet is not responding yet')
+  const identities = [identity, kubelet === undefined ? '' : identityOf(kubelet)]
+  const components = await observeComponents(host, expected, service, processes, identities)
+  return { ...components, kubelet: identityOf(kubelet ?? service.main) }
+}
+
+/** Observes what starts after the kubelet. */
+async function observeComponents(
+  host: Host,
+  { dataDir, phase, baseline, staticPods = [] }: Expected,
+  service: Service,
+  processes: readonly Process[],
+  serviceIdentities: readonly string[],
+): Promise<Observation> {
+  const { machine } = host
+  const required: readonly string[] = baseline?.pods ?? staticPods
+  const release = phase === 'roll-back' ? 'restored' : 'new'
+  const identities = [...serviceIdentities]
+  const unsettled: StaticPod[] = []
+  let checksPassed = SERVICE_CHECKS
+  const observation = (problem: string): Observation => ({
+    old: false,
+    identities: identities.join(' '),
+    checksPassed,
+    problem,
+  })
+  const failureOf = async (pod: StaticPod): Promise<Observation | undefined> => {
+    const process = staticPodProcess(machine, dataDir, pod, processes)
+    if (process === undefined)
+      return { ...observation(`the ${release} ${pod} pod is not running`), pod }
+    checksPassed++
+    if (!(await podResponds(host, dataDir, pod)))
+      return { ...observation(`the ${release} ${pod} pod is not responding`), pod }
+    checksPassed++
+    identities.push(identityOf(process))
+    return undefined
+  }
+  for (const pod of STATIC_PODS.filter((name) => required.includes(name))) {
+    // RKE2 does not become ready without one of these, unless it is disabled.
+    if (!hasManifest(machine, dataDir, pod) && (await hasReportedReady(host, service))) continue
+    const failure = await failureOf(pod)
+    if (failure !== undefined) return failure
+  }
+  if (baseline?.unitActive === true) {
+    if (!(await isUnitActive(host, service)))
+      return observation('the systemd unit is not active yet')
+    checksPassed++
+  }
+  for (const pod of LATE_PODS.filter((name) => required.includes(name))) {
+    // At its start, RKE2 removes the manifests of disabled components (pkg/rke2/rke2_linux.go), and
+    // always that of kube-proxy, which it writes again unless a server says that it is disabled.
+    const isMissing = !hasManifest(machine, dataDir, pod)
+    if (isMissing || lagsBehindApiServer(machine, dataDir, pod)) unsettled.push(pod)
+    const failure = isMissing ? undefined : await failureOf(pod)
+    if (failure !== undefined) return failure
+  }
+  return { ...observation(''), unsettled }
+}
+
+async function kubeletResponds(host: Host): Promise<boolean> {
+  for (const url of HEALTH) {
+    const status = await host.httpStatus(url)
+    if (status !== undefined) return status === 200
+  }
+  // The healthz endpoint may be disabled. The kubelet's main port requires credentials, so an
+  // accepted connection has to be enough.
+  return host.accepts(KUBELET_PORT)
+}

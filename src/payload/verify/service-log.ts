@@ -1,0 +1,131 @@
+/** Selects the lines of the service's log that explain why the service did not come up. */
+import { excerptOf, severityOf, shortenLine } from '../../base/log-excerpt.ts'
+import type { Host } from '../machine/host.ts'
+
+const JOURNALCTL_MS = 10_000
+/**
+ * A server that waits for etcd logs about one line per second, so the error can be minutes before
+ * the end.
+ */
+const READ_LINES = 1000
+const READ_BYTES = 128 * 1024
+const MAX_LINE = 400
+const MAX_CAUSE = 160
+const LOGRUS_MESSAGE = / msg="(.+)"/
+const LIMITS = { lines: 20, characters: 1800 }
+
+/**
+ * What RKE2 and K3s log repeatedly while they wait for etcd or the API server, some of it at the
+ * level `error`.
+ */
+const POLLING = new RegExp(
+  [
+    // RKE2, pkg/executor/staticpod/spw.go
+    'Pod for \\S+ (?:not|is) synced',
+    // K3s, which RKE2 embeds: pkg/util/api.go, pkg/agent, pkg/cluster and pkg/etcd/etcd.go
+    'Polling for API server readiness',
+    '\\b[Ww]aiting (?:for|to retrieve) ',
+    'Failed to test (?:etcd|data store) connection',
+    'Failed to check local etcd status',
+    'runtime core not ready',
+    'apiserver not ready',
+    // etcd's client, client/v3/retry_interceptor.go
+    'retrying of unary invoker failed',
+  ].join('|'),
+)
+
+/**
+ * What a good start logs too, such as one line for each image and tag: the level `info` and below
+ * of logrus, zap and klog.
+ */
+const INFORMATION =
+  /^(?:time="[^"]*" )?level=(?:info|debug)\b|^\{"level":"(?:info|debug)"|^(?:INFO|DEBU)\[|^I\d{4} /
+/** RKE2 and K3s log some failures at the level `info`. */
+const TROUBLE = /\b(?:failed|unable|cannot|error)[ :]/i
+
+/** K3s, pkg/cli/server/server.go and pkg/cli/agent/agent.go. */
+const STARTING = /Starting (?:rke2|k3s) (?:agent )?(v[^\s"]+)/
+
+export async function serviceLog(
+  host: Host,
+  unit: string | undefined,
+  distribution: string,
+): Promise<string> {
+  const journal =
+    unit === undefined
+      ? undefined
+      : await host.runOnMachine(
+          ['journalctl', '--no-pager', '-o', 'cat', '-n', String(READ_LINES), '-u', unit],
+          JOURNALCTL_MS,
+        )
+  if (journal?.code === 0 && journal.stdout.trim() !== '') return selectLines(journal.stdout)
+  const names = [
+    unit?.replace(/\.service$/, ''),
+    `${distribution}-server`,
+    `${distribution}-agent`,
+    distribution,
+  ]
+  const text =
+    names
+      .map((name) =>
+        name === undefined ? undefined : host.machine.tail(`/var/log/${name}.log`, READ_BYTES),
+      )
+      .find((read) => read !== undefined) ?? ''
+  // The tail of a longer file begins in the middle of a line.
+  return selectLines(
+    Buffer.byteLength(text) < READ_BYTES ? text : text.slice(text.indexOf('\n') + 1),
+  )
+}
+
+/** Adds the log's last fatal error to a problem, because most displays leave the log out. */
+export function withFatalError(problem: string, log: string): string {
+  const line = log.split('\n').findLast((candidate) => severityOf(candidate) === 'fatal')
+  if (line === undefined) return problem
+  const message = LOGRUS_MESSAGE.exec(line)?.[1] ?? line.replace(/ \(\d+ times\)$/, '')
+  return `${problem} (${shortenLine(message, MAX_CAUSE)})`
+}
+
+function selectLines(log: string): string {
+  const all = ofLastRelease(log.split('\n').filter((line) => line.trim() !== ''))
+  // The last line says how far a service has come that hangs without an error.
+  const lines = all.filter((line, index) => !isRoutine(line) || index === all.length - 1)
+  const withoutPolling = lines.filter((line) => severityOf(line) === 'fatal' || !POLLING.test(line))
+  // Without an error, what the service waits for is the best hint: such a line may end with "this
+  // server is not a member of the etcd cluster".
+  const useful = withoutPolling.some((line) => severityOf(line) !== 'other')
+    ? withoutPolling
+    : lines
+  return excerptOf(collapseRepeats(useful).join('\n'), LIMITS)
+}
+
+const isRoutine = (line: string): boolean =>
+  INFORMATION.test(line) && ![STARTING, POLLING, TROUBLE].some((pattern) => pattern.test(line))
+
+/**
+ * Drops what an earlier release logged, such as the errors of its shutdown. All starts of the last
+ * release remain.
+ */
+function ofLastRelease(lines: readonly string[]): readonly string[] {
+  const versions = lines.map((line) => STARTING.exec(line)?.[1])
+  const last = versions.findLast((version) => version !== undefined)
+  if (last === undefined) return lines
+  const earlier = versions.findLastIndex((version) => version !== undefined && version !== last)
+  return lines.slice(versions.indexOf(last, earlier + 1))
+}
+
+/**
+ * Of lines that differ only in numbers, such as times and addresses, keeps the last one with their
+ * count.
+ */
+function collapseRepeats(lines: readonly string[]): string[] {
+  const groups = new Map<string, { readonly line: string; readonly count: number }>()
+  for (const line of lines) {
+    const key = line.replace(/0x[\da-f]+|\d+/g, '0')
+    const count = (groups.get(key)?.count ?? 0) + 1
+    groups.delete(key)
+    groups.set(key, { line, count })
+  }
+  return [...groups.values()].map(
+    ({ line, count }) => shortenLine(line, MAX_LINE) + (count === 1 ? '' : ` (${count} times)`),
+  )
+}

@@ -1,0 +1,160 @@
+/**
+ * Waits until the restarted service is healthy and stable, or until it is clear that it will not
+ * be.
+ */
+import { messageOf } from '../../base/errors.ts'
+import type { Host } from '../machine/host.ts'
+import { replacementDetector } from './intervention.ts'
+import { type Expected, type Observation, observe, SERVICE_CHECKS } from './observe.ts'
+import type { PayloadOptions } from '../options.ts'
+import { progressDetector } from './progress.ts'
+import { failureCauseOf } from '../find/static-pods.ts'
+
+export interface VerifyOptions
+  extends Expected,
+    Pick<PayloadOptions, 'stableMs' | 'timeoutMs' | 'maxWaitMs' | 'maxCrashes' | 'downMs'> {
+  /** Checksum of the binary that has to run. */
+  readonly sha256: string
+}
+
+export interface Verification {
+  readonly ok: boolean
+  /** Why the verification failed. Empty on success. */
+  readonly problem: string
+  /**
+   * When the old process was seen to be gone, in milliseconds since the epoch. Everything written
+   * later was written by the new program.
+   */
+  readonly goneAt: number | undefined
+}
+
+/** Short enough to see most processes that exit at once. */
+const POLL_MS = 200
+/**
+ * Used once the kubelet responds, because asking the API server or systemd starts a program. A
+ * restart between two polls is still noticed, because the new process has a different identity.
+ */
+const SLOW_POLL_MS = 1000
+/**
+ * How long an otherwise healthy RKE2 gets to write a manifest, before the configuration counts as
+ * the reason. It has needed up to 75 s after the API server was ready. The configuration itself
+ * cannot tell: agents learn it from the servers, and scripts can add arguments.
+ */
+const SETTLE_MS = 120_000
+
+const settleMsOf = ({ unsettled = [] }: Observation): number =>
+  unsettled.length === 0 ? 0 : SETTLE_MS
+
+/**
+ * Rejects only when the signal aborts. An observation that fails is repeated: only `maxWaitMs`
+ * limits that.
+ */
+export async function verifyService(
+  host: Host,
+  options: VerifyOptions,
+  say: (text: string) => void,
+  signal: AbortSignal,
+): Promise<Verification> {
+  const { clock } = host
+  const startedAt = clock.mono()
+  const isReplaced = replacementDetector(host.machine, options.binary, options.sha256)
+  const hasProgressed = progressDetector(host, options.dataDir)
+  const known = new Map<string, boolean>()
+  const verdictOn = healthTracker(host, options, known)
+  const logged = new Set([''])
+  let progressAt = startedAt
+  let observedAt = startedAt
+  let goneAt: number | undefined
+  for (;;) {
+    let problem: string
+    let seen: Observation | undefined
+    try {
+      if (await isReplaced())
+        return { ok: false, problem: `${options.binary} was replaced`, goneAt }
+      seen = await observe(host, options, known)
+      problem = seen.problem
+      goneAt = seen.old ? undefined : (goneAt ?? clock.wall())
+      const verdict = verdictOn(seen)
+      if (verdict?.ok === true)
+        for (const pod of seen.unsettled ?? [])
+          say(
+            `RKE2 has not updated the ${pod} pod; assuming that the configuration disables it or sets its image`,
+          )
+      if (verdict !== undefined) return { ...verdict, goneAt }
+      // Waiting for a manifest must not use up the time that its pod has to start.
+      if (settleMsOf(seen) > 0) progressAt += clock.mono() - observedAt
+      if (hasProgressed(seen)) progressAt = clock.mono()
+    } catch (error) {
+      problem = `cannot inspect the machine: ${messageOf(error)}`
+      // Meanwhile the new program may be running, and making progress.
+      goneAt ??= clock.wall()
+      progressAt += clock.mono() - observedAt
+    }
+    observedAt = clock.mono()
+    if (!logged.has(problem)) say(problem)
+    logged.add(problem)
+    const overdue = overdueBy(options, clock.mono() - startedAt, clock.mono() - progressAt)
+    if (overdue !== undefined) {
+      const cause =
+        seen?.pod === undefined
+          ? ''
+          : `: ${failureCauseOf(host.machine, options.dataDir, seen.pod)}`
+      return {
+        ok: false,
+        problem: `${problem || `the service did not stay healthy for ${options.stableMs / 1000} s`}${cause}, ${overdue}`,
+        goneAt,
+      }
+    }
+    const isKubeletUp = seen !== undefined && seen.checksPassed >= SERVICE_CHECKS
+    await clock.sleep(isKubeletUp ? SLOW_POLL_MS : POLL_MS, signal)
+  }
+}
+
+function overdueBy(
+  { timeoutMs, maxWaitMs }: VerifyOptions,
+  waitedMs: number,
+  stalledMs: number,
+): string | undefined {
+  if (stalledMs >= timeoutMs) return `after ${timeoutMs / 1000} s without progress`
+  const limitMs = Math.max(timeoutMs, maxWaitMs)
+  return waitedMs >= limitMs ? `${limitMs / 1000} s after the restart (--max-wait)` : undefined
+}
+
+/**
+ * Returns a function that is given each observation, and returns a verdict once the service is
+ * stable, keeps exiting or stays down.
+ */
+function healthTracker(
+  { clock }: Host,
+  { stableMs, maxCrashes, downMs }: VerifyOptions,
+  known: ReadonlyMap<string, boolean>,
+): (seen: Observation) => Omit<Verification, 'goneAt'> | undefined {
+  let downSince: number | undefined
+  let firstAt: number | undefined
+  let crashes = 0
+  let stable: { readonly identities: string; readonly since: number } | undefined
+  return (seen) => {
+    const { identities, problem } = seen
+    const now = clock.mono()
+    // Service and kubelet together: a service that keeps restarting its kubelet is not stable.
+    if (problem !== '') stable = undefined
+    else if (stable?.identities !== identities) stable = { identities, since: now }
+    if (stable !== undefined && now - stable.since >= Math.max(stableMs, settleMsOf(seen)))
+      return { ok: true, problem: '' }
+    const ended = known.size - (known.has(identities.split(' ')[0] ?? '') ? 1 : 0)
+    if (known.size > 0) firstAt ??= now
+    // Count only when a process has ended, because the current one may still become stable.
+    if (
+      ended > crashes &&
+      maxCrashes > 0 &&
+      ended >= maxCrashes &&
+      now - (firstAt ?? 0) >= downMs
+    ) {
+      return { ok: false, problem: `the service exited ${ended} times shortly after starting` }
+    }
+    crashes = ended
+    downSince = identities === '' ? (downSince ?? now) : undefined
+    if (downSince === undefined || now - downSince < downMs) return undefined
+    return { ok: false, problem: `the service has been down for ${downMs / 1000} s` }
+  }
+}
