@@ -3,7 +3,7 @@
 import { PROJECTS } from './test/projects.js'
 
 const shared = {
-  testEnvironment: '<rootDir>/test/environment.js',
+  testEnvironment: '<rootDir>/test/support/environment.js',
   roots: ['<rootDir>/test'],
   testMatch: ['**/*.test.ts'],
   extensionsToTreatAsEsm: ['.ts'],
@@ -24,8 +24,8 @@ export default {
   workerIdleMemoryLimit: '512MB',
   // For `test.concurrent` within one file.
   maxConcurrency: 20,
-  // The second reporter checks that the tests named in test/regressions/complaints.yaml have run.
-  reporters: ['default', '<rootDir>/test/regressions/reporter.js'],
+  // The second reporter checks that the tests named in the complaints.yaml beside it have run.
+  reporters: ['default', '<rootDir>/test/repository/regressions/reporter.js'],
   // Only ends a test that hangs. Most tests use virtual time and need only the processor, so a busy
   // machine must not fail them.
   testTimeout: 300_000,

@@ -14,7 +14,7 @@ import {
   aWorld,
   hashOf,
   NEW,
-} from '../test/rollout/build.ts'
+} from '../test/support/rollout/build.ts'
 import { type Figure, median } from './figure.ts'
 
 export const NODES = 5_000

@@ -21,7 +21,16 @@ import { decide } from '../src/rollout/decide.ts'
 import type { ClusterState } from '../src/rollout/reconcile/cluster-state.ts'
 import { latestHash } from '../src/suc/hash.ts'
 import { applyJobName } from '../src/suc/names.ts'
-import { answers, aPlan, aWork, aWorld, NEW, NOW, OLD, settings } from '../test/rollout/build.ts'
+import {
+  answers,
+  aPlan,
+  aWork,
+  aWorld,
+  NEW,
+  NOW,
+  OLD,
+  settings,
+} from '../test/support/rollout/build.ts'
 
 export interface Size {
   readonly nodes: number

@@ -4,7 +4,7 @@ import { durationsFor } from '../src/commands/rehearsal/durations.ts'
 import { runDecisions } from '../src/commands/rehearsal/decision-loop.ts'
 import { rehearse } from '../src/commands/rehearsal/rehearse.ts'
 import type { Snapshot } from '../src/commands/rehearsal/snapshot.ts'
-import { aBudget, aNode, aPlan, aPod, aServer, aWorld } from '../test/rollout/build.ts'
+import { aBudget, aNode, aPlan, aPod, aServer, aWorld } from '../test/support/rollout/build.ts'
 import type { Figure } from './figure.ts'
 
 const NODES = 300

@@ -10,7 +10,7 @@ import {
   NEW,
   serverPlan,
   type World,
-} from '../test/controller/harness.ts'
+} from '../test/support/controller/harness.ts'
 import type { Figure } from './figure.ts'
 import { countRefills } from './refill.ts'
 

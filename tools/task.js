@@ -8,15 +8,15 @@ import { undoLinkToClone } from './git-install.js'
 import { imageCommand } from './image.js'
 import { V8_OPTIONS } from './v8-options.js'
 
-const KUBECTL_TESTS = 'test/kubectl/'
+const KUBECTL_TESTS = 'test/e2e/kubectl/'
 /** Alert rules and queries, judged by Prometheus' own program. */
-const PROMTOOL_TESTS = 'test/promtool/'
+const PROMTOOL_TESTS = 'test/e2e/promtool/'
 /** The chart, by Helm itself. */
-const HELM_TESTS = 'test/helm/'
+const HELM_TESTS = 'test/e2e/helm/'
 /** The page of `drover view` in a real browser. */
-const PAGE_TESTS = 'test/page/'
+const PAGE_TESTS = 'test/e2e/page/'
 /** The ways to install the command. They build it from a fresh clone. */
-const INSTALL_TESTS = 'test/install/'
+const INSTALL_TESTS = 'test/e2e/install/'
 /** The projects in test/projects.js that `npm test` runs, and the others that need only Node. */
 const QUICK = ['unit', 'compatibility', 'promises']
 const SLOW = ['scenarios', 'process']
@@ -74,13 +74,14 @@ const tasks = {
   },
   'test:nodes': {
     help: 'the tests on real nodes, whose binary is really replaced (root on Linux)',
-    run: (args) => build(PRODUCT).then(() => start(program('test/nodes/main.ts', 'nodes'), args)),
+    run: (args) =>
+      build(PRODUCT).then(() => start(program('test/e2e/nodes/main.ts', 'nodes'), args)),
   },
   'test:distributions': {
     help: 'the tests on real RKE2 and K3s, from the folder in DROVER_TEST_RELEASES (root on Linux); -- --bench: supervised and stock upgrades, measured',
     run: (args) =>
       build(PRODUCT).then(() =>
-        start(program('test/distributions/main.ts', 'distributions'), args),
+        start(program('test/e2e/distributions/main.ts', 'distributions'), args),
       ),
   },
   'test:qemu': {
@@ -102,7 +103,7 @@ const tasks = {
   },
   vectors: {
     help: 'replay golden vectors: vectors -- FOLDER [--only FILE…]',
-    run: (args) => start(program('test/vectors/main.ts', 'vectors'), args),
+    run: (args) => start(program('test/compatibility/vectors/main.ts', 'vectors'), args),
   },
   mutants: {
     help: 'break the code on purpose; every mutant must be caught',
@@ -212,11 +213,11 @@ function jestBelow(folder, args) {
 
 async function testKubernetes(args) {
   // The programs are built from Kubernetes' own Go modules once; later runs reuse them.
-  const built = await start(program('test/kubernetes/build.ts', 'kube'), [])
+  const built = await start(program('test/e2e/kubernetes/build.ts', 'kube'), [])
   if (built !== 0 || args[0] === '--build') return built
   if (args[0]?.startsWith('--nodes')) {
     await build(PRODUCT)
-    return start(program('test/kubernetes/crowd.ts', 'crowd'), args)
+    return start(program('test/e2e/kubernetes/crowd.ts', 'crowd'), args)
   }
   // All test files share the one cluster that was given, so they run one after the other.
   const serial = process.env.DROVER_TEST_KUBECONFIG ? ['--runInBand'] : []

@@ -1,7 +1,7 @@
 /**
  * RolloutPolicy (`drover.io/v1alpha1`): limits and checks for the rollout of Plans. Each field is
  * defined once, here or in a file that this one imports. After a change, run
- * `node tools/write-manifests.js` for the CRD and `UPDATE_DOCS=1 npm test -- test/docs/policy` for
+ * `node tools/write-manifests.js` for the CRD and `UPDATE_DOCS=1 npm test -- test/repository/docs/policy` for
  * docs/policy-reference.md.
  */
 import * as f from './policy-fields.ts'

@@ -6,8 +6,8 @@ import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { cacheFolder } from '../kubernetes/cache.ts'
-import { root } from '../kubernetes/root.ts'
+import { cacheFolder } from '../support/cache.ts'
+import { root } from '../support/root.ts'
 import { recordedReleases } from './recordings.ts'
 
 const STEP_MS = 10 * 60_000

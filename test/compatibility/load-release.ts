@@ -2,7 +2,7 @@
  * Loads a release's own code into this process, so that it can run on the current test models and
  * on virtual time.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -10,7 +10,7 @@ import { build } from 'esbuild'
 import type { runController } from '../../src/controller/run.ts'
 import type { DEFAULTS } from '../../src/payload/options.ts'
 import type { runPayload } from '../../src/payload/run.ts'
-import type { settingsFor } from '../controller/harness.ts'
+import type { settingsFor } from '../support/controller/harness.ts'
 
 export interface ReleaseCode {
   readonly runController: typeof runController
@@ -19,9 +19,12 @@ export interface ReleaseCode {
   readonly payloadDefaults: typeof DEFAULTS
 }
 
-const ENTRY = `
+/** Where releases keep the controller's test harness, the newest place first. */
+const HARNESSES = ['./test/support/controller/harness.ts', './test/controller/harness.ts']
+
+const entryOf = (release: string): string => `
 export { runController } from './src/controller/run.ts'
-export { settingsFor } from './test/controller/harness.ts'
+export { settingsFor } from '${HARNESSES.find((file) => existsSync(join(release, file)))}'
 export { runPayload } from './src/payload/run.ts'
 export { DEFAULTS as payloadDefaults } from './src/payload/options.ts'
 `
@@ -32,7 +35,7 @@ export async function loadRelease(release: string): Promise<ReleaseCode> {
   const outfile = join(folder, 'release.mjs')
   try {
     await build({
-      stdin: { contents: ENTRY, resolveDir: release },
+      stdin: { contents: entryOf(release), resolveDir: release },
       bundle: true,
       platform: 'node',
       format: 'esm',

@@ -5,7 +5,7 @@
 import { copyFileSync, existsSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { messageOf } from '../../src/base/errors.ts'
-import { root } from '../kubernetes/root.ts'
+import { root } from '../support/root.ts'
 import { buildRelease, resolveCommit } from './build-release.ts'
 import { RELEASES } from './recordings.ts'
 import { recordStored } from './stored/record.ts'

@@ -1,7 +1,7 @@
 /** Finds, reads and writes the JSON Lines files under releases/. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { root } from '../kubernetes/root.ts'
+import { root } from '../support/root.ts'
 
 /** Has one folder for each release. */
 export const RELEASES = join(root, 'test/compatibility/releases')

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from '@jest/globals'
-import { root } from '../kubernetes/root.ts'
+import { root } from '../support/root.ts'
 import { recordedReleases } from './recordings.ts'
 import { DEADLINE_MS } from './surface/cli.ts'
 import { EXCEPTIONS } from './surface/exceptions.ts'

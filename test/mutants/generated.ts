@@ -11,7 +11,7 @@ import { type Coverage, isCaught, measureCoverage } from './run-tests.ts'
 import { sourcesOf, testFilesOf } from './scope.ts'
 import type { Trial } from './survivors.ts'
 
-/** Tries the chosen mutants of `src/FOLDER` on the tests in `test/FOLDER`. */
+/** Tries the chosen mutants of `src/FOLDER` on that folder's tests. */
 export async function tryGeneratedMutants(
   folder: string,
   isChosen: (mutant: Identity) => boolean,

@@ -30,7 +30,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/controller/act/write-plan.ts',
     find: 'if (claimed.length === 0) return\n',
     replace: 'for (const claim of claims) leaderCache.confirmed.add(claim)\n    return\n',
-    test: 'test/controller/scenarios/late-watch.test.ts',
+    test: 'test/scenarios/controller/late-watch.test.ts',
     breaks: ['a claim is withdrawn'],
   },
   {
@@ -38,7 +38,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/rollout/reconcile/node.ts',
     find: "return (node.cordonOwner ?? '') === (cordon.adopted ?? FIELD_MANAGER)",
     replace: 'return true',
-    test: 'test/controller/scenarios/holds.test.ts',
+    test: 'test/scenarios/policies/holds.test.ts',
     breaks: ['cordons of others if an operator uncordons and cordons'],
   },
   {
@@ -54,7 +54,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/controller/act/perform.ts',
     find: 'const blocker = await confirm.start(action.plan, action.node, action.quorum)',
     replace: 'const blocker = undefined',
-    test: 'test/controller/scenarios/late-watch.test.ts',
+    test: 'test/scenarios/controller/late-watch.test.ts',
     breaks: ['an upgrade does not start'],
   },
   {
@@ -62,7 +62,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/rollout/guards/failures.ts',
     find: '(retry !== undefined && retry !== past.retrySeen)',
     replace: 'retry !== undefined',
-    test: 'test/controller/scenarios/failures.test.ts',
+    test: 'test/scenarios/failures/failures.test.ts',
     breaks: ['a Job that fails does not run again for a retry value'],
   },
   {
@@ -86,7 +86,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/rollout/guards/plan-eligibility.ts',
     find: 'if (rules.policy !== undefined || before === undefined || before.hash !== hash) return undefined',
     replace: 'if (before?.hash !== null) return undefined',
-    test: 'test/controller/scenarios/policies.test.ts',
+    test: 'test/scenarios/policies/policies.test.ts',
     breaks: ['a deleted policy holds the Plan'],
   },
   {
@@ -134,7 +134,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/rollout/stages/verifying.ts',
     find: "return blockers.length === 0 ? undefined : inPhase('Verifying', ...blockers)",
     replace: 'return undefined',
-    test: 'test/controller/scenarios/gates.test.ts',
+    test: 'test/scenarios/policies/gates.test.ts',
     breaks: ['a gate at NodeEnd keeps'],
   },
   {

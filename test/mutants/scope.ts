@@ -1,9 +1,9 @@
 /** Which code gets generated mutants, and which tests may catch them. */
-import { readdirSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { existsSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { root } from './bundle.ts'
 
-/** The mutants of `src/FOLDER` are tried on the tests in `test/FOLDER`. */
+/** The mutants of `src/FOLDER` are tried on `test/unit/FOLDER` and `test/scenarios/FOLDER`. */
 export const FOLDERS: readonly string[] = ['rollout', 'payload', 'commands/fleet']
 
 /**
@@ -13,16 +13,13 @@ export const FOLDERS: readonly string[] = ['rollout', 'payload', 'commands/fleet
 const EXCLUDED_PATHS: readonly string[] = [
   'src/commands/fleet/page/',
   'src/payload/machine/linux-',
-  'test/fleet/commands.test.ts',
-  'test/payload/air-gap.test.ts',
-  'test/payload/dockerfile.test.ts',
-  'test/payload/kill.test.ts',
-  'test/payload/linux-grpc.test.ts',
-  'test/payload/linux-host.test.ts',
-  'test/payload/lock.test.ts',
-  'test/payload/rollback-commands.test.ts',
-  'test/payload/short-write.test.ts',
-  'test/payload/zombies.test.ts',
+  'test/unit/payload/images/air-gap.test.ts',
+  'test/unit/payload/dockerfile.test.ts',
+  'test/unit/payload/machine/linux-grpc.test.ts',
+  'test/unit/payload/machine/linux-host.test.ts',
+  'test/unit/payload/rollback/rollback-commands.test.ts',
+  'test/unit/payload/machine/short-write.test.ts',
+  'test/unit/payload/machine/zombies.test.ts',
 ]
 
 /** Tests with a real process or socket, in files whose other tests have none. */
@@ -34,7 +31,9 @@ export const EXCLUDED_TESTS: ReadonlySet<string> = new Set([
 export const sourcesOf = (folder: string): readonly string[] => filesIn(`src/${folder}`, '.ts')
 
 export const testFilesOf = (folder: string): readonly string[] =>
-  filesIn(`test/${basename(folder)}`, '.test.ts')
+  [`test/unit/${folder}`, `test/scenarios/${folder}`]
+    .filter((tests) => existsSync(join(root, tests)))
+    .flatMap((tests) => filesIn(tests, '.test.ts'))
 
 function filesIn(folder: string, ending: string): readonly string[] {
   return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })

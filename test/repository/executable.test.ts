@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 
 // The standalone executable has no files beside it, and cannot run a script. Use
-// src/base/executable.ts, and add the case to test/install/commands.ts.
+// src/base/executable.ts, and add the case to test/e2e/install/commands.ts.
 test('only known source files depend on where the bundle is', () => {
   const files = readdirSync('src', { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts'))

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { findLocked } from './shipped-packages.ts'
+import { findLocked } from '../support/shipped-packages.ts'
 
 interface Locked {
   readonly version: string

@@ -15,11 +15,11 @@ test('every test file is in exactly one project, and no project is empty', () =>
   expect(new Set(files.flatMap((file) => projectsOf(file))).size).toBe(PROJECTS.length)
 })
 
-test.each(['/drover (1)', '/c++/drover', '/test', '/test/helm'])(
+test.each(['/drover (1)', '/c++/drover', '/test', '/test/e2e/helm'])(
   'a checkout in %s has the same projects',
   (root) => {
-    expect(projectsOf('base/json.test.ts', root)).toEqual(['unit'])
-    expect(projectsOf('nodes/quorum.test.ts', root)).toEqual(['nodes'])
+    expect(projectsOf('unit/base/json.test.ts', root)).toEqual(['unit'])
+    expect(projectsOf('e2e/nodes/quorum.test.ts', root)).toEqual(['nodes'])
   },
 )
 

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
-import { FILES, findReleases } from '../distributions/releases.ts'
+import { FILES, findReleases } from '../e2e/distributions/releases.ts'
 
 const parent = mkdtempSync(join(tmpdir(), 'drover releases-'))
 afterAll(() => rmSync(parent, { recursive: true }))
@@ -61,6 +61,6 @@ test('the manual lists every scenario', () => {
   const listed = readFileSync('docs/testing.md', 'utf8').matchAll(
     /^\| `((?:k3s|rke2)-[\w-]+)` \|/gm,
   )
-  const files = readdirSync('test/distributions').filter((name) => name.endsWith('.test.ts'))
+  const files = readdirSync('test/e2e/distributions').filter((name) => name.endsWith('.test.ts'))
   expect([...listed].map(([, name]) => `${name}.test.ts`).toSorted()).toEqual(files.toSorted())
 })

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
-import { bundle } from './bundle.ts'
-import { shippedPackages } from './shipped-packages.ts'
+import { bundle } from '../support/bundle.ts'
+import { shippedPackages } from '../support/shipped-packages.ts'
 
 const readJson = <T>(path: string) => JSON.parse(readFileSync(path, 'utf8')) as T
 

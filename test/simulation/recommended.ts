@@ -2,7 +2,7 @@
  * The Plans of examples/ and the RolloutPolicies of the documentation, read from the files: what
  * people copy.
  */
-import { objectsIn, policyExamples, read, snippets } from '../docs/snippets.ts'
+import { objectsIn, policyExamples, read, snippets } from '../support/docs/snippets.ts'
 import type { Dice } from './dice.ts'
 import type { Action, PlanObject, PolicyObject, Scenario, Surroundings } from './scenario.ts'
 

@@ -1,8 +1,8 @@
 /**
  * The machines on which a release's payload is killed, and how their state is saved and restored.
  */
-import { BINARY, carry, NEW, podInfo, rke2Machine } from '../../payload/kit.ts'
-import type { Machine, Program } from '../../payload/machine.ts'
+import { BINARY, carry, NEW, podInfo, rke2Machine } from '../../support/payload/kit.ts'
+import type { Machine, Program } from '../../support/payload/machine.ts'
 import type { KilledPayload, SavedFile } from './states.ts'
 
 export interface Upgrade {

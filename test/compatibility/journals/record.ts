@@ -2,7 +2,7 @@
  * Kills a release's payload at each of its steps, and records the distinct states that it leaves.
  */
 import type { Host } from '../../../src/payload/machine/host.ts'
-import { Crash, type Machine } from '../../payload/machine.ts'
+import { Crash, type Machine } from '../../support/payload/machine.ts'
 import type { ReleaseCode } from '../load-release.ts'
 import { filesOf, machineFor, UPGRADES } from './machines.ts'
 import { type KilledPayload, writeStates } from './states.ts'

@@ -14,8 +14,8 @@ import {
   NEW,
   SECOND,
   type Story,
-} from '../../controller/scenarios/story-kit.ts'
-import { sucJobOn, sucPlan } from '../../controller/scenarios/suc.ts'
+} from '../../support/controller/story-kit.ts'
+import { sucJobOn, sucPlan } from '../../support/controller/suc.ts'
 import { CHANNEL, type Observed, WEBHOOK } from './surroundings.ts'
 
 export const PLAN = 'agents'

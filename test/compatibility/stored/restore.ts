@@ -2,7 +2,7 @@
 import { planCRD } from '../../../src/api/crd.ts'
 import { policyCRD } from '../../../src/api/crd-policy.ts'
 import type { ApiObject } from '../../../src/sandbox/server/types.ts'
-import { createWorld, type World } from '../../controller/harness.ts'
+import { createWorld, type World } from '../../support/controller/harness.ts'
 import { RESOURCES, type Snapshot } from './snapshot.ts'
 import { installUpgradeImage, type Observed, outsideFor } from './surroundings.ts'
 

@@ -8,7 +8,7 @@ import type { Sandbox } from '../../../src/sandbox/cluster.ts'
 import type { Program } from '../../../src/sandbox/machines/model.ts'
 import { upgradeProgram } from '../../../src/sandbox/programs/upgrade.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
-import { NEW, OLD } from '../../controller/harness.ts'
+import { NEW, OLD } from '../../support/controller/harness.ts'
 import { exceptInPullPods } from '../pull-pods.ts'
 
 export const CHANNEL = 'https://channels.example.com/v1-release/channels/stable'

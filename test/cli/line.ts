@@ -1,6 +1,0 @@
-import { COMMANDS } from '../../src/cli/commands.ts'
-import { readCommandLine } from '../../src/cli/parse-arguments.ts'
-
-/** Parses arguments with the flags of a command. */
-export const lineOf = (command: string, argv: readonly string[]) =>
-  readCommandLine(argv, COMMANDS.get(command)!.flags)

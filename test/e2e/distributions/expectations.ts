@@ -1,0 +1,41 @@
+/** What several scenarios check, from the machines and the API alone. */
+import { expect } from '@jest/globals'
+import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
+import { toTagForm } from '../../../src/api/version.ts'
+import type { Journal } from '../../../src/payload/journal/journal.ts'
+import { isReady, type RealCluster } from './cluster.ts'
+import { type RealMachine, staticPodsOn } from './machine.ts'
+import type { RealRelease } from './releases.ts'
+
+export const journalOf = (machine: RealMachine): Journal =>
+  JSON.parse(machine.read('/var/lib/drover/journal.json')) as Journal
+
+/** Does not wait: all of this must be true as soon as Drover says that it is done. */
+export async function expectUpgraded(cluster: RealCluster, release: RealRelease): Promise<void> {
+  const nodes = (await cluster.list<Node>('nodes')).map(({ spec, status }) => ({
+    version: status?.nodeInfo?.kubeletVersion,
+    ready: isReady(status),
+    cordoned: spec?.unschedulable === true,
+  }))
+  expect(nodes).toEqual(
+    cluster.machines.map(() => ({ version: release.version, ready: true, cordoned: false })),
+  )
+  for (const machine of cluster.machines) await expectRunning(cluster, machine, release)
+}
+
+/** Checks the binary, the unit, and RKE2's static pods. */
+export async function expectRunning(
+  cluster: RealCluster,
+  machine: RealMachine,
+  { version }: RealRelease,
+): Promise<void> {
+  expect(await machine.on(machine.binary, '--version')).toContain(version)
+  expect(await machine.on('systemctl', 'is-active', machine.unit)).toBe('active\n')
+  const pods = await cluster.list<Pod>('pods', '--namespace=kube-system')
+  for (const name of staticPodsOn(machine)) {
+    const pod = pods.find(({ metadata }) => metadata?.name === name)
+    expect({ name, ready: isReady(pod?.status) }).toEqual({ name, ready: true })
+    if (name.startsWith('kube-'))
+      expect(pod?.spec?.containers[0]?.image).toContain(toTagForm(version))
+  }
+}

@@ -1,0 +1,110 @@
+/** A machine with Debian and systemd, on which a real release is installed as upstream documents. */
+import { execFileSync } from 'node:child_process'
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Distribution } from '../../../src/api/version.ts'
+import { boot, type BootedMachine } from '../nodes/boot.ts'
+import type { Layout } from '../nodes/layout.ts'
+import { addressOf, writePodNetwork } from '../nodes/network.ts'
+import { configurationFiles, type Part } from './configuration.ts'
+import { debianRoot } from './debian.ts'
+import { unpacked } from './prepared.ts'
+import { FILES, type RealRelease } from './releases.ts'
+import { until } from './until.ts'
+
+export interface RealMachine extends BootedMachine {
+  readonly name: string
+  readonly address: string
+  readonly distribution: Distribution
+  readonly role: 'server' | 'agent'
+  readonly unit: string
+  readonly binary: string
+  readonly dataDir: string
+  read(path: string): string
+  write(path: string, text: string): void
+  /** Starts the unit, and waits until it is active. */
+  startService(): Promise<void>
+  stopService(): Promise<void>
+  /** Changes with each start of the unit. */
+  invocation(): Promise<string>
+}
+
+const RKE2_PODS = {
+  server: ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kube-proxy'],
+  agent: ['kube-proxy'],
+} as const
+
+/** The names of the machine's static pods in the API. */
+export const staticPodsOn = ({ distribution, role, name }: RealMachine): readonly string[] =>
+  distribution === 'rke2' ? RKE2_PODS[role].map((component) => `${component}-${name}`) : []
+
+/** Boots the machine and installs the release, without starting it. */
+export async function installMachine(
+  paths: Layout,
+  release: RealRelease,
+  part: Part,
+  number: number,
+): Promise<RealMachine> {
+  const { distribution } = release
+  const role = part === 'agent' ? 'agent' : 'server'
+  const name = `${role}-${number}`
+  const unit = distribution === 'k3s' && role === 'server' ? 'k3s' : `${distribution}-${role}`
+  const booted = await boot(paths, {
+    name,
+    role,
+    number,
+    furnish: (root) => furnish(paths, release, number, root),
+  })
+  const { on, path } = booted
+  const machine: RealMachine = {
+    ...booted,
+    name,
+    address: addressOf(number),
+    distribution,
+    role,
+    unit,
+    binary: `/usr/local/bin/${distribution}`,
+    dataDir: `/var/lib/rancher/${distribution}`,
+    read: (file) => readFileSync(path(file), 'utf8'),
+    write(file, text) {
+      mkdirSync(dirname(path(file)), { recursive: true })
+      writeFileSync(path(file), text)
+    },
+    async startService() {
+      // A server that joins may exit once, which would fail a blocking start.
+      await on('systemctl', 'start', '--no-block', unit)
+      await until(`${unit} is active on ${name}`, () => on('systemctl', 'is-active', unit))
+    },
+    async stopService() {
+      await on('systemctl', 'stop', unit)
+    },
+    invocation: () => on('systemctl', 'show', '--value', '--property=InvocationID', unit),
+  }
+  for (const [file, text] of Object.entries(configurationFiles(distribution, part)))
+    machine.write(file, text)
+  await until(`${name} has booted`, () => on('systemctl', 'is-active', 'multi-user.target'), 60)
+  if (distribution === 'k3s') {
+    const settings = ['INSTALL_K3S_SKIP_DOWNLOAD=true', 'INSTALL_K3S_SKIP_START=true']
+    await on('env', ...settings, 'sh', '/root/install.sh', role)
+  }
+  return machine
+}
+
+/** Turns on RKE2's CIS profile. The machine already shows the kernel parameters that it needs. */
+export function harden(machine: RealMachine): void {
+  machine.write('/etc/rancher/rke2/config.yaml.d/cis.yaml', 'profile: cis\n')
+  machine.write('/etc/passwd', `${machine.read('/etc/passwd')}etcd:x:900:900::/:/bin/false\n`)
+  machine.write('/etc/group', `${machine.read('/etc/group')}etcd:x:900:\n`)
+}
+
+function furnish(paths: Layout, release: RealRelease, number: number, root: string): void {
+  mkdirSync(dirname(root), { recursive: true })
+  execFileSync('cp', ['--archive', debianRoot(), root])
+  cpSync(unpacked(paths, release), join(root, 'usr/local'), { recursive: true })
+  if (release.distribution === 'k3s') {
+    cpSync(join(release.folder, FILES.k3s.installer), join(root, 'root/install.sh'))
+    return
+  }
+  cpSync(paths.programs, join(root, 'opt/cni/bin'), { recursive: true })
+  writePodNetwork(root, number)
+}

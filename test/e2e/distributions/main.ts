@@ -1,0 +1,51 @@
+/** `npm run test:distributions [-- SCENARIO… | -- --bench | -- --bench-install]` */
+import { basename } from 'node:path'
+import { messageOf } from '../../../src/base/errors.ts'
+import { runIsolated, runNodeIsolated, say, type Suite } from '../nodes/isolated-jest.ts'
+import { FOLDER_VARIABLE, type Layout } from '../nodes/layout.ts'
+import { compareModes } from './bench/compare-modes.ts'
+import { measureInstallation } from './bench/install.ts'
+import { prepareDistributions } from './prepare.ts'
+import { findReleases, type RealRelease, type RealReleases } from './releases.ts'
+
+const PROGRAMS = ['kubectl', 'mmdebstrap', 'zstd']
+
+function suiteOf({ k3s, rke2 }: RealReleases): Suite {
+  return {
+    project: 'distributions',
+    programs: PROGRAMS,
+    prepare(paths, files) {
+      if (files.length === 0)
+        throw new Error('No scenario has that name. Each is a file in test/e2e/distributions.')
+      // A scenario's name begins with its distribution.
+      const needed = [...Object.values(k3s), ...Object.values(rke2)].filter(({ distribution }) =>
+        files.some((file) => basename(file).startsWith(distribution)),
+      )
+      say(`releases: ${needed.map(({ version }) => version).join(', ')}`)
+      return prepareDistributions(paths, needed, say)
+    },
+  }
+}
+
+/** Starts this program again in the namespaces, where it measures. */
+function bench(needed: readonly RealRelease[], measure: () => Promise<number>): Promise<number> {
+  if (process.env[FOLDER_VARIABLE] !== undefined) return measure()
+  const prepare = (paths: Layout): Promise<void> => prepareDistributions(paths, needed, say)
+  return runNodeIsolated(PROGRAMS, prepare, process.argv.slice(1))
+}
+
+function run(releases: RealReleases, args: readonly string[]): Promise<number> {
+  const { previousMinor, newest } = releases.rke2
+  const k3s = releases.k3s.newest
+  if (args[0] === '--bench')
+    return bench([previousMinor, newest], () => compareModes(previousMinor, newest))
+  if (args[0] === '--bench-install') return bench([k3s], () => measureInstallation(k3s))
+  return runIsolated(suiteOf(releases), args)
+}
+
+try {
+  process.exit(await run(findReleases(), process.argv.slice(2)))
+} catch (error) {
+  say(messageOf(error))
+  process.exit(1)
+}

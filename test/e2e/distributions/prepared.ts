@@ -1,0 +1,24 @@
+/** What `npm run test:distributions` prepares in addition to the layout of test/e2e/nodes. */
+import { join } from 'node:path'
+import type { Distribution } from '../../../src/api/version.ts'
+import type { Layout } from '../nodes/layout.ts'
+import type { RealRelease } from './releases.ts'
+
+export const CONTROLLER_IMAGE = 'drover.test/drover:1'
+
+/** Stands in for the official Node.js image. It has nothing of Drover. */
+export const NODE_IMAGE = 'mirror.test/library/node:slim'
+
+/** Drover's own upgrade image, without a tag. */
+export const payloadImage = (distribution: Distribution): string =>
+  `drover.test/drover-${distribution}-upgrade`
+
+/** Where npm has installed the command. */
+export const npmPrefix = (paths: Layout): string => join(paths.folder, 'npm')
+
+/** The manifests that install the controller. */
+export const manifestFile = (paths: Layout): string => join(paths.folder, 'drover.yaml')
+
+/** What a release puts into /usr/local. */
+export const unpacked = (paths: Layout, { version }: RealRelease): string =>
+  join(paths.folder, 'releases', version)

@@ -1,0 +1,74 @@
+/** The scenario of a patch release that starts, but has a broken chart. */
+import { expect } from '@jest/globals'
+import { toTagForm } from '../../../src/api/version.ts'
+import { followChannel } from './automatic.ts'
+import { bundleCharts, CHART_JOB, installedChart } from './charts.ts'
+import type { RealCluster } from './cluster.ts'
+import { expectUpgraded, journalOf } from './expectations.ts'
+import { startObserver } from './observer.ts'
+import type { PatchReleases } from './releases.ts'
+import { until } from './until.ts'
+
+/** The cluster runs `oldestPatch`. The only command that changes anything is `drover rollback`. */
+export async function undoBrokenChart(
+  cluster: RealCluster,
+  { oldestPatch: good, previousPatch: bad, newest: fixed }: PatchReleases,
+): Promise<void> {
+  const { servers, machines } = cluster
+  await cluster.kubectl(
+    'set',
+    'env',
+    '--namespace=system-upgrade',
+    'deployment/drover',
+    'SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL=61s',
+    'DROVER_CHANNEL_AGREEMENT=1s',
+  )
+  await bundleCharts(cluster, [good, bad, fixed], bad)
+  await until('the chart is installed', () => installedChart(cluster), 120)
+  const observer = startObserver(cluster)
+  const { wait, offer } = await followChannel(cluster, bad)
+  await wait(
+    'the servers are upgraded, and the chart fails',
+    (progress) =>
+      progress.servers?.nodeCounts?.done === servers.length &&
+      progress.servers.health?.message?.includes(CHART_JOB) === true,
+  )
+
+  const output = await cluster.drover('rollback', '--yes').exitsWith(0)
+
+  expect(output.trimEnd().split('\n').at(-1)).toContain(`The cluster is back at ${good.version}.`)
+  expect(output.trimEnd().split('\n').at(-1)).not.toContain('Warning')
+  await expectUpgraded(cluster, good)
+  expect(await installedChart(cluster)).toBe(good.version)
+  const job = [
+    '--namespace=kube-system',
+    `job/${CHART_JOB}`,
+    '--output=jsonpath={.status.succeeded}',
+  ]
+  expect(await cluster.kubectl('get', ...job)).toBe('1')
+  await cluster.drover('status', '--exit-code').exitsWith(0)
+  for (const server of servers)
+    expect(journalOf(server)).toMatchObject({
+      from: { version: bad.version },
+      to: { version: good.version },
+    })
+
+  offer(fixed)
+  await wait(
+    'the next release is installed',
+    (progress) =>
+      [progress.servers, progress.agents].every(
+        (status) => status?.latestVersion === toTagForm(fixed.version),
+      ) &&
+      (progress.servers?.nodeCounts?.done ?? 0) + (progress.agents?.nodeCounts?.done ?? 0) ===
+        machines.length,
+  )
+  await expectUpgraded(cluster, fixed)
+  await until(
+    'the next chart is installed',
+    async () => (await installedChart(cluster)) === fixed.version,
+  )
+  // The bad release was not installed in between.
+  for (const machine of machines) expect(journalOf(machine).from.version).toBe(good.version)
+  await observer.expectNoHarm()
+}

@@ -1,0 +1,348 @@
+/** What the page of `drover view` says, how it looks and how it is used, in a real Chromium. */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
+import { type PageServer, servePage } from '../../../src/commands/view/page-server.ts'
+import { drawStatus } from '../../../src/commands/view/status-text.ts'
+import type { Situation, Topic, View } from '../../../src/commands/view/view.ts'
+import { example, states } from '../../support/view/states.ts'
+import { type Chromium, startChromium, type Tab } from './chromium.ts'
+
+const FOLDER = 'test/e2e/page'
+const PHONE = { width: 390 }
+const DESK = { width: 1440 }
+const ALL = { ...states, example }
+
+let chromium: Chromium
+let tab: Tab
+let server: PageServer
+let shown: View
+let silentMs: number
+const follower = { view: () => shown, silentMs: () => silentMs }
+
+beforeAll(async () => {
+  chromium = startChromium()
+  tab = await chromium.newTab()
+  // Lets a test move the page's clock.
+  await tab.send('Page.addScriptToEvaluateOnNewDocument', {
+    source: 'const realNow = Date.now; let moved = 0; Date.now = () => realNow() + moved',
+  })
+  server = await servePage(follower, 0)
+})
+beforeEach(() => {
+  silentMs = 0
+})
+afterAll(async () => {
+  await chromium.close()
+  await server.close()
+})
+
+async function open(view: View, look: Parameters<Tab['open']>[1]): Promise<void> {
+  shown = view
+  await tab.open(server.url, look)
+  await tab.until("document.querySelector('.who')")
+}
+
+const OWN_LINE = ['heading', 'image', 'button', 'DisclosureTriangle', 'StaticText', 'listitem']
+
+/** What is read aloud, a line for each element; what repeats its parent's name is left out. */
+async function spoken(): Promise<string[]> {
+  const lines: string[] = []
+  for (const { role, name } of await tab.accessible()) {
+    const text = name.trim()
+    if (text === '' || !OWN_LINE.includes(role) || lines.at(-1)?.includes(text)) continue
+    lines.push(
+      role === 'StaticText' ? text : `${{ DisclosureTriangle: 'row' }[role] ?? role}: ${text}`,
+    )
+  }
+  return lines
+}
+
+/**
+ * Colours, and where they begin and end in percent of the width. Unlike pictures, these are the
+ * same with all fonts.
+ */
+const drawn = (): Promise<string[]> =>
+  tab.evaluate(`(() => {
+    const look = (element) => {
+      const { backgroundColor, backgroundImage, borderTopStyle } = getComputedStyle(element)
+      if (borderTopStyle === 'dashed') return 'dashed'
+      const colors = (backgroundImage === 'none' ? backgroundColor : backgroundImage).match(/rgba?\\([^)]*\\)/)[0].match(/\\d+/g).slice(0, 3)
+      return (backgroundImage === 'none' ? '' : 'hatched ') + '#' + colors.map((color) => Number(color).toString(16).padStart(2, '0')).join('')
+    }
+    const boxes = (parent) => {
+      const { left, width } = parent.getBoundingClientRect()
+      const percent = (x) => Math.round(100 * (x - left) / width)
+      return [...parent.querySelectorAll('i:not(.fold, .now)')].map((box) => {
+        const { left, right } = box.getBoundingClientRect()
+        return look(box) + ' ' + percent(left) + '-' + percent(right)
+      }).join(', ')
+    }
+    const rows = [...document.querySelectorAll('summary')].map((row) => row.querySelector('.name').textContent + ': ' + boxes(row.querySelector('.track')))
+    return ['band: ' + look(document.querySelector('#now')), 'bar: ' + boxes(document.querySelector('.bar')), ...rows]
+  })()`)
+
+/** `UPDATE_DOCS=1 npm run test:page` writes the file, and a picture of each state for readers. */
+test('each state says and draws what is in page.txt', async () => {
+  const write = process.env['UPDATE_DOCS'] === '1'
+  const pages: string[] = []
+  for (const [name, view] of Object.entries(ALL)) {
+    await open(view, DESK)
+    const title = await tab.evaluate<string>('document.title')
+    // In the words of `drover status`.
+    const known = view.end === undefined ? '.who' : '.who, .end'
+    const words = await tab.evaluate<string[]>(
+      `[...document.querySelectorAll('${known}')].map(({ innerText }) => innerText.trim())`,
+    )
+    const terminal = drawStatus(view, {
+      width: 200,
+      color: false,
+      timeZone: 'Europe/Berlin',
+    }).join('\n')
+    expect(words).toHaveLength(view.end === undefined ? 1 : 2)
+    for (const text of words) expect(terminal).toContain(text.split('\n').slice(0, 2).join(' '))
+    pages.push(
+      [`=== ${name}: ${title}`, ...(await spoken()), '', ...(await drawn()), ''].join('\n'),
+    )
+    if (!write) continue
+    const clip = { x: 0, y: 0, width: 1440, height: 900, scale: 0.45 }
+    const { data } = await tab.send<{ data: string }>('Page.captureScreenshot', {
+      format: 'webp',
+      quality: 30,
+      clip,
+    })
+    mkdirSync(join(FOLDER, 'pictures'), { recursive: true })
+    writeFileSync(join(FOLDER, 'pictures', `${name}.webp`), Buffer.from(data, 'base64'))
+  }
+  expect(pages).toHaveLength(7)
+  if (write) writeFileSync(join(FOLDER, 'page.txt'), pages.join('\n'))
+  else expect(pages.join('\n')).toBe(readFileSync(join(FOLDER, 'page.txt'), 'utf8'))
+  expect(tab.complaints).toEqual([])
+})
+
+const SITUATIONS = Object.keys({
+  Unreachable: 0,
+  NoController: 0,
+  NoLeader: 0,
+  ServerDown: 0,
+  NodeDown: 0,
+  NotUpgraded: 0,
+  Overdue: 0,
+  ServerUpgrading: 0,
+} satisfies Record<Situation, 0>) as Situation[]
+
+test.each(SITUATIONS)(
+  '%s has the headline of the terminal, and no estimated end',
+  async (situation) => {
+    const { end: _end, ...rest } = example
+    const view: View = {
+      ...rest,
+      endUnknown: true,
+      say: [{ situation, node: 'server-1', text: 'server-1 is not responding' }],
+    }
+    await open(view, DESK)
+    const [who, end] = await tab.evaluate<string[]>(
+      "[...document.querySelectorAll('.who, .end')].map(({ innerText }) => innerText.trim())",
+    )
+    expect(drawStatus(view, { width: 80, color: false }).at(-2)).toMatch(
+      new RegExp(`^. ${who} +End unknown$`),
+    )
+    expect(end).toMatch(/^End\s+unknown/)
+    expect(await tab.evaluate("document.querySelector('#now').className")).not.toBe('going')
+    expect(await tab.evaluate(PALE)).toEqual([])
+  },
+)
+
+const TOPICS = Object.keys({
+  Degraded: 0,
+  Settling: 0,
+  HealthUnknown: 0,
+  RunsWithdrawn: 0,
+  RunsBlocked: 0,
+  ChannelSilent: 0,
+  NotStarting: 0,
+  Skipped: 0,
+  Upcoming: 0,
+  Soaking: 0,
+  Qualified: 0,
+  Rollback: 0,
+  NoRollback: 0,
+} satisfies Record<Topic, 0>) as Topic[]
+
+test('each topic has the headline of the terminal', async () => {
+  for (const topic of TOPICS) {
+    const view: View = { ...states.done, say: [{ topic, text: 'v1.35.7+rke2r1' }] }
+    await open(view, DESK)
+    const who = await tab.evaluate<string>("document.querySelector('.who').innerText.trim()")
+    expect(drawStatus(view, { width: 80, color: false }).at(-2)).toMatch(new RegExp(`^. ${who}  `))
+    expect(await tab.evaluate(PALE)).toEqual([])
+  }
+})
+
+/** Texts whose contrast with what is behind them is lower than 4.5. */
+const PALE = `(() => {
+  const luminance = (color) => {
+    const [r, g, b] = color.match(/[\\d.]+/g).map((value) => value / 255).map((value) => (value <= 0.04045 ? value / 12.92 : ((value + 0.055) / 1.055) ** 2.4))
+    return 0.2126 * r + 0.7152 * g + 0.0722 * b
+  }
+  const behind = (element) => {
+    const color = element === null ? 'rgb(255, 255, 255)' : getComputedStyle(element).backgroundColor
+    return color === 'rgba(0, 0, 0, 0)' ? behind(element.parentElement) : color
+  }
+  const texts = document.createTreeWalker(document.querySelector('main'), NodeFilter.SHOW_TEXT)
+  const found = []
+  let read = 0
+  while (texts.nextNode()) {
+    const element = texts.currentNode.parentElement
+    if (texts.currentNode.data.trim() === '' || !element.checkVisibility()) continue
+    const [low, high] = [luminance(getComputedStyle(element).color), luminance(behind(element))].sort((a, b) => a - b)
+    const contrast = (high + 0.05) / (low + 0.05)
+    read++
+    if (contrast < 4.5) found.push(texts.currentNode.data + ' ' + contrast.toFixed(1))
+  }
+  return read > 5 ? found : ['only ' + read + ' texts were read']
+})()`
+
+test.each([false, true])('all text can be read, dark: %s', async (dark) => {
+  for (const [name, view] of Object.entries(ALL)) {
+    await open(view, { ...DESK, dark })
+    expect([name, await tab.evaluate(PALE)]).toEqual([name, []])
+  }
+})
+
+const HTML = '<img src=x onerror="document.title=1"><b>bold</b> &amp; '
+const AWKWARD: View = {
+  ...example,
+  cluster: 'arn:aws:eks:eu-central-1:123456789012:cluster/production',
+  say: [
+    {
+      endedBy: 'person',
+      text: `${HTML}${'x'.repeat(200)}`,
+      more: HTML,
+      log: HTML,
+      run: [[HTML, `echo ${'y'.repeat(200)}`]],
+    },
+  ],
+  nodes: example.nodes!.map((node) => ({
+    ...node,
+    name: `${HTML}${node.name}${'z'.repeat(200)}`,
+    message: HTML,
+  })),
+}
+
+test('nothing is wider than the screen, from a phone to a wall', async () => {
+  for (const [name, view] of Object.entries({ ...ALL, AWKWARD })) {
+    for (const width of [320, 390, 800, 1440, 3840]) {
+      await open(view, { width })
+      expect([name, width, await tab.evaluate('document.documentElement.scrollWidth')]).toEqual([
+        name,
+        width,
+        width,
+      ])
+    }
+  }
+})
+
+test('HTML in names, messages, logs and commands stays text', async () => {
+  await open(AWKWARD, DESK)
+
+  expect(await tab.evaluate("document.querySelector('h1').textContent")).toBe(AWKWARD.say[0].text)
+  expect(await tab.evaluate("document.querySelectorAll('img, .more b, h1 b').length")).toBe(0)
+  expect(await tab.evaluate("document.querySelectorAll('details').length")).toBe(8)
+})
+
+test('the keyboard copies a command and opens a row, which stays open and focused when the view changes', async () => {
+  await open(example, PHONE)
+  await tab.press('Tab')
+  await tab.press('Enter')
+  // Without the right to use the clipboard, the command is selected.
+  await tab.until(
+    "document.activeElement.textContent === 'Copied' || String(getSelection()).startsWith('kubectl')",
+  )
+  for (let row = 0; row < 7; row++) await tab.press('Tab')
+  await tab.press('Enter')
+  const state = `[document.activeElement.closest('details')?.id, [...document.querySelectorAll('[open]')].map(({ id }) => id), String(getSelection())]`
+  await tab.evaluate("getSelection().selectAllChildren(document.querySelector('h1'))")
+  const before = await tab.evaluate<readonly [string, readonly string[], string]>(state)
+  expect(before).toEqual([
+    'node/agent-plan/agent-5',
+    ['node/agent-plan/agent-5'],
+    example.say[0].text,
+  ])
+
+  // The node comes first now.
+  shown = {
+    ...example,
+    now: '2026-12-17T01:58:00Z',
+    nodes: example.nodes!.toSorted((a) => (a.name === 'agent-5' ? -1 : 0)),
+  }
+  await tab.until("document.querySelector('time').textContent === '02:58'")
+
+  expect(await tab.evaluate("document.querySelector('h2 ~ h2 + details').id")).toBe(
+    'node/agent-plan/agent-5',
+  )
+  expect(await tab.evaluate(state)).toEqual(before)
+})
+
+const HEADLINE = "document.querySelector('h1').textContent"
+
+test('a page that gets no answer for a minute says so, until it gets one', async () => {
+  await open(states.fleet, DESK)
+  const port = Number(new URL(server.url).port)
+  await server.close()
+  await tab.evaluate('moved = 50_000')
+  await new Promise((resolve) => setTimeout(resolve, 3_000))
+  expect(await tab.evaluate(HEADLINE)).toBe(states.fleet.say[0].text)
+
+  await tab.evaluate('moved = 61_000')
+  await tab.until(`/^No updates since .*\\d\\d:\\d\\d$/.test(${HEADLINE})`)
+  expect(await tab.evaluate('document.title')).toMatch(/^No updates since /)
+  expect(
+    await tab.evaluate(
+      "getComputedStyle(document.body).filter + document.querySelector('.hero').textContent",
+    ),
+  ).toMatch(/^grayscale\(1\).*drover view is not responding.*Last known status: \d+ of 43 nodes/)
+
+  server = await servePage(follower, port)
+  await tab.until(`${HEADLINE} === '${states.fleet.say[0].text}'`)
+  expect(await tab.evaluate('getComputedStyle(document.body).filter')).toBe('none')
+})
+
+test('an API server that is silent', async () => {
+  await open(example, DESK)
+  silentMs = 110_000
+  await tab.until(`${HEADLINE}.startsWith('No updates since ')`)
+  expect(await tab.evaluate("document.querySelector('.hero').textContent")).toContain(
+    'The API server is not responding',
+  )
+})
+
+test('a skipped node shows its reason in its row or on its tile, and the end says that it is left out', async () => {
+  const { name, plan } = states.approval.nodes!.at(-1)!
+  const held = {
+    name,
+    plan,
+    reason: 'NodeHeld',
+    endedBy: 'person',
+    message: `node ${name} is on hold`,
+  } as const
+  const text = (query: string) =>
+    tab.evaluate<string>(`document.querySelector('${query}').textContent`)
+  const nodes = [
+    ...states.approval.nodes!.slice(0, -1),
+    { ...held, phase: 'Pending', steps: [], skipped: true } as const,
+  ]
+  await open({ ...states.approval, nodes, skipped: [held], leftOut: 1 }, DESK)
+  expect(await text('summary.person')).toBe(`${name}NodeHeld`)
+  expect(await text('details:has(.person) .more')).toContain(`drover release ${name}`)
+  expect(await text('.end')).toMatch(/, 1 node left out$/)
+
+  await open(
+    { ...states.fleet, groups: [{ name: 'agents', nodes: [name], phases: 'H' }], skipped: [held] },
+    DESK,
+  )
+  expect(await text('#also')).toContain(`${name} is skipped (NodeHeld). ${held.message}`)
+  expect(
+    await tab.evaluate<string>("document.querySelector('[role=listitem] .H').title"),
+  ).toContain(held.message)
+})

@@ -1,0 +1,181 @@
+/** Runs `drover upgrade`, or `rollback` if that is the first word, in a sandbox on virtual time. */
+import { afterEach } from '@jest/globals'
+import { formatError } from '../../../../src/cli/errors.ts'
+import { outputFormat } from '../../../../src/cli/output.ts'
+import { rollback } from '../../../../src/cli/rollback.ts'
+import { upgrade } from '../../../../src/cli/upgrade.ts'
+import { readRollbackFlags, readUpgradeFlags } from '../../../../src/cli/upgrade-flags.ts'
+import type { Outside, Request, Response, Transport } from '../../../../src/base/process.ts'
+import { planView } from '../../../../src/controller/watch/views.ts'
+import { viewOf } from '../../../../src/commands/view/build-view.ts'
+import { observedNode } from '../../../../src/commands/view/observed.ts'
+import { drawStatus } from '../../../../src/commands/view/status-text.ts'
+import { lineOf } from '../../../support/cli/line.ts'
+import { createWorld, settingsFor, type World } from '../../../support/controller/harness.ts'
+
+export const PLANS = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans'
+export const USER = 'operator'
+const HOUR = 3_600_000
+
+export interface RunOptions {
+  /** The address in the kubeconfig. */
+  readonly server?: string
+  /** The command runs on a terminal of 80 columns. */
+  readonly isInteractive?: boolean
+  /** Answers the question. Without it, the command must not ask. */
+  readonly confirm?: () => Promise<boolean> | boolean
+  /** Replaces the operator's requests. */
+  readonly send?: (request: Request, send: () => Promise<Response>) => Promise<Response>
+}
+
+export interface Run {
+  code: number | undefined
+  out: string
+  err: string
+  interrupt(): void
+  /** Lets time pass until the command has ended. */
+  done(): Promise<Run>
+}
+
+export interface Cluster extends World {
+  start(args: string, options?: RunOptions): Run
+  run(args: string, options?: RunOptions): Promise<Run>
+  /** The operator's writes that took effect, as `verb name`. */
+  writes(): string[]
+  versions(): string[]
+  /** What `drover status` shows. */
+  status(): string
+  wait(until: () => boolean, ms?: number): Promise<boolean>
+}
+
+const worlds: World[] = []
+
+afterEach(async () => {
+  for (const world of worlds.splice(0)) await world.stop()
+})
+
+/** Has one server and two agents by default. */
+export async function createCluster({
+  installed = true,
+  ...options
+}: Parameters<typeof createWorld>[0] & { installed?: boolean } = {}): Promise<Cluster> {
+  const world = await createWorld({
+    ...options,
+    cluster: { servers: 1, agents: 2, ...options.cluster },
+  })
+  worlds.push(world)
+  const { sandbox } = world
+  if (installed) {
+    world.controller()
+    await sandbox.run(() => false, 5_000)
+  }
+  const start = (
+    args: string,
+    { confirm, send, server, isInteractive = false }: RunOptions = {},
+  ): Run => {
+    const words = args.split(' ')
+    const isRollback = words[0] === 'rollback'
+    const line = isRollback ? lineOf('rollback', words.slice(1)) : lineOf('upgrade', words)
+    const stop = new AbortController()
+    const process = sandbox.process('drover-cli', USER)
+    const transport: Transport = {
+      watch: (request, signal) => process.transport.watch(request, signal),
+      send: (request, signal) =>
+        (send ?? ((_, next) => next()))(request, () => process.transport.send(request, signal)),
+    }
+    const session = {
+      ...line,
+      process: { ...process, transport },
+      settings: settingsFor(),
+      output: outputFormat(line),
+      cluster: 'prod',
+      ...(server === undefined ? {} : { server }),
+      command: 'drover --context prod',
+      kubectl: 'kubectl --context prod',
+      close: () => undefined,
+    }
+    const run: Run = {
+      code: undefined,
+      out: '',
+      err: '',
+      interrupt: () => stop.abort(new Error('SIGINT received')),
+      async done() {
+        if (await sandbox.run(() => run.code !== undefined, HOUR)) return run
+        throw new Error(`the command did not end:\n${run.out}${run.err}`)
+      },
+    }
+    const terminal = {
+      stdout: { write: (text: string) => (run.out += text), isTTY: isInteractive, columns: 80 },
+      isInteractive,
+      stderr: { write: (text: string) => (run.err += text) },
+      env: {},
+      confirm: async () => confirm?.() ?? Promise.reject(new Error('unexpected question')),
+    }
+    const running = isRollback
+      ? rollback(session, readRollbackFlags(line), terminal, stop.signal)
+      : upgrade(session, readUpgradeFlags(line, isInteractive), terminal, stop.signal)
+    running.then(
+      (code) => (run.code = code),
+      (error: unknown) => {
+        run.err += formatError(error)
+        run.code = 1
+      },
+    )
+    return run
+  }
+  return {
+    ...world,
+    start,
+    run: (args, runOptions) => start(args, runOptions).done(),
+    writes: () =>
+      sandbox.history.flatMap(({ user, verb, ref, status, dryRun }) =>
+        user === USER && status < 300 && !dryRun ? `${verb} ${ref.name}` : [],
+      ),
+    versions: () => [...new Set(world.nodes().map(({ status }) => status.nodeInfo.kubeletVersion))],
+    status: () => statusOf(world),
+    wait: (until, ms = HOUR) => sandbox.run(until, ms),
+  }
+}
+
+function statusOf({ sandbox }: World): string {
+  const all = (resource: string) => sandbox.server.peekAll(resource) as never[]
+  const view = viewOf({
+    settings: settingsFor(),
+    plans: all('plans.upgrade.cattle.io').flatMap((raw) => planView(raw) ?? []),
+    nodes: all('nodes').flatMap((raw) => observedNode(raw) ?? []),
+    now: sandbox.clock.wall(),
+    prefixes: { command: 'drover', kubectl: 'kubectl' },
+  })
+  return drawStatus(view, { width: 200, color: false }).join('\n')
+}
+
+/** A channel server that names `versions[NAME]` for the channel NAME. */
+export const channels = (versions: Record<string, string>): Outside => ({
+  async get(url) {
+    const version = versions[url.split('/').at(-1) ?? '']
+    return version === undefined
+      ? { status: 404, statusLine: '404 Not Found', headers: {}, body: '' }
+      : {
+          status: 302,
+          statusLine: '302 Found',
+          headers: { location: `https://releases.example/releases/tag/${version}` },
+          body: '',
+        }
+  },
+  post: () => Promise.reject(new Error('unexpected POST')),
+})
+
+export const withMetadata = <T extends { metadata: object }>(object: T, metadata: object): T => ({
+  ...object,
+  metadata: { ...object.metadata, ...metadata },
+})
+
+export const policy = (spec: object) => ({
+  apiVersion: 'drover.io/v1alpha1',
+  kind: 'RolloutPolicy',
+  metadata: { name: 'rules', namespace: 'system-upgrade' },
+  spec,
+})
+
+/** The text without its line breaks. */
+export const flat = (text: string): string => text.replaceAll(/\s+/g, ' ')

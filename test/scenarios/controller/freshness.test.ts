@@ -1,0 +1,116 @@
+/**
+ * A silent watch may be frozen or only quiet. The controller leaves the first, and keeps deciding
+ * with the second.
+ */
+import { expect } from '@jest/globals'
+import { linkedController } from '../../../src/base/abort.ts'
+import { TransportError } from '../../../src/base/errors.ts'
+import type { Transport } from '../../../src/base/process.ts'
+import { runController } from '../../../src/controller/run.ts'
+import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
+import { agents, HOUR, MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
+
+const WATCHES = 7
+
+const claimed = (s: Story) => (): boolean => s.slots('agents').length > 0
+const refusals = (s: Story): unknown[] =>
+  s.writes({ resource: 'plans' }).filter((write) => JSON.stringify(write).includes('Refused'))
+
+// A watch lasts 15 s, so these are different moments of it.
+for (const afterS of [0, 4, 8, 12]) {
+  story(
+    `a leader whose API server loses etcd ${afterS} s later acts within 30 s, even if it reaches that server again`,
+    {},
+    async (s) => {
+      await s.begin()
+      await s.wait(MINUTE + afterS * SECOND)
+      let again = 3 * WATCHES
+      s.sandbox.server.freezeServerOf(CONTROLLER, () => again-- > 0)
+      await s.apply(agents())
+      await s.until('a node is claimed', claimed(s), 30 * SECOND)
+      expect(again).toBe(-WATCHES)
+      await s.until('all is done', () => s.complete('agents'))
+      expect(refusals(s)).toEqual([])
+    },
+  )
+}
+
+story(
+  'a leader that reaches only a frozen API server with its watches reports that, and continues afterwards',
+  {},
+  async (s) => {
+    await s.begin()
+    await s.apply(agents())
+    await s.until('a node is claimed', claimed(s))
+    const restart = s.sandbox.server.freezeServerOf(CONTROLLER, () => true)
+    await s.wait(4 * MINUTE)
+    expect(s.condition('agents', 'Complete')).toMatch(/^False Refused: .*has received nothing/)
+    expect(refusals(s)).not.toEqual([])
+    restart()
+    await s.until('all is done', () => s.complete('agents'))
+  },
+)
+
+for (const [interval, progressMs] of [
+  ['ten minutes', 10 * MINUTE],
+  ['a day', 24 * HOUR],
+] as const) {
+  story(
+    `when etcd reports progress once in ${interval}, a quiet cluster needs no lists and starts a Plan at once`,
+    { sandbox: { progressMs } },
+    async (s) => {
+      await s.begin()
+      // After a Kubernetes upgrade, the controller would check the cluster's health for an hour.
+      const patch = { version: 'v1', upgrade: { image: 'busybox' } }
+      const nodeSelector = { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } }
+      await s.apply(agents({ ...patch, nodeSelector }, {}, 'first'))
+      await s.until('the first Plan is done', () => s.complete('first'))
+      const lists = (): number =>
+        s.sandbox.server.requests.total({ user: CONTROLLER, verb: 'list' })
+      await s.wait(MINUTE)
+      const before = lists()
+      await s.wait(HOUR)
+      expect(lists()).toBe(before)
+      await s.apply(agents())
+      await s.until('a node is claimed', claimed(s), 10 * SECOND)
+      expect(refusals(s)).toEqual([])
+    },
+  )
+}
+
+story(
+  'the restart of one API server is not reported, although the next watch hangs',
+  {},
+  async (s) => {
+    const open = new Set<AbortController>()
+    let hangs = false
+    s.sandbox.spawn(
+      (process, signal) => {
+        const watch: Transport['watch'] = async (request, stop) => {
+          if (!request.path.endsWith('/plans')) return process.transport.watch(request, stop)
+          if (hangs) {
+            hangs = false
+            await process.clock.sleep(24 * SECOND, stop)
+          }
+          const { controller } = linkedController(stop)
+          open.add(controller)
+          return process.transport.watch(request, controller.signal)
+        }
+        return runController(
+          { ...process, transport: { ...process.transport, watch } },
+          settingsFor(),
+          signal,
+        )
+      },
+      { name: 'drover-1', user: CONTROLLER },
+    )
+    await s.wait(30 * SECOND)
+    await s.apply(agents())
+    await s.until('a node is claimed', claimed(s))
+    hangs = true
+    for (const controller of open) controller.abort(new TransportError('ConnectionLost', 'aborted'))
+    await s.until('all is done', () => s.complete('agents'))
+    expect(hangs).toBe(false)
+    expect(refusals(s)).toEqual([])
+  },
+)

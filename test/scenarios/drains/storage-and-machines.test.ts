@@ -1,0 +1,79 @@
+/**
+ * Longhorn and KubeVirt guard their pods by budgets that allow nothing until the node is cordoned.
+ */
+import { expect } from '@jest/globals'
+import {
+  agents,
+  agentsOnly,
+  HOUR,
+  MINUTE,
+  story,
+  type Story,
+} from '../../support/controller/story.ts'
+
+const AGENTS = ['agent-1', 'agent-2', 'agent-3']
+const MANAGER = { apiVersion: 'longhorn.io/v1beta2', kind: 'InstanceManager' }
+const MACHINE = { apiVersion: 'kubevirt.io/v1', kind: 'VirtualMachineInstance' }
+
+const policy = (forecast: string) => ({
+  apiVersion: 'drover.io/v1alpha1',
+  kind: 'RolloutPolicy',
+  metadata: { name: 'careful', namespace: 'system-upgrade' },
+  spec: { planNames: ['agents'], drain: { forecast } },
+})
+
+/**
+ * A pod of that owner on each agent, with a budget of its own that is removed once the node is
+ * cordoned.
+ */
+async function guardPods(s: Story, owner: typeof MANAGER): Promise<void> {
+  for (const node of AGENTS) {
+    const metadata = { name: `guarded-${node}`, namespace: 'default', labels: { guarded: node } }
+    const ownerReferences = [{ ...owner, name: node, uid: `uid-${node}`, controller: true }]
+    await s.apply({
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { ...metadata, ownerReferences },
+      spec: { nodeName: node, containers: [{ name: 'main', image: 'registry.example/app:1' }] },
+    })
+    await s.apply({
+      apiVersion: 'policy/v1',
+      kind: 'PodDisruptionBudget',
+      metadata,
+      spec: { minAvailable: 1, selector: { matchLabels: { guarded: node } } },
+    })
+  }
+}
+
+for (const [name, owner] of [
+  ['Longhorn', MANAGER],
+  ['KubeVirt', MACHINE],
+] as const) {
+  for (const forecast of ['Enforce', 'Warn']) {
+    story(
+      `drain.forecast ${forecast}: nodes with pods of ${name} are upgraded without a warning`,
+      { cluster: agentsOnly },
+      async (s) => {
+        await guardPods(s, owner)
+        await s.begin()
+        await s.apply(policy(forecast))
+        await s.apply(agents({ drain: {} }))
+        for (const _ of AGENTS) {
+          const guarded = (node: string) =>
+            s.cordoned(node) &&
+            s.sandbox.server.peek('poddisruptionbudgets.policy', `guarded-${node}`, 'default') !==
+              undefined
+          await s.until('a guarded node is cordoned', () => AGENTS.some(guarded))
+          // Detaching volumes takes a while.
+          await s.wait(3 * MINUTE)
+          expect(s.condition('agents', 'Stalled')).toMatch(/^False/)
+          await s.remove(
+            `/apis/policy/v1/namespaces/default/poddisruptionbudgets/guarded-${AGENTS.find(guarded)}`,
+          )
+        }
+        await s.until('all is done', () => s.complete('agents'), HOUR)
+        expect(s.events('DrainForecast')).toEqual([])
+      },
+    )
+  }
+}

@@ -1,0 +1,34 @@
+/** A shell in which `drover` is installed, and reaches the cluster of a scenario. */
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { listen } from '../../../src/sandbox/listen.ts'
+import type { Story } from '../../support/controller/story.ts'
+
+interface Ended {
+  readonly code: number | string
+  readonly out: string
+  readonly err: string
+}
+
+/** Runs the command while the time of the cluster goes on. */
+export async function inShell(s: Story, command: string): Promise<Ended> {
+  const folder = mkdtempSync(join(tmpdir(), 'drover-shell-'))
+  const program = `#!/bin/sh\nexec "${process.execPath}" dist/main.js "$@"\n`
+  writeFileSync(join(folder, 'drover'), program, { mode: 0o755 })
+  const config = join(folder, 'config')
+  const server = await listen(s.sandbox.server, { kubeconfigPath: config })
+  const env = { PATH: `${folder}:${process.env['PATH']}`, KUBECONFIG: config, LANG: 'C.UTF-8' }
+  let ended: Ended | undefined
+  execFile('sh', ['-c', command], { env, timeout: 30_000 }, (error, out, err) => {
+    ended = { code: error === null ? 0 : (error.code ?? 'killed'), out, err }
+  })
+  while (ended === undefined) {
+    await s.wait(100)
+    await new Promise((resolve) => setTimeout(resolve, 5))
+  }
+  await server.close()
+  rmSync(folder, { recursive: true })
+  return ended
+}

@@ -1,0 +1,202 @@
+/** When a supervised upgrade falls back to the stock script, and when it must not. */
+import { expect } from '@jest/globals'
+import type { Program } from '../../../src/sandbox/machines/model.ts'
+import { agents, agentsOnly, MINUTE, NEW, OLD, story } from '../../support/controller/story.ts'
+import type { Story, StoryOptions } from '../../support/controller/story.ts'
+import {
+  AGENTS,
+  AUTO,
+  failureOf,
+  IMAGE,
+  machine,
+  policy,
+  programsOn,
+} from '../../support/controller/supervision-kit.ts'
+
+const STOCK = 'rancher/rke2-upgrade'
+
+interface Case {
+  readonly reason: string
+  readonly says: string
+  readonly options?: StoryOptions
+  readonly env?: Record<string, string>
+  readonly plan?: object
+  readonly arrange?: (s: Story) => unknown
+}
+
+const refusal = (reason: string): Case => ({
+  reason,
+  says: 'refused',
+  arrange: (s) => AGENTS.map((name) => (machine(s, name).trouble.payload = { refusal: reason })),
+})
+
+const payloadIs = (program: Program) => (s: Story) => s.sandbox.programs.set('drover', program)
+
+const CASES: readonly Case[] = [
+  {
+    reason: 'ImageUnavailable',
+    says: IMAGE,
+    arrange: (s) => s.sandbox.images.missing.add(IMAGE),
+  },
+  { reason: 'ImageUnknown', says: 'DROVER_SUPERVISE_IMAGE', env: { DROVER_SUPERVISE_IMAGE: '' } },
+  {
+    reason: 'Architecture',
+    says: 'the architecture arm',
+    options: {
+      cluster: {
+        ...agentsOnly,
+        machine: (spec) => ({ ...spec, arch: 'arm', version: spec.role === 'server' ? NEW : OLD }),
+      },
+    },
+  },
+  {
+    reason: 'PodRejected',
+    says: 'the image is not signed',
+    options: {
+      sandbox: {
+        admit: (_user, { resource }, body) =>
+          resource === 'pods' && JSON.stringify(body ?? null).includes(IMAGE)
+            ? { webhook: 'images.example', message: 'the image is not signed' }
+            : undefined,
+      },
+    },
+  },
+  {
+    reason: 'NotPrivileged',
+    says: 'securityContext',
+    plan: { upgrade: { image: STOCK, securityContext: { capabilities: { add: ['SYS_PTRACE'] } } } },
+  },
+  { reason: 'CannotRun', says: 'exit code 132', arrange: payloadIs(async () => 132) },
+  ...['WritableByOthers', 'SnapshotFailed', 'CannotReplace', 'NoPrivilege', 'NotSupervised'].map(
+    refusal,
+  ),
+]
+
+for (const { reason, says, options = {}, env, plan, arrange } of CASES) {
+  story(
+    `Auto, ${reason}: the stock script upgrades, and the status says so`,
+    options,
+    async (s) => {
+      arrange?.(s)
+      await s.begin(undefined, { ...AUTO, ...env })
+      await s.apply(agents(plan))
+      await s.until('complete', () => s.complete('agents'))
+      for (const name of AGENTS) {
+        expect([machine(s, name).running, s.cordons(name)]).toEqual([NEW, 1])
+        expect(programsOn(s, name)).toContain(STOCK)
+        expect(programsOn(s, name)).not.toContain('drover upgrade')
+      }
+      const condition = s.condition('agents', 'Supervised')
+      expect(condition).toMatch(
+        new RegExp(`^False ${reason}: .*not supervised and cannot roll back`),
+      )
+      expect(condition).toContain(says)
+      const onNodes = s.events('Unsupervised').filter(({ on }) => on.startsWith('Node/'))
+      expect(onNodes.map(({ count }) => count)).toEqual([1, 1, 1])
+      await s.wait(MINUTE)
+      expect(s.jobs().filter(({ status }) => (status?.active ?? 0) > 0)).toEqual([])
+    },
+  )
+
+  story(`Required, ${reason}: the nodes are left alone`, options, async (s) => {
+    arrange?.(s)
+    await s.begin(undefined, { ...AUTO, ...env })
+    await s.apply(policy({ supervise: 'Required' }))
+    await s.apply(agents(plan))
+    await s.wait(20 * MINUTE)
+    expect(s.condition('agents', 'Stalled')).toMatch(/^True /)
+    expect(s.condition('agents', 'Complete')).toContain('supervise is set to Required')
+    expect(s.condition('agents', 'Complete')).toContain(says)
+    expect(AGENTS.map((name) => [machine(s, name).onDisk, s.cordons(name)])).toEqual(
+      AGENTS.map(() => [OLD, 0]),
+    )
+  })
+}
+
+const stockRuns = (s: Story) =>
+  AGENTS.flatMap((name) => programsOn(s, name)).filter((one) => one === STOCK)
+
+const failedNode = (s: Story) => AGENTS.find((name) => failureOf(s, name) !== undefined)
+
+async function failFirstNode(s: Story): Promise<string> {
+  await s.begin(undefined, AUTO)
+  await s.apply(agents())
+  await s.until('a node has failed', () => failedNode(s) !== undefined)
+  return failedNode(s)!
+}
+
+for (const reason of ['CgroupV1', 'BadPayload', 'ImageMissing', 'NoSpace', 'WrongVersion'])
+  story(`${reason} fails the node before its cordon`, {}, async (s) => {
+    refusal(reason).arrange?.(s)
+    const node = await failFirstNode(s)
+    expect(failureOf(s, node)).toMatchObject({
+      reason: 'PrepareFailed',
+      message: expect.stringContaining(reason),
+    })
+    await s.wait(10 * MINUTE)
+    expect([stockRuns(s), s.cordons(node)]).toEqual([[], 0])
+  })
+
+story('a payload that is killed is no reason to fall back', {}, async (s) => {
+  payloadIs(async () => 137)(s)
+  const node = await failFirstNode(s)
+  expect([failureOf(s, node)?.reason, stockRuns(s)]).toEqual(['PrepareFailed', []])
+})
+
+story('a short outage of the registry is no reason to fall back', {}, async (s) => {
+  await s.begin(undefined, AUTO)
+  s.sandbox.images.missingUntil(IMAGE, s.sandbox.clock.wall() + MINUTE)
+  await s.apply(agents())
+  await s.until('complete', () => s.complete('agents'))
+  expect([stockRuns(s), s.condition('agents', 'Supervised')]).toEqual([[], 'True Supervised: '])
+})
+
+story('a retry after a refusal does not fall back', {}, async (s) => {
+  refusal('CgroupV1').arrange?.(s)
+  const node = await failFirstNode(s)
+  refusal('WritableByOthers').arrange?.(s)
+  for (const attempts of [2, 3]) {
+    await s.annotatePlan('agents', { 'drover.io/retry': String(attempts) })
+    await s.until('it fails again', () => failureOf(s, node)?.attempts === attempts)
+    expect(failureOf(s, node)?.message).toContain('have refused this release on the node before')
+  }
+  expect(stockRuns(s)).toEqual([])
+})
+
+story('after a rollback, no node gets that release from the stock script', {}, async (s) => {
+  s.sandbox.releases.set(NEW, 'crash')
+  await s.begin(undefined, AUTO)
+  await s.apply(policy({ failure: { maxFailures: 2 } }))
+  await s.apply(agents())
+  await s.until('a node is cordoned', () => AGENTS.some((name) => s.cordoned(name)))
+  const first = AGENTS.find((name) => s.cordoned(name))!
+  const others = AGENTS.filter((name) => name !== first)
+  for (const name of others) machine(s, name).trouble.payload = { refusal: 'WritableByOthers' }
+  await s.until('a second node has failed', () => others.some((name) => failureOf(s, name)))
+  expect(others.map((name) => failureOf(s, name)?.message).join()).toContain(
+    `a supervised upgrade to this release has failed on node ${first}`,
+  )
+  expect(stockRuns(s)).toEqual([])
+})
+
+story('a refusal after the cordon fails the node', {}, async (s) => {
+  await s.begin(undefined, AUTO)
+  await s.apply(agents())
+  await s.until('a node is cordoned', () => AGENTS.some((name) => s.cordoned(name)))
+  refusal('WritableByOthers').arrange?.(s)
+  await s.until('a node has failed', () => failedNode(s) !== undefined)
+  expect([failureOf(s, failedNode(s)!)?.reason, stockRuns(s)]).toEqual(['JobFailed', []])
+})
+
+story('the next release starts with a clean status', {}, async (s) => {
+  machine(s, 'agent-2').trouble.payload = { refusal: 'WritableByOthers' }
+  await s.begin(undefined, AUTO)
+  await s.apply(agents())
+  await s.until('complete', () => s.complete('agents'))
+  expect(s.condition('agents', 'Supervised')).toBe(
+    'False WritableByOthers: agent-2 was not supervised and cannot roll back: refused',
+  )
+  await s.patchPlan('agents', { version: 'v1.33.5+rke2r1' })
+  await s.wait(MINUTE)
+  expect(s.condition('agents', 'Supervised')).toBe('True Supervised: ')
+})

@@ -1,0 +1,45 @@
+/** The manifests of this checkout with a small bundle, and clusters that hold some objects. */
+import { createHash } from 'node:crypto'
+import { readInstallFlags } from '../../../../src/cli/install-flags.ts'
+import { type Manifest, pathOf } from '../../../../src/commands/install/manifest.ts'
+import { exportedObjects } from '../../../../src/commands/install/propose.ts'
+import type { Shipped } from '../../../../src/commands/install/shipped.ts'
+import type { Controller, Survey } from '../../../../src/commands/install/survey.ts'
+import { descriptionOf, packBundle } from '../../../../tools/install-files.ts'
+import { lineOf } from '../../../support/cli/line.ts'
+import { root } from '../../../support/root.ts'
+
+/** Does not compress, so it needs several ConfigMaps. */
+export const CODE = createHash('shake256', { outputLength: 400_000 }).digest('base64')
+
+export const shipped: Shipped = {
+  ...descriptionOf(root),
+  build: { version: '1.2.0', commit: { hash: 'aaaaaaaa', time: '2026-06-01T00:00:00Z' } },
+  bundle: packBundle([{ path: '/any/main.js', contents: CODE }]),
+}
+
+export const requestOf = (flags = '') =>
+  readInstallFlags(lineOf('install', flags.split(' ').filter(Boolean)))
+
+export const exported = (flags = '', namespace = 'system-upgrade') =>
+  exportedObjects(shipped, namespace, requestOf(flags))
+
+export const find = <T = Manifest>(objects: readonly Manifest[], kind: string, name = 'drover') =>
+  objects.find((object) => object.kind === kind && object.metadata.name === name) as T & Manifest
+
+export const surveyOf = (
+  objects: readonly Manifest[],
+  controllers: readonly Partial<Controller>[] = [],
+): Survey => ({
+  namespace: 'system-upgrade',
+  controllers: controllers.map((controller) => ({
+    program: 'SUC',
+    namespace: 'system-upgrade',
+    name: 'system-upgrade-controller',
+    replicas: 1,
+    owner: undefined,
+    ...controller,
+  })),
+  deployment: find(objects, 'Deployment'),
+  live: (wanted) => objects.find((object) => pathOf(object) === pathOf(wanted)),
+})

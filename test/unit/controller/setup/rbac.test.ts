@@ -1,0 +1,200 @@
+import { expect, test } from '@jest/globals'
+import {
+  neededPermissions,
+  type Permission,
+  type Verb,
+} from '../../../../src/controller/setup/permissions.ts'
+import { type Access, OPTIONAL, permits } from '../../../support/controller/access.ts'
+import { etcdSnapshot, snapshotDefinition } from '../../../../src/sandbox/etcd-snapshots.ts'
+import { uninstall } from '../../../../src/controller/uninstall.ts'
+import {
+  agentPlan,
+  CONTROLLER,
+  createWorld,
+  DEPLOYMENT,
+  serverPlan,
+  settingsFor,
+} from '../../../support/controller/harness.ts'
+
+const MINUTE = 60_000
+const STOP: Permission = {
+  group: 'apps',
+  resource: 'deployments/scale',
+  verbs: ['patch'],
+  namespace: 'system-upgrade',
+  names: ['drover'],
+  why: 'drover uninstall',
+}
+const CRD = 'plans.upgrade.cattle.io'
+const UPGRADE_JOBS = 'system:serviceaccount:system-upgrade:system-upgrade'
+const BROKEN = 'registry.example.com/broken'
+
+/**
+ * An authorizer that grants only what the tables list, and records used and refused permissions.
+ */
+function authorizer(tables: Readonly<Record<string, readonly Permission[]>>) {
+  const denied = new Set<string>()
+  const used = new Set<string>()
+  const line = ({ group, resource, namespace }: Permission, verb: string) =>
+    `${verb} ${group}/${resource}${namespace === undefined ? '' : ` @${namespace}`}`
+  return {
+    denied,
+    unused: (user: string) =>
+      (tables[user] ?? [])
+        .flatMap((row) => row.verbs.map((verb) => line(row, verb)))
+        .filter((known) => !used.has(`${user} ${known}`)),
+    allow: (
+      user: string,
+      asked: {
+        verb: string
+        group: string
+        resource: string
+        subresource: string
+        namespace: string
+        name: string
+      },
+    ) => {
+      const table = tables[user]
+      if (table === undefined) return true
+      const access: Access = {
+        verb: asked.verb as Verb,
+        group: asked.group,
+        resource:
+          asked.subresource === '' ? asked.resource : `${asked.resource}/${asked.subresource}`,
+        ...(asked.namespace === '' ? {} : { namespace: asked.namespace }),
+        ...(asked.name === '' ? {} : { name: asked.name }),
+      }
+      const row = table.find((candidate) => permits([candidate], access))
+      if (row === undefined) denied.add(`${user}: ${JSON.stringify(access)}`)
+      else used.add(`${user} ${line(row, access.verb)}`)
+      return row !== undefined
+    },
+  }
+}
+
+test('a rollout with every feature, and uninstalling in the end, need exactly the granted permissions', async () => {
+  const { allow, denied, unused } = authorizer({
+    [CONTROLLER]: [
+      ...neededPermissions('system-upgrade', 'system-upgrade-controller'),
+      ...OPTIONAL,
+      STOP,
+    ],
+    [UPGRADE_JOBS]: [
+      {
+        group: 'upgrade.cattle.io',
+        resource: 'plans',
+        verbs: ['get'],
+        namespace: 'system-upgrade',
+        why: '',
+      },
+      { group: '', resource: 'nodes', verbs: ['list'], why: '' },
+    ],
+  })
+  const world = await createWorld({
+    cluster: {
+      agents: 4,
+      workloads: [
+        { name: 'web', replicas: 12, minAvailable: 10 },
+        { name: 'exporter', kind: 'DaemonSet', replicas: 1 },
+        { name: 'kured', namespace: 'kube-system', kind: 'DaemonSet', replicas: 1 },
+      ],
+    },
+    sandbox: { allow },
+  })
+  const { sandbox } = world
+  const select = (name: string) => ({
+    nodeSelector: { matchLabels: { 'kubernetes.io/hostname': name } },
+    version: 'v1',
+  })
+  sandbox.programs.set(BROKEN, async (_pod, _machine, io) => {
+    io.log('it does not work')
+    return 1
+  })
+  try {
+    // The first controller creates the CRD; the second finds it changed.
+    const first = world.controller('first')
+    await sandbox.run(
+      () => sandbox.server.peek('customresourcedefinitions', CRD) !== undefined,
+      MINUTE,
+    )
+    first.crash()
+    await world.patch(`/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${CRD}`, {
+      spec: { names: { singular: 'old' } },
+    })
+    await world.apply({
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: 'script', namespace: 'system-upgrade' },
+      data: { 'run.sh': 'ZWNobwo=' },
+    })
+    await sandbox.run(
+      () =>
+        sandbox.server.peek('customresourcedefinitions', 'rolloutpolicies.drover.io') !== undefined,
+      MINUTE,
+    )
+    await world.apply({
+      apiVersion: 'drover.io/v1alpha1',
+      kind: 'RolloutPolicy',
+      metadata: { name: 'careful', namespace: 'system-upgrade' },
+      spec: {
+        planNames: ['agent-plan'],
+        drain: { volumeDetachTimeout: '1m' },
+        coordinate: { kured: true },
+      },
+    })
+    await world.apply(snapshotDefinition)
+    await world.apply(etcdSnapshot('scheduled', new Date(sandbox.clock.wall()).toISOString()))
+    await world.apply({
+      apiVersion: 'drover.io/v1alpha1',
+      kind: 'RolloutPolicy',
+      metadata: { name: 'servers', namespace: 'system-upgrade' },
+      spec: { planNames: ['server-plan'], etcdSnapshot: { policy: 'Require' } },
+    })
+    world.controller('second')
+    await world.apply(serverPlan())
+    await world.apply(
+      agentPlan({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } } }),
+    )
+    await world.apply({
+      ...agentPlan({
+        ...select('agent-2'),
+        prepare: undefined,
+        drain: { disableEviction: true, force: true },
+      }),
+      metadata: { name: 'deleting', namespace: 'system-upgrade' },
+    })
+    await world.apply({
+      ...agentPlan({
+        ...select('agent-3'),
+        prepare: undefined,
+        drain: undefined,
+        upgrade: { image: BROKEN },
+        secrets: [{ name: 'script', path: '' }],
+      }),
+      metadata: { name: 'broken', namespace: 'system-upgrade' },
+    })
+    const done = await sandbox.run(
+      () =>
+        ['server-plan', 'agent-plan', 'deleting'].every((plan) => world.complete(plan)) &&
+        JSON.stringify(world.plan('broken')).includes('JobFailed'),
+      60 * MINUTE,
+    )
+
+    expect([...denied]).toEqual([])
+    expect(done).toBe(true)
+    await world.apply(DEPLOYMENT)
+    const options = { timeoutMs: 15 * MINUTE, keepFailures: false, say: () => undefined }
+    const own = sandbox.process('drover-uninstall', CONTROLLER)
+    expect(
+      await sandbox.finish(
+        uninstall(own, settingsFor(), options, new AbortController().signal),
+        20 * MINUTE,
+      ),
+    ).toBe(true)
+    expect([...denied]).toEqual([])
+    // No event occurs twice in this test, so none is patched.
+    expect(unused(CONTROLLER)).toEqual(['patch /events'])
+  } finally {
+    await world.stop()
+  }
+})

@@ -1,0 +1,207 @@
+/**
+ * RKE2 finds its new runtime image in an archive during the restart, so it does not download the
+ * image.
+ */
+import { describe, expect, test } from '@jest/globals'
+import { carry, NEW, OLD, rke2Machine, run } from '../../../support/payload/kit.ts'
+import { Crash, imagesOf, type Machine, type Program } from '../../../support/payload/machine.ts'
+
+const IMAGES = '/var/lib/rancher/rke2/agent/images'
+const FOLDER = `${IMAGES}/runtime.drover-export`
+const ARCHIVE = `${FOLDER}/rke2-runtime.tar`
+const PARTIAL = `${FOLDER}/rke2-runtime.partial`
+const LIST = `${IMAGES}/runtime-image.txt`
+const EXPORT =
+  '/var/lib/rancher/rke2/bin/ctr --address /run/k3s/containerd/containerd.sock --namespace k8s.io images export'
+const RUNTIME = imagesOf({ version: NEW }).runtime
+/** A tar file pads its last entry to 512 bytes and ends with 1024 null bytes. */
+const COMPLETE = `layers${'{"imageLayoutVersion":"1.0.0"}'.padEnd(512 + 1024, '\0')}`
+
+/** Makes `ctr` write the data without syncing it. */
+function setCtr(
+  machine: Machine,
+  { command = EXPORT, code = 0, stderr = '', data = COMPLETE } = {},
+): void {
+  const effect = (): void => {
+    machine.file(PARTIAL, data).onDisk = ''
+  }
+  machine.state.programs.set(command, { code, stdout: '', stderr, effect })
+}
+
+function prepared(machine = rke2Machine('server'), release: Program = { version: NEW }): Machine {
+  setCtr(machine)
+  carry(machine, release)
+  return machine
+}
+
+/** Runs an upgrade, and records the files in the archive's folder at each restart. */
+async function upgrade(machine: Machine, options: Parameters<typeof run>[2] = {}) {
+  const atRestarts: Record<string, string | undefined>[] = []
+  const runOnMachine: Machine['host']['runOnMachine'] = (command, timeoutMs) => {
+    if (command.join(' ').startsWith('systemctl restart')) {
+      atRestarts.push(
+        Object.fromEntries(
+          machine.names(FOLDER).map((name) => [name, machine.inodeAt(`${FOLDER}/${name}`)?.data]),
+        ),
+      )
+    }
+    return machine.host.runOnMachine(command, timeoutMs)
+  }
+  const { result, said } = await run(
+    { ...machine, host: { ...machine.host, runOnMachine } },
+    'upgrade',
+    options,
+  )
+  return { result: result.result, said, atRestarts }
+}
+
+const exportCommands = (machine: Machine) =>
+  machine.state.ran.filter((command) => command.startsWith(EXPORT))
+const PLACED = { 'rke2-runtime.tar': COMPLETE }
+
+test.each([
+  ['index.docker.io/', 'docker.io/'],
+  ['registry.example.com:5000/mirror/', 'registry.example.com:5000/mirror/'],
+])(
+  'the image from %s is in an archive at the restart, and the archive is removed afterwards',
+  async (registry, stored) => {
+    const machine = prepared(rke2Machine('server', OLD, undefined, registry))
+
+    expect(await upgrade(machine)).toMatchObject({ result: 'Upgraded', atRestarts: [PLACED] })
+
+    expect(exportCommands(machine)).toEqual([`${EXPORT} --local ${PARTIAL} ${stored}${RUNTIME}`])
+    expect(machine.names(FOLDER)).toEqual([])
+    expect(machine.names(IMAGES)).toEqual(['runtime.drover-export'])
+  },
+)
+
+test('an agent gets the archive too, and its pull list names the new image', async () => {
+  const machine = prepared(rke2Machine())
+  machine.file(LIST, `index.docker.io/${imagesOf({ version: OLD }).runtime}\n`)
+
+  expect(await upgrade(machine)).toMatchObject({ result: 'Upgraded', atRestarts: [PLACED] })
+  expect(machine.inodeAt(LIST)?.data).toBe(`index.docker.io/${RUNTIME}\n`)
+})
+
+test('ctr 1.6 is run again without --local', async () => {
+  const machine = rke2Machine('server')
+  setCtr(machine, {
+    command: `${EXPORT} --local`,
+    code: 1,
+    stderr: 'ctr: flag provided but not defined: -local\n',
+    data: '',
+  })
+  expect(await upgrade(prepared(machine))).toMatchObject({
+    result: 'Upgraded',
+    atRestarts: [PLACED],
+  })
+})
+
+test('the archive is removed before the old release is started again', async () => {
+  const machine = prepared(undefined, { version: NEW, behaviour: 'crash' })
+  expect(await upgrade(machine)).toMatchObject({ result: 'RolledBack', atRestarts: [PLACED, {}] })
+})
+
+test('the archive is removed when a failed release is left in place', async () => {
+  const machine = prepared(undefined, { version: NEW, behaviour: 'crash' })
+  expect(await upgrade(machine, { rollback: false })).toMatchObject({
+    result: 'NotProven',
+    atRestarts: [PLACED],
+  })
+  expect(machine.names(FOLDER)).toEqual([])
+})
+
+test('an upgrade image that contains the images exports nothing, and removes what an interrupted upgrade has left', async () => {
+  const machine = prepared()
+  machine.file(ARCHIVE, COMPLETE)
+  machine.file(PARTIAL, 'lay')
+  carry(machine, { version: NEW }, 'rke2', { 'rke2-images.linux-amd64.tar.zst': 'new images' })
+
+  expect((await upgrade(machine)).atRestarts).toEqual([{}])
+})
+
+test('a leftover archive does not hide that the registry lacks an image', async () => {
+  const machine = prepared()
+  machine.file(ARCHIVE, COMPLETE)
+  machine.state.missing = [`index.docker.io/${imagesOf({ version: NEW })['kube-apiserver']}`]
+  expect((await upgrade(machine)).result).toBe('ImageMissing')
+})
+
+test.each<[string, (machine: Machine) => unknown, string]>([
+  ['there is no ctr', (machine) => machine.state.programs.delete(EXPORT), 'not found'],
+  [
+    'containerd has discarded a layer',
+    (machine) =>
+      setCtr(machine, {
+        code: 1,
+        stderr: 'ctr: failed to get reader: content digest sha256:1a: not found\n',
+        data: 'lay',
+      }),
+    'content digest sha256:1a: not found',
+  ],
+  ['ctr is too slow', (machine) => setCtr(machine, { code: 124, data: 'lay' }), 'longer than 60 s'],
+  [
+    'ctr reports success too early',
+    (machine) => setCtr(machine, { data: 'lay' }),
+    'incomplete archive',
+  ],
+  [
+    'space is short',
+    (machine) => Object.assign(machine.state, { free: 1024 ** 3 - 1 }),
+    'less than 1 GiB is free',
+  ],
+  [
+    'another user can change ctr',
+    (machine) => {
+      machine.file('/var/lib/rancher/rke2/bin/ctr', '')
+      machine.state.access.set('/var/lib/rancher/rke2/bin/ctr', {
+        user: 1000,
+        group: 0,
+        mode: 0o755,
+      })
+    },
+    'can be changed by user 1000',
+  ],
+])(
+  '%s: the upgrade logs the reason and continues without an archive',
+  async (_, arrange, reason) => {
+    const machine = prepared()
+    arrange(machine)
+
+    const { result, said, atRestarts } = await upgrade(machine)
+
+    expect({ result, atRestarts }).toEqual({ result: 'Upgraded', atRestarts: [{}] })
+    expect(
+      said.filter((line) => line.includes('cannot export the rke2-runtime image from containerd')),
+    ).toEqual([expect.stringContaining(reason)])
+  },
+)
+
+const undisturbed = prepared()
+await run(undisturbed)
+const steps = undisturbed.state.steps
+  .map((step, index) => [index + 1, step] as const)
+  .filter(([, step]) => step.includes(FOLDER))
+
+describe.each(steps)('at step %i, %s', (faultAt) => {
+  test('an I/O error does not fail the upgrade', async () => {
+    const machine = prepared()
+    Object.assign(machine.state, { faultAt, fault: 'EIO' })
+
+    const { result, said } = await upgrade(machine)
+
+    expect(result).toBe('Upgraded')
+    expect(said).toContainEqual(expect.stringContaining('EIO'))
+  })
+
+  test('a power loss leaves no incomplete archive, and a retry leaves no file', async () => {
+    const machine = prepared()
+    machine.state.faultAt = faultAt
+    await expect(run(machine)).rejects.toThrow(Crash)
+    machine.powerLoss('kept')
+
+    expect([COMPLETE, undefined]).toContain(machine.inodeAt(ARCHIVE)?.data)
+    expect((await upgrade(machine)).result).toBe('Upgraded')
+    expect(machine.names(FOLDER)).toEqual([])
+  })
+})

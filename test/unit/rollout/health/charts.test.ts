@@ -1,0 +1,54 @@
+import { describe, expect, test } from '@jest/globals'
+import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import { aNode, aPlan, aRecord, aServer, aWork, NOW, OLD } from '../../../support/rollout/build.ts'
+import { componentsOf, done, fault, MINUTE, play, WATCH } from './play.ts'
+
+const STOP = { health: { onDegraded: 'Stop' } }
+const chart = () => [fault({ kind: 'Job', name: 'helm-install-rke2-canal', origin: 'Release' })]
+const upgraded = (more: Partial<NodeView> = {}) => done('s1', more, aServer)
+
+test('a chart has no deadline while the servers differ', () => {
+  const nodes = () => [upgraded(), aServer('s2')]
+  expect(componentsOf({ minutes: 15, policy: { paused: true }, nodes, faults: chart })).toEqual([
+    'Job/helm-install-rke2-canal Settling WaitingForServers',
+  ])
+})
+
+test.each([
+  ['stops no server', aServer('next'), ['next']],
+  ['stops an agent', aNode('next'), []],
+])('with Stop, an unfinished chart %s', (_name, next, applying) => {
+  const nodes = () => [upgraded(), next]
+  const { status } = play({ minutes: 0, pulled: true, policy: STOP, nodes, faults: chart })
+  expect(status.applying).toEqual(applying)
+})
+
+test('the time for the new Jobs does not run while the last server is in progress', () => {
+  const work = aWork(aPlan('q'), { startedAt: new Date(NOW.wall).toISOString() })
+  const charts = { version: OLD, at: NOW.wall - MINUTE }
+  const { memory, status } = play({
+    minutes: 3,
+    policy: STOP,
+    health: { ...WATCH, round: 1, phase: 'Active', baseline: {}, charts },
+    nodes: () => [upgraded({ record: aRecord('s1', { work }) }), aNode('a')],
+  })
+  expect(memory.health?.charts).toEqual(charts)
+  expect(status.leadingHold?.message).toContain('have not been checked yet')
+})
+
+describe('with stepThroughMinors, an unfinished chart', () => {
+  test.each([
+    ['stops the next minor version', aServer('n', { kubeletVersion: 'v1.32.9+rke2r1' }), []],
+    ['does not stop a patch release', aServer('n'), ['n']],
+    ['does not stop a cluster whose servers are not nodes', aNode('n'), ['n']],
+  ])('%s', (_name, node, applying) => {
+    const { status } = play({
+      minutes: 0,
+      pulled: true,
+      policy: { versionPath: { stepThroughMinors: true } },
+      nodes: () => [node],
+      faults: chart,
+    })
+    expect(status.applying).toEqual(applying)
+  })
+})
