@@ -9,7 +9,7 @@ import { constants } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { isHelpFlag } from './command-index.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
-import { OTHER } from './definitions/other.ts'
+import { SIMULATE } from './definitions/simulate.ts'
 import { helpText } from './help.ts'
 
 /** The bundle is in `dist/`. */
@@ -24,7 +24,7 @@ export async function run(
   const task = inCheckout('tools/task.js')
   if (!existsSync(task) || !existsSync(inCheckout('test/simulation/main.ts'))) {
     if (wantsHelp) {
-      process.stdout.write(helpText(OTHER.simulate))
+      process.stdout.write(helpText(SIMULATE))
       return 0
     }
     throw new UsageError(

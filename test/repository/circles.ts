@@ -1,16 +1,22 @@
 import { dirname, join } from 'node:path/posix'
 
-const IMPORT = /^(?:import|export)\b[^'"]*?from '(\.[^']+)'/gm
+const STATIC_IMPORT = /^(?:import|export)\b(?:[^'"]*?from)? '(\.[^']+)'/gm
+const DYNAMIC_IMPORT = /\bimport\(\s*'(\.[^']+)'/g
+
+const specifiersIn = (text: string): readonly string[] =>
+  [...text.matchAll(STATIC_IMPORT), ...text.matchAll(DYNAMIC_IMPORT)].map(
+    ([, specifier = '']) => specifier,
+  )
 
 /**
- * Groups of files that import each other in a circle, including type imports. Each group is
- * returned once, with its files in order.
+ * Groups of files that import each other in a circle, including type imports and `import()`. Each
+ * group is returned once, with its files in order.
  */
 export function circles(sources: ReadonlyMap<string, string>): readonly (readonly string[])[] {
   const imports = new Map(
     [...sources].map(([path, text]) => [
       path,
-      [...text.matchAll(IMPORT)].map(([, specifier = '']) => join(dirname(path), specifier)),
+      specifiersIn(text).map((specifier) => join(dirname(path), specifier)),
     ]),
   )
   // Tarjan's algorithm: a file that is its own lowest reachable ancestor completes a group.

@@ -52,6 +52,15 @@ describe('circles', () => {
     ])
   })
 
+  test.each([
+    "const load = () => import('./b.ts')",
+    "const { b } = await import(\n  './b.ts'\n)",
+    "type B = import('./b.ts').B",
+    "import './b.ts'",
+  ])('are found through %j', (text) => {
+    expect(of({ 'a.ts': text, 'b.ts': "import { a } from './a.ts'" })).toEqual([['a.ts', 'b.ts']])
+  })
+
   test('are not reported if two paths lead to the same file', () => {
     expect(
       of({

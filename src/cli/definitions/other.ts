@@ -2,6 +2,7 @@
 import { type Commands, flag } from './command.ts'
 import { PAYLOAD } from './payload.ts'
 import { COMMON_FLAGS, FLEET_FLAGS } from './shared-flags.ts'
+import { SIMULATE } from './simulate.ts'
 
 export const OTHER = {
   'test-notify': {
@@ -76,17 +77,7 @@ export const OTHER = {
     load: () => import('../channel.ts'),
   },
   payload: { ...PAYLOAD, load: () => import('../payload.ts') },
-  simulate: {
-    about: 'Test the controller with faults in simulated clusters (needs the source code)',
-    usage: ['simulate [flags]'],
-    description: [
-      'Runs "npm run simulate" in a checkout of the source code. See docs/testing.md for its flags.',
-    ],
-    flags: [],
-    arguments: 'unparsed',
-    printsHelp: true,
-    load: () => import('../simulate.ts'),
-  },
+  simulate: { ...SIMULATE, load: () => import('../simulate.ts') },
   completion: {
     about: 'Print the completion script for bash, zsh or fish',
     usage: ['completion bash|zsh|fish'],
