@@ -50,7 +50,7 @@ const kubectlIn = (
 ): CommandTemplate => ({ ...kubectl(operands, flags), namespace })
 
 type ManualReason = {
-  [R in BlockerReason]: (typeof BLOCKER_REASONS)[R]['endedBy'] extends 'person' ? R : never
+  [R in BlockerReason]: (typeof BLOCKER_REASONS)[R] extends 'person' ? R : never
 }[BlockerReason]
 
 const EDIT = kubectlIn('{namespace}', ['edit', 'plan', '{plan}'])

@@ -3,7 +3,7 @@
  * Plans, and the duration of phases.
  */
 import type { NodeCounts } from '../api/plan.ts'
-import { FAILURE_REASONS, BLOCKER_REASONS } from '../api/reasons.ts'
+import { defaultEndedBy, isFailureReason } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import type { Clock } from '../base/clock.ts'
 import type {
@@ -105,7 +105,7 @@ function failureReasons(
   return [...report.nodes].flatMap(([name, { phase }]) => {
     const node = phase === 'Failed' ? cluster.nodes.find((one) => one.name === name) : undefined
     const reason = node === undefined ? undefined : recordOf(node).past?.[plan]?.reason
-    return reason !== undefined && Object.hasOwn(FAILURE_REASONS, reason) ? [reason] : []
+    return reason !== undefined && isFailureReason(reason) ? [reason] : []
   })
 }
 
@@ -119,10 +119,7 @@ function stallsIn({ plans, settings }: ClusterState): readonly Stall[] {
     const stalled = conditions.find(({ type, status }) => type === 'Stalled' && status === 'True')
     if (view.namespace !== settings.namespace || stalled === undefined) return []
     const reason = stalled.reason ?? ''
-    const known = Object.hasOwn(BLOCKER_REASONS, reason)
-      ? BLOCKER_REASONS[reason as keyof typeof BLOCKER_REASONS]
-      : undefined
     // The only reason that is not a blocker's is NodeFailed.
-    return [{ plan: view.key, reason, endedBy: known?.endedBy ?? 'person' }]
+    return [{ plan: view.key, reason, endedBy: defaultEndedBy(reason) ?? 'person' }]
   })
 }

@@ -2,7 +2,13 @@
 import { adviceFor, type Prefixes } from '../../api/advice.ts'
 import { ANNOTATION_PAUSED } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
-import { type EndedBy, BLOCKER_REASONS, type BlockerReason, isRoutine } from '../../api/reasons.ts'
+import {
+  BLOCKER_REASONS,
+  type BlockerReason,
+  defaultEndedBy,
+  type EndedBy,
+  isRoutine,
+} from '../../api/reasons.ts'
 import type { FailureRecord } from '../../api/record.ts'
 import { canUndo } from '../../api/rollback-request.ts'
 import { toReleaseForm } from '../../api/version.ts'
@@ -151,8 +157,8 @@ function blockersOf(plan: Plan, stops: Stops): StatusBlocker[] {
 function stallOf({ status }: Plan): StatusBlocker | undefined {
   const { reason = '', message = '' } =
     status.conditions.find((one) => one.type === 'Stalled' && one.status === 'True') ?? {}
-  const known = BLOCKER_REASONS[reason as BlockerReason] as { endedBy: EndedBy } | undefined
-  return known === undefined || known.endedBy === 'person' ? undefined : { reason, message }
+  const endedBy = defaultEndedBy(reason)
+  return endedBy === undefined || endedBy === 'person' ? undefined : { reason, message }
 }
 
 const claimedIn = ({ status }: Plan) =>
@@ -173,7 +179,7 @@ function noticeOf(
   const { namespace, name } = plan.metadata
   const { message = '', node, ...details } = blocker
   const reason = blocker.reason as BlockerReason
-  const endedBy = (blocker.endedBy ?? BLOCKER_REASONS[reason].endedBy) as EndedBy
+  const endedBy = (blocker.endedBy ?? BLOCKER_REASONS[reason]) as EndedBy
   const view = nodes.get(node ?? '')
   const concerned = view ?? nodes.get(blocker.blockedBy?.replace('Node//', '') ?? '')
   const isRolledBack = hasRolledBack(concerned, `${namespace}/${name}`)

@@ -4,11 +4,11 @@
  */
 import type { NodeStatus } from '../../api/plan.ts'
 import {
-  type EndedBy,
-  BLOCKER_REASONS,
+  blocker,
   type Blocker,
   type BlockerReason,
-  blocker,
+  defaultEndedBy,
+  type EndedBy,
 } from '../../api/reasons.ts'
 import { createLeaderCache } from '../../controller/gather/leader-cache.ts'
 import {
@@ -132,7 +132,7 @@ function waitOf(
 }
 
 function fieldsOf({ reason, message, endedBy, since }: ReportedBlocker): Wait {
-  const who = (endedBy as EndedBy | undefined) ?? BLOCKER_REASONS[reason as BlockerReason]?.endedBy
+  const who = (endedBy as EndedBy | undefined) ?? defaultEndedBy(reason)
   return {
     reason,
     ...(who === undefined ? {} : { endedBy: who }),

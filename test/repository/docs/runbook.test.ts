@@ -1,7 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { adviceFor } from '../../../src/api/advice.ts'
-import { FAILURE_REASONS, BLOCKER_REASONS, type BlockerReason } from '../../../src/api/reasons.ts'
+import {
+  BLOCKER_REASONS,
+  type BlockerReason,
+  FAILURE_REASONS,
+  isFailureReason,
+} from '../../../src/api/reasons.ts'
 import { anchorsOf } from '../../support/docs/snippets.ts'
 
 const runbook = readFileSync(new URL('../../../docs/runbook.md', import.meta.url), 'utf8')
@@ -27,7 +32,7 @@ test('exactly the hold reasons are documented', () => {
 
 test.each(Object.entries(BLOCKER_REASONS))(
   '%s: who can unblock it is as in the code',
-  (reason, { endedBy }) => {
+  (reason, endedBy) => {
     const text = sections(holdPart).get(reason) ?? ''
     const named = Object.entries(ENDED_BY).flatMap(([who, words]) =>
       text.includes(`\n${words}`) ? [who] : [],
@@ -40,16 +45,14 @@ test.each(Object.entries(BLOCKER_REASONS))(
 
 test('a hold that needs an operator is documented with what to do', () => {
   const silent = Object.entries(BLOCKER_REASONS).filter(
-    ([reason, { endedBy }]) =>
+    ([reason, endedBy]) =>
       endedBy === 'person' && !/\n\*\*Action:\*\* \[?\w/.test(sections(holdPart).get(reason) ?? ''),
   )
   expect(silent.map(([reason]) => reason)).toEqual([])
 })
 
 test('exactly the failure reasons are documented', () => {
-  expect([...sections(failurePart).keys()].toSorted()).toEqual(
-    Object.keys(FAILURE_REASONS).toSorted(),
-  )
+  expect([...sections(failurePart).keys()].toSorted()).toEqual(FAILURE_REASONS.toSorted())
 })
 
 test('the index links each reason once, in the column that says whether it needs action', () => {
@@ -59,10 +62,10 @@ test('the index links each reason once, in the column that says whether it needs
     rows.flatMap((row) => row[column]?.match(/\[\w+\]\(#[\w-]+\)/g) ?? []).toSorted()
   const link = (reason: string, suffix = '') => `[${reason}](#${reason.toLowerCase()}${suffix})`
   const blockers = (needsAction: boolean) =>
-    Object.entries(BLOCKER_REASONS).flatMap(([reason, { endedBy }]) =>
+    Object.entries(BLOCKER_REASONS).flatMap(([reason, endedBy]) =>
       (endedBy === 'person') === needsAction ? [link(reason)] : [],
     )
-  const failures = Object.keys(FAILURE_REASONS).map((reason) =>
+  const failures = FAILURE_REASONS.map((reason) =>
     link(reason, reason in BLOCKER_REASONS ? '-after-the-upgrade' : ''),
   )
 
@@ -108,7 +111,7 @@ test('exactly the reasons of warning events are in the table', () => {
   expect(reasons.length).toBeGreaterThan(10)
   // Failures have their own sections, but a drain timeout need not be a failure.
   const others = [...new Set(reasons)].filter(
-    (reason) => reason === 'DrainTimeout' || !(reason in FAILURE_REASONS),
+    (reason) => reason === 'DrainTimeout' || !isFailureReason(reason),
   )
   expect(listed.toSorted()).toEqual(others.toSorted())
 })
@@ -117,7 +120,7 @@ test('a hold that a person ends is documented with the command that the status s
   const names = { namespace: 'system-upgrade', plan: 'server-plan', node: 'agent-1' }
   const missing = (Object.keys(BLOCKER_REASONS) as BlockerReason[]).flatMap((reason) => {
     const blockedBy = reason === 'DrainBlocked' ? 'PodDisruptionBudget/default/web' : undefined
-    if (BLOCKER_REASONS[reason].endedBy !== 'person' && blockedBy === undefined) return []
+    if (BLOCKER_REASONS[reason] !== 'person' && blockedBy === undefined) return []
     // By default, only servers are blocked by a cordon.
     const node = reason === 'CordonedByOthers' ? 'server-1' : names.node
     const [, command] =

@@ -51,13 +51,11 @@ const SOAK_STATES = {
  */
 const VALUES: Readonly<Record<string, readonly string[]>> = {
   'drover_nodes phase': Object.keys(PHASES),
-  'drover_failed_nodes reason': Object.keys(FAILURE_REASONS),
+  'drover_failed_nodes reason': FAILURE_REASONS,
   'drover_stalled reason': ['NodeFailed', ...Object.keys(BLOCKER_REASONS)],
   'drover_cluster_health state': ['Healthy', 'Degraded', 'Unknown'],
   'drover_release_soak state': Object.keys(SOAK_STATES),
-  'drover_stalled ended_by': [
-    ...new Set(Object.values(BLOCKER_REASONS).map(({ endedBy }) => endedBy)),
-  ],
+  'drover_stalled ended_by': [...new Set(Object.values(BLOCKER_REASONS))],
 }
 
 /** Labels of each time series, with their values so far. */

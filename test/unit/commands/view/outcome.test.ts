@@ -38,7 +38,7 @@ const plan = (
 const blocker = (reason: BlockerReason, more = {}) => ({
   reason,
   message: 'why',
-  endedBy: BLOCKER_REASONS[reason].endedBy,
+  endedBy: BLOCKER_REASONS[reason],
   since,
   ...more,
 })

@@ -46,7 +46,7 @@ describe.each(Object.entries(CASES) as [BlockerReason, NonNullable<Cases[Blocker
         message: expect.stringMatching(found.says),
         since: formatTime(stoodSince.get(stands(reason, found.node)) ?? 0),
         node: found.node,
-        endedBy: found.endedBy ?? BLOCKER_REASONS[reason].endedBy,
+        endedBy: found.endedBy ?? BLOCKER_REASONS[reason],
       })
     })
   },

@@ -112,8 +112,7 @@ describe.each(HELD.filter(([reason]) => !CLOSED.includes(reason)))(
 
     test('is Stalled if a person has to act, and Reconciling otherwise', () => {
       const leading = status?.leadingHold
-      const person =
-        (leading?.endedBy ?? found.endedBy ?? BLOCKER_REASONS[reason].endedBy) === 'person'
+      const person = (leading?.endedBy ?? found.endedBy ?? BLOCKER_REASONS[reason]) === 'person'
       if (leading?.node === undefined)
         expect([reason, says]).toEqual([reason, person ? 'Stalled' : 'Reconciling'])
     })
