@@ -8,7 +8,6 @@ import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
 import type { Client } from '../kube/client/client.ts'
 import type { EventRecorder } from '../kube/client/events.ts'
-import type { Queue } from '../kube/client/queue.ts'
 import type { Health } from '../observability/health.ts'
 import type { Metrics } from '../observability/metrics.ts'
 import { reportRefusal } from '../rollout/status/stopped.ts'
@@ -16,6 +15,7 @@ import { decide } from '../rollout/decide.ts'
 import type { Decision } from '../rollout/reconcile/decision.ts'
 import { type Refusal, STALE_MS } from '../rollout/reconcile/cluster-state.ts'
 import { createAct } from './act/act.ts'
+import type { ReconcileQueue } from './reconcile-queue.ts'
 import type { Caches } from './watch/caches.ts'
 import { createConfirm } from './act/confirm-claims.ts'
 import { createGather } from './gather/gather.ts'
@@ -33,15 +33,12 @@ const RESYNC_MS = 30_000
 /** How soon to check again whether an interrupted watch has caught up. */
 const INTERRUPTED_MS = 500
 
-/** The only key in the work queue: each reconcile covers all Plans. */
-export const RECONCILE_KEY = 'reconcile'
-
 export interface LoopOptions {
   readonly process: Process
   readonly client: Client
   readonly settings: Settings
   readonly caches: Caches
-  readonly queue: Queue
+  readonly queue: ReconcileQueue
   readonly events: EventRecorder
   readonly metrics: Metrics
   readonly health: Health
@@ -76,7 +73,7 @@ export async function runLoop({
 }: LoopOptions): Promise<void> {
   const { clock, log } = process
   const leaderCache = createLeaderCache()
-  const wake = () => queue.add(RECONCILE_KEY)
+  const wake = () => queue.add()
   const gather = createGather(
     { process, client, settings, caches, metrics, uninstalling },
     leaderCache,
@@ -115,13 +112,12 @@ export async function runLoop({
   let reconcileID = 0
   wake()
   while (!signal.aborted) {
-    const key = await queue.next(signal)
-    if (key === undefined) break
+    if (!(await queue.next(signal))) break
     const began = clock.mono()
     try {
       health.heartbeat()
       const interrupted = caches.watchFailures.interrupted()
-      if (interrupted) queue.addAfter(RECONCILE_KEY, INTERRUPTED_MS)
+      if (interrupted) queue.addAfter(INTERRUPTED_MS)
       const silent = interrupted || !caches.synced() ? undefined : silentWatch()
       if (caches.synced() && !interrupted && silent === undefined) reconcile()
       else if (caches.plans.synced && !caches.watchFailures.unreachable()) {
@@ -137,8 +133,8 @@ export async function runLoop({
         stack: error instanceof Error ? error.stack : undefined,
       })
     }
-    queue.done(key)
-    queue.addAfter(RECONCILE_KEY, RESYNC_MS)
+    queue.done()
+    queue.addAfter(RESYNC_MS)
     try {
       await clock.sleep(delayAfterReconcile(clock.mono() - began), signal)
     } catch {
@@ -174,6 +170,6 @@ export async function runLoop({
       gather.fetch(decision.questions),
       act.start(decision.steps, ++reconcileID),
     ].filter((at) => at !== undefined)
-    if (due.length > 0) queue.addAfter(RECONCILE_KEY, Math.max(1, Math.min(...due) - clock.mono()))
+    if (due.length > 0) queue.addAfter(Math.max(1, Math.min(...due) - clock.mono()))
   }
 }

@@ -9,12 +9,12 @@ import type { Settings } from '../base/settings.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
 import { createEventRecorder, type EventRecorder } from '../kube/client/events.ts'
 import { runLease } from '../kube/client/lease.ts'
-import { createQueue } from '../kube/client/queue.ts'
 import { createHealth, type Health } from '../observability/health.ts'
 import { type Metrics, noMetrics } from '../observability/metrics.ts'
+import { createReconcileQueue } from './reconcile-queue.ts'
 import { type Caches, createCaches } from './watch/caches.ts'
 import { installCRDs } from './setup/install-crds.ts'
-import { RECONCILE_KEY, runLoop } from './loop.ts'
+import { runLoop } from './loop.ts'
 import { neededPermissions } from './setup/permissions.ts'
 import { missingPermissions } from './setup/self-check.ts'
 import { leaseAnnotations } from './setup/published-settings.ts'
@@ -49,7 +49,7 @@ export async function runController(
   // Every watch and wait adds a listener, so their number is not limited.
   setMaxListeners(0, signal)
   const client = createClient(process, { signal })
-  const queue = createQueue({ clock })
+  const queue = createReconcileQueue(clock)
   metrics.queue('rollout', () => queue.metrics())
   const events = createEventRecorder({ process, client, component: settings.name })
   let waiting = true
@@ -88,7 +88,7 @@ export async function runController(
           // Each leader lists the objects again, because its first decision must see all writes of
           // the previous leader.
           const caches = createCaches(process, client, settings, metrics, leadSignal, () =>
-            queue.add(RECONCILE_KEY),
+            queue.add(),
           )
           void reportReadyWhenSynced(caches, leadSignal)
           try {
@@ -122,8 +122,6 @@ export async function runController(
     if (!signal.aborted) await clock.sleep(LEASE_RETRY_MS, signal).catch(() => undefined)
   }
   await events.flush()
-  // Not awaited: the loop has ended, so items that are still in the queue would never leave it.
-  void queue.shutDown()
 
   /**
    * Installs the CRDs again. SUC replaces the Plan's CRD when it starts, and so does every upgrade
@@ -157,7 +155,7 @@ export async function runController(
       await clock.sleep(SYNC_POLL_MS, leadSignal).catch(() => undefined)
     if (leadSignal.aborted) return
     health.ready('caches', true)
-    queue.add(RECONCILE_KEY)
+    queue.add()
   }
 
   /**

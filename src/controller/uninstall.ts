@@ -13,12 +13,12 @@ import { isConflict, isForbidden, isNotFound, NETWORK_HINT } from '../kube/clien
 import { type Client, createClient } from '../kube/client/client.ts'
 import { createEventRecorder } from '../kube/client/events.ts'
 import { leasePath, runLease } from '../kube/client/lease.ts'
-import { createQueue } from '../kube/client/queue.ts'
 import { formatMs } from '../kube/objects/duration.ts'
 import { noMetrics } from '../observability/metrics.ts'
 import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
+import { createReconcileQueue } from './reconcile-queue.ts'
 import { releaseAllNodes } from './release-all.ts'
-import { type LoopOptions, RECONCILE_KEY, runLoop } from './loop.ts'
+import { type LoopOptions, runLoop } from './loop.ts'
 import { newHealth } from './run.ts'
 import { createCaches } from './watch/caches.ts'
 
@@ -223,11 +223,9 @@ async function waitForUpgrades(
   const { process, client, settings, signal } = leader
   const { clock } = process
   const { controller: end, unlink } = linkedController(signal)
-  const queue = createQueue({ clock })
+  const queue = createReconcileQueue(clock)
   const events = createEventRecorder({ process, client, component: settings.name })
-  const caches = createCaches(process, client, settings, noMetrics, end.signal, () =>
-    queue.add(RECONCILE_KEY),
-  )
+  const caches = createCaches(process, client, settings, noMetrics, end.signal, () => queue.add())
   const loop = runLoop({
     ...leader,
     caches,
