@@ -12,6 +12,7 @@ import {
 } from '../../api/names.ts'
 import type { FailureRecord, Work } from '../../api/record.ts'
 import { notFound } from '../../base/errors.ts'
+import { firstIf, inOrder } from '../../base/order.ts'
 import { nodeView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
@@ -59,9 +60,13 @@ export async function findNodeJobs(client: Client, query: JobQuery): Promise<Nod
   // A prepare Job's label has the shortened name of its Plan, so the record's name takes
   // precedence.
   const names = new Map([...all.map(planOf), ...recorded].map((name) => [safeName(name), name]))
-  const ranked = [...names.values()]
-    .map(stateOf)
-    .toSorted((a, b) => rankOf(a) - rankOf(b) || lastTimeOf(b).localeCompare(lastTimeOf(a)))
+  const ranked = [...names.values()].map(stateOf).toSorted(
+    inOrder(
+      firstIf(isRunning),
+      firstIf((state) => !isRunning(state) && hasFailed(state)),
+      (a, b) => lastTimeOf(b).localeCompare(lastTimeOf(a)),
+    ),
+  )
   const chosen = query.plan === undefined ? ranked[0] : stateOf(query.plan)
   const pods =
     chosen?.jobs[0] === undefined
@@ -128,11 +133,11 @@ function lastAttempt(jobs: readonly Job[]): Job[] {
   )
 }
 
-/** Running Jobs come first, then failures, then the rest. */
-function rankOf({ jobs, work, failure }: PlanOnNode): number {
-  if (work?.startedAt !== undefined || jobs.some((job) => endOf(job) === undefined)) return 0
-  return failure !== undefined || jobs.some((job) => endOf(job)?.type === 'Failed') ? 1 : 2
-}
+const isRunning = ({ jobs, work }: PlanOnNode): boolean =>
+  work?.startedAt !== undefined || jobs.some((job) => endOf(job) === undefined)
+
+const hasFailed = ({ jobs, failure }: PlanOnNode): boolean =>
+  failure !== undefined || jobs.some((job) => endOf(job)?.type === 'Failed')
 
 const lastTimeOf = ({ jobs, work, failure }: PlanOnNode): string =>
   work?.claimedAt ?? failure?.at ?? createdAt(jobs.at(-1))

@@ -2,6 +2,7 @@
 import { classify, isKnownImage } from '../../api/classify.ts'
 import type { Plan, PlanSpec } from '../../api/plan.ts'
 import { compareToTarget, type Distribution } from '../../api/version.ts'
+import { firstIf, inOrder } from '../../base/order.ts'
 import type { Settings } from '../../base/settings.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import { ROLE_PREFIX } from '../../kube/objects/node.ts'
@@ -58,7 +59,7 @@ export function existingPlans(
   })
   const upgrades = stored.filter((change) => upgradesThisCluster(change, distribution))
   return {
-    existing: inOrder(upgrades.filter(isOwn)),
+    existing: upgrades.filter(isOwn).toSorted(SERVERS_FIRST),
     elsewhere: upgrades.filter((change) => !isOwn(change)),
     others: stored.flatMap((change) =>
       isOwn(change) && !upgrades.includes(change) ? change.plan : [],
@@ -96,10 +97,10 @@ export function propose(
   const created = existing.some(({ owner }) => owner !== undefined)
     ? []
     : newPlans(existing, inventory, target, options, settings.namespace)
-  const changes = inOrder([
+  const changes = [
     ...existing,
     ...created.map((plan) => changeOf(plan, undefined, inventory, settings)),
-  ])
+  ].toSorted(SERVERS_FIRST)
   const selected = new Set(changes.flatMap((change) => change.nodes))
   return {
     target,
@@ -117,13 +118,14 @@ function upgradesThisCluster({ plan, rules, nodes }: Change, distribution: Distr
   return upgradesKubernetes(plan, rules) && (nodes.length > 0 || !isForOther)
 }
 
-const rankOf = ({ nodes }: Change): number =>
-  nodes.some(({ controlPlane }) => controlPlane) ? 0 : nodes.some(isServer) ? 1 : 2
+const hasControlPlane = ({ nodes }: Change): boolean =>
+  nodes.some(({ controlPlane }) => controlPlane)
 
-const inOrder = (changes: readonly Change[]): readonly Change[] =>
-  changes.toSorted(
-    (a, b) => rankOf(a) - rankOf(b) || a.plan.metadata.name.localeCompare(b.plan.metadata.name),
-  )
+const SERVERS_FIRST = inOrder<Change>(
+  firstIf(hasControlPlane),
+  firstIf(({ nodes }) => nodes.some(isServer)),
+  (a, b) => a.plan.metadata.name.localeCompare(b.plan.metadata.name),
+)
 
 /**
  * A role gets a Plan if it has nodes and no Plan. Nodes that the role's Plan leaves out, such as
@@ -154,7 +156,7 @@ function newPlans(
   }
   const serverPlan = missing.includes('server')
     ? nameOf('server')
-    : (planFor('server') ?? existing.find((change) => rankOf(change) === 0)?.plan)?.metadata.name
+    : (planFor('server') ?? existing.find(hasControlPlane)?.plan)?.metadata.name
   if (missing.length === 0 && existing.length > 0) return []
   if (serverPlan === undefined)
     throw cannotUpgrade(

@@ -7,6 +7,7 @@ import type { NodeStatus, NodeUpgrade, Plan } from '../../api/plan.ts'
 import { isRoutine } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
+import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
 import type { Phase } from '../../rollout/reconcile/decision.ts'
 import { recordOf, workOn } from '../../rollout/reconcile/node.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
@@ -52,8 +53,14 @@ export function rowsOf(view: ReadPlan, reconcile: Reconcile): NodeRow[] {
       : Object.assign(about, { phase: state.phase, steps: state.steps }, wait)
   }
   const others = [...selected.keys()].filter((name) => !waits.has(name)).sort()
-  const inOrder = [...others, ...waits.keys()].flatMap((name) => selected.get(name) ?? []).map(row)
-  return inOrder.toSorted((a, b) => placeOf(a) - placeOf(b) || beganAt(a).localeCompare(beganAt(b)))
+  const rows = [...others, ...waits.keys()].flatMap((name) => selected.get(name) ?? []).map(row)
+  return rows.toSorted(
+    inOrder(
+      firstIf(({ phase }) => phase === 'Done'),
+      lastIf(({ phase }) => phase === 'Pending'),
+      ascending(beganAt),
+    ),
+  )
 }
 
 /** Label values cannot contain a plus sign, so the status has a dash in its place. */
@@ -71,8 +78,6 @@ export const isOutdated = ({ plan: { metadata, status } }: ReadPlan): boolean =>
 
 export const isInProgress = ({ phase }: NodeRow): boolean =>
   phase !== 'Done' && phase !== 'Failed' && phase !== 'Pending'
-
-const placeOf = ({ phase }: NodeRow): number => (phase === 'Done' ? 0 : phase === 'Pending' ? 2 : 1)
 
 /** Pending nodes keep the order of the queue. */
 const beganAt = ({ phase, steps }: NodeRow): string =>

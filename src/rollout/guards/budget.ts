@@ -150,7 +150,7 @@ function checkLimit(
       )
 }
 
-/** Counts the claimed nodes that are still available and rank below this one. */
+/** Counts the claimed nodes that are still available and that this one overtakes. */
 function countOutranked(
   rollout: Rollout,
   node: NodeView,

@@ -1,22 +1,18 @@
 /**
- * The queue: which node is next, and when a slot is released. All unfinished (Plan, node) pairs are
- * ranked:
+ * Which node is next, and when a slot is released. Three rules decide that:
  *
- * 1. Upgrades that have started.
- * 2. Earlier Plans (`after`, `prepare`) before the Plans that wait for them.
- * 3. Servers before the agents that must not be newer than them.
- * 4. Nodes that occupy a slot: claims, then failed nodes that an operator retries. Ranks 2 and 3
- *    make them release it.
- * 5. Waves, in their order.
- * 6. SUC's order. Automatic retries come last.
+ * - Within a Plan, `queueOf` sorts the nodes, and the Plan claims the first that no guard blocks.
+ * - Between Plans there is no common list. Guards make a node wait for an earlier Plan (`after`,
+ *   `prepare`), for the servers or for an earlier wave: see `TURNS`.
+ * - Of two claims that exceed a limit together, `precedes` says which one stays.
  *
- * A Plan claims the first nodes in its queue that no guard blocks. A slot is free again when its
- * node is done, or when the Plan no longer wants a node whose upgrade has not started
- * (`stages/preflight.ts`). One rule resolves every conflict: such a node releases its slot when it
- * has to wait for a pair of higher rank, or when it has been blocked for five minutes. So waits
- * cannot form a cycle.
+ * A slot is free again when its node is done, or when the Plan no longer wants a node whose upgrade
+ * has not started (`stages/preflight.ts`). Such a node also releases its slot when it has to wait
+ * for its turn or for a claim that precedes it, or when it has been blocked for five minutes. So
+ * waits cannot form a cycle.
  */
-import type { Blocker } from '../../api/reasons.ts'
+import type { Blocker, BlockerReason } from '../../api/reasons.ts'
+import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
 import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { inSucOrder, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
@@ -35,10 +31,7 @@ export interface Retries {
   readonly retry: readonly NodeView[]
 }
 
-/**
- * The nodes that the Plan has yet to claim, the next one first. Within a wave, nodes that were
- * cordoned outside Drover come after the others, and those whose drain has timed out come last.
- */
+/** The nodes that the Plan has yet to claim, the next one first. Equal nodes keep SUC's order. */
 export function queueOf(
   rollout: Rollout,
   { again, retry }: Retries,
@@ -48,42 +41,39 @@ export function queueOf(
   const waiting = unfinishedOf(rollout).filter(
     (node) => !reconcile.hasSlot(key, node) && workOn(node, key) === undefined,
   )
-  const serversFirst = kubernetes && outdatedServer(version, reconcile) !== undefined
-  const delay = (node: NodeView): number =>
-    drainTimeoutOf(rollout, node) !== undefined
-      ? 2
-      : Number(isCordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include')
-  const rank = (node: NodeView): number =>
-    (serversFirst && !isServer(node) ? 1e6 : 0) + 3 * waveIndex(rollout, node) + delay(node)
-  const ranked = inSucOrder(rollout, waiting, reconcile.cluster).map((node) => ({
-    node,
-    rank: rank(node),
-  }))
-  return again.concat(
-    ranked.sort((a, b) => a.rank - b.rank).map(({ node }) => node),
-    retry,
+  const hasOldServer = kubernetes && outdatedServer(version, reconcile) !== undefined
+  const hasTimedOut = (node: NodeView): boolean => drainTimeoutOf(rollout, node) !== undefined
+  const order = inOrder<NodeView>(
+    firstIf((node) => hasOldServer && isServer(node)),
+    ascending((node) => waveIndex(rollout, node)),
+    lastIf(hasTimedOut),
+    lastIf(
+      (node) =>
+        !hasTimedOut(node) && isCordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include',
+    ),
   )
+  return again.concat(inSucOrder(rollout, waiting, reconcile.cluster).toSorted(order), retry)
 }
 
-/**
- * Of two claims, the first is the one whose upgrade has started, then the one that is cordoned,
- * then the older one.
- */
-function precedes(one: NodeView, other: NodeView): boolean {
-  const [first, second] = [one, other].map((node) => {
-    const { work } = recordOf(node)
-    return (
-      work &&
-      `${work.jobUID !== undefined ? 0 : cordonIsOurs(node) ? 1 : 2} ${work.claimedAt} ${node.name}`
-    )
-  })
-  return first !== undefined && second !== undefined && first < second
-}
+const hasJob = (node: NodeView): boolean => recordOf(node).work?.jobUID !== undefined
+
+const CLAIM_ORDER = inOrder<NodeView>(
+  firstIf(hasJob),
+  firstIf((node) => !hasJob(node) && cordonIsOurs(node)),
+  ascending((node) => recordOf(node).work?.claimedAt ?? ''),
+  ascending(({ name }) => name),
+)
+
+/** False unless both nodes are claimed. */
+const precedes = (node: NodeView, other: NodeView): boolean =>
+  recordOf(node).work !== undefined &&
+  recordOf(other).work !== undefined &&
+  CLAIM_ORDER(node, other) < 0
 
 /**
  * Returns true when the node may ignore the other one in a limit that both exceed, for example
- * because the limit was lowered after their claims. Failed nodes have equal rank: the first that
- * can be retried goes first, because another may be beyond repair.
+ * because the limit was lowered after their claims. Of failed nodes, the first that can be
+ * retried goes first, because another may be beyond repair.
  */
 export function overtakes(
   rollout: Rollout,
@@ -101,11 +91,15 @@ export function overtakes(
   )
 }
 
-/** The guards that enforce ranks 2, 3 and 5. Their blockers name what goes first. */
-const TURNS: ReadonlySet<string> = new Set(['WaitingForPlan', 'AheadOfServers', 'WavePending'])
+/** The reasons with which guards make a node wait for its turn. */
+const TURNS: ReadonlySet<BlockerReason> = new Set([
+  'WaitingForPlan',
+  'AheadOfServers',
+  'WavePending',
+])
 
 /**
- * Of a node's blockers, the one that lets a pair of higher rank go first. That pair may need the
+ * Of a node's blockers, the one that lets another Plan or node go first. That one may need the
  * node's slot, or its place in a budget.
  */
 export const outrankedBy = (

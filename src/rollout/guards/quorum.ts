@@ -117,7 +117,7 @@ export const requireOneServerAtATime: NodeGuard = (rollout, node, reconcile) => 
   for (const server of reconcile.servers) {
     const holder = server.name === node.name ? undefined : reconcile.inFlight(server)
     if (holder === undefined) continue
-    // Wait even for a claim of lower rank, until it has been released.
+    // Wait even for a claim that this one precedes, until it has been released.
     if (
       recordOf(server).work === undefined &&
       overtakes(rollout, node, server, reconcile) &&

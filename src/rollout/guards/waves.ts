@@ -11,6 +11,7 @@ import { blocker, type Blocker } from '../../api/reasons.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
+import { firstIf, inOrder } from '../../base/order.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 import { isServer } from '../reconcile/node.ts'
@@ -92,10 +93,11 @@ function wavesOf({ rules, state, hash }: Rollout): Waves | undefined {
  */
 function assignNodes(rollout: Rollout, reconcile: Reconcile): Wave[] {
   return reconcile.once(`wave members ${rollout.key}`, () => {
-    const rank = (node: NodeView): number =>
-      isReady(node) ? (leadsAgents(rollout, node) ? 0 : 1) : 2
     let rest = inSucOrder(rollout, [...rollout.selected.values()], reconcile.cluster).toSorted(
-      (a, b) => rank(a) - rank(b),
+      inOrder(
+        firstIf(isReady),
+        firstIf((node) => isReady(node) && leadsAgents(rollout, node)),
+      ),
     )
     return rollout.rules.waves.map((wave) => {
       const size =

@@ -5,7 +5,7 @@
 import type { Plan } from '../../api/plan.ts'
 import type { PolicyMetadata, PolicySpec, PolicyView, RolloutPolicy } from '../../api/policy.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
-import { cachedByObject } from '../../base/cached.ts'
+import { cachedByObject, groupedBy } from '../../base/cached.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 
 /** `contenders` are the policies with the same priority, sorted by name. */
@@ -44,10 +44,9 @@ export function selectPolicy(plan: Plan, policies: readonly PolicyView[]): Selec
   const sameNamespace = [...general, ...(named.get(plan.metadata.name) ?? [])].filter(
     (view) => metadataOf(view).namespace === plan.metadata.namespace,
   )
-  const ranks = sameNamespace.map((view) => rankOf(view, plan))
-  const best = Math.min(...ranks)
-  if (!Number.isFinite(best)) return { ok: true, policy: undefined }
-  const chosen = sameNamespace.filter((_view, index) => ranks[index] === best)
+  const byMatch = groupedBy(sameNamespace, (view) => matchOf(view, plan))
+  const chosen =
+    byMatch.get('ByName') ?? byMatch.get('BySelector') ?? byMatch.get('AsDefault') ?? []
   const [first] = chosen
   if (chosen.length > 1) {
     const nameOf = (view: PolicyView): string => metadataOf(view).name
@@ -80,19 +79,16 @@ export const compiledSelector = cachedByObject((selector: NonNullable<Targets['p
   compileLabelSelector(selector),
 )
 
-/**
- * 0 when the policy names the Plan, 1 when it selects it, 2 for the default policy, infinite when
- * it does not apply.
- */
-function rankOf(view: PolicyView, plan: Plan): number {
+function matchOf(view: PolicyView, plan: Plan): 'ByName' | 'BySelector' | 'AsDefault' | 'None' {
   const targets: Targets | undefined = view.ok ? view.policy.spec : view.selects
   // Its targets cannot be read either, so it may apply to this Plan.
-  if (targets === undefined) return 0
-  if (targets.planNames.includes(plan.metadata.name)) return 0
+  if (targets === undefined) return 'ByName'
+  if (targets.planNames.includes(plan.metadata.name)) return 'ByName'
   if (targets.planSelector !== undefined) {
     const compiled = compiledSelector(targets.planSelector)
     // An invalid selector may be meant for any Plan.
-    if (!compiled.ok || matchesSelector(compiled.selector, plan.metadata.labels)) return 1
+    if (!compiled.ok || matchesSelector(compiled.selector, plan.metadata.labels))
+      return 'BySelector'
   }
-  return metadataOf(view).name === DEFAULT_POLICY ? 2 : Number.POSITIVE_INFINITY
+  return metadataOf(view).name === DEFAULT_POLICY ? 'AsDefault' : 'None'
 }

@@ -38,14 +38,14 @@ import { cordon } from './cordon.ts'
 const DAY_MS = 24 * 3600 * 1000
 
 /**
- * Releases the node if the Plan no longer wants it, or if a higher-ranked upgrade must go first.
+ * Releases the node if the Plan no longer wants it, or if another upgrade must go first.
  */
 export const requireClaimWanted: Stage<ClaimedNode> = (visit, reconcile) => {
-  const why = reasonToRelease(visit, reconcile)
+  const why = whyClaimIsUnwanted(visit, reconcile)
   return why === undefined ? undefined : releaseUnstarted(visit.node, visit.work, why, reconcile)
 }
 
-function reasonToRelease(visit: ClaimedNode, reconcile: Reconcile): string | undefined {
+function whyClaimIsUnwanted(visit: ClaimedNode, reconcile: Reconcile): string | undefined {
   const { rollout, node, work } = visit
   if (work.planUID !== rollout.ref.uid) return 'the Plan was deleted and recreated'
   if (!rollout.selected.has(node.name)) return 'the Plan no longer selects the node'

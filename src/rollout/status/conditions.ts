@@ -14,6 +14,7 @@ import {
 import { isSystemAgentPlan } from '../../api/rancher.ts'
 import { type Blocker, type BlockerReason, isRoutine } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
+import { ascending, inOrder } from '../../base/order.ts'
 import { plural } from '../../base/text.ts'
 import { isDisabledByRancher } from '../guards/plan-eligibility.ts'
 import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
@@ -312,26 +313,26 @@ const ORDER: Record<NodeReport['phase'], number> = {
   Done: 7,
 }
 
-/**
- * Within a phase, nodes that need manual action come first. Those that only wait for their turn, or
- * repeat a blocker of the whole Plan, come last.
- */
-function rankOf({ blockers }: NodeReport, report: PlanReport): number {
+/** What a node's main blocker means for its place within a phase, the most urgent first. */
+const URGENCIES = ['NeedsOperator', 'Other', 'WaitsWithOthers'] as const
+
+function urgencyOf({ blockers }: NodeReport, report: PlanReport): (typeof URGENCIES)[number] {
   const first = mainBlocker(blockers)
-  if (
-    first !== undefined &&
-    (isRoutine(first.reason) || report.blockers.some(({ reason }) => reason === first.reason))
-  )
-    return 2
-  return first?.endedBy === 'person' ? 0 : 1
+  if (first === undefined) return 'Other'
+  const repeatsPlan = report.blockers.some(({ reason }) => reason === first.reason)
+  if (isRoutine(first.reason) || repeatsPlan) return 'WaitsWithOthers'
+  return first.endedBy === 'person' ? 'NeedsOperator' : 'Other'
 }
 
 function nodeStatuses(report: PlanReport, now: Moment): NodeStatus[] {
   return [...report.nodes]
     .filter(([, node]) => node.phase !== 'Done')
-    .map(([name, node], index) => ({ name, node, index, rank: rankOf(node, report) }))
-    .sort(
-      (a, b) => ORDER[a.node.phase] - ORDER[b.node.phase] || a.rank - b.rank || a.index - b.index,
+    .map(([name, node]) => ({ name, node, urgency: urgencyOf(node, report) }))
+    .toSorted(
+      inOrder(
+        ascending(({ node }) => ORDER[node.phase]),
+        ascending(({ urgency }) => URGENCIES.indexOf(urgency)),
+      ),
     )
     .slice(0, MAX_NODE_STATUSES)
     .map(({ name, node }) => {

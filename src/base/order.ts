@@ -1,0 +1,30 @@
+/** Comparators that say an order as a list of criteria. */
+export type Comparator<T> = (a: T, b: T) => number
+
+/** The first criterion that tells two items apart decides. */
+export const inOrder =
+  <T>(...criteria: readonly Comparator<T>[]): Comparator<T> =>
+  (a, b) => {
+    for (const criterion of criteria) {
+      const result = criterion(a, b)
+      if (result !== 0) return result
+    }
+    return 0
+  }
+
+export const firstIf =
+  <T>(holds: (item: T) => boolean): Comparator<T> =>
+  (a, b) =>
+    Number(holds(b)) - Number(holds(a))
+
+export const lastIf = <T>(holds: (item: T) => boolean): Comparator<T> =>
+  firstIf((item) => !holds(item))
+
+/** Texts are compared by their code units, whatever the locale. */
+export const ascending =
+  <T>(keyOf: (item: T) => number | string): Comparator<T> =>
+  (a, b) => {
+    const [first, second] = [keyOf(a), keyOf(b)]
+    if (first === second) return 0
+    return first < second ? -1 : 1
+  }
