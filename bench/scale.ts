@@ -2,7 +2,6 @@
  * Measures how the CPU time of a reconcile, `drover status` and `drover explain node` grows with
  * ten times the nodes or the Plans.
  */
-import { explainNode } from '../src/cli/explain.ts'
 import { createLeaderCache, updateLeaderCache } from '../src/controller/gather/leader-cache.ts'
 import { createRolloutMetrics } from '../src/controller/rollout-metrics.ts'
 import { systemClock } from '../src/base/clock.ts'
@@ -10,6 +9,7 @@ import { noMetrics } from '../src/observability/metrics.ts'
 import { decide } from '../src/rollout/decide.ts'
 import type { ClusterState } from '../src/rollout/reconcile/cluster-state.ts'
 import { viewOf } from '../src/commands/view/build-view.ts'
+import { explainNode } from '../test/support/cli/explain.ts'
 import { commandsOn, type Run } from './command.ts'
 import { type Figure, median } from './figure.ts'
 import { manyPlans, type Size, worldOf } from './many-plans.ts'

@@ -16,5 +16,3 @@ export const GROUPS: Readonly<Record<string, Commands>> = {
 
 export const commandsOf = (groups: typeof GROUPS): ReadonlyMap<string, Command> =>
   new Map(Object.values(groups).flatMap((group) => Object.entries(group)))
-
-export const COMMANDS = commandsOf(GROUPS)

@@ -6,7 +6,6 @@ import { decideOnce } from '../controller/decide-once.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import { createClient } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
-import type { Decision } from '../rollout/reconcile/decision.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import {
   type ExplainedBlocker,
@@ -111,27 +110,7 @@ async function printLeader(
 const KUBELET_NOT_REPORTING =
   'The kubelet has stopped reporting, so the status of the node and its pods is out of date. To find the cause, read the log of the RKE2 or K3s service and the logs in /var/log/pods on the machine.'
 
-/** Describes a node's state in each Plan that concerns it. Undefined if the node does not exist. */
-export function explainNode(
-  name: string,
-  cluster: ClusterState,
-  decision: Decision,
-): string[] | undefined {
-  const found = nodeExplanation(name, cluster, decision)
-  return found && nodeText(found)
-}
-
-/** Describes a Plan and its nodes. Undefined if the Plan does not exist. */
-export function explainPlan(
-  key: string,
-  cluster: ClusterState,
-  decision: Decision,
-): string[] | undefined {
-  const found = planExplanation(key, cluster, decision)
-  return found && planText(found, cluster)
-}
-
-function nodeText({
+export function nodeText({
   node,
   version,
   ready,
@@ -180,7 +159,7 @@ const SUFFIXES: Readonly<Record<string, string>> = { one: 'st', two: 'nd', few: 
 
 const ordinal = (place: number): string => `${place}${SUFFIXES[ORDINALS.select(place)] ?? 'th'}`
 
-function planText(
+export function planText(
   { plan, version, applying, complete, blockers, nodes }: PlanExplanation,
   { plans }: ClusterState,
 ): string[] {

@@ -26,10 +26,6 @@ export function isReady(node: Node): boolean {
   return nodeReady(node) === 'True'
 }
 
-export function isCordoned(node: Node): boolean {
-  return node.spec?.unschedulable === true
-}
-
 export const ROLE_PREFIX = 'node-role.kubernetes.io/'
 
 export type Role = 'controlPlane' | 'etcd'
@@ -106,12 +102,6 @@ const conditionOf = ({ status }: Node, type: string): NodeCondition | undefined 
 const etcdAnnotation = ({ metadata }: Node, name: string): string | undefined =>
   metadata?.annotations?.[`etcd.rke2.cattle.io/${name}`] ??
   metadata?.annotations?.[`etcd.k3s.cattle.io/${name}`]
-
-/** Whether the node runs a part of the control plane: an API server, an etcd member, or both. */
-export function isServer(node: Node): boolean {
-  const { controlPlane, etcd } = nodeRoles(node)
-  return controlPlane || etcd
-}
 
 /**
  * Whether the node's etcd member is a voter, by the condition `EtcdIsVoter` of RKE2 and K3s.

@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { expect, test } from '@jest/globals'
-import { COMMANDS } from '../../../src/cli/commands.ts'
+import { COMMANDS } from '../../support/cli/commands.ts'
 
 /**
  * Shell commands that the fake kubectl runs for each kind of call. `$target` is the pod, and

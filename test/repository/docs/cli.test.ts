@@ -1,7 +1,6 @@
 /** Checks docs/cli.md against the definitions of the commands and against their JSON output. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { COMMANDS } from '../../../src/cli/commands.ts'
 import type { Flag } from '../../../src/cli/definitions/command.ts'
 import { COMMON_FLAGS } from '../../../src/cli/definitions/shared-flags.ts'
 import { spellingOf } from '../../../src/cli/help.ts'
@@ -11,6 +10,7 @@ import type { NodeExplanation, PlanExplanation } from '../../../src/commands/vie
 import type { View } from '../../../src/commands/view/view.ts'
 import { recordedReleases } from '../../compatibility/recordings.ts'
 import { readSurface } from '../../compatibility/surface/surface.ts'
+import { COMMANDS } from '../../support/cli/commands.ts'
 import { expectGeneratedText } from '../../support/docs/generated.ts'
 import { documentedKeys, keysOf } from '../../support/docs/json-keys.ts'
 

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
-import { COMMANDS } from '../../../src/cli/commands.ts'
+import { COMMANDS } from '../../support/cli/commands.ts'
 import { problemsOf } from './plan-problems.ts'
 import { anchorsOf, objectsIn, pages, read, root, snippets } from '../../support/docs/snippets.ts'
 

@@ -1,11 +1,11 @@
 /** `drover explain` and `drover uninstall` during rollouts. */
 import { describe, expect } from '@jest/globals'
 import { formatError } from '../../../src/cli/errors.ts'
-import { explainNode, explainPlan } from '../../../src/cli/explain.ts'
 import { decideOnce } from '../../../src/controller/decide-once.ts'
 import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { uninstall, type UninstallOptions } from '../../../src/controller/uninstall.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
+import { explainNode, explainPlan } from '../../support/cli/explain.ts'
 import { CONTROLLER, DEPLOYMENT, settingsFor } from '../../support/controller/harness.ts'
 import {
   agents,

@@ -3,7 +3,6 @@
  * the state of the simulated machines.
  */
 import { expect } from '@jest/globals'
-import { explainNode } from '../../../src/cli/explain.ts'
 import { decideOnce } from '../../../src/controller/decide-once.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
@@ -12,6 +11,7 @@ import { type Follower, follow } from '../../../src/commands/view/follow.ts'
 import { drawStatus } from '../../../src/commands/view/status-text.ts'
 import { HEADLINES, headlineOf } from '../../../src/commands/view/headline.ts'
 import type { Situation, View } from '../../../src/commands/view/view.ts'
+import { explainNode } from '../../support/cli/explain.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
 import {
   agents,

@@ -1,7 +1,8 @@
 import { expect, test } from '@jest/globals'
-import { COMMANDS, GROUPS } from '../../../src/cli/commands.ts'
+import { GROUPS } from '../../../src/cli/commands.ts'
 import { formatError } from '../../../src/cli/errors.ts'
 import { helpText, overview } from '../../../src/cli/help.ts'
+import { COMMANDS } from '../../support/cli/commands.ts'
 import { lineOf } from '../../support/cli/line.ts'
 
 const read = (...argv: string[]) => lineOf('status', argv)

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals'
-import { COMMANDS } from '../../../src/cli/commands.ts'
 import { run } from '../../../src/cli/completion.ts'
 import { answer } from '../../../src/cli/completion/answer.ts'
 import { type ListNames, suggest } from '../../../src/cli/completion/suggest.ts'
 import { type Command, flag } from '../../../src/cli/definitions/command.ts'
+import { COMMANDS } from '../../support/cli/commands.ts'
 import { lineOf } from '../../support/cli/line.ts'
 
 const NAMES = {

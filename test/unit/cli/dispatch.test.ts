@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals'
 import { DroverError, TransportError } from '../../../src/base/errors.ts'
 import type { CommandLine } from '../../../src/cli/command-line.ts'
-import { COMMANDS } from '../../../src/cli/commands.ts'
 import { dispatch } from '../../../src/cli/dispatch.ts'
 import { SETTINGS } from '../../../src/controller/setup/settings-table.ts'
+import { COMMANDS } from '../../support/cli/commands.ts'
 
 const signal = new AbortController().signal
 

@@ -1,7 +1,8 @@
 import { expect, test } from '@jest/globals'
-import { describeObject, explainNode, explainPlan, subjectOf } from '../../../src/cli/explain.ts'
+import { describeObject, subjectOf } from '../../../src/cli/explain.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import type { PlanView } from '../../../src/rollout/reconcile/cluster-state.ts'
+import { explainNode, explainPlan } from '../../support/cli/explain.ts'
 import { aNode, anUnreadablePlan, aPlan, aWorld, hashOf } from '../../support/rollout/build.ts'
 
 test.each([

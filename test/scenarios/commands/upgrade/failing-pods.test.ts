@@ -1,13 +1,13 @@
 /** What an operator sees while the pods of a Job fail, and how to get out. */
 import { expect, test } from '@jest/globals'
 import type { PlanStatus } from '../../../../src/api/plan.ts'
-import { explainNode } from '../../../../src/cli/explain.ts'
 import { decideOnce } from '../../../../src/controller/decide-once.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
 import { readInventory } from '../../../../src/commands/operations/holds.ts'
 import { reportOf } from '../../../../src/commands/operations/report.ts'
 import { reportMarkdown } from '../../../../src/commands/operations/report-markdown.ts'
 import { upgradeProgram } from '../../../../src/sandbox/programs/upgrade.ts'
+import { explainNode } from '../../../support/cli/explain.ts'
 import { NEW, serverPlan, settingsFor } from '../../../support/controller/harness.ts'
 import { type Cluster, createCluster, flat, PLANS, policy } from './harness.ts'
 

@@ -4,7 +4,6 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import type { PlanStatus } from '../../../../src/api/plan.ts'
-import { explainNode } from '../../../../src/cli/explain.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { candidateOrder } from '../../../../src/suc/order.ts'
@@ -12,6 +11,7 @@ import { changes } from '../../../../src/commands/view/status-changes.ts'
 import { type ViewInput, viewOf } from '../../../../src/commands/view/build-view.ts'
 import { drawStatus } from '../../../../src/commands/view/status-text.ts'
 import type { View } from '../../../../src/commands/view/view.ts'
+import { explainNode } from '../../../support/cli/explain.ts'
 import {
   aBlocked,
   aFailed,

@@ -4,9 +4,7 @@ import {
   provisionerOf,
   etcdVoter,
   hostnameOf,
-  isCordoned,
   isReady,
-  isServer,
   isWindows,
   kubeletVersion,
   nodeReady,
@@ -64,20 +62,13 @@ describe('roles', () => {
     [role('worker'), false, false],
   ])('%j', (node, controlPlane, etcd) => {
     expect(nodeRoles(node)).toEqual({ controlPlane, etcd })
-    expect(isServer(node)).toBe(controlPlane || etcd)
   })
 })
 
 test('other readings have an answer for empty Nodes', () => {
-  expect([hostnameOf({}), kubeletVersion({}), isWindows({}), isCordoned({})]).toEqual([
-    undefined,
-    '',
-    false,
-    false,
-  ])
+  expect([hostnameOf({}), kubeletVersion({}), isWindows({})]).toEqual([undefined, '', false])
   expect(hostnameOf(labelled({ 'kubernetes.io/hostname': 'h' }))).toBe('h')
   expect(isWindows(labelled({ 'kubernetes.io/os': 'windows' }))).toBe(true)
-  expect(isCordoned({ spec: { unschedulable: true } })).toBe(true)
 })
 
 describe('roles that a node reports', () => {

@@ -1,0 +1,15 @@
+/** The lines that `drover explain` prints. Undefined if the node or Plan does not exist. */
+import { nodeText, planText } from '../../../src/cli/explain.ts'
+import { nodeExplanation, planExplanation } from '../../../src/commands/view/explanation.ts'
+import type { ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
+import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
+
+export function explainNode(name: string, cluster: ClusterState, decision: Decision) {
+  const found = nodeExplanation(name, cluster, decision)
+  return found && nodeText(found)
+}
+
+export function explainPlan(key: string, cluster: ClusterState, decision: Decision) {
+  const found = planExplanation(key, cluster, decision)
+  return found && planText(found, cluster)
+}
