@@ -1,10 +1,10 @@
 /** Which contexts `--kubeconfig` and `--context` select. */
 import { delimiter } from 'node:path'
 import { DroverError } from '../base/errors.ts'
+import { upToFive } from '../base/text.ts'
 import { type KnownContext, knownContexts } from '../kube/client/kubeconfig-contexts.ts'
 import { currentContextIn } from '../kube/client/kubeconfig-file.ts'
 import { isFolder } from '../kube/client/kubeconfig-folder.ts'
-import { upToFive } from '../rollout/reconcile/events.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
 
 const MAX_CONTEXTS = 2_000

@@ -1,3 +1,4 @@
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Condition, ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 
 /** Where the API serves the objects of a kind. */
@@ -126,3 +127,6 @@ export function isTrue(
     conditions?.some((condition) => condition.type === type && condition.status === 'True') ?? false
   )
 }
+
+export const isTerminal = ({ status }: Pod): boolean =>
+  status?.phase === 'Succeeded' || status?.phase === 'Failed'

@@ -2,6 +2,7 @@
  * SUC's protocol for release channels: the headers to send, and the version that a response names
  * (status 302). The request is made elsewhere.
  */
+import { isVersionName } from '../api/release.ts'
 import { isKubernetesVersion, toTagForm } from '../api/version.ts'
 import type { OutsideResponse } from '../base/process.ts'
 import { withoutPassword } from '../base/url.ts'
@@ -35,7 +36,7 @@ export const withdrawnBy = ({ status, headers }: OutsideResponse): readonly stri
   (status === 302 || status === 503 ? (headers[WITHDRAWN_HEADER] ?? '') : '')
     .split(',')
     .map((one) => toTagForm(one.trim()))
-    .filter(isUsable)
+    .filter(isTagName)
 
 export type ChannelAnswer =
   /** `resolved` is the text as found, `version` has each `+` replaced by `-`. */
@@ -91,7 +92,7 @@ function fromLocation(
   const isRelease = hadKubernetes
     ? isKubernetesVersion(resolved)
     : /^v?\d/.test(resolved) || !isOtherPage(path, location, requested)
-  if (isUsable(resolved) && isRelease) return found(resolved)
+  if (isTagName(resolved) && isRelease) return found(resolved)
   return {
     ok: false,
     error:
@@ -121,7 +122,7 @@ function fromPage(requested: GoURL, answer: OutsideResponse): ChannelAnswer {
     }
   const resolved = lastElement(pathOf(requested))
   // Without a digit it is the name of a channel, such as `stable`, whose server has not redirected.
-  if (isUsable(resolved) && /\d/.test(resolved)) return found(resolved)
+  if (isTagName(resolved) && /\d/.test(resolved)) return found(resolved)
   return {
     ok: false,
     error:
@@ -135,9 +136,7 @@ function found(resolved: string): ChannelAnswer {
 }
 
 /** The version becomes a label's value and an image's tag. */
-function isUsable(text: string): boolean {
-  return text.length <= 63 && /^[0-9A-Za-z](?:[\w.+-]*[0-9A-Za-z])?$/.test(text)
-}
+const isTagName = (text: string): boolean => isVersionName(text) && /[0-9A-Za-z]$/.test(text)
 
 /** Where GitHub and GitLab send a request for the latest release. Any name is a release there. */
 const RELEASE_PATH = /\/(?:releases\/tag|-\/releases)\/./

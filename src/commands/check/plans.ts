@@ -1,6 +1,5 @@
 /** Checks the Plans and RolloutPolicies that exist already, under Drover or SUC. */
-import { plural } from '../../base/text.ts'
-import { upToFive } from '../../rollout/reconcile/events.ts'
+import { plural, upToFive } from '../../base/text.ts'
 import { type Outcome, type Problem } from './result.ts'
 import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import type { Upgrade } from './upgrade.ts'

@@ -9,8 +9,8 @@ import {
   SUPERVISION_OFF,
 } from '../../api/rollback.ts'
 import { groupedBy } from '../../base/cached.ts'
+import { upToFive } from '../../base/text.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { upToFive } from '../../rollout/reconcile/events.ts'
 import { knownObstacle, wantsSupervision } from '../../rollout/supervision/obstacles.ts'
 import type { Outcome, Problem } from './result.ts'
 import type { Upgrade } from './upgrade.ts'

@@ -1,4 +1,5 @@
 /** The summary at the end of the demo. */
+import type { RequestRow } from '../../sandbox/server/history.ts'
 import { formatSpan } from '../view/time-format.ts'
 
 export interface Verdict {
@@ -17,13 +18,6 @@ export interface Figures {
   readonly from: string
   readonly target: string
   readonly requests: Requests
-}
-
-export interface RequestRow {
-  readonly user: string
-  readonly verb: string
-  readonly resource: string
-  readonly count: number
 }
 
 /**

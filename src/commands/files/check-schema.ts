@@ -3,8 +3,9 @@
  * CEL rules are left to the decoders in src/api/, which have the same rules.
  */
 import type { Schema } from '../../api/crd-parts.ts'
+import type { FieldPath } from '../../api/fault.ts'
 import { isObject, type Json, type JsonObject } from '../../base/json.ts'
-import { type FieldPath, type Problem, pathText } from './manifest.ts'
+import { type Problem, pathText } from './manifest.ts'
 import { nearestName } from './nearest-name.ts'
 
 /** The message names the field, and never quotes its value. */

@@ -1,4 +1,5 @@
 /** What reading manifests returns, and its limits. */
+import type { FieldPath } from '../../api/fault.ts'
 import type { JsonObject } from '../../base/json.ts'
 
 /** Of all input together. Aliases may add as much again. */
@@ -7,9 +8,6 @@ export const MAX_INPUT_TEXT = '10 MiB'
 export const MAX_DEPTH = 100
 /** Of all input together, because each takes a few hundred bytes to parse. */
 export const MAX_VALUES = 1_500_000
-
-/** Such as `['spec', 'tolerations', 0, 'key']`. */
-export type FieldPath = readonly (string | number)[]
 
 export interface Manifest {
   /** `other` is an object that Drover does not use. */

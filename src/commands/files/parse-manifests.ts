@@ -1,4 +1,5 @@
 /** Turns files into the objects that `kubectl apply` would send, and checks them. */
+import type { FieldPath } from '../../api/fault.ts'
 import { decodeText } from '../../base/decode-text.ts'
 import { isObject, type Json, type JsonObject } from '../../base/json.ts'
 import { checkObject } from './check-object.ts'
@@ -6,7 +7,6 @@ import { type Report, typeName } from './check-schema.ts'
 import { intendedKind, isKnownKind } from './kinds.ts'
 import { inputMatcher, normalizedPath, patchWarnings } from './kustomize.ts'
 import {
-  type FieldPath,
   MAX_INPUT_BYTES,
   MAX_VALUES,
   type Manifest,

@@ -3,8 +3,9 @@
  * sigs.k8s.io/yaml, and remembers the line of every field.
  */
 import { EVENT_ID, type Event, getScalarValue, SCALAR_STYLE, type ScalarEvent } from 'js-yaml'
+import type { FieldPath } from '../../api/fault.ts'
 import { isObject, type Json } from '../../base/json.ts'
-import { type FieldPath, MAX_DEPTH, MAX_INPUT_TEXT, quote } from './manifest.ts'
+import { MAX_DEPTH, MAX_INPUT_TEXT, quote } from './manifest.ts'
 import { type Chunk, lineCounter } from './split-documents.ts'
 import { keyText, resolvePlain, resolveTagged, type Scalar } from './yaml-scalars.ts'
 import { type Context, DocumentError, parseSyntax } from './yaml-syntax.ts'

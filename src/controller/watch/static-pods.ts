@@ -1,6 +1,7 @@
 /** The mirror pods of RKE2's static pods. K3s has none. */
 import type { ContainerStatus, Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { JsonObject } from '../../base/json.ts'
+import { bounded } from '../../base/plain-text.ts'
 import { COMPONENTS } from '../../kube/objects/node-config.ts'
 import type { StaticPodView } from '../../rollout/reconcile/cluster-state.ts'
 
@@ -16,7 +17,7 @@ export const STATIC_PODS = {
 } as const
 
 /** A worker's kubelet writes these texts, and they are kept in memory and in its record. */
-const bounded = (text = ''): string => text.slice(0, 256)
+const MAX_TEXT_LENGTH = 256
 
 export function staticPodView(raw: JsonObject): StaticPodView | undefined {
   const { metadata, spec, status } = raw as Pod
@@ -24,7 +25,10 @@ export function staticPodView(raw: JsonObject): StaticPodView | undefined {
   const component = COMPONENTS.find((name) => name === metadata.labels?.['component'])
   // A second scheduler or a vendor's cloud controller may have the same labels.
   if (component === undefined || metadata.name !== `${component}-${spec.nodeName}`) return undefined
-  const manifest = bounded(metadata.annotations?.['kubernetes.io/config.hash'])
+  const manifest = bounded(
+    metadata.annotations?.['kubernetes.io/config.hash'] ?? '',
+    MAX_TEXT_LENGTH,
+  )
   const [container] = status?.containerStatuses ?? []
   const waiting = container?.state?.waiting
   return {
@@ -41,7 +45,10 @@ export function staticPodView(raw: JsonObject): StaticPodView | undefined {
     waiting:
       waiting === undefined
         ? undefined
-        : { reason: bounded(waiting.reason), message: bounded(waiting.message) },
+        : {
+            reason: bounded(waiting.reason ?? '', MAX_TEXT_LENGTH),
+            message: bounded(waiting.message ?? '', MAX_TEXT_LENGTH),
+          },
   }
 }
 

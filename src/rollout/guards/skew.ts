@@ -12,7 +12,8 @@ import {
   toReleaseForm,
 } from '../../api/version.ts'
 import { getOrSet } from '../../base/cached.ts'
-import { planEvent, upToFive } from '../reconcile/events.ts'
+import { upToFive } from '../../base/text.ts'
+import { planEvent } from '../reconcile/events.ts'
 import {
   isLabeledServer,
   isServer,

@@ -1,6 +1,6 @@
 /** What the cluster's health means for one Plan: Healthy, Degraded or Unknown, and what it accepts. */
 import type { HealthState } from '../../api/memory.ts'
-import { upToFive } from '../reconcile/events.ts'
+import { upToFive } from '../../base/text.ts'
 import { type HealthResult, summaryOf } from './cluster-health.ts'
 import { isAddOn, isChart, NEW_CHARTS, nodeNameOf } from './ids.ts'
 import { type AddOns, isPending } from './read-add-ons.ts'

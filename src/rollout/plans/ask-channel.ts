@@ -9,9 +9,9 @@ import {
   toReleaseForm,
   type Version,
 } from '../../api/version.ts'
+import { upToFive } from '../../base/text.ts'
 import { withoutPassword } from '../../base/url.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { upToFive } from '../reconcile/events.ts'
 import { isTrustedApiServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { cannotResolve, stillResolving, type VersionProblem } from '../reconcile/rollout.ts'

@@ -52,6 +52,3 @@ export const nodeCount = (count: number): string => plural(count, 'node')
 /** Shortened lists of names for messages. */
 export const upToThree = (names: readonly string[]): string =>
   names.slice(0, 3).join(', ') + (names.length > 3 ? ', …' : '')
-
-export const upToFive = (names: readonly string[]): string =>
-  names.slice(0, 5).join(', ') + (names.length > 5 ? `, and ${names.length - 5} more` : '')

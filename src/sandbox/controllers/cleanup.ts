@@ -7,11 +7,12 @@ import {
   DAEMON_SETS,
   DEPLOYMENTS,
   EVENTS,
+  isTerminal,
   JOBS,
-  type Kind,
-  type Meta,
   keyOf,
+  type Kind,
   LEASES,
+  type Meta,
   NAMESPACES,
   PODS,
   REPLICA_SETS,
@@ -21,7 +22,7 @@ import {
 } from '../kinds.ts'
 import { ApiError } from '../client.ts'
 import { watchCache } from '../watch-cache.ts'
-import { isTerminal, type ControllerContext } from './context.ts'
+import { type ControllerContext } from './context.ts'
 
 /** How long pods of a deleted node are kept (source: kube pod garbage collector). */
 const POD_GC_MS = 40_000

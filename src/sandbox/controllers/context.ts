@@ -105,11 +105,6 @@ export function createControllerContext(client: Client, log: Log): ControllerCon
   }
 }
 
-/** Returns true when the pod is in a terminal phase. */
-export function isTerminal(pod: Pod): boolean {
-  return pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
-}
-
 /**
  * Creates a pod whose name the caller chose, and adds it to the cache. If the name is taken, an
  * earlier answer was lost: the existing pod is added to the cache instead, so that no second one is

@@ -1,9 +1,9 @@
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
-import { BUDGETS, controllerOf, isTrue, keyOf, type Stored } from '../kinds.ts'
+import { BUDGETS, controllerOf, isTerminal, isTrue, keyOf, type Stored } from '../kinds.ts'
 import { selects } from './matching.ts'
-import { isTerminal, type ControllerContext } from './context.ts'
+import { type ControllerContext } from './context.ts'
 
 /**
  * A granted eviction no longer counts after this time if its pod is not being deleted by then

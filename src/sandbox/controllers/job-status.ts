@@ -1,7 +1,6 @@
 import type { Job, JobCondition } from 'kubernetes-types/batch/v1.d.ts'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import { isTrue, type Stored } from '../kinds.ts'
-import { isTerminal } from './context.ts'
+import { isTerminal, isTrue, type Stored } from '../kinds.ts'
 
 /** The result with which a Job is about to end. */
 export interface Verdict {

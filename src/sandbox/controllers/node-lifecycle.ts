@@ -1,9 +1,9 @@
 import type { Node, NodeCondition, Pod, Taint } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
-import { NODES, PODS, type Stored } from '../kinds.ts'
+import { isTerminal, NODES, PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
 import { CORDON, toleratesTaint } from './matching.ts'
-import { isTerminal, type ControllerContext } from './context.ts'
+import { type ControllerContext } from './context.ts'
 
 const NOT_READY = 'node.kubernetes.io/not-ready'
 const UNREACHABLE = 'node.kubernetes.io/unreachable'

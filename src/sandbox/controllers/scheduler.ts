@@ -1,10 +1,10 @@
 import type { Node, Pod, PodAffinityTerm } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../client.ts'
-import { keyOf, PODS, type Stored } from '../kinds.ts'
+import { isTerminal, keyOf, PODS, type Stored } from '../kinds.ts'
 import type { WorkQueue } from '../work-queue.ts'
 import { CORDON, keptOutBy, pinnedTo, selects, wantsNode } from './matching.ts'
-import { isTerminal, type ControllerContext } from './context.ts'
+import { type ControllerContext } from './context.ts'
 
 /** Pods with another schedulerName are ignored. */
 const SCHEDULER_NAME = 'default-scheduler'

@@ -5,15 +5,16 @@ import {
   controllerOf,
   DAEMON_SETS,
   DEPLOYMENTS,
+  isTerminal,
   isTrue,
-  type Kind,
   keyOf,
+  type Kind,
   PODS,
   REPLICA_SETS,
   type Stored,
 } from '../kinds.ts'
 import { tolerates, wantsNode } from './matching.ts'
-import { createPod, isTerminal, suffix, type ControllerContext } from './context.ts'
+import { createPod, suffix, type ControllerContext } from './context.ts'
 
 /**
  * Manages the ReplicaSets of Deployments: the one of the newest template gets all replicas, the

@@ -1,10 +1,10 @@
 import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
 import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { formatMicroTime } from '../../base/clock.ts'
-import { isTrue, LEASES, NODES, PODS, type Stored } from '../kinds.ts'
+import { isTerminal, isTrue, LEASES, NODES, PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
 import type { Fleet, Host, Kubelet, Machine } from './model.ts'
-import { isTerminal, newNode, nodeStatus } from './node-object.ts'
+import { newNode, nodeStatus } from './node-object.ts'
 import { type PodRunner, runPod } from './pod-runner.ts'
 import type { StaticPods } from './static-pods.ts'
 

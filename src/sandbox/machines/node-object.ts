@@ -1,4 +1,4 @@
-import type { Node, NodeCondition, NodeStatus, Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Node, NodeCondition, NodeStatus } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { KubeletEndpoint } from './model.ts'
 import type { Machine } from './model.ts'
@@ -140,8 +140,4 @@ export function nodeStatus(
       containerRuntimeVersion: 'containerd://2.1.4-k3s1',
     },
   }
-}
-
-export function isTerminal(pod: Pod): boolean {
-  return pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
 }

@@ -4,9 +4,9 @@
  */
 import { type Blocker, blocker } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
-import { plural } from '../../../base/text.ts'
+import { plural, upToFive } from '../../../base/text.ts'
 import { evictionGraceSeconds } from '../../../suc/drain.ts'
-import { upToFive, upToThree } from '../../reconcile/events.ts'
+import { upToThree } from '../../reconcile/events.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'

@@ -4,9 +4,9 @@
  */
 import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import type { DrainSpec } from '../../../api/plan.ts'
+import { upToFive } from '../../../base/text.ts'
 import { matchesSelector, type Selector } from '../../../kube/objects/selector.ts'
 import { deletesLocalData, drainSelector } from '../../../suc/drain.ts'
-import { upToFive } from '../../reconcile/events.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 
 export type DrainVerdict =

@@ -5,7 +5,8 @@
  */
 import { type Blocker, blocker } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
-import { upToFive, warnings } from '../../reconcile/events.ts'
+import { upToFive } from '../../../base/text.ts'
+import { warnings } from '../../reconcile/events.ts'
 import { claimOf, patchWork } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { ClaimedNode } from '../stage.ts'

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { upToFive, upToThree } from '../../../../../src/rollout/reconcile/events.ts'
+import { upToFive } from '../../../../../src/base/text.ts'
+import { upToThree } from '../../../../../src/rollout/reconcile/events.ts'
 
 const names = (count: number) => ['a', 'b', 'c', 'd', 'e', 'f', 'g'].slice(0, count)
 
