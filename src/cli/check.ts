@@ -1,11 +1,11 @@
 /** `drover check`: prints whether the cluster is ready for an upgrade. It only reads. */
+import { readNodes } from '../commands/cluster/read.ts'
 import { createClient } from '../kube/client/client.ts'
 import { checkCluster } from '../commands/check/check.ts'
 import type { CheckResult } from '../commands/check/result.ts'
 import { checkText } from '../commands/check/text.ts'
 import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
 import { availableText } from '../commands/upgrade/available.ts'
-import { readNodes } from '../commands/upgrade/inventory.ts'
 import { parseWanted, resolveWanted, type Wanted } from '../commands/upgrade/wanted.ts'
 import type { CommandLine } from './command-line.ts'
 import { isFleet, openSession, type Session } from './connect.ts'

@@ -23,6 +23,10 @@ const ROOMS: Readonly<Record<string, Room>> = {
   api: { rooms: ['base', 'kube/objects'], node: 'pure' },
   suc: { rooms: ['api', 'base', 'kube/objects'], node: 'pure' },
   rollout: { rooms: ['api', 'base', 'kube/objects', 'suc'], node: 'pure' },
+  'commands/cluster': {
+    rooms: ['api', 'base', 'controller', 'kube/client', 'rollout'],
+    node: 'pure',
+  },
   'commands/files': { rooms: ['api', 'base', 'kube/objects'], node: 'pure' },
   'commands/validate': {
     rooms: ['api', 'base', 'kube/objects', 'commands/files', 'rollout', 'suc'],
@@ -37,6 +41,7 @@ const ROOMS: Readonly<Record<string, Room>> = {
     rooms: [
       'api',
       'base',
+      'commands/cluster',
       'controller',
       'kube/client',
       'kube/objects',
@@ -47,13 +52,23 @@ const ROOMS: Readonly<Record<string, Room>> = {
     node: 'pure',
   },
   'commands/rehearsal': {
-    rooms: ['api', 'base', 'controller', 'kube/client', 'kube/objects', 'rollout', 'suc'],
+    rooms: [
+      'api',
+      'base',
+      'commands/cluster',
+      'controller',
+      'kube/client',
+      'kube/objects',
+      'rollout',
+      'suc',
+    ],
     node: 'pure',
   },
   'commands/check': {
     rooms: [
       'api',
       'base',
+      'commands/cluster',
       'controller',
       'kube/client',
       'kube/objects',
@@ -67,6 +82,7 @@ const ROOMS: Readonly<Record<string, Room>> = {
     rooms: [
       'api',
       'base',
+      'commands/cluster',
       'controller',
       'kube/client',
       'kube/objects',
@@ -100,6 +116,7 @@ const ROOMS: Readonly<Record<string, Room>> = {
     rooms: [
       'api',
       'base',
+      'commands/cluster',
       'controller',
       'kube/client',
       'kube/objects',

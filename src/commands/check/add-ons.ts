@@ -8,8 +8,8 @@ import { ADD_ON_NAMESPACE as NAMESPACE } from '../../controller/gather/workloads
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { JobView } from '../../rollout/reconcile/cluster-state.ts'
+import { attempt, failureOf, valuesOf } from '../cluster/attempt.ts'
 import { formatSpan } from '../view/time-format.ts'
-import { attempt, failureOf, valuesOf } from './read.ts'
 import { type Outcome, type Problem } from './result.ts'
 
 /** RKE2 embeds each chart's archive in its HelmChart. */

@@ -1,21 +1,20 @@
 /** Checks whether a cluster is ready for an upgrade. It sends only GET requests. */
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
-import { decodePolicy } from '../../api/decode-policy.ts'
-import { policiesPath, plansPath } from '../../api/names.ts'
 import { DroverError } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
-import { createLeaderCache } from '../../controller/gather/leader-cache.ts'
 import { requireSupportedKubernetes } from '../../controller/setup/kubernetes-version.ts'
 import { readLeaderMode, withLeaderMode } from '../../controller/setup/published-settings.ts'
 import { STATIC_PODS, staticPodView } from '../../controller/watch/static-pods.ts'
-import { nodeView, planView } from '../../controller/watch/views.ts'
+import { nodeView } from '../../controller/watch/views.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { amountsOf, type Resources } from '../../kube/objects/placement.ts'
-import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
+import { attempt, failureOf, ifAbsent, valuesOf } from '../cluster/attempt.ts'
+import { listNodes, listPlans, listPolicies } from '../cluster/read.ts'
+import { clusterStateOf } from '../cluster/state.ts'
 import { checkCharts } from './add-ons.ts'
 import { checkDrains } from './drains.ts'
 import { checkEtcd, checkSnapshot } from './etcd.ts'
@@ -23,7 +22,6 @@ import { checkHealth } from './health.ts'
 import { checkHelmReleases } from './helm-releases.ts'
 import { checkNodes, pressuresOf } from './nodes.ts'
 import { checkPlans } from './plans.ts'
-import { attempt, failureOf, listNodes, valuesOf } from './read.ts'
 import { checkRemovedApis } from './removed-apis.ts'
 import type { CheckName, CheckResult, Finding, Outcome, Problem, Severity } from './result.ts'
 import { checkCgroups, checkRisks } from './risks.ts'
@@ -140,27 +138,19 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
       'the pods of the control plane',
       listReduced(client, STATIC_PODS.path, staticPodView, { query: STATIC_PODS.queryAll }),
     ),
-    attempt('Plans', listReduced(client, plansPath(settings.namespace), planView)),
-    attempt('RolloutPolicies', listReduced(client, policiesPath(settings.namespace), decodePolicy)),
+    attempt('Plans', ifAbsent(listPlans(client, settings.namespace), [])),
+    attempt('RolloutPolicies', listPolicies(client, settings.namespace)),
     attempt("the controller's Lease", readLeaderMode(client, settings)),
   ])
-  const memory = createLeaderCache()
-  const cluster: ClusterState = {
+  const cluster = clusterStateOf({
     settings: withLeaderMode(settings, mode.ok ? mode.value : undefined),
     now: { wall: clock.wall(), mono: clock.mono() },
     plans: valuesOf(plans),
     policies: valuesOf(policies),
     nodes: valuesOf(nodes),
-    jobs: [],
-    pods: [],
     staticPods: valuesOf(staticPods),
-    namespaceHold: undefined,
-    observed: { ...memory, heartbeats: new Map() },
-    answers: memory.answers,
-    timers: memory.since,
-    confirmed: memory.confirmed,
-  }
-  const unread = failureOf(...[plans, policies].filter((read) => !read.ok && !read.absent))
+  })
+  const unread = failureOf(plans, policies)
   return { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, mode, unread }
 }
 

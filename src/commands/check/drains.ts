@@ -6,7 +6,6 @@ import { getOrSet, groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
 import { drainPod } from '../../controller/gather/drain-pod.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { listReduced } from '../../kube/client/list-reduced.ts'
 import { databaseOf } from '../../kube/objects/cloudnative-pg.ts'
 import type { Resources } from '../../kube/objects/placement.ts'
 import { budgetsFor, podReady } from '../../kube/objects/pod-disruption-budget.ts'
@@ -26,10 +25,11 @@ import {
 } from '../../rollout/stages/drain/obstacles.ts'
 import { applyRules } from '../../rollout/stages/drain/rules.ts'
 import { skipsDrain } from '../../rollout/stages/drain/skip.ts'
+import { attempt, failureOf, isAbsent, type Read, valuesOf } from '../cluster/attempt.ts'
+import { listAllBudgets } from '../cluster/read.ts'
 import { budgetProblem } from './budgets.ts'
 import { checkOutages } from './outages.ts'
 import { countPod, emptyCensus, type MovingPod, type PodCensus } from './pod-census.ts'
-import { attempt, failureOf, type Read, valuesOf } from './read.ts'
 import type { Outcome, Problem } from './result.ts'
 import { DEFAULT_DRAIN, type Upgrade } from './upgrade.ts'
 
@@ -61,17 +61,14 @@ export async function checkDrains(
   )
   if (rollouts.size === 0)
     return { passed: 'the drain is skipped, because no other node can run the pods' }
-  const budgets = await attempt(
-    'PodDisruptionBudgets',
-    listReduced(client, '/apis/policy/v1/poddisruptionbudgets', shortBudget),
-  )
+  const budgets = await attempt('PodDisruptionBudgets', listAllBudgets(client))
   const byNamespace = groupedBy(valuesOf(budgets), ({ metadata }) => metadata?.namespace ?? '')
   const daemonSets = new Map<string, Read<unknown>>()
   const scan = { rollouts, budgets: byNamespace, daemonSets, upgrade }
   const pods = await attempt('pods', scanPods(client, scan))
   const { problems = [], census = emptyCensus() } = pods.ok ? pods.value : {}
   const outages = await checkOutages(client, upgrade, census, allocatable)
-  const unread = [...daemonSets.values()].filter((read) => !read.ok && !read.absent)
+  const unread = [...daemonSets.values()].filter((read) => !read.ok && !isAbsent(read))
   const drains = [...rollouts.values()].some(({ plan }) => plan.spec.drain !== undefined)
   return {
     problems: [...problems, ...distinct(outages.problems ?? []), ...undrainedMinor(upgrade)],
@@ -80,11 +77,6 @@ export async function checkDrains(
       : 'the Plans do not drain nodes',
     notChecked: failureOf(budgets, pods, ...unread.slice(0, 1)) ?? outages.notChecked,
   }
-}
-
-const shortBudget = ({ metadata, ...rest }: PodDisruptionBudget): PodDisruptionBudget => {
-  const { name = '', namespace = '', generation = 0, ownerReferences = [] } = metadata ?? {}
-  return { ...rest, metadata: { name, namespace, generation, ownerReferences } }
 }
 
 /** https://kubernetes.io/releases/version-skew-policy/#kubelet-1 */
@@ -130,7 +122,7 @@ async function scanPods(client: Client, scan: Scan): Promise<Scanned> {
     const path = `/apis/apps/v1/namespaces/${namespace}/daemonsets/${encodeURIComponent(name)}`
     const read = daemonSets.get(path) ?? (await attempt('DaemonSets', client.get(path)))
     daemonSets.set(path, read)
-    return !read.ok && read.absent
+    return isAbsent(read)
   }
   const pages = client.pages<Pod>('/api/v1/pods', { maxBytes: MAX_PAGE_BYTES })
   for await (const { items, first } of pages) {

@@ -10,9 +10,9 @@ import { isCordonedByOthers } from '../../rollout/guards/node-in-use.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLongOffline } from '../../rollout/reconcile/offline.ts'
 import { budgetName } from '../../rollout/stages/drain/obstacles.ts'
+import { attempt, type Read, valuesOf } from '../cluster/attempt.ts'
 import { worstDrainSeverity } from './budgets.ts'
 import type { PodCensus } from './pod-census.ts'
-import { attempt, type Read, valuesOf } from './read.ts'
 import type { Outcome, Problem } from './result.ts'
 import { type StrandedPod, strandedPodsIn } from './stranded-pods.ts'
 import type { Upgrade } from './upgrade.ts'
@@ -43,7 +43,7 @@ export async function checkOutages(
       ...drains.flatMap((drain) => [...blockedBudgets(drain, upgrade), ...downWorkloads(drain)]),
       ...deadlocks(drains, upgrade),
     ],
-    notChecked: volumes?.ok === false && !volumes.absent ? volumes.why : undefined,
+    notChecked: volumes?.ok === false && volumes.cause !== 'Absent' ? volumes.why : undefined,
   }
 }
 

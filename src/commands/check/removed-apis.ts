@@ -5,7 +5,7 @@
 import { minorsBetween, type Version } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { attempt } from './read.ts'
+import { attempt } from '../cluster/attempt.ts'
 import type { Outcome, Problem } from './result.ts'
 import { NO_TARGET } from './versions.ts'
 

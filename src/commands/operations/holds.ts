@@ -1,12 +1,13 @@
 /** Lists what operators have stopped: nodes, Plans, or a whole namespace. */
-import { ANNOTATION_ABORT, ANNOTATION_PAUSED, plansPath } from '../../api/names.ts'
+import { ANNOTATION_ABORT, ANNOTATION_PAUSED } from '../../api/names.ts'
 import type { PolicyView } from '../../api/policy.ts'
-import { namespaceView, nodeView, planView } from '../../controller/watch/views.ts'
+import { namespaceView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { selectPolicy } from '../../rollout/policy/select.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
-import { NODES_PATH, named, readPolicies, unlessForbidden } from './read.ts'
+import { unlessForbidden } from '../cluster/attempt.ts'
+import { listPlans, listPolicies, named, readNodes } from '../cluster/read.ts'
 
 /** All keys are released names. */
 export interface Hold {
@@ -50,9 +51,9 @@ export const isAborted = (annotations: Readonly<Record<string, string>>, hash = 
 
 export async function readInventory(client: Client, namespace: string): Promise<Inventory> {
   const [plans, nodes, policies, namespaces] = await Promise.all([
-    listReduced(client, plansPath(namespace), planView),
-    listReduced(client, NODES_PATH, nodeView),
-    readPolicies(client, namespace),
+    listPlans(client, namespace),
+    readNodes(client),
+    unlessForbidden(listPolicies(client, namespace)),
     unlessForbidden(
       listReduced(client, '/api/v1/namespaces', namespaceView, { query: named(namespace) }),
     ),

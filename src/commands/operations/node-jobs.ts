@@ -13,13 +13,11 @@ import {
 import type { FailureRecord, Work } from '../../api/record.ts'
 import { notFound } from '../../base/errors.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
-import { nodeView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../../rollout/reconcile/node.ts'
 import { safeName } from '../../suc/names.ts'
-import { NODES_PATH, named } from './read.ts'
+import { readNode } from '../cluster/read.ts'
 
 export interface JobQuery {
   readonly namespace: string
@@ -42,8 +40,8 @@ export interface NodeJobs {
 /** @throws CommandError `NotFound` if there is neither such a node nor a Job for it */
 export async function findNodeJobs(client: Client, query: JobQuery): Promise<NodeJobs> {
   const { namespace } = query
-  const [[node], all] = await Promise.all([
-    listReduced(client, NODES_PATH, nodeView, { query: named(query.node) }),
+  const [node, all] = await Promise.all([
+    readNode(client, query.node),
     listOnNode<Job>(client, `/apis/batch/v1/namespaces/${namespace}/jobs`, query.node),
   ])
   if (node === undefined && all.length === 0) throw notFound('node', query.node, namespace)

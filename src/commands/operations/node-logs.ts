@@ -3,14 +3,13 @@ import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { ContainerState, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { parseAttemptMark } from '../../api/attempt.ts'
 import { payloadImageIn } from '../../controller/watch/pod-images.ts'
-import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, planLabel, plansPath } from '../../api/names.ts'
+import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, planLabel } from '../../api/names.ts'
 import { parsePayloadResult } from '../../api/payload-result.ts'
 import type { Clock } from '../../base/clock.ts'
 import { DroverError, notFound } from '../../base/errors.ts'
-import { planView } from '../../controller/watch/views.ts'
 import { ApiError, isForbidden } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { listReduced } from '../../kube/client/list-reduced.ts'
+import { listPlans } from '../cluster/read.ts'
 import { unitOf } from '../view/unreachable.ts'
 import { type ContainerLog, openContainerLog } from './container-log.ts'
 import { endOf, findNodeJobs, isPrepareJob, type JobQuery, type NodeJobs } from './node-jobs.ts'
@@ -330,7 +329,7 @@ async function explainMissingJob(
   if (work?.startedAt !== undefined) return `the Job of Plan ${plan} on ${subject} no longer exists`
   if (work !== undefined)
     return `Plan ${plan} has claimed ${subject}, but has not created its upgrade Job yet`
-  const plans = (await listReduced(client, plansPath(query.namespace), planView)).filter(
+  const plans = (await listPlans(client, query.namespace)).filter(
     ({ name }) => plan === undefined || name === plan,
   )
   if (plan !== undefined && plans.length === 0) throw notFound('plan', plan, query.namespace)

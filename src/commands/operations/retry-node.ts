@@ -1,14 +1,12 @@
 /** `drover retry --node`: retries one node, and leaves the Plan's other failed nodes alone. */
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { notFound } from '../../base/errors.ts'
-import { nodeView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { recordOf } from '../../rollout/reconcile/node.ts'
+import { NODES_PATH, readNode } from '../cluster/read.ts'
 import { type Change, type Input, unchanged } from './actions.ts'
 import { type ChangeResult, plannedChange } from './apply-changes.ts'
-import { NODES_PATH, named } from './read.ts'
 
 /** @throws CommandError `NotFound` */
 export async function planNodeRetries(
@@ -18,7 +16,7 @@ export async function planNodeRetries(
 ): Promise<ChangeResult[]> {
   const changes: ChangeResult[] = []
   for (const name of new Set(names)) {
-    const [node] = await listReduced(client, NODES_PATH, nodeView, { query: named(name) })
+    const node = await readNode(client, name)
     if (node === undefined) throw notFound('node', name, '')
     const path = `${NODES_PATH}/${name}`
     changes.push(

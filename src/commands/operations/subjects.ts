@@ -5,7 +5,7 @@ import type { PolicyView } from '../../api/policy.ts'
 import { CommandError, notFound } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Settings } from '../../base/settings.ts'
-import { nodeView, planView } from '../../controller/watch/views.ts'
+import { planView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { requireNoEtcdReset } from '../../rollout/guards/etcd-restore.ts'
@@ -14,11 +14,12 @@ import { selectPolicy } from '../../rollout/policy/select.ts'
 import { recordOf, workOn } from '../../rollout/reconcile/node.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
 import { isClaimStale } from '../../rollout/stages/preflight.ts'
+import { unlessForbidden } from '../cluster/attempt.ts'
+import { listPolicies, named, NODES_PATH, readNodes } from '../cluster/read.ts'
 import { wavesOf } from '../view/node-rows.ts'
 import { reconcileOf } from '../view/pending-nodes.ts'
 import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { ACTIONS, type ActionName, type Input, type Subject } from './actions.ts'
-import { NODES_PATH, named, readPolicies, unlessForbidden } from './read.ts'
 
 export type Targets =
   | { readonly names: readonly string[] }
@@ -62,11 +63,10 @@ export async function readSubjects(
     )
   }
   if (action === 'approve' && wave !== undefined) {
-    const policies = await readPolicies(client, namespace)
+    const policies = await unlessForbidden(listPolicies(client, namespace))
     return found.map((one) => ({ ...one, waves: waveNames(one.view, policies) }))
   }
-  const nodes =
-    action === 'retry' && (await unlessForbidden(listReduced(client, NODES_PATH, nodeView)))
+  const nodes = action === 'retry' && (await unlessForbidden(readNodes(client)))
   if (!nodes) return found
   const plans = found.flatMap(({ view }) => view ?? [])
   const reconcile = reconcileOf({ settings, plans, nodes, now })

@@ -7,7 +7,8 @@ import type { Process } from '../../base/process.ts'
 import { isAdmissionDenied, isForbidden } from '../../kube/client/api-error.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { metadataOf } from '../../rollout/policy/select.ts'
-import { readPolicies } from './read.ts'
+import { unlessForbidden } from '../cluster/attempt.ts'
+import { listPolicies } from '../cluster/read.ts'
 
 const POLL_MS = 1_000
 
@@ -42,7 +43,7 @@ export async function testNotification(
   const { namespace, timeoutMs, command } = options
   const client = createClient(process, { signal })
   const read = async (): Promise<readonly PolicyView[]> => {
-    const policies = await readPolicies(client, namespace)
+    const policies = await unlessForbidden(listPolicies(client, namespace))
     if (policies === undefined) throw lacksPermission('list', namespace)
     return policies
   }

@@ -15,6 +15,7 @@ import { channelOf } from '../../rollout/plans/ask-channel.ts'
 import { reconcileWithPlans } from '../../rollout/recheck.ts'
 import type { DrainPod, Question, Questions } from '../../rollout/reconcile/questions.ts'
 import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
+import { listAllBudgets } from '../cluster/read.ts'
 
 /** What is read from a cluster for a rehearsal. */
 export interface Snapshot {
@@ -66,9 +67,7 @@ export async function readSnapshot(
       }
     }
     listing = 'PodDisruptionBudgets'
-    const { items: budgets } = await client.list<PodDisruptionBudget>(
-      '/apis/policy/v1/poddisruptionbudgets',
-    )
+    const budgets = await listAllBudgets(client)
     return { state, pods, daemonSets, budgets, readyMs: readyMs.toSorted((a, b) => a - b) }
   } catch (error) {
     throw new CommandError(

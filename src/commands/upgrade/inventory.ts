@@ -1,14 +1,13 @@
 /** Reads what `drover upgrade` needs to know about a cluster. Works before Drover is installed. */
 import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
-import { decodePolicy } from '../../api/decode-policy.ts'
-import { PLAN_PATH_PREFIX, policiesPath, plansPath } from '../../api/names.ts'
+import { PLAN_PATH_PREFIX, plansPath } from '../../api/names.ts'
 import type { PolicyView } from '../../api/policy.ts'
 import type { JsonObject } from '../../base/json.ts'
-import { nodeView, planView } from '../../controller/watch/views.ts'
-import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
+import { planView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { listNodes } from '../check/read.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
+import { ifAbsent, unlessForbidden } from '../cluster/attempt.ts'
+import { listPolicies, readNodes } from '../cluster/read.ts'
 import { SERVICE_ACCOUNT } from './new-plans.ts'
 
 export interface StoredPlan {
@@ -40,36 +39,34 @@ const RANCHER_MANAGED = 'apps.cattle.io/managed-system-upgrade-controller'
 
 export async function readInventory(client: Client, namespace: string): Promise<Inventory> {
   const forbidden: string[] = []
-  const optional = <T>(what: string, read: Promise<T>): Promise<T | 'missing' | 'forbidden'> =>
-    read.catch((error: unknown) => {
-      if (isNotFound(error)) return 'missing'
-      if (!isForbidden(error)) throw error
-      forbidden.push(what)
-      return 'forbidden'
-    })
-  const [nodes, all, policies, account, rancher] = await Promise.all([
+  const optional = async <T>(what: string, reading: Promise<T>): Promise<T | undefined> => {
+    const value = await unlessForbidden(reading)
+    if (value === undefined) forbidden.push(what)
+    return value
+  }
+  const get = (path: string) => ifAbsent(client.get<StoredPlan['raw']>(path), 'Absent')
+  const [nodes, all, policies = [], account, rancher = 'Absent'] = await Promise.all([
     readNodes(client),
-    optional('Plans in other namespaces', client.list(`${PLAN_PATH_PREFIX}/plans`)),
-    optional('RolloutPolicies', client.list(policiesPath(namespace))),
+    optional(
+      'Plans in other namespaces',
+      ifAbsent(client.list(`${PLAN_PATH_PREFIX}/plans`), 'Absent'),
+    ),
+    optional('RolloutPolicies', listPolicies(client, namespace)),
     optional(
       `ServiceAccount ${SERVICE_ACCOUNT}`,
-      client.get(`/api/v1/namespaces/${namespace}/serviceaccounts/${SERVICE_ACCOUNT}`),
+      get(`/api/v1/namespaces/${namespace}/serviceaccounts/${SERVICE_ACCOUNT}`),
     ),
-    optional(
-      "Rancher's upgrade controller in cattle-system",
-      client.get<StoredPlan['raw']>(RANCHER_CONTROLLER),
-    ),
+    optional("Rancher's upgrade controller in cattle-system", get(RANCHER_CONTROLLER)),
   ])
-  const plans = all === 'forbidden' ? await client.list(plansPath(namespace)) : all
+  const plans = all ?? (await client.list(plansPath(namespace)))
   return {
     nodes,
-    plans: plans === 'missing' ? [] : plans.items.flatMap(storedPlan),
-    policies:
-      typeof policies === 'string' ? [] : policies.items.flatMap((raw) => decodePolicy(raw) ?? []),
-    hasPlanCRD: plans !== 'missing',
-    hasServiceAccount: account !== 'missing' || plans === 'missing',
+    plans: plans === 'Absent' ? [] : plans.items.flatMap(storedPlan),
+    policies,
+    hasPlanCRD: plans !== 'Absent',
+    hasServiceAccount: account !== 'Absent' || plans === 'Absent',
     hasRancherController:
-      typeof rancher !== 'string' && rancher.metadata.annotations?.[RANCHER_MANAGED] === 'true',
+      rancher !== 'Absent' && rancher.metadata.annotations?.[RANCHER_MANAGED] === 'true',
     forbidden: forbidden.toSorted(),
   }
 }
@@ -78,6 +75,3 @@ export function storedPlan(raw: JsonObject): StoredPlan[] {
   const view = planView(raw)
   return view === undefined ? [] : [{ view, raw: raw as unknown as StoredPlan['raw'] }]
 }
-
-export const readNodes = (client: Client): Promise<readonly NodeView[]> =>
-  listNodes(client, nodeView)

@@ -3,25 +3,19 @@
  * nor PodDisruptionBudgets, so it is cheap enough to repeat, even in the controller's pod. Drains
  * are assumed to take as long as earlier ones.
  */
-import { decodePolicy } from '../../api/decode-policy.ts'
-import {
-  ANNOTATION_ABORT,
-  ANNOTATION_PAUSED,
-  ANNOTATION_RETRY,
-  policiesPath,
-} from '../../api/names.ts'
+import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_RETRY } from '../../api/names.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { isRoutine } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
-import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
-import { createLeaderCache } from '../../controller/gather/leader-cache.ts'
 import { STATIC_PODS, staticPodView } from '../../controller/watch/static-pods.ts'
 import { jobView, namespaceView } from '../../controller/watch/views.ts'
-import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
+import { listReduced } from '../../kube/client/list-reduced.ts'
 import { taintOutlook } from '../../kube/objects/taints.ts'
+import { listPolicies, named } from '../cluster/read.ts'
+import { clusterStateOf } from '../cluster/state.ts'
 import { durationsFor } from '../rehearsal/durations.ts'
 import { type RunResult, runDecisionSteps } from '../rehearsal/decision-loop.ts'
 import type { Snapshot } from '../rehearsal/snapshot.ts'
@@ -114,24 +108,15 @@ async function readClusterState(
   now: ClusterState['now'],
 ): Promise<ClusterState> {
   const { namespace } = settings
-  const list = async <T>(
-    path: string,
-    view: (raw: JsonObject) => T | undefined,
-    query = {},
-  ): Promise<T[]> => (await client.list(path, { query })).items.flatMap((raw) => view(raw) ?? [])
   const [jobs, staticPods, policies, namespaces] = await Promise.all([
-    list(`/apis/batch/v1/namespaces/${namespace}/jobs`, jobView),
-    list(STATIC_PODS.path, staticPodView, STATIC_PODS.query),
-    list(policiesPath(namespace), decodePolicy).catch((error: unknown) => {
-      if (isNotFound(error)) return []
-      throw error
-    }),
-    list('/api/v1/namespaces', namespaceView, { fieldSelector: `metadata.name=${namespace}` }),
+    listReduced(client, `/apis/batch/v1/namespaces/${namespace}/jobs`, jobView),
+    listReduced(client, STATIC_PODS.path, staticPodView, { query: STATIC_PODS.query }),
+    listPolicies(client, namespace),
+    listReduced(client, '/api/v1/namespaces', namespaceView, { query: named(namespace) }),
   ])
   const known = <T>(value: T): Fresh<T> => ({ at: now.mono, ok: true, value })
-  const { since, confirmed, ...observed } = createLeaderCache()
   const activeJobs = new Set(nodes.map((node) => recordOf(node).work?.jobUID))
-  return {
+  return clusterStateOf({
     settings,
     now: { ...now, skew: client.skew() },
     plans: plans.map(withoutLaterReleases),
@@ -139,10 +124,8 @@ async function readClusterState(
     nodes,
     // The Jobs of nodes that are done still exist, and there may be many.
     jobs: jobs.filter(({ uid, complete }) => !complete || activeJobs.has(uid)),
-    pods: [],
     staticPods,
     namespaceHold: namespaces[0]?.hold,
-    observed: { ...observed, heartbeats: new Map() },
     answers: new Map<string, Fresh<unknown>>([
       [
         'kured lock',
@@ -153,9 +136,7 @@ async function readClusterState(
         known<SnapshotView[]>([{ name: 'any', node: '', createdAt: now.wall, usable: true }]),
       ],
     ]),
-    timers: since,
-    confirmed,
-  }
+  })
 }
 
 /** The estimate is for the current rollout, and not for those of the releases that wait. */

@@ -10,7 +10,7 @@ import {
   defaultEndedBy,
   type EndedBy,
 } from '../../api/reasons.ts'
-import { createLeaderCache } from '../../controller/gather/leader-cache.ts'
+import { clusterStateOf } from '../cluster/state.ts'
 import {
   checkWaiting,
   isFoundByReconcile,
@@ -42,22 +42,9 @@ export function reconcileOf({
   staticPods = [],
   now,
 }: HealthInput): Reconcile {
-  const { since, confirmed, answers, ...observed } = createLeaderCache()
-  const reconcile = reconcileWithPlans({
-    settings,
-    now: { wall: now, mono: 0 },
-    plans,
-    policies,
-    nodes,
-    jobs: [],
-    pods: [],
-    staticPods,
-    namespaceHold: undefined,
-    observed: { ...observed, heartbeats: new Map() },
-    answers,
-    timers: since,
-    confirmed,
-  })
+  const reconcile = reconcileWithPlans(
+    clusterStateOf({ settings, now: { wall: now, mono: 0 }, plans, policies, nodes, staticPods }),
+  )
   for (const [key, rollout] of reconcile.rollouts) {
     const { latestHash: hash, latestVersion: version } = rollout.plan.status
     if (hash !== '' && version !== '') reconcile.rollouts.set(key, { ...rollout, hash, version })
