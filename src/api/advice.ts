@@ -282,13 +282,13 @@ const SELF_RESOLVING: Partial<Readonly<Record<BlockerReason, Template>>> = {
     text: 'The Job on {node} is failing',
     run: ['Show the logs', drover(['logs', '{node}'], { '--plan': '{plan}' })],
   },
-  DrainBlocked: { text: '{object} blocks the drain of {node}' },
+  DrainBlocked: { text: 'The drain of {node} is blocked' },
   DrainPutOff: { text: '{node} could not be drained in time; waiting until {retryAt} to retry' },
 }
 
 /** DrainBlocked when the PodDisruptionBudget can never allow the eviction. */
 const DRAIN_BLOCKED_PERMANENTLY: Template = {
-  text: '{node} cannot be drained: {object} allows no evictions',
+  text: '{node} cannot be drained',
   run: [
     'Add a replica, or relax the PodDisruptionBudget',
     kubectlIn('{objectNamespace}', ['edit', 'poddisruptionbudget', '{objectName}']),

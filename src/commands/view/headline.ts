@@ -51,6 +51,12 @@ const TOPICS: Readonly<Record<Topic, Headline>> = {
   NoRollback: { words: 'No automatic rollback', sign: '·', style: undefined },
 }
 
+/** A reason as it stands in a node's row: `NodeNotReady` becomes "Node not ready". */
+export const reasonInWords = (reason: string): string =>
+  reason === 'NodeHeld'
+    ? 'On hold'
+    : reason.replace(/(?<=[a-z])[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)
+
 /** The most important notice about the rollouts themselves. */
 export const mainRolloutNotice = (say: View['say']): Notice =>
   say.find(({ topic }) => topic === undefined) ?? say[0]

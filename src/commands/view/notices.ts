@@ -187,7 +187,9 @@ function noticeOf(
   const advice = adviceFor({ ...details, reason, endedBy }, names, prefixes)
   const failed = reason === 'PreviousFailure'
   const past = failed && view ? recordOf(view).past?.[`${namespace}/${name}`] : undefined
-  const cause = advice.run === undefined ? message : causeOf(blocker, plan, view, past)
+  const cause = causeOf(blocker, plan, view, past)
+  // A drain's message names the node, the pod and the budget, so it needs no heading.
+  const heading = reason === 'DrainBlocked' && message !== '' ? undefined : advice.text
   const isLate = stalled && endedBy !== 'person'
   const run = [
     ...(failed && view !== undefined && view.ready !== 'True' ? machineCommands(view) : []),
@@ -211,16 +213,23 @@ function noticeOf(
     ...(node !== undefined && concernsItsNode(blocker, plan) ? { node } : {}),
     ...(failed ? { failed } : {}),
     ...(isLate ? { stalled: true } : {}),
-    text: advice.text ?? (node === undefined ? `Plan ${name}: ${message}` : capitalize(message)),
-    ...(advice.text === undefined || cause === '' ? {} : { more: endSentence(capitalize(cause)) }),
+    text: heading ?? (node === undefined ? `Plan ${name}: ${message}` : capitalize(message)),
+    ...(heading === undefined || cause === '' ? {} : { more: endSentence(capitalize(cause)) }),
     ...(past?.log === undefined ? {} : { log: past.log }),
     ...(run.length === 0 ? {} : { run }),
   }
 }
 
+const SAID_BY_HEADING: ReadonlySet<string> = new Set<BlockerReason>([
+  'Aborted',
+  'AwaitingApproval',
+  'ConcurrencyZero',
+  'OutsideWindow',
+])
+
 /**
- * The details to show beside a command. The controller's messages for these reasons end with the
- * same remedy as the command, in the form of an annotation or a field.
+ * What the heading and the command leave unsaid. The controller's messages for these reasons repeat
+ * the heading, or end with the same remedy as the command, in the form of an annotation or a field.
  */
 function causeOf(
   { reason, message = '', blockedBy }: StatusBlocker,
@@ -232,7 +241,7 @@ function causeOf(
   if (reason === 'Paused')
     return blockedBy === undefined ? given(metadata.annotations[ANNOTATION_PAUSED]) : ''
   if (reason === 'NodeHeld' && node?.hold !== undefined) return given(node.hold)
-  if (reason === 'Aborted' || reason === 'ConcurrencyZero') return ''
+  if (SAID_BY_HEADING.has(reason)) return ''
   if (reason === 'ReleaseWithdrawn')
     return (
       `no more nodes are upgraded to ${toReleaseForm(status.latestVersion)}, ` +

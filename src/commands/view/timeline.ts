@@ -5,7 +5,7 @@
 import { type Axis, foldedAxis, type Interval } from './time-axis.ts'
 import { columns, cut, fit, type Piece, type Style } from './terminal-format.ts'
 import { formatSpan, type TimeFormat } from './time-format.ts'
-import { nodesOf, HEADLINES, type Headline, headlineOf } from './headline.ts'
+import { type Headline, headlineOf, HEADLINES, nodesOf, reasonInWords } from './headline.ts'
 import type { Group, NodeRow, View } from './view.ts'
 
 /** The symbol of each phase. Any other step is a blocker. */
@@ -230,7 +230,7 @@ function noteOn(
     return since === undefined
       ? phase
       : `${phase}, ${formatSpan(Date.parse(now) - Date.parse(since))}`
-  if (skipped === true) return reason
+  if (skipped === true) return reasonInWords(reason)
   // The start is unknown until the current blocker ends.
   if (expected === undefined || (end !== undefined && 'after' in end)) return ''
   const from = Date.parse(expected[0])

@@ -333,7 +333,7 @@ test('a skipped node shows its reason in its row or on its tile, and the end say
     { ...held, phase: 'Pending', steps: [], skipped: true } as const,
   ]
   await open({ ...states.approval, nodes, skipped: [held], leftOut: 1 }, DESK)
-  expect(await text('summary.person')).toBe(`${name}NodeHeld`)
+  expect(await text('summary.person')).toBe(`${name}On hold`)
   expect(await text('details:has(.person) .more')).toContain(`drover release ${name}`)
   expect(await text('.end')).toMatch(/, 1 node left out$/)
 

@@ -119,7 +119,7 @@ describe('drain.onTimeout', () => {
   }
   const forbids = { webhook: 'guard.example.com', code: 403, message: 'the database is busy' }
   const saysSo =
-    /pod default\/web-.* cannot be evicted: .*admission webhook "guard\.example\.com" denied the request: the database is busy/
+    /pod default\/web-.* was refused \(.*admission webhook "guard\.example\.com" denied the request: the database is busy/
   const says = (s: Story, what: RegExp) =>
     AGENTS.some((node) => what.test(s.nodeStatus('agents', node)?.message ?? ''))
 
@@ -186,7 +186,7 @@ describe('drain.onTimeout', () => {
       await s.apply(agents({ drain: { force: true } }))
       await s.until(
         'it is reported',
-        () => says(s, /cannot be evicted: .*cannot create resource "pods\/eviction"/),
+        () => says(s, /was refused \(.*cannot create resource "pods\/eviction"/),
         15 * MINUTE,
       )
       await s.wait(20 * MINUTE)
@@ -294,7 +294,7 @@ describe('drain.forecast', () => {
       await s.wait(HOUR)
       expect([cordons(s), s.slots()]).toEqual([[0, 0, 0], []])
       expect(s.condition('agents', 'Complete')).toMatch(
-        /waiting to cordon node \S+ because pod default\/web-.*PodDisruptionBudget default\/web never allows an eviction/,
+        /waiting to cordon node \S+ because PodDisruptionBudget default\/web never allows the eviction of pod default\/web-/,
       )
       await s.remove(PDB)
       await s.until('all is done', () => s.complete('agents'))

@@ -139,7 +139,9 @@ story(
     expect(say[0]).toMatchObject({
       reason: 'DrainBlocked',
       endedBy: 'person',
-      text: `${say[0].node} cannot be drained: PodDisruptionBudget default/ledger allows no evictions`,
+      text: expect.stringContaining(
+        `${say[0].node} cannot be drained: PodDisruptionBudget default/ledger never allows`,
+      ),
       run: [
         [
           'Add a replica, or relax the PodDisruptionBudget',

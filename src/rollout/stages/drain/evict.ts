@@ -203,16 +203,18 @@ function evictPods(
       const answered =
         refused?.byBudget === true
           ? `a PodDisruptionBudget refused the eviction of pod ${podName(pod)}; retrying`
-          : `pod ${podName(pod)} cannot be evicted: ${refused?.message}`
+          : `the eviction of pod ${podName(pod)} was refused (${refused?.message})`
       const why = (forbidden ? undefined : obstacle?.message) ?? answered
-      const message = `the drain of node ${node.name} is blocked because ${why}`
+      const isLastingObstacle = obstacle !== undefined && isLasting(obstacle)
+      const state = forbidden || isLastingObstacle ? 'cannot be drained' : 'is waiting'
+      const message = `node ${node.name} ${state}: ${why}`
       blockers.push(
         blocker(forbidden ? 'Refused' : 'DrainBlocked', message, {
           ...(obstacle === undefined || forbidden
             ? {}
             : {
                 endedBy:
-                  isLasting(obstacle) && lastReported(rollout, node)?.endedBy === 'person'
+                  isLastingObstacle && lastReported(rollout, node)?.endedBy === 'person'
                     ? 'person'
                     : endedBy(obstacle, reconcile),
               }),

@@ -109,22 +109,22 @@ function refusalBy(
   if (failure !== undefined)
     return {
       cause: 'SyncFailed',
-      message: `${subject} cannot be evicted: Kubernetes cannot evaluate ${name} (${short(failure)})`,
+      message: `Kubernetes cannot evaluate ${name}, which covers ${subject} (${short(failure)})`,
     }
   const { currentHealthy = 0, desiredHealthy = 0, expectedPods = 0 } = budget.status ?? {}
   if (!neverAllowsDisruption(budget))
     return {
       cause: 'Exhausted',
       message:
-        `${subject} cannot be evicted now: ` +
-        `${name} allows no disruption (${currentHealthy} healthy, ${desiredHealthy} required)`,
+        `${name} (${currentHealthy} healthy, ${desiredHealthy} required) ` +
+        `does not allow the eviction of ${subject} now`,
     }
   const manager = managerOf(budget, pod, freed)
   return manager === undefined
     ? {
         cause: 'NeverAllows',
         message:
-          `${subject} cannot be evicted: ${name} never allows an eviction, ` +
+          `${name} never allows the eviction of ${subject}, ` +
           `because it requires ${desiredHealthy} of ${expectedPods} pods to be healthy`,
       }
     : { cause: 'Managed', message: `${subject} cannot be evicted until ${manager} lifts ${name}` }

@@ -66,7 +66,7 @@ test.each([SEED, 2, 3])(
     expect(text).not.toContain('BROKEN')
     expect(code).toBe(0)
     expect(text).toMatch(
-      /[Pp]od default\/ledger-\S+ cannot be evicted: PodDisruptionBudget default\/ledger/,
+      /PodDisruptionBudget default\/ledger never allows the eviction of pod default\/ledger-\S+/,
     )
     expect(text).toContain('The demo scaled ledger to 2 replicas')
     expect(text).toContain(`Done: All 8 nodes run ${TARGET}.`)
@@ -97,7 +97,7 @@ const withoutChance = (svg: string) =>
 
 test('the demo draws every line of docs/demo.svg; `UPDATE_DOCS=1 npm test -- test/scenarios/commands/demo/upgrade.test.ts` writes the picture', async () => {
   const { frames } = await play(() => {})
-  const telling = ['✓', 'Upgrading', 'Draining', '·', 'never allows an eviction']
+  const telling = ['✓', 'Upgrading', 'Draining', '·', 'never allows']
   const draw = (lines: readonly string[]) => terminalSvg(lines, 'npm run demo', DESCRIPTION)
   if (process.env['UPDATE_DOCS'] === '1') {
     const moments = frames.filter((lines) =>

@@ -48,7 +48,7 @@ describe.each([
       ['a', ['b'], BUDGET],
       ['c', undefined, 'PodDisruptionBudget/shop/search'],
     ])
-    expect(found[0]?.more).toBe(`${message}. It also blocks b.`)
+    expect(found[0]).toMatchObject({ text: message, more: 'It also blocks b.' })
   })
 
   test('without blockedBy in nodeStatuses, each node has one notice', () => {
@@ -92,4 +92,26 @@ test.each([
   ['etcd is slow', 'etcd is slow'],
 ])('the message "%s" is shown in full', (message, shown) => {
   expect(notices({ leadingHold: leading('NodeNotReady', message) })[0]?.text).toBe(shown)
+})
+
+test.each(['cluster', 'person'])(
+  'a drain that the %s must unblock is described once',
+  (endedBy) => {
+    const message = 'node a is waiting: PodDisruptionBudget shop/cart allows no eviction'
+    const [notice] = notices({
+      leadingHold: { ...leading('DrainBlocked', message, BUDGET), endedBy },
+    })
+    expect(notice?.text).toBe('Node a is waiting: PodDisruptionBudget shop/cart allows no eviction')
+    expect(notice?.more).toBeUndefined()
+  },
+)
+
+test.each([
+  ['AwaitingApproval', 'person', 'Plan p finished a wave of nodes and needs approval to continue'],
+  ['OutsideWindow', 'time', `The maintenance window is closed until ${since}`],
+])('the heading of %s is not repeated in the details', (reason, endedBy, text) => {
+  const leadingHold = { ...leading(reason, 'the same again'), endedBy, retryAt: since }
+  expect(notices({ leadingHold }).map((notice) => [notice.text, notice.more])).toEqual([
+    [text, undefined],
+  ])
 })

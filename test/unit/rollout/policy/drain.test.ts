@@ -149,13 +149,13 @@ test('an eviction that a budget has refused is tried again, and the status says 
   }
   const refused = { byBudget: true, message: 'POST …/eviction: 429 Cannot evict pod' }
   expect(says([aBudget('web')], refused)).toMatch(
-    /^the drain of node a is blocked because pod default\/web cannot be evicted now: PodDisruptionBudget default\/web allows/,
+    /^node a is waiting: PodDisruptionBudget default\/web \(.*\) does not allow the eviction of pod default\/web now$/,
   )
   expect(says([aBudget('web', 1)], refused)).toBe(
-    'the drain of node a is blocked because a PodDisruptionBudget refused the eviction of pod default/web; retrying',
+    'node a is waiting: a PodDisruptionBudget refused the eviction of pod default/web; retrying',
   )
   expect(says([], { message: '400 denied' })).toBe(
-    'the drain of node a is blocked because pod default/web cannot be evicted: 400 denied',
+    'node a is waiting: the eviction of pod default/web was refused (400 denied)',
   )
 })
 
@@ -760,7 +760,7 @@ describe('drain.forecast', () => {
       const decision = before(drain, zero)
       expect([claimed(decision), needed(decision)]).toEqual([['a'], []])
       expect(forecasts(decision)).toEqual([
-        'Node a: pod default/web cannot be evicted now: PodDisruptionBudget default/web allows no disruption (1 healthy, 1 required)',
+        'Node a: PodDisruptionBudget default/web (1 healthy, 1 required) does not allow the eviction of pod default/web now',
       ])
       expect(forecasts(before(drain, several))[0]).toMatch(
         /has more than one PodDisruptionBudget \(default\/web, default\/other\)/,
@@ -770,7 +770,7 @@ describe('drain.forecast', () => {
 
   test('Warn: the event is written once, and the status reports it when the node is taken', () => {
     const message =
-      'pod default/web cannot be evicted now: PodDisruptionBudget default/web allows no disruption (1 healthy, 1 required)'
+      'PodDisruptionBudget default/web (1 healthy, 1 required) does not allow the eviction of pod default/web now'
     const since = new Map([[`warned ${PLAN} a ${message}`, NOW]])
     expect(forecasts(before({}, { ...zero, more: { timers: since } }))).toEqual([])
     const taken = plan({}, { status: { applying: ['a'] } })

@@ -151,7 +151,7 @@ describe('a drain', () => {
     ])
     expect(drains({ pods: [web], evictions: { web: {} } })).toMatchObject({
       says: [
-        'the drain of node a is blocked because pod default/web cannot be evicted: no',
+        'node a is waiting: the eviction of pod default/web was refused (no)',
         '1 pod left on node a: default/web',
       ],
       found: { blockers: [{ reason: 'DrainBlocked', retryAt: NOW.wall + 5000 }, {}] },

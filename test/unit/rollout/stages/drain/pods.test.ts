@@ -363,7 +363,7 @@ describe('forecast', () => {
         pod: web,
         cause: 'Exhausted',
         message:
-          'pod ns/a cannot be evicted now: PodDisruptionBudget ns/pdb allows no disruption (3 healthy, 3 required)',
+          'PodDisruptionBudget ns/pdb (3 healthy, 3 required) does not allow the eviction of pod ns/a now',
       },
     ])
     expect(obstaclesOf([web], [budget('pdb', 1)])).toEqual([])
@@ -376,7 +376,7 @@ describe('forecast', () => {
       {
         cause: 'NeverAllows',
         message:
-          'pod ns/a cannot be evicted: PodDisruptionBudget ns/pdb never allows an eviction, because it requires 3 of 3 pods to be healthy',
+          'PodDisruptionBudget ns/pdb never allows the eviction of pod ns/a, because it requires 3 of 3 pods to be healthy',
       },
     ])
     expect(
