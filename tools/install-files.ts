@@ -5,7 +5,7 @@ import { basename, join } from 'node:path'
 import { brotliCompressSync, constants } from 'node:zlib'
 import { parse, parseAllDocuments } from 'yaml'
 import type { Build } from '../src/commands/install/build.ts'
-import type { Manifest } from '../src/commands/install/manifest.ts'
+import type { InstallObject } from '../src/commands/install/manifest.ts'
 import {
   BUNDLE_FILE,
   DESCRIPTION_FILE,
@@ -63,13 +63,15 @@ function kustomization(folder: string): Kustomization {
     readonly resources?: readonly string[]
     readonly patches?: readonly { readonly patch: string }[]
   }
-  const objectsIn = (resource: string): readonly Manifest[] =>
+  const objectsIn = (resource: string): readonly InstallObject[] =>
     resource.endsWith('.yaml')
-      ? parseAllDocuments(read(folder, resource)).map((document) => document.toJS() as Manifest)
+      ? parseAllDocuments(read(folder, resource)).map(
+          (document) => document.toJS() as InstallObject,
+        )
       : kustomization(join(folder, resource)).objects
   return {
     objects: resources.flatMap(objectsIn),
-    patches: patches.map(({ patch }) => parse(patch) as Manifest),
+    patches: patches.map(({ patch }) => parse(patch) as InstallObject),
   }
 }
 

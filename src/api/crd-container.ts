@@ -4,7 +4,7 @@
 import {
   atomicList,
   atomicObject,
-  flag,
+  trueOrFalse,
   intOrText,
   integer,
   list,
@@ -49,7 +49,7 @@ const defaultedName = (description: string): Schema => text(description, { defau
 const sourceRef = (kind: string): Schema =>
   atomicObject(`${kind} whose keys all become environment variables.`, {
     name: defaultedName(`Name of the ${kind}.`),
-    optional: flag(`If true, the container starts even if the ${kind} does not exist.`),
+    optional: trueOrFalse(`If true, the container starts even if the ${kind} does not exist.`),
   })
 
 const keyRef = (kind: string): Schema =>
@@ -58,7 +58,7 @@ const keyRef = (kind: string): Schema =>
     {
       name: defaultedName(`Name of the ${kind}.`),
       key: text(`Key in the ${kind} whose value is used.`),
-      optional: flag(
+      optional: trueOrFalse(
         `If true, the container starts even if the ${kind} or its key does not exist.`,
       ),
     },
@@ -82,7 +82,7 @@ const valueFrom = object(
       'Sets the environment variable from a key of an env file in a volume.',
       {
         key: text('Key in the env file whose value is used.'),
-        optional: flag(
+        optional: trueOrFalse(
           'If true, the container starts even if the env file or its key does not exist.',
           { default: false },
         ),
@@ -124,7 +124,9 @@ const securityContext = object(
   'Security context of the container. If unset, the upgrade container runs privileged and the ' +
     'prepare container does not.',
   {
-    allowPrivilegeEscalation: flag('Whether a process may gain more privileges than its parent.'),
+    allowPrivilegeEscalation: trueOrFalse(
+      'Whether a process may gain more privileges than its parent.',
+    ),
     appArmorProfile: profile('AppArmor'),
     capabilities: object(
       "Linux capabilities to add to or drop from the container runtime's default set.",
@@ -133,13 +135,13 @@ const securityContext = object(
         drop: atomicList('Linux capabilities to drop from the container.', text()),
       },
     ),
-    privileged: flag(
+    privileged: trueOrFalse(
       'Whether the container runs in privileged mode, which is equivalent to root on the node.',
     ),
     procMount: text('Type of /proc mount for the container: Default or Unmasked.'),
-    readOnlyRootFilesystem: flag("Whether the container's root file system is read-only."),
+    readOnlyRootFilesystem: trueOrFalse("Whether the container's root file system is read-only."),
     runAsGroup: integer("Group ID that the container's process runs as.", 'int64'),
-    runAsNonRoot: flag(
+    runAsNonRoot: trueOrFalse(
       'If true, the kubelet refuses to start the container if it would run as root.',
     ),
     runAsUser: integer("User ID that the container's process runs as.", 'int64'),
@@ -153,7 +155,7 @@ const securityContext = object(
     windowsOptions: object('Security settings for containers on Windows nodes.', {
       gmsaCredentialSpec: text('Contents of the Windows gMSA credential spec to use.'),
       gmsaCredentialSpecName: text('Name of the Windows gMSA credential spec to use.'),
-      hostProcess: flag('Whether the container runs as a Windows HostProcess container.'),
+      hostProcess: trueOrFalse('Whether the container runs as a Windows HostProcess container.'),
       runAsUserName: text("Windows user name that the container's process runs as."),
     }),
   },

@@ -42,7 +42,7 @@ export const text = (description = '', more: Schema = {}): Schema => ({
   ...described(description),
   ...more,
 })
-export const flag = (description = '', more: Schema = {}): Schema => ({
+export const trueOrFalse = (description = '', more: Schema = {}): Schema => ({
   type: 'boolean',
   ...described(description),
   ...more,

@@ -6,7 +6,7 @@
 import { container, labelSelector } from './crd-container.ts'
 import {
   atomicObject,
-  flag,
+  trueOrFalse,
   intOrText,
   integer,
   list,
@@ -35,20 +35,20 @@ const drain = object(
         "negative, the pod's own grace period applies.",
       'int32',
     ),
-    deleteEmptydirData: flag(
+    deleteEmptydirData: trueOrFalse(
       'Whether to evict pods that use emptyDir volumes, which deletes their data. If false, ' +
         'such pods block the drain. Cannot be combined with deleteLocalData. Defaults to true.',
     ),
-    deleteLocalData: flag('Older name of deleteEmptydirData. Set only one of the two.'),
-    ignoreDaemonSets: flag(
+    deleteLocalData: trueOrFalse('Older name of deleteEmptydirData. Set only one of the two.'),
+    ignoreDaemonSets: trueOrFalse(
       'Whether to ignore pods that are managed by a DaemonSet. If false, such ' +
         'pods block the drain. Defaults to true.',
     ),
-    force: flag(
+    force: trueOrFalse(
       'Whether to evict pods that are not managed by a controller, and so will not be ' +
         'recreated. If false, such pods block the drain. Defaults to false.',
     ),
-    disableEviction: flag(
+    disableEviction: trueOrFalse(
       'If true, pods are deleted instead of evicted, which bypasses ' +
         'PodDisruptionBudgets. Defaults to false.',
     ),
@@ -95,7 +95,7 @@ const secret = object(
         '/run/system-upgrade/secrets. If empty, the Secret is mounted at ' +
         '/run/system-upgrade/secrets/NAME, where NAME is the name of the Secret.',
     ),
-    ignoreUpdates: flag(
+    ignoreUpdates: trueOrFalse(
       'If true, changing the Secret does not cause the Plan to run again, and the Secret is ' +
         'allowed to be missing. Defaults to false.',
     ),
@@ -167,7 +167,7 @@ const spec = object(
         'cordoned node.',
       toleration,
     ),
-    exclusive: flag(
+    exclusive: trueOrFalse(
       "If true, the Plan's upgrade pod never runs on a node at the same time as the pod of " +
         'another exclusive Plan. Defaults to false.',
     ),
@@ -179,7 +179,7 @@ const spec = object(
       "Container that performs the upgrade on each node. The node's root file " +
         'system is mounted at /host.',
     ),
-    cordon: flag(
+    cordon: trueOrFalse(
       'If true, each node is cordoned during its upgrade. Nodes are also cordoned if ' +
         'spec.drain is set. Defaults to false.',
     ),
@@ -327,7 +327,7 @@ const addedStatus: Readonly<Record<string, Schema>> = {
           'Time at which the node was picked for upgrade, before it was cordoned and drained.',
         ),
         startedAt: text('Time at which the upgrade started on the node, after any drain.'),
-        drainSkipped: flag(
+        drainSkipped: trueOrFalse(
           'True if the node was cordoned but not drained, because no other ' +
             'node could run its pods.',
         ),

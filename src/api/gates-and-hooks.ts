@@ -9,7 +9,7 @@ import * as f from './policy-fields.ts'
 const COMPARISONS = ['eq', 'ne', 'gt', 'ge', 'lt', 'le'] as const
 const comparison = f.choice(COMPARISONS)
 const operator = f.choice([...COMPARISONS, 'in', 'notIn', 'exists', 'absent'])
-export type Operator = f.TypeOf<typeof operator>
+export type GateOperator = f.TypeOf<typeof operator>
 
 const shortText = f.notEmpty(f.textWithin({ maxLength: 253 }))
 const invalid = (error: string) => ({ ok: false, error }) as const
@@ -68,7 +68,7 @@ export type Expectation =
   | {
       readonly kind: 'path'
       readonly path: JsonPath
-      readonly operator: Operator
+      readonly operator: GateOperator
       /**
        * One for the operators that compare, any number for `in` and `notIn`, none for `exists` and
        * `absent`.
@@ -76,7 +76,7 @@ export type Expectation =
       readonly values: readonly string[]
     }
 
-function toExpectation(fields: f.TypeOf<typeof expectation>): f.Result<Expectation> {
+function toExpectation(fields: f.TypeOf<typeof expectation>): f.DecodeResult<Expectation> {
   const { condition: wanted, path: field, operator: compare, value, values } = fields
   if ((wanted === undefined) === (field === undefined)) return invalid(CONDITION_OR_PATH)
   if ((field === undefined) !== (compare === undefined)) return invalid(OPERATOR_WITH_PATH)
@@ -170,7 +170,7 @@ const secretKey = f.object({
   key: shortText("Key of the entry to read from the Secret's data.", { required: true }),
 })
 
-function readURL(value: string): f.Result<string> {
+function readURL(value: string): f.DecodeResult<string> {
   if (!URL.canParse(value))
     return invalid(
       `must be a URL such as https://prometheus.monitoring:9090, got ${JSON.stringify(value)}`,
@@ -266,7 +266,7 @@ const podsAbsentFields = f.object(
 )
 
 /** The field `kind` distinguishes the checks. */
-const tagged = <const K extends string, T>(kind: K, fields: f.Kind<T>) =>
+const tagged = <const K extends string, T>(kind: K, fields: f.FieldKind<T>) =>
   f.mapped(fields, (value) => ({ kind, ...value }))
 const objectCheck = tagged('object', objectFields)
 const prometheusCheck = tagged('prometheus', prometheusFields)
@@ -360,7 +360,7 @@ const toGate = ({ object, prometheus, podsAbsent, ...rest }: GateFields): GateSp
 })
 export const gates = f.listByName('gate', f.mapped(gate, toGate), { maxItems: 20 })
 
-function readAnnotation(value: string): f.Result<string> {
+function readAnnotation(value: string): f.DecodeResult<string> {
   const errors = validateLabelKey(value)
   const prefix = value.includes('/') ? value.slice(0, value.indexOf('/')) : ''
   if (errors.length > 0)

@@ -31,12 +31,15 @@ interface Value<T> {
   readonly schema: Schema
   readonly read: z.ZodType<T>
   /** The fields of an object, or of the objects in a list. */
-  readonly fields?: Fields
+  readonly fields?: PolicyFields
 }
 
 export type Field<T = unknown, O extends Options = Options> = Value<T> & O
-export type Fields = Readonly<Record<string, Field>>
-export type Kind<T> = <const O extends Options>(description?: string, options?: O) => Field<T, O>
+export type PolicyFields = Readonly<Record<string, Field>>
+export type FieldKind<T> = <const O extends Options>(
+  description?: string,
+  options?: O,
+) => Field<T, O>
 
 /** The TypeScript type of a kind or a field. */
 export type TypeOf<K> = K extends ((...args: never) => Value<infer T>) | Value<infer T> ? T : never
@@ -48,7 +51,7 @@ type IsOptional<F> = F extends { readonly required: true } | { readonly default:
     : false
   : true
 type Flat<T> = { [K in keyof T]: T[K] } & {}
-type Decoded<F extends Fields> = Flat<
+type Decoded<F extends PolicyFields> = Flat<
   {
     readonly [K in keyof F as IsOptional<F[K]> extends true ? never : Name<K, F[K]>]: TypeOf<F[K]>
   } & {
@@ -68,12 +71,17 @@ interface Rule<T> {
   readonly isValid?: (value: T) => boolean
 }
 
-export type Result<T> =
+export type DecodeResult<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: string }
 
 const defineKind =
-  <T>(kind: string, { type, ...schema }: Schema, read: z.ZodType<T>, fields?: Fields): Kind<T> =>
+  <T>(
+    kind: string,
+    { type, ...schema }: Schema,
+    read: z.ZodType<T>,
+    fields?: PolicyFields,
+  ): FieldKind<T> =>
   <const O extends Options>(description = '', options = {} as O) => ({
     kind,
     description,
@@ -92,10 +100,10 @@ const defineKind =
  * path of the field.
  */
 export function parsed<I, T>(
-  from: Kind<I>,
-  parse: (value: I) => Result<T>,
+  from: FieldKind<I>,
+  parse: (value: I) => DecodeResult<T>,
   name?: string,
-): Kind<T> {
+): FieldKind<T> {
   const { kind, schema, read, fields } = from()
   const decoder = read.transform((value, context) => {
     const result = parse(value)
@@ -106,10 +114,14 @@ export function parsed<I, T>(
   return defineKind(name ?? kind, schema, decoder, fields)
 }
 
-export const mapped = <I, T>(from: Kind<I>, to: (value: I) => T): Kind<T> =>
+export const mapped = <I, T>(from: FieldKind<I>, to: (value: I) => T): FieldKind<T> =>
   parsed(from, (value) => ({ ok: true, value: to(value) }))
 
-export const checked = <T>(kind: Kind<T>, isValid: (value: T) => boolean, error: string): Kind<T> =>
+export const checked = <T>(
+  kind: FieldKind<T>,
+  isValid: (value: T) => boolean,
+  error: string,
+): FieldKind<T> =>
   parsed(kind, (value) => (isValid(value) ? { ok: true, value } : { ok: false, error }))
 
 export const flag = defineKind(
@@ -129,7 +141,7 @@ export const integer = (minimum: number, maximum: number) =>
     z.int().min(minimum).max(maximum),
   )
 
-export const choice = <const T extends string>(values: readonly T[]): Kind<T> =>
+export const choice = <const T extends string>(values: readonly T[]): FieldKind<T> =>
   defineKind(
     values.map((value) => `\`${value}\``).join(', '),
     { type: 'string', enum: values },
@@ -150,7 +162,7 @@ export const textWithin = ({ maxLength = Number.POSITIVE_INFINITY, ...limits }: 
     anyText.max(maxLength, { error: `must be no more than ${maxLength} characters` }),
   )
 export const text = textWithin({})
-export const notEmpty = (kind: Kind<string>, error = 'must not be empty') =>
+export const notEmpty = (kind: FieldKind<string>, error = 'must not be empty') =>
   checked(kind, (value) => value !== '', error)
 
 const NAME = /^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$/
@@ -163,7 +175,7 @@ export const name = (limits: Schema = {}) =>
 
 /** A Go duration without a sign. */
 export const DURATION = '^([0-9]+(\\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$'
-export function readDuration(value: string): Result<number> {
+export function readDuration(value: string): DecodeResult<number> {
   const result = parseDuration(value)
   if (!result.ok)
     return { ok: false, error: `${result.error}; use a duration such as 90s, 15m or 1h30m` }
@@ -188,7 +200,7 @@ export const textOrNumber = mapped(
   String,
 )
 /** An integer, or a percentage such as `10%`. */
-export const intOrPercent: Kind<IntOrPercent> = parsed(
+export const intOrPercent: FieldKind<IntOrPercent> = parsed(
   intOrText(
     'integer or percentage',
     { pattern: '^[0-9]{1,9}%?$' },
@@ -215,7 +227,7 @@ export const labelSelector = mapped(
 
 /** Server-side apply replaces such a list as a whole. */
 export const ATOMIC: Schema = { 'x-kubernetes-list-type': 'atomic' }
-export function list<T>(item: Kind<T>, limits: Schema = {}): Kind<readonly T[]> {
+export function list<T>(item: FieldKind<T>, limits: Schema = {}): FieldKind<readonly T[]> {
   const { kind, schema, read, fields } = item()
   const { minItems = 0, maxItems = Number.POSITIVE_INFINITY } = limits
   const tooMany = `must have at most ${maxItems} items`
@@ -236,9 +248,9 @@ export const areUnique = (values: readonly unknown[]): boolean =>
  */
 export const listByName = <T extends { readonly name: string }>(
   noun: string,
-  item: Kind<T>,
+  item: FieldKind<T>,
   limits: Schema = {},
-): Kind<readonly T[]> =>
+): FieldKind<readonly T[]> =>
   checked(
     list(item, {
       ...limits,
@@ -249,13 +261,18 @@ export const listByName = <T extends { readonly name: string }>(
     `${noun} names must be unique`,
   )
 
-export const object = <const F extends Fields>(fields: F, ...rules: readonly Rule<Decoded<F>>[]) =>
-  objectOf(fields, rules, {})
+export const object = <const F extends PolicyFields>(
+  fields: F,
+  ...rules: readonly Rule<Decoded<F>>[]
+) => objectOf(fields, rules, {})
 
 /**
  * Lists the required fields in this order instead of alphabetically, as the released CRD does.
  */
-export function withRequiredOrder<T>(object: Kind<T>, ...required: readonly string[]): Kind<T> {
+export function withRequiredOrder<T>(
+  object: FieldKind<T>,
+  ...required: readonly string[]
+): FieldKind<T> {
   const { kind, schema, read, fields } = object()
   return defineKind(kind, { ...schema, required }, read, fields)
 }
@@ -265,7 +282,10 @@ export function withRequiredOrder<T>(object: Kind<T>, ...required: readonly stri
  * empty, it is rejected: the API server drops unknown fields when a client skips validation, and a
  * misspelled limit must not be mistaken for no limit.
  */
-export function group<const F extends Fields>(fields: F, ...rules: readonly Rule<Decoded<F>>[]) {
+export function group<const F extends PolicyFields>(
+  fields: F,
+  ...rules: readonly Rule<Decoded<F>>[]
+) {
   const { kind, schema, read } = objectOf(fields, rules, { minProperties: 1 })()
   const filled = z.preprocess((value, context) => {
     if (
@@ -283,11 +303,11 @@ const EMPTY_GROUP_ERROR =
   'must not be empty; set at least one field in this section, or remove the section ' +
   '(check for misspelled fields, which the API server drops)'
 
-function objectOf<const F extends Fields>(
+function objectOf<const F extends PolicyFields>(
   fields: F,
   rules: readonly Rule<Decoded<F>>[],
   limits: Schema,
-): Kind<Decoded<F>> {
+): FieldKind<Decoded<F>> {
   const entries = Object.entries<Field>(fields)
   const required = entries.flatMap(([key, field]) => (field.required === true ? [key] : []))
   const validations = rules.flatMap(({ cel, message }) =>

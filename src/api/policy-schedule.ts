@@ -23,7 +23,7 @@ export const window = f.withRequiredOrder(
   'duration',
 )
 
-function readInstant(value: string): f.Result<number> {
+function readInstant(value: string): f.DecodeResult<number> {
   const time = Date.parse(value)
   const complete = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d+)?)?(Z|[+-]\d{2}:\d{2})$/.test(value)
   if (complete && !Number.isNaN(time)) return { ok: true, value: time }
@@ -57,7 +57,7 @@ export const exclusion = f.object(
 )
 
 /** Returns undefined for `Auto`. */
-function readLead(value: string): f.Result<number | undefined> {
+function readLead(value: string): f.DecodeResult<number | undefined> {
   if (value === 'Auto') return { ok: true, value: undefined }
   const result = f.readDuration(value)
   return result.ok ? result : { ok: false, error: `must be Auto or a duration: ${result.error}` }

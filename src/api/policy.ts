@@ -51,7 +51,7 @@ const FULL_VERSION = /^v\d+\.\d+\.\d+/
 /** `v1.33.4+rke2r1>v1.32.9+rke2r1`, with `-` for `+` as in labels. */
 function readVersionChange(
   value: string,
-): f.Result<{ readonly from: string; readonly to: string }> {
+): f.DecodeResult<{ readonly from: string; readonly to: string }> {
   const [from, to, ...more] = value.split('>').map((part) => part.trim().replaceAll('+', '-'))
   if (
     from === undefined ||

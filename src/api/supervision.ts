@@ -11,7 +11,7 @@ export const SUPERVISE_MODES = ['Auto', 'Required', 'Off'] as const
 export const SUPERVISED = 'Supervised'
 
 /** Something that keeps only the payload from running, not the stock script. */
-export interface Obstacle {
+export interface SupervisionObstacle {
   readonly reason: string
   readonly message: string
 }

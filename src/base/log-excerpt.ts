@@ -11,12 +11,12 @@ const FATAL =
   /\blevel=(?:fatal|panic)\b|"level":"(?:fatal|panic)"|^(?:FATA|PANI)\[|^F\d{4} |^(?:panic|fatal error|Error): /
 const ERROR = /\blevel=error\b|"level":"error"|^ERRO\[|^E\d{4} |^\[ERROR\]/
 
-export type Severity = 'fatal' | 'error' | 'other'
+export type LogSeverity = 'fatal' | 'error' | 'other'
 
-export const severityOf = (line: string): Severity =>
+export const severityOf = (line: string): LogSeverity =>
   FATAL.test(line) ? 'fatal' : ERROR.test(line) ? 'error' : 'other'
 
-const PRIORITY: Readonly<Record<Severity, number>> = { fatal: 1, error: 2, other: 3 }
+const PRIORITY: Readonly<Record<LogSeverity, number>> = { fatal: 1, error: 2, other: 3 }
 
 /** A line is left out rather than shortened to fewer characters than this. */
 const MIN_SHORTENED = 120

@@ -7,7 +7,7 @@ import { notesOnManifests } from '../commands/upgrade/describe.ts'
 import { refusalFor } from '../commands/upgrade/error.ts'
 import { type Inventory, readInventory } from '../commands/upgrade/inventory.ts'
 import { manifestForGit } from '../commands/upgrade/manifests.ts'
-import { type Proposal, writesOf } from '../commands/upgrade/propose.ts'
+import { type UpgradeProposal, writesOf } from '../commands/upgrade/propose.ts'
 import { type Ending, watchUpgrade } from '../commands/upgrade/watch.ts'
 import { writePlans } from '../commands/upgrade/write.ts'
 import { openScreen } from '../commands/view/screen.ts'
@@ -19,7 +19,7 @@ import { EXIT_TROUBLE, serialize, serializeObjects } from './output.ts'
 import { bullets, print as printTo, type Terminal } from './terminal.ts'
 
 /** The keys are the values of `outcome` in the JSON output. */
-export const EXIT_CODES = {
+export const UPGRADE_EXIT_CODES = {
   Upgraded: 0,
   RolledBack: 0,
   UpToDate: 0,
@@ -38,45 +38,51 @@ export const EXIT_CODES = {
   Incomplete: EXIT_TROUBLE,
 } as const
 
-export interface Result extends Pick<Ending, 'unhealthy'> {
-  readonly outcome: keyof typeof EXIT_CODES
+export interface UpgradeResult extends Pick<Ending, 'unhealthy'> {
+  readonly outcome: keyof typeof UPGRADE_EXIT_CODES
   readonly message: string
   /** Further members of the JSON output. */
   readonly data?: object
 }
 
-export interface Context {
+export interface UpgradeContext {
   readonly session: Session
   readonly terminal: Terminal
   readonly signal: AbortSignal
   readonly inventory: Inventory
-  readonly proposal: Proposal
+  readonly proposal: UpgradeProposal
   readonly timeoutMs: number | undefined
   /** Proposes the same change for the cluster as it is later. */
-  readonly proposeAgain: (inventory: Inventory) => Proposal
+  readonly proposeAgain: (inventory: Inventory) => UpgradeProposal
   /** @throws DroverError if the Plans must not be written */
-  readonly requireWritable: (proposal: Proposal, inventory: Inventory) => void
+  readonly requireWritable: (proposal: UpgradeProposal, inventory: Inventory) => void
 }
 
-type Screen = Pick<Context, 'session' | 'terminal'>
+type Screen = Pick<UpgradeContext, 'session' | 'terminal'>
 
 /** With `-o`, standard output has only the data. */
 export const textOutput = ({ session, terminal }: Screen): Output =>
   session.output === 'text' ? terminal.stdout : terminal.stderr
 
-export const print = (screen: Screen, lines: readonly string[]): void =>
+export const printText = (screen: Screen, lines: readonly string[]): void =>
   printTo(textOutput(screen), lines)
 
 /** Prints the result, and returns the exit code. */
-export async function report(context: Context, result: Result): Promise<number> {
+export async function report(context: UpgradeContext, result: UpgradeResult): Promise<number> {
   const { output } = context.session
-  print(context, [...(result.outcome === 'UpToDate' ? [] : ['']), ...result.message.split('\n')])
+  printText(context, [
+    ...(result.outcome === 'UpToDate' ? [] : ['']),
+    ...result.message.split('\n'),
+  ])
   if (output !== 'text')
     context.terminal.stdout.write(await serialize(output, dataOf(result, context.proposal)))
-  return EXIT_CODES[result.outcome]
+  return UPGRADE_EXIT_CODES[result.outcome]
 }
 
-function dataOf({ outcome, message, unhealthy = [], data }: Result, { target, changes }: Proposal) {
+function dataOf(
+  { outcome, message, unhealthy = [], data }: UpgradeResult,
+  { target, changes }: UpgradeProposal,
+) {
   const { version, channel, rollback } = target
   return {
     outcome,
@@ -92,7 +98,7 @@ function dataOf({ outcome, message, unhealthy = [], data }: Result, { target, ch
   }
 }
 
-const UNWRITTEN: ReadonlySet<Result['outcome']> = new Set([
+const UNWRITTEN: ReadonlySet<UpgradeResult['outcome']> = new Set([
   'UpToDate',
   'Declined',
   'ManagedElsewhere',
@@ -101,16 +107,19 @@ const UNWRITTEN: ReadonlySet<Result['outcome']> = new Set([
 ])
 
 /** For `--dry-run -o`. */
-export async function printPlans(context: Context, format: 'json' | 'yaml'): Promise<number> {
+export async function printPlans(
+  context: UpgradeContext,
+  format: 'json' | 'yaml',
+): Promise<number> {
   const { proposal, inventory, terminal } = context
-  print(context, bullets(notesOnManifests(proposal, inventory)))
+  printText(context, bullets(notesOnManifests(proposal, inventory)))
   const items = proposal.changes.map((change) => manifestForGit(change, proposal.target))
   terminal.stdout.write(await serializeObjects(format, items))
   return 0
 }
 
 /** Call this when the changes are on the screen. */
-export async function writeAndWatch(context: Context): Promise<Result> {
+export async function writeAndWatch(context: UpgradeContext): Promise<UpgradeResult> {
   const { session, proposal } = context
   const { flags, command } = session
   if (writesOf(proposal).length > 0 && !(await confirmAndWrite(context)))
@@ -119,7 +128,7 @@ export async function writeAndWatch(context: Context): Promise<Result> {
   const follow = `Follow it with: ${command} status --watch`
   const continues = `The rollout continues in the cluster.\n${follow}\nPause it with: ${shellCommand(command, ['pause', ...names])}`
   if (flags['no-wait']) return { outcome: 'Started', message: continues }
-  print(context, ['', 'Watching the rollout. Ctrl-C stops watching, but not the rollout.'])
+  printText(context, ['', 'Watching the rollout. Ctrl-C stops watching, but not the rollout.'])
   const { outcome, message, unhealthy = [] } = await watch(context, names)
   const { version, rollback } = proposal.target
   const undo = rollback === undefined ? `\nTo undo the upgrade, run: ${command} rollback` : ''
@@ -138,10 +147,10 @@ export async function writeAndWatch(context: Context): Promise<Result> {
   }
 }
 
-async function confirmAndWrite(context: Context): Promise<boolean> {
+async function confirmAndWrite(context: UpgradeContext): Promise<boolean> {
   const { session, proposal, terminal, signal } = context
   const { process, settings, flags } = session
-  print(context, [''])
+  printText(context, [''])
   if (!flags['yes'] && !(await terminal.confirm(signal))) return false
   // The question may have been on the screen for hours.
   const inventory = await readInventory(createClient(process, { signal }), settings.namespace)
@@ -155,19 +164,19 @@ async function confirmAndWrite(context: Context): Promise<boolean> {
   signal.throwIfAborted()
   // Without the signal: a first Ctrl-C must not leave half of the Plans written.
   await writePlans(createClient(process), current, ({ action, plan }) =>
-    print(context, [`Plan ${plan.metadata.name} ${action}d.`]),
+    printText(context, [`Plan ${plan.metadata.name} ${action}d.`]),
   )
   return true
 }
 
-const fingerprintOf = ({ changes, target }: Proposal): string =>
+const fingerprintOf = ({ changes, target }: UpgradeProposal): string =>
   changes
     .map(({ plan: { metadata, spec }, raw }) =>
       JSON.stringify([metadata.name, metadata.uid, raw?.spec ?? spec, target.rollback?.value]),
     )
     .join()
 
-function watch(context: Context, plans: readonly string[]): Promise<Ending> {
+function watch(context: UpgradeContext, plans: readonly string[]): Promise<Ending> {
   const { session, proposal, terminal, timeoutMs, signal } = context
   const show = openScreen(textOutput(context), terminal.env)
   let shown: View | undefined
@@ -184,7 +193,7 @@ function watch(context: Context, plans: readonly string[]): Promise<Ending> {
       onProgress(view, notes) {
         shown = view ?? shown
         if (shown !== undefined) show(shown, notes)
-        else if (notes.join() !== noted) print(context, notes)
+        else if (notes.join() !== noted) printText(context, notes)
         noted = notes.join()
       },
     },

@@ -2,7 +2,7 @@
 import { bundleIn } from '../api/bundle.ts'
 import { type Build, buildOf } from '../commands/install/build.ts'
 import { leaderAmong, readLeadership } from '../commands/install/replicas.ts'
-import { imageOf } from '../commands/install/runtime.ts'
+import { controllerImageOf } from '../commands/install/runtime.ts'
 import { createClient } from '../kube/client/client.ts'
 import type { CommandLine } from './command-line.ts'
 import { openSession } from './connect.ts'
@@ -27,7 +27,7 @@ export async function readControllerBuild(
     if (leader === undefined) return undefined
     return {
       pod: leader.metadata?.name ?? '',
-      image: imageOf(leader) ?? leader.spec?.containers[0]?.image ?? '',
+      image: controllerImageOf(leader) ?? leader.spec?.containers[0]?.image ?? '',
       build: bundleIn(leader.spec) && buildOf(leader),
     }
   } finally {

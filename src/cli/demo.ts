@@ -18,7 +18,7 @@ import {
   TARGET,
 } from '../commands/demo/scenario.ts'
 import { passed, verdictLines } from '../commands/demo/summary.ts'
-import { buildCluster, type DemoOptions, upgrade } from '../commands/demo/upgrade.ts'
+import { buildCluster, type DemoOptions, demoUpgrade } from '../commands/demo/upgrade.ts'
 import { answerChannel } from '../commands/fleet/protocol.ts'
 import { createOutside } from '../kube/client/outside.ts'
 import { createSandbox } from '../sandbox/cluster.ts'
@@ -74,7 +74,7 @@ async function demo(
     printLines(introduction(kubeconfigPath))
     await buildCluster(sandbox)
     const outside = createOutside({ clock: sandbox.clock, log: silentLog, env: {} })
-    const code = await upgrade({
+    const code = await demoUpgrade({
       sandbox,
       show: openScreen(process.stdout, process.env),
       print: printLines,

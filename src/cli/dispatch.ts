@@ -8,7 +8,7 @@ import { formatError } from './errors.ts'
 import { helpText, overview } from './help.ts'
 import { nameIn } from './references.ts'
 
-export interface Program {
+export interface CliProgram {
   readonly groups: Readonly<Record<string, Commands>>
   /** Runs when the command line names no command. */
   readonly byDefault: 'controller' | 'help'
@@ -27,7 +27,7 @@ const NO_COMMAND =
  */
 export async function dispatch(
   argv: readonly string[],
-  program: Program,
+  program: CliProgram,
   signal: AbortSignal,
 ): Promise<number> {
   try {
@@ -46,7 +46,7 @@ export async function dispatch(
 
 async function execute(
   argv: readonly string[],
-  program: Program,
+  program: CliProgram,
   signal: AbortSignal,
 ): Promise<number> {
   const commands = commandsOf(program.groups)

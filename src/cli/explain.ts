@@ -22,7 +22,7 @@ import { type CommandLine, seeHelp, UsageError } from './command-line.ts'
 import { openSession, type Session } from './connect.ts'
 import { warnWithoutController } from './no-controller.ts'
 import { printResult } from './output.ts'
-import { type Kind, kindOf, nameIn } from './references.ts'
+import { type ReferenceKind, kindOf, nameIn } from './references.ts'
 
 /** For a Plan that no controller has started yet, or that is between two steps. */
 const NOT_BLOCKED = 'not blocked; the rollout will continue as long as the controller is running'
@@ -62,7 +62,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
  */
 export function subjectOf(
   positionals: readonly string[],
-): 'controller' | { readonly kind: Kind; readonly name: string } {
+): 'controller' | { readonly kind: ReferenceKind; readonly name: string } {
   const [first = '', second, ...rest] = positionals
   if (first === 'controller' && second === undefined) return first
   const [type = ''] = first.split('/')

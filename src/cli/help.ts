@@ -15,11 +15,11 @@ export function helpText({ usage, description, flags }: Omit<Command, 'load'>): 
   )
   const column = Math.max(0, ...flags.map((one) => spellingOf(one).length)) + 4
   const rows = flags.flatMap((one) =>
-    wrap(one.description, WIDTH - column).map(
+    wrapWords(one.description, WIDTH - column).map(
       (line, index) => (index === 0 ? `  ${spellingOf(one)}` : '').padEnd(column) + line,
     ),
   )
-  const blocks = [forms, ...description.map((paragraph) => wrap(paragraph, WIDTH))]
+  const blocks = [forms, ...description.map((paragraph) => wrapWords(paragraph, WIDTH))]
   if (rows.length > 0) blocks.push(['Flags:', ...rows])
   return join(blocks)
 }
@@ -50,7 +50,7 @@ const join = (blocks: readonly (readonly string[])[]): string =>
   `${blocks.map((lines) => lines.join('\n')).join('\n\n')}\n`
 
 /** Breaks a text at spaces. A word that is longer than `width` gets a line of its own. */
-export function wrap(text: string, width: number): string[] {
+export function wrapWords(text: string, width: number): string[] {
   const lines: string[] = []
   for (const word of text.split(' ')) {
     const last = lines.at(-1)

@@ -1,6 +1,6 @@
 /** `drover holds`: lists what operators have stopped. It only reads. */
 import { createClient } from '../kube/client/client.ts'
-import { type Hold, holdsOf, readInventory } from '../commands/operations/holds.ts'
+import { type Hold, holdsOf, readHoldSources } from '../commands/operations/holds.ts'
 import { writeLines } from '../commands/view/write-lines.ts'
 import type { CommandLine } from './command-line.ts'
 import { openSession } from './connect.ts'
@@ -11,7 +11,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   try {
     const { output, settings } = session
     const client = createClient(session.process, { signal })
-    const result = holdsOf(await readInventory(client, settings.namespace))
+    const result = holdsOf(await readHoldSources(client, settings.namespace))
     await printResult(output, result, () => table(result.holds))
     if (output === 'text' && result.holds.length === 0)
       writeLines(process.stderr, ['No holds found.'])

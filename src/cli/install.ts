@@ -7,10 +7,14 @@ import {
   bundlesOfReplicas,
   deleteBundlesExcept,
 } from '../commands/install/bundles.ts'
-import { changesText, consequences } from '../commands/install/describe.ts'
+import { objectChangesText, installConsequences } from '../commands/install/describe.ts'
 import { cannotInstall } from '../commands/install/manifest.ts'
 import { isDeployment } from '../commands/install/objects.ts'
-import { exportedObjects, type Installation, propose } from '../commands/install/propose.ts'
+import {
+  exportedObjects,
+  type InstallProposal,
+  proposeInstallation,
+} from '../commands/install/propose.ts'
 import {
   requireNoDowngrade,
   requireNoOtherOwner,
@@ -47,7 +51,7 @@ interface Context {
 
 interface Prepared {
   readonly survey: Survey
-  readonly installation: Installation
+  readonly installation: InstallProposal
 }
 
 interface Result extends Prepared {
@@ -138,7 +142,7 @@ async function prepare({ session, shipped, request, client }: Context): Promise<
   const survey = await readSurvey(client, shipped, session.settings.namespace)
   requireNoOtherOwner(survey)
   if (!request.allowDowngrade) requireNoDowngrade(shipped.build, survey)
-  const installation = propose(shipped, survey, request)
+  const installation = proposeInstallation(shipped, survey, request)
   requireRemovableBundle(installation, survey, session)
   return { survey, installation }
 }
@@ -160,9 +164,9 @@ function confirmationOf(
   const verb = survey.deployment === undefined ? 'Install' : 'Update to'
   return [
     `${verb} Drover ${buildText(shipped.build)} in ${clusterName(session)}, in namespace ${survey.namespace}:`,
-    ...changesText(installation, survey),
+    ...objectChangesText(installation, survey),
     '',
-    ...bullets(consequences(installation, survey, request)),
+    ...bullets(installConsequences(installation, survey, request)),
   ]
 }
 
@@ -208,7 +212,7 @@ const SUC_PERMISSIONS =
   "The upgrade pods still have system-upgrade-controller's broad permissions. When all Plans are complete, remove them as docs/migration-from-suc.md shows."
 
 async function deleteOldBundles(
-  { runtime: { bundle } }: Installation,
+  { runtime: { bundle } }: InstallProposal,
   { session, client, signal, say }: Context,
 ): Promise<void> {
   const { namespace } = session.settings

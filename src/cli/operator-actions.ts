@@ -8,7 +8,7 @@ import { inNamespace, shellCommand } from '../base/shell.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
 import {
   ACTIONS,
-  type Action,
+  type OperatorAction,
   type ActionName,
   type Input,
   JOBS_FINISH,
@@ -18,7 +18,7 @@ import {
   type ChangeResult,
   type PlannedChange,
   planChanges,
-  type Proposal,
+  type ActionProposal,
   warningsOf,
 } from '../commands/operations/apply-changes.ts'
 import { NOT_SET } from '../commands/operations/holds.ts'
@@ -46,7 +46,7 @@ export function actionCommand(name: ActionName): CommandModule {
       // It would end every pause or hold, without a confirmation.
       if (line.values['reason'] === NOT_SET && !('names' in targets))
         throw invalidValue('reason', NOT_SET, 'another text')
-      const action: Action = ACTIONS[name]
+      const action: OperatorAction = ACTIONS[name]
       if (action.kind === 'plan' && (await isFleet(line))) {
         const propose = (session: Session, some: Targets) => {
           const client = createClient(session.process, { signal })
@@ -55,7 +55,7 @@ export function actionCommand(name: ActionName): CommandModule {
         const { actOnFleet } = await import('./fleet/actions.ts')
         return actOnFleet(line, { verb: name, targets, propose }, signal)
       }
-      return perform(line, signal, {
+      return performOperation(line, signal, {
         name,
         needsConfirmation: action.needsConfirmation === true,
         ...('names' in targets ? {} : { bulk: targets }),
@@ -71,7 +71,7 @@ function retryNodes(line: CommandLine, signal: AbortSignal): Promise<number> {
   if (line.positionals.length > 0)
     throw new UsageError('flag --node cannot be used with Plans', seeHelp('retry'))
   const names = (line.lists['node'] ?? []).map((argument) => nameIn(argument, 'node'))
-  return perform(line, signal, {
+  return performOperation(line, signal, {
     name: 'retry',
     needsConfirmation: true,
     propose: async (client, _settings, input) => ({
@@ -107,11 +107,11 @@ interface Operation {
   readonly needsConfirmation: boolean
   /** Set when all subjects get the same annotations, and were not named. */
   readonly bulk?: Targets
-  readonly propose: (client: Client, settings: Settings, input: Input) => Promise<Proposal>
+  readonly propose: (client: Client, settings: Settings, input: Input) => Promise<ActionProposal>
 }
 
 /** Shows an operation's changes, asks for confirmation if it needs that, and makes them. */
-export async function perform(
+export async function performOperation(
   line: CommandLine,
   signal: AbortSignal,
   operation: Operation,
@@ -205,7 +205,7 @@ function notApplied(results: readonly ChangeResult[]): unknown {
 }
 
 /** With `-o`, text goes to standard error, so that a confirmation still shows what it is about. */
-function createPrinter(session: Session, bulk: boolean, notes: Proposal['notes']) {
+function createPrinter(session: Session, bulk: boolean, notes: ActionProposal['notes']) {
   const stream = session.output === 'text' ? process.stdout : process.stderr
   const line = (text: string): void => writeLines(stream, [text])
   return {

@@ -9,7 +9,7 @@ import {
   type Manifest,
   type Manifests,
   nameText,
-  type Problem,
+  type FileProblem,
   placeText,
   printable,
 } from '../commands/files/manifest.ts'
@@ -67,14 +67,14 @@ export async function requireManifests(
 }
 
 /** A Plan may wait for its version, but a field cannot be used until its variable is replaced. */
-function forUse({ severity, ...problem }: Diagnostic): readonly Problem[] {
+function forUse({ severity, ...problem }: Diagnostic): readonly FileProblem[] {
   if (problem.code === 'VersionUnresolved') return []
   return [{ ...problem, severity: severity === 'warning' ? 'warning' : 'error' }]
 }
 
-const isError = ({ severity }: Problem): boolean => severity === 'error'
+const isError = ({ severity }: FileProblem): boolean => severity === 'error'
 
-const problemText = (problem: Problem): string => `${placeText(problem)}: ${problem.message}`
+const problemText = (problem: FileProblem): string => `${placeText(problem)}: ${problem.message}`
 
 /** Further objects of a file are only counted. */
 const MAX_NAMES = 20
@@ -102,7 +102,7 @@ function nothingToUse(
   paths: readonly string[],
   files: readonly InputFile[],
   objects: readonly Manifest[],
-): Problem {
+): FileProblem {
   const kinds = [...new Set(objects.map(({ kind }) => kind))].slice(0, MAX_NAMES).map(nameText)
   const found = kinds.length === 0 ? '' : `, only ${kinds.join(', ')}`
   const message = `${NOTHING_FOUND}${found}`
@@ -116,7 +116,7 @@ const DIRECTORY_RULE = 'Only .yaml, .yml and .json files are read, and subdirect
 
 async function readFiles(paths: readonly string[], recursive: boolean, signal: AbortSignal) {
   const files: InputFile[] = []
-  const unread: Problem[] = []
+  const unread: FileProblem[] = []
   const fail = (file: string, message: string): void => {
     signal.throwIfAborted()
     unread.push({ severity: 'error', file, message })

@@ -7,7 +7,7 @@ import { isIncomplete, type Rehearsal } from '../commands/rehearsal/rehearse.ts'
 import type { RehearsedRelease } from '../commands/rehearsal/releases.ts'
 import { nodeCount } from '../rollout/reconcile/events.ts'
 import { replaceTimes } from '../commands/view/time-format.ts'
-import { wrap } from './help.ts'
+import { wrapWords } from './help.ts'
 
 /** Further nodes are only counted. */
 const MAX_ROWS = 40
@@ -67,7 +67,7 @@ function tableText({ upgrades }: Rehearsal): string[] {
   if (upgrades.length > MAX_ROWS)
     lines.push(`… and ${upgrades.length - MAX_ROWS} more; use -o json to list all`)
   if ([...groupedBy(upgrades, ({ plan }) => plan).values()].some(hasSeveralNodes))
-    lines.push(...wrap(ORDER_MAY_DIFFER, WIDTH))
+    lines.push(...wrapWords(ORDER_MAY_DIFFER, WIDTH))
   return lines
 }
 
@@ -239,6 +239,6 @@ function formatDuration(ms: number): string {
 }
 
 const bullet = (text: string): readonly string[] =>
-  wrap(stripControlCharacters(text), WIDTH - 2).map(
+  wrapWords(stripControlCharacters(text), WIDTH - 2).map(
     (line, index) => `${index === 0 ? '-' : ' '} ${line}`,
   )

@@ -1,7 +1,7 @@
 /** `drover report`: prints what the cluster records about a rollout. It only reads. */
 import { CommandError } from '../base/errors.ts'
 import { createClient } from '../kube/client/client.ts'
-import { readInventory } from '../commands/operations/holds.ts'
+import { readHoldSources } from '../commands/operations/holds.ts'
 import { type Report, reportOf } from '../commands/operations/report.ts'
 import { reportMarkdown } from '../commands/operations/report-markdown.ts'
 import { createLeaderCheck } from '../commands/view/leader.ts'
@@ -37,7 +37,7 @@ async function readReport(session: Session, signal: AbortSignal): Promise<Report
     signal,
   })
   const [inventory, warning] = await Promise.all([
-    readInventory(client, settings.namespace),
+    readHoldSources(client, settings.namespace),
     checkLeader().then(
       (notice) => notice?.text,
       () => 'Could not check whether the Drover controller is running',

@@ -5,7 +5,7 @@ import { groupedBy } from '../base/cached.ts'
 import { shellCommand, shellQuote } from '../base/shell.ts'
 import { restoreScriptCall } from '../payload/rollback/restore-script.ts'
 import {
-  type Installation,
+  type InstalledService,
   joinServer,
   removeRejoinSettings,
   resetEtcd,
@@ -104,7 +104,7 @@ function onEach(
 /** A machine without the payload's script gets commands for the settings that its Node shows. */
 function commandsFor({ source, backup }: Restore, version: string, distribution: Distribution) {
   const either =
-    (call: string, otherwise: (installation: Installation) => string) =>
+    (call: string, otherwise: (installation: InstalledService) => string) =>
     (machine: RestoredMachine): string =>
       machine.upgradedBy === 'Payload' ? call : otherwise(installationOf(machine, distribution))
   const restart = restoreScriptCall(version, 'restart')
@@ -126,7 +126,7 @@ function commandsFor({ source, backup }: Restore, version: string, distribution:
   }
 }
 
-function installationOf({ args }: RestoredMachine, distribution: Distribution): Installation {
+function installationOf({ args }: RestoredMachine, distribution: Distribution): InstalledService {
   const setting = (...flags: readonly string[]): string | undefined => {
     const value = args[args.findLastIndex((arg) => flags.includes(String(arg))) + 1]
     return args.some((arg) => flags.includes(String(arg))) ? String(value) : undefined

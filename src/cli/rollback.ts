@@ -8,9 +8,9 @@ import {
   sourceChangeText,
 } from '../commands/upgrade/describe-rollback.ts'
 import { type Inventory, readInventory } from '../commands/upgrade/inventory.ts'
-import { type Proposal, writesOf } from '../commands/upgrade/propose.ts'
+import { type UpgradeProposal, writesOf } from '../commands/upgrade/propose.ts'
 import {
-  isRolledBack,
+  isRollbackServed,
   proposeRollback,
   type RollbackProposal,
 } from '../commands/upgrade/propose-rollback.ts'
@@ -18,7 +18,7 @@ import {
   ownedWrites,
   requireInstalled,
   requireNotBlocked,
-  requireNotManagedElsewhere,
+  requireNoOtherManager,
   requireUsablePlans,
 } from '../commands/upgrade/refusals.ts'
 import { planRestore, reasonForRestore } from '../commands/upgrade/restore.ts'
@@ -27,10 +27,10 @@ import { resolveWanted } from '../commands/upgrade/wanted.ts'
 import { dryRunWrites } from '../commands/upgrade/write.ts'
 import { writeLines } from '../commands/view/write-lines.ts'
 import {
-  type Context,
-  print,
+  type UpgradeContext,
+  printText,
   printPlans,
-  type Result,
+  type UpgradeResult,
   report,
   textOutput,
   writeAndWatch,
@@ -43,7 +43,7 @@ import { bullets, clusterName, ownTerminal, type Terminal } from './terminal.ts'
 import { type RollbackFlags, readRollbackFlags } from './upgrade-flags.ts'
 import { previewUpgrade } from './upgrade-preview.ts'
 
-interface RollbackContext extends Context {
+interface RollbackContext extends UpgradeContext {
   readonly proposal: RollbackProposal
 }
 
@@ -97,17 +97,17 @@ async function resolveVersion(
   return (await resolveTarget(version, distributionOf(nodes), process.outside, signal)).version
 }
 
-function requireWritable(proposal: Proposal, inventory: Inventory, session: Session): void {
-  requireNotManagedElsewhere(proposal, inventory)
+function requireWritable(proposal: UpgradeProposal, inventory: Inventory, session: Session): void {
+  requireNoOtherManager(proposal, inventory)
   requireUsablePlans(proposal, {}, session)
   requireNotBlocked(proposal, session)
 }
 
-async function carryOut(context: RollbackContext): Promise<Result> {
+async function carryOut(context: RollbackContext): Promise<UpgradeResult> {
   const { session, proposal, inventory, signal } = context
   const { process, settings, flags, command } = session
   const { from, to } = proposal.target.rollback
-  if (isRolledBack(proposal, inventory)) {
+  if (isRollbackServed(proposal, inventory)) {
     const message = `${from.text} has already been rolled back to ${to.text}. Nothing was changed.`
     return { outcome: 'UpToDate', message }
   }
@@ -119,13 +119,13 @@ async function carryOut(context: RollbackContext): Promise<Result> {
   const isOwned = ownedWrites(proposal).length > 0
   const needsPreview = isDryRun || writesOf(proposal).length > 0
   if (!isDryRun && !isOwned) await dryRunWrites(client, proposal)
-  if (needsPreview) print(context, ['Checking the cluster and rehearsing the rollback.'])
+  if (needsPreview) printText(context, ['Checking the cluster and rehearsing the rollback.'])
   const preview = needsPreview ? await previewUpgrade(session, proposal, signal) : undefined
   const refusal = preview?.refusal
   if (preview !== undefined && (isDryRun || refusal !== undefined))
-    print(context, ['', ...preview.details])
+    printText(context, ['', ...preview.details])
   if (refusal !== undefined) return { outcome: 'CheckFailed', message: refusal }
-  print(context, [
+  printText(context, [
     `Rollback of ${clusterName(session)} from ${from.text} to ${to.text}, in namespace ${settings.namespace}:`,
     ...rollbackChangesText(proposal),
     '',
@@ -142,7 +142,10 @@ async function carryOut(context: RollbackContext): Promise<Result> {
 }
 
 /** @param reason why a rollback cannot work; undefined if the user has asked for the steps */
-async function showRestore(context: RollbackContext, reason: string | undefined): Promise<Result> {
+async function showRestore(
+  context: RollbackContext,
+  reason: string | undefined,
+): Promise<UpgradeResult> {
   const { session, proposal, inventory, signal } = context
   const step = proposal.target.rollback
   const client = createClient(session.process, { signal })
@@ -163,6 +166,6 @@ async function showRestore(context: RollbackContext, reason: string | undefined)
 }
 
 /** A line break would change a command or a line of YAML. */
-function printVerbatim(context: Context, lines: readonly string[]): void {
+function printVerbatim(context: UpgradeContext, lines: readonly string[]): void {
   writeLines(textOutput(context), lines)
 }

@@ -1,7 +1,7 @@
 /** `drover start`: starts a waiting release now, once. */
 import { planStart } from '../commands/operations/start.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from './command-line.ts'
-import { perform } from './operator-actions.ts'
+import { performOperation } from './operator-actions.ts'
 import { continueWithoutReader } from './output.ts'
 
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
@@ -16,7 +16,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
       seeHelp('start'),
     )
   const names = line.positionals
-  return perform(line, signal, {
+  return performOperation(line, signal, {
     name: 'start',
     needsConfirmation: !cancel,
     propose: (client, settings, input) =>

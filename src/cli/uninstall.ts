@@ -4,7 +4,7 @@
  */
 import { hostname } from 'node:os'
 import { uninstall } from '../controller/uninstall.ts'
-import { proposeRemoval, type Removal, remove } from '../commands/install/remove.ts'
+import { proposeRemoval, type Removal, removeInstallation } from '../commands/install/remove.ts'
 import { readSurvey } from '../commands/install/survey.ts'
 import { createClient } from '../kube/client/client.ts'
 import type { CommandLine } from './command-line.ts'
@@ -50,7 +50,8 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
       },
     }
     const complete = await uninstall(own, settings, options, signal)
-    const removed = complete && removal && (await remove(client, settings.namespace, removal))
+    const removed =
+      complete && removal && (await removeInstallation(client, settings.namespace, removal))
     if (removed)
       say(
         ...removed.deleted.map((name) => `${name}: deleted`),

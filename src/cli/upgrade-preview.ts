@@ -9,7 +9,7 @@ import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { needsManualAction } from '../commands/upgrade/blocked.ts'
 import { refusalFor } from '../commands/upgrade/error.ts'
 import { manifestOf } from '../commands/upgrade/manifests.ts'
-import { nodesInProgress, type Proposal } from '../commands/upgrade/propose.ts'
+import { nodesInProgress, type UpgradeProposal } from '../commands/upgrade/propose.ts'
 import type { Session } from './connect.ts'
 import { withDefaultSignals } from './default-signals.ts'
 import { rehearsalSummary, rehearsalText } from './rehearsal-text.ts'
@@ -26,7 +26,7 @@ export interface Preview {
 
 export async function previewUpgrade(
   { process, settings, flags }: Session,
-  { changes, target }: Proposal,
+  { changes, target }: UpgradeProposal,
   signal: AbortSignal,
 ): Promise<Preview> {
   const isForced = flags['ignore-check-errors'] === true

@@ -4,12 +4,12 @@ import { createClient } from '../kube/client/client.ts'
 import { availableText } from '../commands/upgrade/available.ts'
 import { changesText, consequences, omissions } from '../commands/upgrade/describe.ts'
 import { readInventory } from '../commands/upgrade/inventory.ts'
-import { isUpToDate, propose, writesOf } from '../commands/upgrade/propose.ts'
+import { isUpToDate, proposeUpgrade, writesOf } from '../commands/upgrade/propose.ts'
 import {
   requireController,
   requireEditable,
   requireNotBlocked,
-  requireNotManagedElsewhere,
+  requireNoOtherManager,
   requireUsablePlans,
 } from '../commands/upgrade/refusals.ts'
 import {
@@ -22,7 +22,14 @@ import { resolveWanted } from '../commands/upgrade/wanted.ts'
 import { dryRunWrites } from '../commands/upgrade/write.ts'
 import { capitalize } from '../commands/view/notices.ts'
 import { endSentence } from '../commands/view/terminal-format.ts'
-import { type Context, print, printPlans, type Result, report, writeAndWatch } from './carry-out.ts'
+import {
+  type UpgradeContext,
+  printText,
+  printPlans,
+  type UpgradeResult,
+  report,
+  writeAndWatch,
+} from './carry-out.ts'
 import type { CommandLine } from './command-line.ts'
 import { openSession, type Session } from './connect.ts'
 import { outputFormat } from './output.ts'
@@ -38,13 +45,13 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   const request = readUpgradeFlags(line, canList)
   const session = await openSession(line, signal)
   try {
-    return await upgrade(session, request, terminal, signal)
+    return await upgradeCluster(session, request, terminal, signal)
   } finally {
     session.close()
   }
 }
 
-export async function upgrade(
+export async function upgradeCluster(
   session: Session,
   request: UpgradeRequest,
   terminal: Terminal,
@@ -70,32 +77,32 @@ export async function upgrade(
       : await resolveWanted(wanted, inventory.nodes, process, signal)
   const named = await resolveTarget(given, distribution, process.outside, signal)
   // The first Plan is the servers', which the others cannot pass.
-  const [first] = propose(inventory, named, request, settings).changes
+  const [first] = proposeUpgrade(inventory, named, request, settings).changes
   const behind = first?.rules.release.minorsBehind ?? 0
   const target = await targetBehind(named, behind, inventory.nodes, process.outside, signal)
-  const proposal = propose(inventory, target, request, settings)
-  const context: Context = {
+  const proposal = proposeUpgrade(inventory, target, request, settings)
+  const context: UpgradeContext = {
     session,
     terminal,
     signal,
     inventory,
     proposal,
     timeoutMs: request.timeoutMs,
-    proposeAgain: (current) => propose(current, target, request, settings),
+    proposeAgain: (current) => proposeUpgrade(current, target, request, settings),
     requireWritable(wanted, current) {
-      requireNotManagedElsewhere(wanted, current)
+      requireNoOtherManager(wanted, current)
       requireEditable(wanted, session)
       requireUsablePlans(wanted, request, session)
       requireNotBlocked(wanted, session)
     },
   }
   if (!flags['dry-run'] || output === 'text') return report(context, await carryOut(context))
-  requireNotManagedElsewhere(proposal, inventory)
+  requireNoOtherManager(proposal, inventory)
   requireUsablePlans(proposal, request, session)
   return printPlans(context, output)
 }
 
-async function carryOut(context: Context): Promise<Result> {
+async function carryOut(context: UpgradeContext): Promise<UpgradeResult> {
   const { session, proposal, inventory, signal } = context
   const { process, settings, flags } = session
   const { target } = proposal
@@ -115,17 +122,17 @@ async function carryOut(context: Context): Promise<Result> {
     })
   }
   if (hasWrites && !dryRun) await dryRunWrites(client, proposal)
-  if (hasWrites || dryRun) print(context, ['Checking the cluster and rehearsing the upgrade.'])
+  if (hasWrites || dryRun) printText(context, ['Checking the cluster and rehearsing the upgrade.'])
   // Without writes the rollout has begun, and the check would report the nodes that it restarts.
   const preview = hasWrites || dryRun ? await previewUpgrade(session, proposal, signal) : undefined
-  const failure: Result | undefined =
+  const failure: UpgradeResult | undefined =
     preview?.refusal === undefined
       ? undefined
       : { outcome: 'CheckFailed', message: preview.refusal }
   if (preview !== undefined && (dryRun || failure !== undefined))
-    print(context, ['', ...preview.details])
+    printText(context, ['', ...preview.details])
   if (failure !== undefined && !dryRun) return failure
-  print(context, [
+  printText(context, [
     `Upgrade of ${clusterName(session)} to ${target.version.text}, in namespace ${settings.namespace}:`,
     ...changesText(proposal),
     '',
@@ -138,7 +145,7 @@ async function carryOut(context: Context): Promise<Result> {
 
 /** Offers the installation only to a user who will be asked. */
 async function ensureController(
-  context: Context,
+  context: UpgradeContext,
 ): Promise<'Running' | 'Missing' | 'Installed' | 'Declined'> {
   const { session, inventory, terminal, signal } = context
   const { process, settings, flags } = session
@@ -149,7 +156,7 @@ async function ensureController(
   } catch (error) {
     if (!(error instanceof DroverError) || error.code !== 'CannotUpgrade') throw error
     if (flags['dry-run']) {
-      print(context, [
+      printText(context, [
         ...bullets([`Before you can upgrade: ${error.message}.`]),
         `  ${error.hint}`,
         '',
@@ -157,23 +164,23 @@ async function ensureController(
       return 'Missing'
     }
     if (!terminal.isInteractive || flags['yes']) throw error
-    print(context, [endSentence(capitalize(error.message)), ''])
+    printText(context, [endSentence(capitalize(error.message)), ''])
   }
   const { offerInstallation } = await import('./install.ts')
   if (!(await offerInstallation(session, terminal, signal))) return 'Declined'
-  print(context, [''])
+  printText(context, [''])
   return 'Installed'
 }
 
 /** New Plans or a new version would restart nodes for nothing, so none are written. */
-function upToDate(context: Context): Result {
+function upToDate(context: UpgradeContext): UpgradeResult {
   const { proposal, inventory } = context
   const others = writesOf(proposal).flatMap(({ action, plan: { metadata, spec } }) =>
     action === 'update'
       ? `Plan ${metadata.name} still targets ${targetText(spec)}, and may change the nodes.`
       : [],
   )
-  print(context, bullets([...others, ...omissions(proposal, inventory)]))
+  printText(context, bullets([...others, ...omissions(proposal, inventory)]))
   const nodes = inventory.nodes.some(({ windows }) => windows) ? 'Linux nodes' : 'nodes'
   const message = `All ${nodes} already run ${proposal.target.version.text}. Nothing was changed.`
   return { outcome: 'UpToDate', message }

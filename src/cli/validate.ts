@@ -2,7 +2,7 @@
 import { systemClock } from '../base/clock.ts'
 import { plural } from '../base/text.ts'
 import { placeText } from '../commands/files/manifest.ts'
-import type { Severity } from '../commands/validate/finding.ts'
+import type { ValidationSeverity } from '../commands/validate/finding.ts'
 import { type Diagnostic, validate } from '../commands/validate/validate.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
 import { withDefaultSignals } from './default-signals.ts'
@@ -29,5 +29,5 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   return valid ? 0 : 1
 }
 
-const count = (problems: readonly Diagnostic[], severity: Severity): number =>
+const count = (problems: readonly Diagnostic[], severity: ValidationSeverity): number =>
   problems.filter((problem) => problem.severity === severity).length

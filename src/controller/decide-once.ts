@@ -11,7 +11,7 @@ import { createClient } from '../kube/client/client.ts'
 import { noMetrics } from '../observability/metrics.ts'
 import { decide } from '../rollout/decide.ts'
 import type { Decision } from '../rollout/reconcile/decision.ts'
-import { keyOf, type Question } from '../rollout/reconcile/questions.ts'
+import { questionKey, type Question } from '../rollout/reconcile/questions.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { readLeaderMode, withLeaderMode } from './setup/published-settings.ts'
 import { createCaches } from './watch/caches.ts'
@@ -182,7 +182,7 @@ export async function decideOnce(
     let decision = decideOn(cluster)
     // The answer about a Secret is dropped when its watch begins.
     const missing = (): boolean =>
-      decision.questions.some((question) => !leaderCache.answers.has(keyOf(question)))
+      decision.questions.some((question) => !leaderCache.answers.has(questionKey(question)))
     for (
       let round = 0;
       decision.questions.length > 0 && round < (missing() ? 2 * ROUNDS : ROUNDS);
@@ -193,7 +193,7 @@ export async function decideOnce(
       const toFetch = decision.questions.filter((question) => {
         const skipped = skippedAnswer(question)
         if (skipped !== undefined)
-          leaderCache.answers.set(keyOf(question), { at: process.clock.mono(), ...skipped })
+          leaderCache.answers.set(questionKey(question), { at: process.clock.mono(), ...skipped })
         return skipped === undefined
       })
       gather.fetch(toFetch)

@@ -13,7 +13,7 @@ import type { Metrics } from '../observability/metrics.ts'
 import { reportRefusal } from '../rollout/status/stopped.ts'
 import { decide } from '../rollout/decide.ts'
 import type { Decision } from '../rollout/reconcile/decision.ts'
-import { type Refusal, STALE_MS } from '../rollout/reconcile/cluster-state.ts'
+import { type ReadRefusal, STALE_MS } from '../rollout/reconcile/cluster-state.ts'
 import { createAct } from './act/act.ts'
 import type { ReconcileQueue } from './reconcile-queue.ts'
 import type { Caches } from './watch/caches.ts'
@@ -144,7 +144,7 @@ export async function runLoop({
   await act.idle()
 
   /** Returns the first watch that has been silent for too long; undefined when there is none. */
-  function silentWatch(): Refusal | undefined {
+  function silentWatch(): ReadRefusal | undefined {
     const now = clock.mono()
     const { plans, nodes, jobs, pods } = caches
     const silent = Object.entries({ plans, nodes, jobs, pods }).find(

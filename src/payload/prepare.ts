@@ -4,7 +4,7 @@
  */
 import { checkArchitecture, checkTarget } from './prechecks/prechecks.ts'
 import { checkBuildDate } from './prechecks/build-date.ts'
-import { checkCgroups } from './prechecks/cgroup-v1.ts'
+import { requireSupportedCgroups } from './prechecks/cgroup-v1.ts'
 import { currentJournal } from './journal/current-journal.ts'
 import { takeEtcdSnapshot } from './backup/etcd-snapshot.ts'
 import { findDatastore } from './find/find-datastore.ts'
@@ -21,7 +21,12 @@ import { runsInstalledBinary } from './find/running-binary.ts'
 import { backUpSqliteEarly } from './backup/sqlite-backup.ts'
 import { refuseIfAlreadyTried } from './find/target.ts'
 import { tryReplacement } from './prechecks/trial.ts'
-import { checkPlanVersion, checkVersionChange, nameOf, versionOf } from './prechecks/versions.ts'
+import {
+  checkPlanVersion,
+  checkVersionChange,
+  programName,
+  printedVersion,
+} from './prechecks/versions.ts'
 import { checkWayBack, isRollback } from './prechecks/way-back.ts'
 
 /** @throws Refusal */
@@ -47,23 +52,23 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
     )
   }
   checkArchitecture(host, service, release)
-  const program = nameOf(service.binary)
-  const to = await versionOf(host, 'image', release.path, program)
+  const program = programName(service.binary)
+  const to = await printedVersion(host, 'image', release.path, program)
   if (to === undefined)
     throw new Refusal(
       'BadPayload',
       `cannot read the version of ${release.path} in the upgrade image`,
     )
   checkPlanVersion(options.planVersion, to)
-  const running = await versionOf(host, 'machine', `/proc/${service.main.pid}/exe`, program)
-  const onDisk = await versionOf(host, 'machine', service.binary, program)
+  const running = await printedVersion(host, 'machine', `/proc/${service.main.pid}/exe`, program)
+  const onDisk = await printedVersion(host, 'machine', service.binary, program)
   const inPlace =
     machine.stat(service.binary) !== undefined &&
     (await machine.sha256(service.binary)) === release.sha256
   for (const from of inPlace ? [running] : [running, onDisk])
     if (from !== undefined) checkVersionChange(from, to, service.role, options)
   const current = running ?? onDisk
-  if (current !== undefined) checkCgroups(machine, service, current, to, say)
+  if (current !== undefined) requireSupportedCgroups(machine, service, current, to, say)
   if (running !== undefined) await checkWayBack(machine, options, service, { from: running, to })
   if (running !== undefined && !inPlace)
     await checkBuildDate(host, run, service, release, { from: running, to })

@@ -7,7 +7,7 @@ import { formatTime } from '../base/clock.ts'
 import { checkArchitecture, checkTarget } from './prechecks/prechecks.ts'
 import { inheritBaseline, observeBaseline } from './verify/baseline.ts'
 import { checkBuildDate } from './prechecks/build-date.ts'
-import { checkCgroups } from './prechecks/cgroup-v1.ts'
+import { requireSupportedCgroups } from './prechecks/cgroup-v1.ts'
 import { currentJournal } from './journal/current-journal.ts'
 import { datastoreFingerprint } from './rollback/datastore.ts'
 import { waitForQuorum } from './etcd/etcd-quorum.ts'
@@ -22,7 +22,7 @@ import { describePod, type PodAttempt, readAttempt } from './machine/pod-info.ts
 import { inspectInit } from './machine/processes.ts'
 import { pullImages } from './images/pull.ts'
 import { Refusal } from './refusal.ts'
-import { readRelease, type Release } from './find/release.ts'
+import { readRelease, type PackagedRelease } from './find/release.ts'
 import { readPrevious, replaceBinary } from './swap/replace.ts'
 import { warnAboutPackage } from './prechecks/rpm.ts'
 import { runsInstalledBinary } from './find/running-binary.ts'
@@ -32,8 +32,13 @@ import { backUpSqlite } from './backup/sqlite-backup.ts'
 import { startStandby } from './rollback/standby.ts'
 import { staticPodsOf } from './find/static-pods.ts'
 import { verifyNewRelease, supervise } from './supervise.ts'
-import { findTarget, refuseIfAlreadyTried, type Target } from './find/target.ts'
-import { checkPlanVersion, checkVersionChange, nameOf, versionOf } from './prechecks/versions.ts'
+import { findTarget, refuseIfAlreadyTried, type TargetService } from './find/target.ts'
+import {
+  checkPlanVersion,
+  checkVersionChange,
+  programName,
+  printedVersion,
+} from './prechecks/versions.ts'
 import { checkWayBack, isRollback } from './prechecks/way-back.ts'
 import { writeRollbackInstructions } from './rollback/manual-rollback.ts'
 
@@ -146,8 +151,8 @@ async function finishRollBack(
 async function ensureBackup(
   host: Host,
   run: Run,
-  release: Release,
-  { storage, dataDir }: Target,
+  release: PackagedRelease,
+  { storage, dataDir }: TargetService,
   { running, to }: WorkPlan,
   journal: Journal | undefined,
 ): Promise<Backup | undefined> {
@@ -169,7 +174,7 @@ function journalFieldsOf({
   restoreFlags,
   configFile,
   supervisorPort,
-}: Target) {
+}: TargetService) {
   return {
     distribution,
     role,
@@ -203,8 +208,8 @@ interface WorkPlan {
 async function planWork(
   host: Host,
   { options, say }: Run,
-  release: Release,
-  target: Target,
+  release: PackagedRelease,
+  target: TargetService,
 ): Promise<WorkPlan> {
   const { machine } = host
   const { binary, role, service } = target
@@ -215,7 +220,7 @@ async function planWork(
     )
   }
   checkArchitecture(host, target, release)
-  const to = await versionOf(host, 'image', release.path, nameOf(binary))
+  const to = await printedVersion(host, 'image', release.path, programName(binary))
   if (to === undefined)
     throw new Refusal(
       'BadPayload',
@@ -225,15 +230,17 @@ async function planWork(
   const fileSum = machine.stat(binary) === undefined ? '' : await machine.sha256(binary)
   const inPlace = fileSum === release.sha256
   const stale = service !== undefined && (!inPlace || !(await runsInstalledBinary(host, service)))
-  const onDisk = inPlace ? undefined : await versionOf(host, 'machine', binary, nameOf(binary))
+  const onDisk = inPlace
+    ? undefined
+    : await printedVersion(host, 'machine', binary, programName(binary))
   const running = stale
-    ? await versionOf(host, 'machine', `/proc/${service.main.pid}/exe`, nameOf(binary))
+    ? await printedVersion(host, 'machine', `/proc/${service.main.pid}/exe`, programName(binary))
     : undefined
   for (const from of [onDisk, running])
     if (from !== undefined) checkVersionChange(from, to, role, options)
   const current = running ?? onDisk
   if (service !== undefined && current !== undefined)
-    checkCgroups(machine, service, current, to, say)
+    requireSupportedCgroups(machine, service, current, to, say)
   if (service !== undefined && running !== undefined)
     await checkWayBack(machine, options, service, { from: running, to })
   const found = {
@@ -282,8 +289,8 @@ async function verifyInstalled(host: Host, run: Run, journal: Journal): Promise<
 async function install(
   host: Host,
   run: Run,
-  release: Release,
-  target: Target,
+  release: PackagedRelease,
+  target: TargetService,
   plan: WorkPlan,
   planned: Journal,
 ): Promise<Success> {

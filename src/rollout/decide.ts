@@ -21,7 +21,7 @@ import { readPlans } from './plans/read.ts'
 import { admit } from './stages/pick-nodes.ts'
 import type { Admission } from './stages/stage.ts'
 import { advanceNodes } from './stages/advance-nodes.ts'
-import { writePlanState } from './status/plan-state.ts'
+import { persistPlanState } from './status/plan-state.ts'
 import { announce } from './status/announcements.ts'
 import { assessHealth } from './status/health.ts'
 import { notify } from './status/notifications.ts'
@@ -63,7 +63,7 @@ function reconcilePlan(rollout: Rollout, reconcile: Reconcile): void {
   const progress = progressOf(rollout, slots, admission, reconcile)
   const delivered = { told: notify(progress, reconcile), announced: announce(progress, reconcile) }
   const health = assessHealth(progress, reconcile)
-  const statusWaits = writePlanState(rollout, slots, health.changed, delivered, reconcile)
+  const statusWaits = persistPlanState(rollout, slots, health.changed, delivered, reconcile)
   if (!statusWaits && health.waits !== true) writeStatus(progress, admission, reconcile)
 }
 

@@ -2,14 +2,14 @@ import type { Clock } from '../base/clock.ts'
 import { TransportError } from '../base/errors.ts'
 import type { Json } from '../base/json.ts'
 import type { Request, Response, Transport } from '../base/process.ts'
-import { type Kind, type Meta, pathOf, type Stored } from './kinds.ts'
+import { type ServedKind, type Meta, resourcePath, type Stored } from './kinds.ts'
 import { pause } from './timers.ts'
 
 /**
  * Result of a write. A refusal is a result too; the client throws only when no attempt got an
  * answer.
  */
-export type Answer<T> =
+export type WriteAnswer<T> =
   | { readonly ok: true; readonly object: Stored<T> }
   | { readonly ok: false; readonly status: number; readonly message: string }
 
@@ -19,7 +19,7 @@ export interface PatchOptions {
   readonly type?: 'merge' | 'strategic' | 'json'
 }
 
-export interface DeleteOptions {
+export interface ComponentDeleteOptions {
   /** Delete only the object with this UID. */
   readonly uid?: string
   readonly graceSeconds?: number
@@ -30,45 +30,49 @@ export interface DeleteOptions {
  * A small API client for the cluster's own components: controllers, scheduler, kubelets,
  * containers.
  */
-export interface Client {
+export interface ComponentClient {
   readonly transport: Transport
   readonly clock: Clock
   readonly random: () => number
   readonly signal: AbortSignal
   get<T extends Meta>(
-    kind: Kind,
+    kind: ServedKind,
     namespace: string | undefined,
     name: string,
   ): Promise<Stored<T> | undefined>
   /** Reads all pages. */
   list<T extends Meta>(
-    kind: Kind,
+    kind: ServedKind,
     namespace?: string,
     query?: Readonly<Record<string, string>>,
   ): Promise<{ readonly items: readonly Stored<T>[]; readonly resourceVersion: string }>
-  create<T extends Meta>(kind: Kind, object: T): Promise<Answer<T>>
+  create<T extends Meta>(kind: ServedKind, object: T): Promise<WriteAnswer<T>>
   /** POST to a subresource, e.g. binding or eviction. */
   post(
-    kind: Kind,
+    kind: ServedKind,
     namespace: string | undefined,
     name: string,
     subresource: string,
     body: object,
-  ): Promise<Answer<Meta>>
-  replace<T extends Meta>(kind: Kind, object: T, subresource?: string): Promise<Answer<T>>
+  ): Promise<WriteAnswer<Meta>>
+  replace<T extends Meta>(
+    kind: ServedKind,
+    object: T,
+    subresource?: string,
+  ): Promise<WriteAnswer<T>>
   patch<T extends Meta>(
-    kind: Kind,
+    kind: ServedKind,
     namespace: string | undefined,
     name: string,
     patch: object,
     options?: PatchOptions,
-  ): Promise<Answer<T>>
+  ): Promise<WriteAnswer<T>>
   /**
    * Patches the object with this UID. Returns undefined when it is gone. Throws an `ApiError` when
    * refused, including when another object now has its name.
    */
   update<T extends Meta>(
-    kind: Kind,
+    kind: ServedKind,
     object: Stored<T>,
     patch: object,
     options?: PatchOptions,
@@ -77,21 +81,25 @@ export interface Client {
    * Deletes the object with this UID. Does nothing when it is gone. Throws an `ApiError` when
    * refused.
    */
-  remove(kind: Kind, object: Stored<Meta>, options?: Omit<DeleteOptions, 'uid'>): Promise<void>
+  remove(
+    kind: ServedKind,
+    object: Stored<Meta>,
+    options?: Omit<ComponentDeleteOptions, 'uid'>,
+  ): Promise<void>
   /**
    * Returns the status code: 200 or 202 when deleted or being deleted, 404 when gone, 409 when the
    * UID differs.
    */
   delete(
-    kind: Kind,
+    kind: ServedKind,
     namespace: string | undefined,
     name: string,
-    options?: DeleteOptions,
+    options?: ComponentDeleteOptions,
   ): Promise<number>
 }
 
 /** An answer that the caller cannot use. */
-export class ApiError extends Error {
+export class UnusableAnswer extends Error {
   readonly status: number
   constructor(status: number, message: string) {
     super(message)
@@ -113,12 +121,12 @@ const PAGE = '500'
 const ATTEMPTS = 9
 
 /** Repeats requests on 429, 5xx and lost answers, so every write must be safe to send twice. */
-export function createClient(
+export function createComponentClient(
   transport: Transport,
   clock: Clock,
   random: () => number,
   signal: AbortSignal,
-): Client {
+): ComponentClient {
   async function send(request: Request): Promise<Response> {
     let waitMs = 100
     for (let attempt = 1; ; attempt++) {
@@ -138,21 +146,24 @@ export function createClient(
     }
   }
 
-  async function write<T>(request: Request): Promise<Answer<T>> {
+  async function write<T>(request: Request): Promise<WriteAnswer<T>> {
     const { status, body } = await send(request)
     if (status < 300) return { ok: true, object: body as unknown as Stored<T> }
     return { ok: false, status, message: messageIn(body) }
   }
 
-  const client: Client = {
+  const client: ComponentClient = {
     transport,
     clock,
     random,
     signal,
     async get(kind, namespace, name) {
-      const { status, body } = await send({ method: 'GET', path: pathOf(kind, namespace, name) })
+      const { status, body } = await send({
+        method: 'GET',
+        path: resourcePath(kind, namespace, name),
+      })
       if (status === 404) return undefined
-      if (status !== 200) throw new ApiError(status, messageIn(body))
+      if (status !== 200) throw new UnusableAnswer(status, messageIn(body))
       return body as never
     },
     async list(kind, namespace, query = {}) {
@@ -161,7 +172,7 @@ export function createClient(
       for (;;) {
         const { status, body } = await send({
           method: 'GET',
-          path: pathOf(kind, namespace),
+          path: resourcePath(kind, namespace),
           query: { limit: PAGE, ...query, ...(next === '' ? {} : { continue: next }) },
         })
         if (status === 410 && next !== '') {
@@ -170,7 +181,7 @@ export function createClient(
           next = ''
           continue
         }
-        if (status !== 200) throw new ApiError(status, messageIn(body))
+        if (status !== 200) throw new UnusableAnswer(status, messageIn(body))
         const page = body as unknown as {
           items: never[]
           metadata: { resourceVersion: string; continue?: string }
@@ -183,25 +194,25 @@ export function createClient(
     create: (kind, object) =>
       write({
         method: 'POST',
-        path: pathOf(kind, object.metadata?.namespace),
+        path: resourcePath(kind, object.metadata?.namespace),
         body: typed(kind, object),
       }),
     post: (kind, namespace, name, subresource, body) =>
       write({
         method: 'POST',
-        path: pathOf(kind, namespace, name, subresource),
+        path: resourcePath(kind, namespace, name, subresource),
         body: body as Json,
       }),
     replace: (kind, object, subresource) =>
       write({
         method: 'PUT',
-        path: pathOf(kind, object.metadata?.namespace, object.metadata?.name, subresource),
+        path: resourcePath(kind, object.metadata?.namespace, object.metadata?.name, subresource),
         body: typed(kind, object),
       }),
     patch: (kind, namespace, name, patch, options = {}) =>
       write({
         method: 'PATCH',
-        path: pathOf(kind, namespace, name, options.subresource),
+        path: resourcePath(kind, namespace, name, options.subresource),
         body: patch as Json,
         contentType: PATCH_TYPES[options.type ?? 'merge'],
       }),
@@ -217,13 +228,13 @@ export function createClient(
       )
       if (answer.ok) return answer.object
       if (answer.status === 404) return undefined
-      throw new ApiError(answer.status, `${kind.kind} ${name}: ${answer.message}`)
+      throw new UnusableAnswer(answer.status, `${kind.kind} ${name}: ${answer.message}`)
     },
     async remove(kind, object, options = {}) {
       const { uid, name, namespace } = object.metadata
       const status = await client.delete(kind, namespace, name, { ...options, uid })
       if (status >= 300 && status !== 404)
-        throw new ApiError(status, `cannot delete ${kind.kind} ${name}`)
+        throw new UnusableAnswer(status, `cannot delete ${kind.kind} ${name}`)
     },
     async delete(kind, namespace, name, options = {}) {
       const body = {
@@ -233,13 +244,14 @@ export function createClient(
         ...(options.graceSeconds === undefined ? {} : { gracePeriodSeconds: options.graceSeconds }),
         ...(options.propagation === undefined ? {} : { propagationPolicy: options.propagation }),
       }
-      return (await send({ method: 'DELETE', path: pathOf(kind, namespace, name), body })).status
+      return (await send({ method: 'DELETE', path: resourcePath(kind, namespace, name), body }))
+        .status
     },
   }
   return client
 }
 
-function typed(kind: Kind, object: Meta): Json {
+function typed(kind: ServedKind, object: Meta): Json {
   return { apiVersion: kind.apiVersion, kind: kind.kind, ...object } as unknown as Json
 }
 

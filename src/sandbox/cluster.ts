@@ -3,11 +3,11 @@ import { type Clock, systemClock } from '../base/clock.ts'
 import { type Log, silentLog } from '../base/log.ts'
 import type { Outside, Process, Transport } from '../base/process.ts'
 import { seededRandom } from '../base/random.ts'
-import { createClient } from './client.ts'
+import { createComponentClient } from './client.ts'
 import { type VirtualClock, virtualClock } from './clock.ts'
 import { HELM_IMAGE, helmProgram } from './controllers/bundled-chart.ts'
 import { startControllers } from './controllers/controllers.ts'
-import type { Heartbeats, NodeLifecycleOptions } from './controllers/node-lifecycle.ts'
+import type { HeartbeatSource, NodeLifecycleOptions } from './controllers/node-lifecycle.ts'
 import { createFaults, type Faults } from './faults.ts'
 import type { Etcd } from './machines/etcd.ts'
 import type { BadRelease } from './machines/model.ts'
@@ -15,7 +15,7 @@ import { createFleet } from './machines/fleet.ts'
 import type { ImageRegistry } from './machines/images.ts'
 import { createMachine } from './machines/machine.ts'
 import type { Machine, MachineSpec } from './machines/model.ts'
-import type { Program } from './machines/model.ts'
+import type { ImageProgram } from './machines/model.ts'
 import { standardPrograms } from './programs/standard.ts'
 import { type ApiServer, type ApiServerOptions, createApiServer } from './server/server.ts'
 import type { Write } from './server/types.ts'
@@ -60,7 +60,7 @@ export interface Sandbox {
   readonly history: readonly Write[]
   readonly faults: Faults
   /** What containers run, by image repository without a default registry. */
-  readonly programs: Map<string, Program>
+  readonly programs: Map<string, ImageProgram>
   readonly images: ImageRegistry
   /** Releases that do not come up, by version. */
   readonly releases: Map<string, BadRelease>
@@ -158,9 +158,9 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
   })
   programs.set(HELM_IMAGE, helmProgram(fleet.releases))
   const machines = new Map<string, Machine>()
-  const own = (user: string) => createClient(server.as(user), clock, random, life.signal)
+  const own = (user: string) => createComponentClient(server.as(user), clock, random, life.signal)
   const outside = options.outside ?? noOutsideAccess
-  const heartbeats: Heartbeats = (listener) =>
+  const heartbeats: HeartbeatSource = (listener) =>
     void server.onWrite(({ ref, status }) => {
       if (
         ref.resource === 'leases' &&

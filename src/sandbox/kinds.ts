@@ -2,7 +2,7 @@ import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Condition, ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 
 /** Where the API serves the objects of a kind. */
-export interface Kind {
+export interface ServedKind {
   readonly apiVersion: string
   readonly kind: string
   readonly plural: string
@@ -23,65 +23,80 @@ export interface Meta {
   readonly metadata?: ObjectMeta
 }
 
-export const PODS: Kind = { apiVersion: 'v1', kind: 'Pod', plural: 'pods', namespaced: true }
-export const NODES: Kind = { apiVersion: 'v1', kind: 'Node', plural: 'nodes', namespaced: false }
-export const NAMESPACES: Kind = {
+export const PODS: ServedKind = { apiVersion: 'v1', kind: 'Pod', plural: 'pods', namespaced: true }
+export const NODES: ServedKind = {
+  apiVersion: 'v1',
+  kind: 'Node',
+  plural: 'nodes',
+  namespaced: false,
+}
+export const NAMESPACES: ServedKind = {
   apiVersion: 'v1',
   kind: 'Namespace',
   plural: 'namespaces',
   namespaced: false,
 }
-export const SECRETS: Kind = {
+export const SECRETS: ServedKind = {
   apiVersion: 'v1',
   kind: 'Secret',
   plural: 'secrets',
   namespaced: true,
 }
-export const CONFIG_MAPS: Kind = {
+export const CONFIG_MAPS: ServedKind = {
   apiVersion: 'v1',
   kind: 'ConfigMap',
   plural: 'configmaps',
   namespaced: true,
 }
-export const SERVICE_ACCOUNTS: Kind = {
+export const SERVICE_ACCOUNTS: ServedKind = {
   apiVersion: 'v1',
   kind: 'ServiceAccount',
   plural: 'serviceaccounts',
   namespaced: true,
 }
-export const EVENTS: Kind = { apiVersion: 'v1', kind: 'Event', plural: 'events', namespaced: true }
-export const JOBS: Kind = { apiVersion: 'batch/v1', kind: 'Job', plural: 'jobs', namespaced: true }
-export const DEPLOYMENTS: Kind = {
+export const EVENTS: ServedKind = {
+  apiVersion: 'v1',
+  kind: 'Event',
+  plural: 'events',
+  namespaced: true,
+}
+export const JOBS: ServedKind = {
+  apiVersion: 'batch/v1',
+  kind: 'Job',
+  plural: 'jobs',
+  namespaced: true,
+}
+export const DEPLOYMENTS: ServedKind = {
   apiVersion: 'apps/v1',
   kind: 'Deployment',
   plural: 'deployments',
   namespaced: true,
 }
-export const REPLICA_SETS: Kind = {
+export const REPLICA_SETS: ServedKind = {
   apiVersion: 'apps/v1',
   kind: 'ReplicaSet',
   plural: 'replicasets',
   namespaced: true,
 }
-export const DAEMON_SETS: Kind = {
+export const DAEMON_SETS: ServedKind = {
   apiVersion: 'apps/v1',
   kind: 'DaemonSet',
   plural: 'daemonsets',
   namespaced: true,
 }
-export const BUDGETS: Kind = {
+export const BUDGETS: ServedKind = {
   apiVersion: 'policy/v1',
   kind: 'PodDisruptionBudget',
   plural: 'poddisruptionbudgets',
   namespaced: true,
 }
-export const LEASES: Kind = {
+export const LEASES: ServedKind = {
   apiVersion: 'coordination.k8s.io/v1',
   kind: 'Lease',
   plural: 'leases',
   namespaced: true,
 }
-export const CUSTOM_RESOURCE_DEFINITIONS: Kind = {
+export const CUSTOM_RESOURCE_DEFINITIONS: ServedKind = {
   apiVersion: 'apiextensions.k8s.io/v1',
   kind: 'CustomResourceDefinition',
   plural: 'customresourcedefinitions',
@@ -92,8 +107,8 @@ export const CUSTOM_RESOURCE_DEFINITIONS: Kind = {
  * Returns the path of a collection, of an object in it, or of an object's subresource. Without a
  * namespace: all namespaces.
  */
-export function pathOf(
-  kind: Kind,
+export function resourcePath(
+  kind: ServedKind,
   namespace?: string,
   name?: string,
   subresource?: string,
@@ -106,13 +121,13 @@ export function pathOf(
 }
 
 /** Returns `namespace/name`, or only the name for objects without a namespace. */
-export function keyOf(object: Meta): string {
+export function objectKey(object: Meta): string {
   const { namespace, name } = object.metadata ?? {}
   return namespace === undefined ? (name ?? '') : `${namespace}/${name ?? ''}`
 }
 
 /** Returns the owner that controls the object. */
-export function controllerOf(
+export function controllingOwner(
   object: Meta,
 ): { readonly kind: string; readonly name: string; readonly uid: string } | undefined {
   return object.metadata?.ownerReferences?.find((owner) => owner.controller === true)

@@ -6,7 +6,7 @@ import { parse as parseYaml } from 'yaml'
 import { TransportError } from '../base/errors.ts'
 import type { Json } from '../base/json.ts'
 import type { Request, Transport, WatchResponse } from '../base/process.ts'
-import { decodeProtobuf, protobufType } from './server/protobuf.ts'
+import { decodeEnvelope, protobufType } from './server/protobuf.ts'
 import type { ApiServer } from './server/server.ts'
 
 export interface ListenOptions {
@@ -269,7 +269,7 @@ function parseBody(
 ): Json | undefined | typeof unreadable {
   if (body.length === 0) return undefined
   try {
-    if (contentType?.startsWith(protobufType) === true) return decodeProtobuf(body) ?? unreadable
+    if (contentType?.startsWith(protobufType) === true) return decodeEnvelope(body) ?? unreadable
     const text = body.toString('utf8')
     return contentType?.includes('yaml') === true
       ? (parseYaml(text) as Json)

@@ -2,7 +2,7 @@
  * What a label or field selector requires of one value, with the operators of
  * `NodeSelectorRequirement`.
  */
-export interface Requirement {
+export interface ValueRequirement {
   readonly operator: string
   readonly values?: readonly string[]
 }
@@ -11,7 +11,10 @@ export interface Requirement {
  * Returns true when the value meets the requirement. `value` is undefined when the key is missing.
  * An unknown operator is never met.
  */
-export function meets({ operator, values = [] }: Requirement, value: string | undefined): boolean {
+export function meets(
+  { operator, values = [] }: ValueRequirement,
+  value: string | undefined,
+): boolean {
   switch (operator) {
     case 'In':
       return value !== undefined && values.includes(value)

@@ -35,7 +35,7 @@ export interface SpawnOptions {
   readonly onWrite?: (n: number, request: Request) => WriteFate
 }
 
-export type Ending = 'finished' | 'crashed' | { readonly error: unknown }
+export type ProcessEnding = 'finished' | 'crashed' | { readonly error: unknown }
 
 export interface Spawned {
   readonly process: Process
@@ -52,7 +52,7 @@ export interface Spawned {
   /** Asks the process to end by aborting the signal given to `run`. */
   stop(): void
   /** Never rejects. */
-  readonly done: Promise<Ending>
+  readonly done: Promise<ProcessEnding>
   /** Number of writes that the process has tried. */
   readonly writes: number
   readonly alive: boolean
@@ -101,8 +101,8 @@ export function createSpawn(environment: SpawnEnvironment): Spawn {
       log: options.log ?? environment.log ?? silentLog,
     }
     const ended = run(process, stop.signal).then(
-      (): Ending => 'finished',
-      (error: unknown): Ending => ({ error }),
+      (): ProcessEnding => 'finished',
+      (error: unknown): ProcessEnding => ({ error }),
     )
     return {
       process,
@@ -114,7 +114,7 @@ export function createSpawn(environment: SpawnEnvironment): Spawn {
           life.end()
           return ending
         }),
-        life.crashed.then((): Ending => 'crashed'),
+        life.crashed.then((): ProcessEnding => 'crashed'),
       ]),
       get writes() {
         return life.writes

@@ -1,10 +1,10 @@
 import { linkedController } from '../base/abort.ts'
-import type { Client } from './client.ts'
-import { type Kind, keyOf, type Meta, pathOf, type Stored } from './kinds.ts'
+import type { ComponentClient } from './client.ts'
+import { type ServedKind, objectKey, type Meta, resourcePath, type Stored } from './kinds.ts'
 import { after, pause } from './timers.ts'
 
 /** `before` is undefined for a new object, `after` for a deleted one. */
-export interface Change<T> {
+export interface CacheChange<T> {
   readonly before: Stored<T> | undefined
   readonly after: Stored<T> | undefined
 }
@@ -16,7 +16,7 @@ export type Index<T> = (object: Stored<T>) => readonly string[]
  * A local copy of a collection, maintained by list and watch. Its objects are shared and must not
  * be changed.
  */
-export interface Cache<T> {
+export interface WatchCache<T> {
   readonly size: number
   get(key: string): Stored<T> | undefined
   all(): IterableIterator<Stored<T>>
@@ -25,14 +25,14 @@ export interface Cache<T> {
   /** Returns how many objects an index has under this value. */
   count(index: string, value: string): number
   /** Calls the listener for every later change, in order, after the cache was updated. */
-  onChange(listener: (change: Change<T>) => void): void
+  onChange(listener: (change: CacheChange<T>) => void): void
   /** Stores the response to a write without waiting for the watch. */
   learn(object: Stored<T>): void
   /** Resolves when the first list has been read. */
   readonly synced: Promise<void>
 }
 
-export interface WatchOptions<T> {
+export interface WatchCacheOptions<T> {
   readonly labelSelector?: string
   readonly fieldSelector?: string
   readonly indexes?: Readonly<Record<string, Index<T>>>
@@ -49,10 +49,10 @@ const WATCH_SECONDS = 600
  * registered.
  */
 export function watchCache<T extends Meta>(
-  client: Client,
-  kind: Kind,
-  options: WatchOptions<T> = {},
-): Cache<T> & { start(): void } {
+  client: ComponentClient,
+  kind: ServedKind,
+  options: WatchCacheOptions<T> = {},
+): WatchCache<T> & { start(): void } {
   const objects = new Map<string, Stored<T>>()
   const indexes = Object.entries(options.indexes ?? {}).map(([name, of]) => ({
     name,
@@ -60,7 +60,7 @@ export function watchCache<T extends Meta>(
     entries: new Map<string, Map<string, Stored<T>>>(),
   }))
   const indexed = new Map(indexes.map((index) => [index.name, index.entries]))
-  const listeners: ((change: Change<T>) => void)[] = []
+  const listeners: ((change: CacheChange<T>) => void)[] = []
   const query = {
     ...(options.labelSelector === undefined ? {} : { labelSelector: options.labelSelector }),
     ...(options.fieldSelector === undefined ? {} : { fieldSelector: options.fieldSelector }),
@@ -102,7 +102,7 @@ export function watchCache<T extends Meta>(
     const { items, resourceVersion } = await client.list<T>(kind, undefined, query)
     const seen = new Set<string>()
     for (const item of items) {
-      const key = keyOf(item)
+      const key = objectKey(item)
       seen.add(key)
       const old = objects.get(key)
       if (old !== undefined && old.metadata.uid !== item.metadata.uid) set(key, undefined)
@@ -124,7 +124,7 @@ export function watchCache<T extends Meta>(
       const response = await client.transport.watch(
         {
           method: 'GET',
-          path: pathOf(kind),
+          path: resourcePath(kind),
           query: {
             ...query,
             watch: 'true',
@@ -149,7 +149,7 @@ export function watchCache<T extends Meta>(
         at = object.metadata.resourceVersion
         position = Number(at)
         if (type === 'BOOKMARK') continue
-        const key = keyOf(object)
+        const key = objectKey(object)
         if (type !== 'DELETED') set(key, object)
         else if (objects.get(key)?.metadata.uid === object.metadata.uid) set(key, undefined)
       }
@@ -185,7 +185,7 @@ export function watchCache<T extends Meta>(
     learn(object) {
       // If the watch is already past this version, it has reported the object, which may even be
       // deleted again.
-      if (version(object) > position) set(keyOf(object), object)
+      if (version(object) > position) set(objectKey(object), object)
     },
     synced,
     start: () => void run(),

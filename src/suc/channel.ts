@@ -7,7 +7,7 @@ import { isKubernetesVersion, toTagForm } from '../api/version.ts'
 import type { OutsideResponse } from '../base/process.ts'
 import { withoutPassword } from '../base/url.ts'
 import { goQuote } from '../kube/objects/go-quote.ts'
-import { type GoURL, lastElement, parseGoURL, pathOf, resolvedPath } from './go-url.ts'
+import { type GoURL, lastElement, parseGoURL, unescapedPath, resolvedPath } from './go-url.ts'
 
 /**
  * Headers of the request. Unknown values are left out. `clusterID` is the UID of namespace
@@ -120,7 +120,7 @@ function fromPage(requested: GoURL, answer: OutsideResponse): ChannelAnswer {
         `the channel responded with ${answer.statusLine} and an HTML page; ` +
         'expected a 302 redirect to a version',
     }
-  const resolved = lastElement(pathOf(requested))
+  const resolved = lastElement(unescapedPath(requested))
   // Without a digit it is the name of a channel, such as `stable`, whose server has not redirected.
   if (isTagName(resolved) && /\d/.test(resolved)) return found(resolved)
   return {
@@ -157,7 +157,7 @@ const PAGE_NAME =
  */
 function isOtherPage(path: string, location: string, requested: GoURL): boolean {
   if (RELEASE_PATH.test(path)) return false
-  const isChannel = path.replace(/\/+$/, '') === pathOf(requested).replace(/\/+$/, '')
+  const isChannel = path.replace(/\/+$/, '') === unescapedPath(requested).replace(/\/+$/, '')
   return (
     isChannel ||
     LOGIN_PATH.test(path) ||

@@ -72,7 +72,7 @@ export function resolvedPath(base: GoURL, reference: GoURL): string {
 }
 
 /** Returns the URL's own path, unescaped. */
-export function pathOf(url: GoURL): string {
+export function unescapedPath(url: GoURL): string {
   return unescapeText(url.path)
 }
 

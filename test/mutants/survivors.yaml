@@ -413,7 +413,7 @@
   reason: No test checks the announcement of a withdrawn intermediate version.
 
 - file: src/rollout/status/announcements.ts
-  name: "silentChannel: never true: !hasCome(since + SILENCE_MS, reconcile)"
+  name: "silentChannel: never true: !isReached(since + SILENCE_MS, reconcile)"
   kind: gap
   reason: No test has a stored silence that is still too short to announce.
 

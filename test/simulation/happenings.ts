@@ -1,4 +1,4 @@
-import { imageOf } from '../../src/sandbox/machines/static-pods.ts'
+import { componentImage } from '../../src/sandbox/machines/static-pods.ts'
 import type { Dice } from './dice.ts'
 import type { Draft, PlanDraft } from './draft.ts'
 import { type Action, type ChannelAnswer, type Happening, STRIKES } from './scenario.ts'
@@ -149,7 +149,7 @@ const MAKERS: Readonly<
       }),
       () => ({
         do: 'imageMissing',
-        image: imageOf(d.pick(['etcd', 'kube-apiserver']), target),
+        image: componentImage(d.pick(['etcd', 'kube-apiserver']), target),
         ms: d.int(1, 10) * MINUTE,
       }),
     ])()

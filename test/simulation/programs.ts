@@ -1,4 +1,4 @@
-import type { Machine, Program } from '../../src/sandbox/machines/model.ts'
+import type { Machine, ImageProgram } from '../../src/sandbox/machines/model.ts'
 import { BATCH } from './batches.ts'
 import type { Reboot } from './checkers/fact.ts'
 import { OS_PATCH, REBOOT } from './plans.ts'
@@ -6,7 +6,7 @@ import { OS_PATCH, REBOOT } from './plans.ts'
 /**
  * Registers what the scenarios' other images do: operating system patches, reboots and batch Jobs.
  */
-export function registerPrograms(programs: Map<string, Program>): void {
+export function registerPrograms(programs: Map<string, ImageProgram>): void {
   const rebooted = new Map<string, string>()
   programs.set(OS_PATCH, async (_pod, machine, io) => {
     const slowMs = io.env['SLOW_NODE'] === machine.name ? Number(io.env['SLOW_MS']) : 0
@@ -39,7 +39,7 @@ export function registerPrograms(programs: Map<string, Program>): void {
  * down.
  */
 export function reportReboots(
-  programs: Map<string, Program>,
+  programs: Map<string, ImageProgram>,
   report: (reboot: Reboot) => void,
 ): void {
   for (const [image, program] of programs)

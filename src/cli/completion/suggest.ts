@@ -4,9 +4,9 @@ import { commandIndex } from '../command-index.ts'
 import { type Command, type Flag, findFlag } from '../definitions/command.ts'
 import { COMMON_FLAGS } from '../definitions/shared-flags.ts'
 import { readCommandLine } from '../parse-arguments.ts'
-import { type Kind, kindOf } from '../references.ts'
+import { type ReferenceKind, kindOf } from '../references.ts'
 
-export type Named = Kind | 'namespace' | 'context'
+export type Named = ReferenceKind | 'namespace' | 'context'
 
 /** Returns the names in the kubeconfig or the cluster that the flags of `line` select. */
 export type ListNames = (what: Named, line: CommandLine) => Promise<readonly string[]>
@@ -112,7 +112,7 @@ async function argumentsOf(
 ): Promise<readonly string[]> {
   const type = /^([^/]+)\//.exec(word)?.[1]
   const choices: string[] = []
-  const kinds = new Set<Kind>()
+  const kinds = new Set<ReferenceKind>()
   for (const form of usage) {
     const slots = slotsOf(form, flags)
     const slotAt = (position: number): string =>

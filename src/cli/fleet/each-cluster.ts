@@ -1,7 +1,7 @@
 /** Runs a command's work once in each cluster of a fleet. */
 import pLimit from 'p-limit'
 import { pollClusters } from '../../commands/fleet/identity.ts'
-import { type Member, poll, readPlans, type Reading } from '../../commands/fleet/members.ts'
+import { type Member, poll, plansReader, type Reading } from '../../commands/fleet/members.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import type { Session } from '../connect.ts'
 import type { OpenFleet } from './open-fleet.ts'
@@ -19,7 +19,7 @@ export async function inEachCluster<T>(
   signal: AbortSignal,
 ): Promise<readonly Reading<T>[]> {
   const limit = pLimit(WORKERS)
-  const located = pollClusters(fleet, readPlans(fleet), signal, { once: true })
+  const located = pollClusters(fleet, plansReader(fleet), signal, { once: true })
   await located.tried
   const clusters = new Map(located.readings().map((reading) => [reading.name, reading]))
   const read = async ({ name }: Member): Promise<T> => {

@@ -4,8 +4,8 @@ import { DroverError } from '../../base/errors.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import { pollClusters } from '../../commands/fleet/identity.ts'
 import { fleetSite } from '../../commands/fleet/pages.ts'
-import { fleetViewOf, type Row, rowReader } from '../../commands/fleet/rows.ts'
-import type { ClusterState, FleetView } from '../../commands/fleet/states.ts'
+import { fleetViewOf, type ClusterReading, rowReader } from '../../commands/fleet/rows.ts'
+import type { FleetState, FleetView } from '../../commands/fleet/states.ts'
 import { cellsOf, drawFleet, drawSummary } from '../../commands/fleet/table.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { follow } from '../../commands/view/follow.ts'
@@ -22,7 +22,7 @@ const WATCH_MS = 2_000
 /** Trouble ends a watch only if the next read shows it too, so that a retry can take effect. */
 const SETTLE_MS = 15_000
 
-const TROUBLE: readonly ClusterState[] = ['Failed', 'Degraded', 'Stalled', 'NoController']
+const TROUBLE: readonly FleetState[] = ['Failed', 'Degraded', 'Stalled', 'NoController']
 
 /** Lines that go to a file or a pipe are not wrapped. */
 export const tableFormat = (): TerminalFormat => ({
@@ -33,7 +33,7 @@ export const tableFormat = (): TerminalFormat => ({
 async function followFleet(line: CommandLine, signal: AbortSignal, once: boolean) {
   const fleet = openFleet(line, signal)
   const read = rowReader(fleet, fleet.settings, fleet.prefixesOf)
-  const polling = pollClusters<Row>(fleet, read, signal, { once })
+  const polling = pollClusters<ClusterReading>(fleet, read, signal, { once })
   await polling.tried
   signal.throwIfAborted()
   return { fleet, polling, view: () => fleetViewOf(polling.readings(), fleet.clock.wall()) }

@@ -10,7 +10,7 @@ import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { JobView } from '../../rollout/reconcile/cluster-state.ts'
 import { attempt, failureOf, valuesOf } from '../cluster/attempt.ts'
 import { formatSpan } from '../view/time-format.ts'
-import { type Outcome, type Problem } from './result.ts'
+import { type CheckOutcome, type CheckProblem } from './result.ts'
 
 /** RKE2 embeds each chart's archive in its HelmChart. */
 const CHARTS_PER_PAGE = 20
@@ -23,7 +23,7 @@ interface HelmChart {
   }
 }
 
-interface ChartsOutcome extends Outcome {
+interface ChartsOutcome extends CheckOutcome {
   /** Undefined if the HelmCharts cannot be read. */
   readonly names?: readonly string[]
 }
@@ -65,7 +65,7 @@ function chartProblem(
   status: HelmChart['status'],
   job: JobView | undefined,
   nowMs: number,
-): Problem | undefined {
+): CheckProblem | undefined {
   const common = { severity: 'warning', object: `HelmChart/${NAMESPACE}/${name}` } as const
   const fix = `Read the log of the chart's helm-install Job in ${NAMESPACE}, and correct the HelmChart or its HelmChartConfig. By default, a failed release is uninstalled and installed again.`
   const condition = status?.conditions?.find(

@@ -3,21 +3,21 @@ import type { Rollout } from '../../rollout/reconcile/rollout.ts'
 import {
   budgetName,
   isRunByOperator,
-  type Obstacle,
+  type EvictionObstacle,
   type ObstacleCause,
 } from '../../rollout/stages/drain/obstacles.ts'
 import { drainLimitMs } from '../../rollout/stages/drain/time-limit.ts'
-import type { Problem, Severity } from './result.ts'
-import type { Upgrade } from './upgrade.ts'
+import type { CheckProblem, Severity } from './result.ts'
+import type { CheckedUpgrade } from './upgrade.ts'
 
 /** `info` if the Plan does not drain, `warning` if it continues after a timeout. */
-export function worstDrainSeverity(rollout: Rollout, { reconcile }: Upgrade): Severity {
+export function worstDrainSeverity(rollout: Rollout, { reconcile }: CheckedUpgrade): Severity {
   if (rollout.plan.spec.drain === undefined) return 'info'
   const hasLimit = drainLimitMs(rollout, reconcile.cluster.settings.job) !== undefined
   return rollout.rules.drain.onTimeout === 'Proceed' && hasLimit ? 'warning' : 'error'
 }
 
-type Kind = Pick<Problem, 'code' | 'severity' | 'fix'>
+type Kind = Pick<CheckProblem, 'code' | 'severity' | 'fix'>
 
 const KINDS: Readonly<Record<ObstacleCause, Kind>> = {
   Exhausted: {
@@ -65,11 +65,11 @@ const ORDER: readonly Severity[] = ['info', 'warning', 'error']
 
 /** @param lacksReplica the pod is an instance of a database that has no other */
 export function budgetProblem(
-  obstacle: Obstacle,
+  obstacle: EvictionObstacle,
   lacksReplica: boolean,
   rollout: Rollout,
-  upgrade: Upgrade,
-): Problem[] {
+  upgrade: CheckedUpgrade,
+): CheckProblem[] {
   const [budget] = obstacle.budgets
   const { code, severity, fix } = kindOf(obstacle, lacksReplica, rollout)
   const worst = worstDrainSeverity(rollout, upgrade)
@@ -85,7 +85,7 @@ export function budgetProblem(
   ]
 }
 
-function kindOf({ cause, pod }: Obstacle, lacksReplica: boolean, { rules }: Rollout): Kind {
+function kindOf({ cause, pod }: EvictionObstacle, lacksReplica: boolean, { rules }: Rollout): Kind {
   if (cause !== 'Managed') return KINDS[cause]
   if (lacksReplica) return NO_REPLICA
   return isRunByOperator(pod, rules.drain.freedByOperator) ? FREED : KINDS.Managed

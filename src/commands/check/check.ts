@@ -23,11 +23,18 @@ import { checkHelmReleases } from './helm-releases.ts'
 import { checkNodes, pressuresOf } from './nodes.ts'
 import { checkPlans } from './plans.ts'
 import { checkRemovedApis } from './removed-apis.ts'
-import type { CheckName, CheckResult, Finding, Outcome, Problem, Severity } from './result.ts'
+import type {
+  CheckName,
+  CheckResult,
+  Finding,
+  CheckOutcome,
+  CheckProblem,
+  Severity,
+} from './result.ts'
 import { checkCgroups, checkRisks } from './risks.ts'
 import { checkRollback } from './rollback.ts'
 import { checkSqliteBackup, hasDatastoreEndpoint } from './sqlite.ts'
-import { type CheckOptions, plannedUpgrade, type Upgrade, versionsOf } from './upgrade.ts'
+import { type CheckOptions, plannedUpgrade, type CheckedUpgrade, versionsOf } from './upgrade.ts'
 import { checkSkew, checkVersionPath } from './versions.ts'
 
 /** `/version` needs no etcd, so a healthy API server answers at once. */
@@ -53,7 +60,9 @@ export async function checkCluster(
   const { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, mode, unread } =
     await readState(process, client, settings)
   const upgrade = nodes.ok && nodes.value.length > 0 ? plannedUpgrade(cluster, options) : undefined
-  const withNodes = async (check: (of: Upgrade) => Outcome | Promise<Outcome>): Promise<Outcome> =>
+  const withNodes = async (
+    check: (of: CheckedUpgrade) => CheckOutcome | Promise<CheckOutcome>,
+  ): Promise<CheckOutcome> =>
     upgrade === undefined
       ? { notChecked: failureOf(nodes) ?? 'the cluster has no nodes' }
       : check(upgrade)
@@ -101,7 +110,7 @@ export async function checkCluster(
 }
 
 /** The first request, which ends the check if the API server cannot be used at all. */
-async function contact(client: Client, signal: AbortSignal): Promise<readonly Problem[]> {
+async function contact(client: Client, signal: AbortSignal): Promise<readonly CheckProblem[]> {
   const impatient: Client = {
     ...client,
     get: (path) => client.get(path, { timeoutMs: CONTACT_TIMEOUT_MS, retries: 1 }),
@@ -183,9 +192,9 @@ const forRollback = (findings: readonly Finding[]): readonly Finding[] =>
     .toSorted((a, b) => RANK[a.severity] - RANK[b.severity])
 
 function collect(
-  outcomes: Readonly<Record<CheckName, Outcome>>,
+  outcomes: Readonly<Record<CheckName, CheckOutcome>>,
 ): Pick<CheckResult, 'findings' | 'passed' | 'notChecked'> {
-  const all = Object.entries(outcomes) as [CheckName, Outcome][]
+  const all = Object.entries(outcomes) as [CheckName, CheckOutcome][]
   return {
     findings: all
       .flatMap(([check, { problems = [] }]) => problems.map((problem) => ({ check, ...problem })))

@@ -6,16 +6,16 @@ import { imageBasename } from '../../kube/objects/image.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { goesBack } from '../../rollout/reconcile/rollout.ts'
 import { expectsSupervision } from '../../rollout/supervision/obstacles.ts'
-import type { Problem } from './result.ts'
-import { nodeRef, type Upgrade } from './upgrade.ts'
+import type { CheckProblem } from './result.ts'
+import { nodeRef, type CheckedUpgrade } from './upgrade.ts'
 
 const VARIABLE = 'DROVER_PAYLOAD_ALLOW_DOWNGRADE'
 
 export function refusedDowngrade(
   node: NodeView,
   to: Version,
-  upgrade: Upgrade,
-): Problem | undefined {
+  upgrade: CheckedUpgrade,
+): CheckProblem | undefined {
   const from = parseVersion(node.kubeletVersion)
   if (from === undefined || compareVersions(from, to) <= 0) return undefined
   // The controller passes a rollback on to the payload, and a guard refuses K3s's script.
@@ -25,7 +25,7 @@ export function refusedDowngrade(
   if (expectsSupervision(intent, node, upgrade.reconcile)) return undefined
   const { spec } = intent.plan
   const container = spec.upgrade
-  const problem = (image: string, fix: string): Problem => ({
+  const problem = (image: string, fix: string): CheckProblem => ({
     code: 'ImageRefusesDowngrade',
     severity: 'warning',
     object: nodeRef(node),

@@ -30,8 +30,8 @@ import { listAllBudgets } from '../cluster/read.ts'
 import { budgetProblem } from './budgets.ts'
 import { checkOutages } from './outages.ts'
 import { countPod, emptyCensus, type MovingPod, type PodCensus } from './pod-census.ts'
-import type { Outcome, Problem } from './result.ts'
-import { DEFAULT_DRAIN, type Upgrade } from './upgrade.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
+import { DEFAULT_DRAIN, type CheckedUpgrade } from './upgrade.ts'
 
 /** A page of larger pods is read in smaller parts. */
 const MAX_PAGE_BYTES = 16_000_000
@@ -43,15 +43,15 @@ interface Scan {
   readonly budgets: ReadonlyMap<string, readonly PodDisruptionBudget[]>
   /** The DaemonSets that have been looked up, by path. */
   readonly daemonSets: Map<string, Read<unknown>>
-  readonly upgrade: Upgrade
+  readonly upgrade: CheckedUpgrade
 }
 
 /** @param allocatable by the name of the node */
 export async function checkDrains(
   client: Client,
-  upgrade: Upgrade,
+  upgrade: CheckedUpgrade,
   allocatable: ReadonlyMap<string, Resources>,
-): Promise<Outcome> {
+): Promise<CheckOutcome> {
   const { pending, reconcile, rolloutOf } = upgrade
   if (pending.size === 0) return { passed: 'no node needs to be drained' }
   const rollouts = new Map(
@@ -80,7 +80,7 @@ export async function checkDrains(
 }
 
 /** https://kubernetes.io/releases/version-skew-policy/#kubelet-1 */
-function undrainedMinor({ to, pending, rolloutOf }: Upgrade): readonly Problem[] {
+function undrainedMinor({ to, pending, rolloutOf }: CheckedUpgrade): readonly CheckProblem[] {
   const nodes = [...pending].filter((node) => {
     const from = parseCore(node.kubeletVersion)
     return to && from && minorsBetween(from, to) > 0 && !rolloutOf(node).plan.spec.drain
@@ -96,22 +96,22 @@ function undrainedMinor({ to, pending, rolloutOf }: Upgrade): readonly Problem[]
   ]
 }
 
-const keyOf = ({ code, severity, object }: Problem): string => `${code} ${severity} ${object}`
+const keyOf = ({ code, severity, object }: CheckProblem): string => `${code} ${severity} ${object}`
 
 /** The first of each kind about an object. */
-const distinct = (problems: readonly Problem[]): Problem[] =>
+const distinct = (problems: readonly CheckProblem[]): CheckProblem[] =>
   [...groupedBy(problems, keyOf).values()].flatMap(([first]) => first ?? [])
 
 interface Scanned {
   /** Each once, however many pods have it. */
-  readonly problems: readonly Problem[]
+  readonly problems: readonly CheckProblem[]
   readonly census: PodCensus
 }
 
 async function scanPods(client: Client, scan: Scan): Promise<Scanned> {
   const { rollouts, daemonSets } = scan
-  const problems = new Map<string, Problem>()
-  const add = (found: readonly Problem[]): void => {
+  const problems = new Map<string, CheckProblem>()
+  const add = (found: readonly CheckProblem[]): void => {
     for (const problem of found) getOrSet(problems, keyOf(problem), () => problem)
   }
   let census = emptyCensus()
@@ -160,7 +160,7 @@ async function scanPods(client: Client, scan: Scan): Promise<Scanned> {
 }
 
 interface Fate {
-  readonly problems: readonly Problem[]
+  readonly problems: readonly CheckProblem[]
   /** Set if the pod has to find another node by itself. */
   readonly eviction?: Pick<MovingPod, 'budget'>
 }
@@ -179,7 +179,7 @@ function fateOf(
     daemonSetExists: () => !isOrphan,
     terminatingMs: () => 0,
   })
-  const impossible = (problem: Pick<Problem, 'object' | 'message' | 'fix'>): Fate => ({
+  const impossible = (problem: Pick<CheckProblem, 'object' | 'message' | 'fix'>): Fate => ({
     problems: [{ code: 'DrainImpossible', severity: 'error', ...problem }],
   })
   if (!found.ok)
@@ -205,7 +205,7 @@ function fateOf(
   return isManaged ? { problems } : { problems, eviction: { budget } }
 }
 
-function losses(pod: DrainPod): readonly Problem[] {
+function losses(pod: DrainPod): readonly CheckProblem[] {
   const owner = controllerOf(pod)
   if (owner === undefined)
     return [

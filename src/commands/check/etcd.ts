@@ -18,12 +18,12 @@ import { requireEtcdUpgradePath } from '../../rollout/guards/versions.ts'
 import { componentDown } from '../../rollout/reconcile/control-plane.ts'
 import { attempt, type Read } from '../cluster/attempt.ts'
 import { formatSpan } from '../view/time-format.ts'
-import { type Outcome, type Problem } from './result.ts'
-import { nodeRef, type Upgrade, versionsOf } from './upgrade.ts'
+import { type CheckOutcome, type CheckProblem } from './result.ts'
+import { nodeRef, type CheckedUpgrade, versionsOf } from './upgrade.ts'
 
 const NO_ETCD = 'no node runs etcd, so the cluster uses SQLite or an external datastore'
 
-export function checkEtcd(upgrade: Upgrade, staticPods: Read<unknown>): Outcome {
+export function checkEtcd(upgrade: CheckedUpgrade, staticPods: Read<unknown>): CheckOutcome {
   const { etcdMembers: members, servers } = upgrade.reconcile
   const controlPlanes = staticPods.ok ? controlPlaneProblems(upgrade) : []
   if (members.length === 0)
@@ -45,9 +45,13 @@ export function checkEtcd(upgrade: Upgrade, staticPods: Read<unknown>): Outcome 
   }
 }
 
-function quorumProblems({ reconcile, pending, rolloutOf }: Upgrade): readonly Problem[] {
+function quorumProblems({
+  reconcile,
+  pending,
+  rolloutOf,
+}: CheckedUpgrade): readonly CheckProblem[] {
   const members = reconcile.etcdMembers
-  const problems = members.flatMap((node): Problem[] => {
+  const problems = members.flatMap((node): CheckProblem[] => {
     const found = pending.has(node) && requireEtcdQuorum(rolloutOf(node), node, reconcile)
     const object = nodeRef(node)
     const fix = 'Repair the unhealthy members, or delete their Nodes if the machines are gone.'
@@ -68,7 +72,11 @@ function quorumProblems({ reconcile, pending, rolloutOf }: Upgrade): readonly Pr
   return problems
 }
 
-function controlPlaneProblems({ reconcile, pending, rolloutOf }: Upgrade): readonly Problem[] {
+function controlPlaneProblems({
+  reconcile,
+  pending,
+  rolloutOf,
+}: CheckedUpgrade): readonly CheckProblem[] {
   const blocks = reconcile.servers.some(
     (node) => pending.has(node) && requireOtherControlPlanesReady(rolloutOf(node), node, reconcile),
   )
@@ -85,7 +93,12 @@ function controlPlaneProblems({ reconcile, pending, rolloutOf }: Upgrade): reado
   })
 }
 
-function versionProblems({ to, reconcile, pending, rolloutOf }: Upgrade): readonly Problem[] {
+function versionProblems({
+  to,
+  reconcile,
+  pending,
+  rolloutOf,
+}: CheckedUpgrade): readonly CheckProblem[] {
   const members = reconcile.etcdMembers
   const refused = members.some(
     (node) => pending.has(node) && requireEtcdUpgradePath(rolloutOf(node), node, reconcile),
@@ -111,7 +124,10 @@ function versionProblems({ to, reconcile, pending, rolloutOf }: Upgrade): readon
   })
 }
 
-export async function checkSnapshot(client: Client, upgrade: Upgrade): Promise<Outcome> {
+export async function checkSnapshot(
+  client: Client,
+  upgrade: CheckedUpgrade,
+): Promise<CheckOutcome> {
   const { reconcile, pending, rolloutOf, intentOf } = upgrade
   const { etcdMembers, servers, now } = reconcile
   if (etcdMembers.length === 0) return { notChecked: `${NO_ETCD}; back it up before the upgrade` }
@@ -128,7 +144,7 @@ export async function checkSnapshot(client: Client, upgrade: Upgrade): Promise<O
     ({ node }) => pending.has(node) && needsSnapshot(rolloutOf(node), node, reconcile),
   )
   const maxAgeMs = Math.min(...(required.length > 0 ? required : policies).map((p) => p.maxAgeMs))
-  const problem = (message: string, fix: string): Outcome => {
+  const problem = (message: string, fix: string): CheckOutcome => {
     const severity = required.length > 0 ? 'error' : 'warning'
     return { problems: [{ code: 'NoRecentEtcdSnapshot', severity, message, fix }] }
   }

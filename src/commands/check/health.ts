@@ -13,9 +13,9 @@ import { componentDown } from '../../rollout/reconcile/control-plane.ts'
 import { createReconcile } from '../../rollout/reconcile/reconcile.ts'
 import { staticPodsDown } from '../../rollout/health/static-pods-down.ts'
 import { attempt, failureOf } from '../cluster/attempt.ts'
-import type { Outcome, Problem } from './result.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 
-export async function checkHealth(client: Client, cluster: ClusterState): Promise<Outcome> {
+export async function checkHealth(client: Client, cluster: ClusterState): Promise<CheckOutcome> {
   const added = (cluster.policies ?? []).flatMap((view) =>
     view.ok ? view.policy.spec.health.namespaces : [],
   )
@@ -29,7 +29,7 @@ export async function checkHealth(client: Client, cluster: ClusterState): Promis
     .flatMap((list) => list.workloads)
     .filter((workload) => isInScope(workload, added))
   const unavailable = workloads.flatMap(workloadFault).map(
-    ({ kind, namespace = ADD_ON_NAMESPACE, name, message }): Problem => ({
+    ({ kind, namespace = ADD_ON_NAMESPACE, name, message }): CheckProblem => ({
       code: 'WorkloadUnavailable',
       severity: 'warning',
       object: `${kind}/${namespace}/${name}`,
@@ -48,7 +48,7 @@ export async function checkHealth(client: Client, cluster: ClusterState): Promis
 }
 
 /** The controller also knows what has vanished, and what keeps failing. */
-function degradation({ plans }: ClusterState): readonly Problem[] {
+function degradation({ plans }: ClusterState): readonly CheckProblem[] {
   const health = plans
     .map(({ plan }) => plan?.status.health)
     .find((found) => found?.state === 'Degraded')
@@ -59,7 +59,7 @@ function degradation({ plans }: ClusterState): readonly Problem[] {
 }
 
 /** Other checks report a node that is not Ready, and one whose etcd or API server is down. */
-function staticPodProblems(cluster: ClusterState): readonly Problem[] {
+function staticPodProblems(cluster: ClusterState): readonly CheckProblem[] {
   const reconcile = createReconcile(cluster)
   return staticPodsDown(reconcile)
     .filter(({ node }) => node.ready === 'True' && componentDown(node, reconcile) === undefined)

@@ -13,7 +13,7 @@ import { listReduced } from '../../kube/client/list-reduced.ts'
 import { upToThree } from '../../rollout/reconcile/events.ts'
 import { attempt } from '../cluster/attempt.ts'
 import { allowsVersion } from './helm-constraint.ts'
-import type { Outcome, Problem } from './result.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 import { NO_TARGET } from './versions.ts'
 
 /** Each can have 1 MiB. */
@@ -31,7 +31,10 @@ interface Release {
     | { readonly is: 'Excluded'; readonly by: string }
 }
 
-export async function checkHelmReleases(client: Client, to: Version | undefined): Promise<Outcome> {
+export async function checkHelmReleases(
+  client: Client,
+  to: Version | undefined,
+): Promise<CheckOutcome> {
   if (to === undefined) return { notChecked: NO_TARGET }
   const read = await attempt(
     'the Secrets of Helm releases',
@@ -45,7 +48,7 @@ export async function checkHelmReleases(client: Client, to: Version | undefined)
     verdict.is === 'Unreadable' ? name : [],
   )
   return {
-    problems: read.value.flatMap(({ name, verdict }): Problem[] =>
+    problems: read.value.flatMap(({ name, verdict }): CheckProblem[] =>
       verdict.is === 'Excluded'
         ? [
             {

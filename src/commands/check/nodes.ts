@@ -18,8 +18,8 @@ import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isVirtual, recordOf } from '../../rollout/reconcile/node.ts'
 import { isLongOffline } from '../../rollout/reconcile/offline.ts'
 import { tolerationsOf } from '../../suc/pod.ts'
-import { type Outcome, type Problem } from './result.ts'
-import { nodeRef, type Upgrade } from './upgrade.ts'
+import { type CheckOutcome, type CheckProblem } from './result.ts'
+import { nodeRef, type CheckedUpgrade } from './upgrade.ts'
 
 /** Node conditions, and the taints that the node lifecycle controller adds for them. */
 const PRESSURES = new Map([
@@ -38,9 +38,9 @@ export const pressuresOf = ({ status }: Node): readonly string[] =>
 
 /** @param pressures by the name of the node */
 export function checkNodes(
-  upgrade: Upgrade,
+  upgrade: CheckedUpgrade,
   pressures: ReadonlyMap<string, readonly string[]>,
-): Outcome {
+): CheckOutcome {
   const { nodes } = upgrade
   const cordoned = nodes.filter(({ unschedulable }) => unschedulable).length
   const state =
@@ -56,14 +56,14 @@ export function checkNodes(
 function problemsOf(
   node: NodeView,
   pressures: readonly string[],
-  { pending, reconcile, rolloutOf, hasPlan }: Upgrade,
-): readonly Problem[] {
+  { pending, reconcile, rolloutOf, hasPlan }: CheckedUpgrade,
+): readonly CheckProblem[] {
   if (isVirtual(node)) return [virtualNode(node)]
   const rollout = rolloutOf(node)
   const isPending = pending.has(node)
   const blockerOf = (guard: NodeGuard) => (isPending ? guard(rollout, node, reconcile) : undefined)
-  const problems: Problem[] = []
-  const add = (code: Problem['code'], blocks: boolean, message: string, fix: string): void => {
+  const problems: CheckProblem[] = []
+  const add = (code: CheckProblem['code'], blocks: boolean, message: string, fix: string): void => {
     const severity = blocks ? 'error' : 'warning'
     problems.push({ code, severity, object: nodeRef(node), message, fix })
   }
@@ -151,7 +151,7 @@ function problemsOf(
   return problems
 }
 
-const virtualNode = (node: NodeView): Problem => ({
+const virtualNode = (node: NodeView): CheckProblem => ({
   code: 'VirtualNode',
   severity: 'info',
   object: nodeRef(node),

@@ -13,16 +13,16 @@ import { budgetName } from '../../rollout/stages/drain/obstacles.ts'
 import { attempt, type Read, valuesOf } from '../cluster/attempt.ts'
 import { worstDrainSeverity } from './budgets.ts'
 import type { PodCensus } from './pod-census.ts'
-import type { Outcome, Problem } from './result.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 import { type StrandedPod, strandedPodsIn } from './stranded-pods.ts'
-import type { Upgrade } from './upgrade.ts'
+import type { CheckedUpgrade } from './upgrade.ts'
 
 export async function checkOutages(
   client: Client,
-  upgrade: Upgrade,
+  upgrade: CheckedUpgrade,
   census: PodCensus,
   allocatable: ReadonlyMap<string, Resources>,
-): Promise<Outcome> {
+): Promise<CheckOutcome> {
   const { nodes, reconcile, pending } = upgrade
   const hasClaims = [...census.moving.values()].some((pods) =>
     pods.some(({ claims }) => claims.length > 0),
@@ -75,9 +75,9 @@ function budgetsOf({ stranded }: Drain): Map<PodDisruptionBudget, StrandedPod[]>
 const allowanceOf = ({ status }: PodDisruptionBudget): number =>
   (status?.expectedPods ?? 0) - (status?.desiredHealthy ?? 0)
 
-function blockedBudgets(drain: Drain, upgrade: Upgrade): Problem[] {
+function blockedBudgets(drain: Drain, upgrade: CheckedUpgrade): CheckProblem[] {
   const { node } = drain
-  return [...budgetsOf(drain)].flatMap(([budget, pods]): Problem[] => {
+  return [...budgetsOf(drain)].flatMap(([budget, pods]): CheckProblem[] => {
     const allowance = allowanceOf(budget)
     // A budget that allows nothing has its own finding.
     if (allowance <= 0 || pods.length <= allowance) return []
@@ -96,33 +96,35 @@ function blockedBudgets(drain: Drain, upgrade: Upgrade): Problem[] {
   })
 }
 
-function downWorkloads({ node, stranded }: Drain): Problem[] {
+function downWorkloads({ node, stranded }: Drain): CheckProblem[] {
   const ready = stranded.filter(({ pod }) => pod.isReady)
-  return [...groupedBy(ready, ({ pod }) => pod.workload.ref)].flatMap(([ref, pods]): Problem[] => {
-    // Such a workload serves only its own node, as Rook's crash collectors do.
-    if (ref.endsWith(`-${node.name}`)) return []
-    const total = pods[0]?.pod.workload.readyOn.length ?? 0
-    const isDown = pods.length >= total
-    const effect = isDown ? 'is down' : `lacks ${pods.length} of its ${total} pods`
-    return [
-      {
-        code: 'WorkloadCannotMove',
-        severity: isDown ? 'warning' : 'info',
-        object: ref,
-        message: `${ref.replace('/', ' ')} ${effect} while ${node.name} is drained, because ${pods[0]?.why}`,
-        fix: isDown
-          ? 'Plan for the outage, or leave the pods running with a drain rule or without a drain (--no-drain).'
-          : 'None needed if the other pods can carry the load.',
-      },
-    ]
-  })
+  return [...groupedBy(ready, ({ pod }) => pod.workload.ref)].flatMap(
+    ([ref, pods]): CheckProblem[] => {
+      // Such a workload serves only its own node, as Rook's crash collectors do.
+      if (ref.endsWith(`-${node.name}`)) return []
+      const total = pods[0]?.pod.workload.readyOn.length ?? 0
+      const isDown = pods.length >= total
+      const effect = isDown ? 'is down' : `lacks ${pods.length} of its ${total} pods`
+      return [
+        {
+          code: 'WorkloadCannotMove',
+          severity: isDown ? 'warning' : 'info',
+          object: ref,
+          message: `${ref.replace('/', ' ')} ${effect} while ${node.name} is drained, because ${pods[0]?.why}`,
+          fix: isDown
+            ? 'Plan for the outage, or leave the pods running with a drain rule or without a drain (--no-drain).'
+            : 'None needed if the other pods can carry the load.',
+        },
+      ]
+    },
+  )
 }
 
 /** Comparing more would take too long, and one pair is enough to warn. */
 const MAX_BUDGETS_PER_NODE = 20
 
 /** Two drains can each take the allowance of a budget that the other one still needs. */
-function deadlocks(drains: readonly Drain[], { intentOf }: Upgrade): Problem[] {
+function deadlocks(drains: readonly Drain[], { intentOf }: CheckedUpgrade): CheckProblem[] {
   const firstWith = new Map<string, NodeView>()
   for (const drain of drains) {
     const { metadata, spec } = intentOf(drain.node).plan

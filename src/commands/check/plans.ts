@@ -1,11 +1,14 @@
 /** Checks the Plans and RolloutPolicies that exist already, under Drover or SUC. */
 import { plural, upToFive } from '../../base/text.ts'
-import { type Outcome, type Problem } from './result.ts'
+import { type CheckOutcome, type CheckProblem } from './result.ts'
 import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
-import type { Upgrade } from './upgrade.ts'
+import type { CheckedUpgrade } from './upgrade.ts'
 
-export function checkPlans(plans: readonly PlanView[], { pending, rolloutOf }: Upgrade): Outcome {
-  const busy = plans.flatMap((view): Problem[] => {
+export function checkPlans(
+  plans: readonly PlanView[],
+  { pending, rolloutOf }: CheckedUpgrade,
+): CheckOutcome {
+  const busy = plans.flatMap((view): CheckProblem[] => {
     const applying = view.plan === undefined ? view.applying : view.plan.status.applying
     if (applying.length === 0) return []
     return [
@@ -22,7 +25,7 @@ export function checkPlans(plans: readonly PlanView[], { pending, rolloutOf }: U
     [...pending].flatMap((node) => rolloutOf(node).rules.problem?.message ?? []),
   )
   const unusable = [...messages].map(
-    (message): Problem => ({
+    (message): CheckProblem => ({
       code: 'PolicyUnusable',
       severity: 'error',
       message,

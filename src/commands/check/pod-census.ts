@@ -11,7 +11,7 @@ import {
 import { podReady } from '../../kube/objects/pod-disruption-budget.ts'
 import { controllerOf } from '../../rollout/stages/drain/filters.ts'
 
-export interface Workload {
+export interface CountedWorkload {
   /** As `Kind/namespace/name`. */
   readonly ref: string
   /** The node of each pod, and of each Ready one. */
@@ -21,7 +21,7 @@ export interface Workload {
 
 /** A pod that a drain evicts and that its controller recreates. */
 export interface MovingPod {
-  readonly workload: Workload
+  readonly workload: CountedWorkload
   readonly isReady: boolean
   readonly placement: Placement
   readonly requests: Resources
@@ -34,7 +34,7 @@ export interface MovingPod {
 export interface PodCensus {
   /** The requests on each node. */
   readonly requested: Map<string, Map<string, number>>
-  readonly workloads: Map<string, Workload>
+  readonly workloads: Map<string, CountedWorkload>
   /** By node. */
   readonly moving: Map<string, MovingPod[]>
   /** The pods of a workload share these, by their JSON. */

@@ -6,14 +6,17 @@ import { minorsBetween, type Version } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { attempt } from '../cluster/attempt.ts'
-import type { Outcome, Problem } from './result.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 import { NO_TARGET } from './versions.ts'
 
 const MAX_METRICS_BYTES = 64 * 1024 * 1024
 
 const SAMPLE = /^apiserver_requested_deprecated_apis\{(.*)\} 1\b/gm
 
-export async function checkRemovedApis(client: Client, to: Version | undefined): Promise<Outcome> {
+export async function checkRemovedApis(
+  client: Client,
+  to: Version | undefined,
+): Promise<CheckOutcome> {
   const read = await attempt('/metrics', client.text('/metrics', { maxBytes: MAX_METRICS_BYTES }))
   if (!read.ok) return { notChecked: read.why }
   const metrics = read.value
@@ -23,7 +26,7 @@ export async function checkRemovedApis(client: Client, to: Version | undefined):
   const started = new Date(1000 * Number(/^process_start_time_seconds (\S+)/m.exec(metrics)?.[1]))
   const since = Number.isNaN(started.getTime()) ? '' : ` at ${formatTime(started.getTime())}`
   const scope = `only the API server that answered, since its last restart${since}`
-  const problems = new Map<string, Problem>()
+  const problems = new Map<string, CheckProblem>()
   for (const [, text = ''] of metrics.matchAll(SAMPLE)) {
     const labels = new Map([...text.matchAll(/(\w+)="([^"]*)"/g)].map(([, key, is]) => [key, is]))
     // Empty for deprecated APIs whose removal is not planned, and for custom resources.

@@ -109,11 +109,11 @@ export interface CheckResult {
   readonly rollback: readonly Rollback[]
 }
 
-export type Problem = Omit<Finding, 'check'>
+export type CheckProblem = Omit<Finding, 'check'>
 
 /** What one check found. */
-export interface Outcome {
-  readonly problems?: readonly Problem[]
+export interface CheckOutcome {
+  readonly problems?: readonly CheckProblem[]
   /** Shown if the check is complete, and has found no error and no warning. */
   readonly passed?: string
   /** Why the check is incomplete. */

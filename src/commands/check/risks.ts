@@ -9,19 +9,22 @@ import {
   riskWarnings,
 } from '../../rollout/guards/known-risks.ts'
 import { isAllowedStep } from '../../rollout/guards/versions.ts'
-import type { Outcome, Problem } from './result.ts'
-import { nodeRef, type Upgrade } from './upgrade.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
+import { nodeRef, type CheckedUpgrade } from './upgrade.ts'
 import { NO_TARGET } from './versions.ts'
 
 /** @param charts the names of the HelmCharts; undefined if they cannot be read */
-export function checkRisks(upgrade: Upgrade, charts: readonly string[] | undefined): Outcome {
+export function checkRisks(
+  upgrade: CheckedUpgrade,
+  charts: readonly string[] | undefined,
+): CheckOutcome {
   const { to, pending, reconcile, rolloutOf } = upgrade
   if (to === undefined) return { notChecked: NO_TARGET }
   const nodes = [...pending]
   const rejected = nodes.flatMap((node) => {
     const rollout = rolloutOf(node)
     const blocks = rollout.kubernetes && !isAllowedStep(rollout, node)
-    const rejections = (kind: OptionSeverity, severity: Problem['severity']): Problem[] =>
+    const rejections = (kind: OptionSeverity, severity: CheckProblem['severity']): CheckProblem[] =>
       optionRisks(node, to, kind, reconcile).map((report) =>
         problemOf(report, 'OptionRejected', severity),
       )
@@ -45,9 +48,9 @@ export function checkRisks(upgrade: Upgrade, charts: readonly string[] | undefin
 
 const problemOf = (
   { risk, node, message, remedy }: RiskReport,
-  code: Problem['code'],
-  severity: Problem['severity'],
-): Problem => ({
+  code: CheckProblem['code'],
+  severity: CheckProblem['severity'],
+): CheckProblem => ({
   code,
   severity,
   ...(node && { object: nodeRef(node) }),
@@ -60,7 +63,7 @@ const problemOf = (
  * start and expires after an hour, and its metric needs access to nodes/proxy (kubernetes v1.36,
  * pkg/kubelet/kubelet_linux.go).
  */
-export function checkCgroups({ to, pending }: Upgrade): Outcome {
+export function checkCgroups({ to, pending }: CheckedUpgrade): CheckOutcome {
   if (to === undefined) return {}
   const crossing = [...pending].filter(({ kubeletVersion }) =>
     crosses(CGROUP_V1, parseCore(kubeletVersion) ?? { major: 1, minor: 0, patch: 0 }, to),

@@ -12,10 +12,10 @@ import { groupedBy } from '../../base/cached.ts'
 import { upToFive } from '../../base/text.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { knownObstacle, wantsSupervision } from '../../rollout/supervision/obstacles.ts'
-import type { Outcome, Problem } from './result.ts'
-import type { Upgrade } from './upgrade.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
+import type { CheckedUpgrade } from './upgrade.ts'
 
-function rollbackOn(node: NodeView, { intentOf, reconcile }: Upgrade): Rollback {
+function rollbackOn(node: NodeView, { intentOf, reconcile }: CheckedUpgrade): Rollback {
   const intent = intentOf(node)
   const { upgrade } = intent.plan.spec
   const fixed = rollbackOfContainer(upgrade)
@@ -35,9 +35,9 @@ const CHOSEN: ReadonlySet<string> = new Set(['Off', 'CustomCommand', 'Disabled']
 
 /** @param unread why the controller's default for `supervise` is unknown */
 export function checkRollback(
-  upgrade: Upgrade,
+  upgrade: CheckedUpgrade,
   unread: string | undefined,
-): Outcome & { readonly statements: readonly Rollback[] } {
+): CheckOutcome & { readonly statements: readonly Rollback[] } {
   const all = [...upgrade.pending].map((node) => ({
     name: node.name,
     rollback: rollbackOn(node, upgrade),
@@ -46,7 +46,7 @@ export function checkRollback(
   if (unread !== undefined && all.some(({ rollback }) => rollback === SUPERVISION_OFF))
     return { statements: [], notChecked: `cannot tell whether upgrades are supervised: ${unread}` }
   const statements: Rollback[] = []
-  const problems: Problem[] = []
+  const problems: CheckProblem[] = []
   const groups = groupedBy(all, ({ rollback, isRequired }) => `${isRequired} ${rollback.message}`)
   for (const group of groups.values()) {
     const [first] = group

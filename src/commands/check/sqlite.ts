@@ -4,8 +4,8 @@ import { parseVersion } from '../../api/version.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { expectsSupervision } from '../../rollout/supervision/obstacles.ts'
-import type { Outcome } from './result.ts'
-import { nodeRef, type Upgrade } from './upgrade.ts'
+import type { CheckOutcome } from './result.ts'
+import { nodeRef, type CheckedUpgrade } from './upgrade.ts'
 
 /**
  * K3s publishes its flags, including those of config.yaml, and its variables as JSON. It hides the
@@ -22,9 +22,9 @@ export function hasDatastoreEndpoint(raw: JsonObject): boolean {
  * @param withEndpoint the names of the nodes that have a datastore endpoint
  */
 export function checkSqliteBackup(
-  { reconcile, pending, intentOf }: Upgrade,
+  { reconcile, pending, intentOf }: CheckedUpgrade,
   withEndpoint: ReadonlySet<string>,
-): Outcome | undefined {
+): CheckOutcome | undefined {
   const [server, another] = reconcile.servers
   if (server === undefined || another !== undefined) return undefined
   const isK3s = parseVersion(server.kubeletVersion)?.distribution === 'k3s'

@@ -35,7 +35,7 @@ export interface CheckOptions {
 /** As in the example Plans. */
 export const DEFAULT_DRAIN = { force: true } as const satisfies DrainSpec
 
-export interface Upgrade {
+export interface CheckedUpgrade {
   readonly to: Version | undefined
   readonly reconcile: Reconcile
   readonly nodes: readonly NodeView[]
@@ -60,7 +60,7 @@ export const upgradesKubernetes = (plan: Plan, rules: Rules): boolean =>
 export function plannedUpgrade(
   stored: ClusterState,
   { to, amend, isRollback }: CheckOptions,
-): Upgrade {
+): CheckedUpgrade {
   const cluster = amend?.(stored) ?? stored
   const { namespace } = cluster.settings
   // Without a target, the guards that do not compare versions still need a valid one.

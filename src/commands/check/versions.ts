@@ -17,16 +17,19 @@ import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.t
 import { isServer, isVirtual, runsRole } from '../../rollout/reconcile/node.ts'
 import { isLongOffline } from '../../rollout/reconcile/offline.ts'
 import { refusedDowngrade } from './downgrades.ts'
-import { type Outcome, type Problem } from './result.ts'
-import { nodeRef, type Upgrade, versionsOf } from './upgrade.ts'
+import { type CheckOutcome, type CheckProblem } from './result.ts'
+import { nodeRef, type CheckedUpgrade, versionsOf } from './upgrade.ts'
 
 export const NO_TARGET = 'no target version; specify one with --to'
 
 /** @param plans as they are stored, because a Plan that is pinned forgets its channel */
-export function checkVersionPath(upgrade: Upgrade, plans: readonly PlanView[]): Outcome {
+export function checkVersionPath(
+  upgrade: CheckedUpgrade,
+  plans: readonly PlanView[],
+): CheckOutcome {
   const { to, nodes, pending } = upgrade
   const versions = versionsOf(nodes.filter((node) => !isVirtual(node)))
-  const problems: Problem[] = []
+  const problems: CheckProblem[] = []
   if (versions.length === 0)
     problems.push({
       code: 'UnknownDistribution',
@@ -57,7 +60,10 @@ export function checkVersionPath(upgrade: Upgrade, plans: readonly PlanView[]): 
   }
 }
 
-function blockedTarget(to: Version, { pending, rolloutOf }: Upgrade): readonly Problem[] {
+function blockedTarget(
+  to: Version,
+  { pending, rolloutOf }: CheckedUpgrade,
+): readonly CheckProblem[] {
   const blocking = [...pending]
     .map((node) => rolloutOf(node).rules)
     .filter(({ release }) => isBlocked(release, to.text))
@@ -73,9 +79,9 @@ function blockedTarget(to: Version, { pending, rolloutOf }: Upgrade): readonly P
 
 function withdrawnTarget(
   to: Version,
-  { pending, intentOf, isProposed, rolloutOf }: Upgrade,
+  { pending, intentOf, isProposed, rolloutOf }: CheckedUpgrade,
   plans: readonly PlanView[],
-): readonly Problem[] {
+): readonly CheckProblem[] {
   const witness = plans.find(
     (view) =>
       view.plan !== undefined && view.state.ok && hasWithdrawn(view.state.memory?.channel, to.text),
@@ -94,7 +100,11 @@ function withdrawnTarget(
   ]
 }
 
-function pathProblem(node: NodeView, to: Version, upgrade: Upgrade): Problem | undefined {
+function pathProblem(
+  node: NodeView,
+  to: Version,
+  upgrade: CheckedUpgrade,
+): CheckProblem | undefined {
   const rollout = upgrade.rolloutOf(node)
   const found = requireVersionAllowed(rollout, node, upgrade.reconcile)
   // A blocker that is about another node is reported for that node.
@@ -157,7 +167,7 @@ function minorPath(from: CoreVersion, to: CoreVersion): string {
   return `${steps.join(', ')}${between > MAX_STEPS ? ', …' : ''}, then ${minorName(to)}`
 }
 
-export function checkSkew(upgrade: Upgrade): Outcome {
+export function checkSkew(upgrade: CheckedUpgrade): CheckOutcome {
   const { to, nodes, pending, reconcile, rolloutOf } = upgrade
   const apiServers = reconcile.servers
     .flatMap((node) => (runsRole(node, 'controlPlane') && parseCore(node.kubeletVersion)) || [])
@@ -171,8 +181,8 @@ export function checkSkew(upgrade: Upgrade): Outcome {
   const refused = to !== undefined && [...pending].filter(isServer).some(isRefused)
   const isTooOld = (node: NodeView, version: CoreVersion): boolean =>
     isKubeletTooOld(node, version) || isApiServerTooOld(node, version)
-  const problems = nodes.flatMap((node): Problem[] => {
-    const skew = (severity: Problem['severity'], why: string, fix: string): Problem[] => [
+  const problems = nodes.flatMap((node): CheckProblem[] => {
+    const skew = (severity: CheckProblem['severity'], why: string, fix: string): CheckProblem[] => [
       {
         code: 'VersionSkew',
         severity,

@@ -4,7 +4,7 @@ import { parseSettings } from '../../controller/setup/settings.ts'
 import { type RingChannel, ringChannel } from '../fleet/channel.ts'
 import { poll } from '../fleet/members.ts'
 import { answerChannel } from '../fleet/protocol.ts'
-import { fleetViewOf, type Row, rowReader } from '../fleet/rows.ts'
+import { fleetViewOf, type ClusterReading, rowReader } from '../fleet/rows.ts'
 import type { FleetView } from '../fleet/states.ts'
 import { virtualClock } from '../../sandbox/clock.ts'
 import { fleetOf, networkOf, type RingCluster, startCluster } from './rings.ts'
@@ -59,7 +59,7 @@ export async function fleetDemo(
   channels.set('upstream', { answer: (method, path) => answerChannel(upstream, method, path) })
   const fleet = fleetOf(clusters, clock, settings)
   const prefixes = () => ({ command: 'drover', kubectl: 'kubectl' })
-  const rows = poll<Row>(fleet, rowReader(fleet, settings, prefixes), signal)
+  const rows = poll<ClusterReading>(fleet, rowReader(fleet, settings, prefixes), signal)
   const view = (): FleetView => fleetViewOf(rows.readings(), clock.wall())
   const play = async (note: string, isOver: () => boolean): Promise<boolean> => {
     const end = clock.mono() + LIMIT_MS

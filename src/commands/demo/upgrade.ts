@@ -69,7 +69,7 @@ export async function buildCluster(sandbox: Sandbox): Promise<void> {
  * Runs a controller, applies the Plans, shows the progress and checks the result. Returns 0 if all
  * checks pass, 1 if not.
  */
-export async function upgrade(options: DemoOptions): Promise<number> {
+export async function demoUpgrade(options: DemoOptions): Promise<number> {
   return withController(options, ENVIRONMENT, (settings) => watchUpgrade(options, settings))
 }
 

@@ -6,9 +6,9 @@ import {
   validateLabelKey,
   validateLabelValue,
 } from '../../kube/objects/label-validation.ts'
-import { checkSchema, type Report } from './check-schema.ts'
-import type { Kind } from './kinds.ts'
-import { pathText } from './manifest.ts'
+import { checkSchema, type ReportProblem } from './check-schema.ts'
+import type { ManifestKind } from './kinds.ts'
+import { quotedPathText } from './manifest.ts'
 import { isBase64 } from './yaml-scalars.ts'
 
 /** `kubectl apply` drops a field without a value. For these, that turns a safeguard off. */
@@ -23,12 +23,16 @@ const isNullAt = (value: Json | undefined, [key, ...rest]: readonly string[]): b
   key === undefined ? value === null : isObject(value) && isNullAt(value[key], rest)
 
 /** Returns the object as the API server would store it. */
-export function checkObject(value: JsonObject, kind: Kind, report: Report): JsonObject {
+export function checkObject(
+  value: JsonObject,
+  kind: ManifestKind,
+  report: ReportProblem,
+): JsonObject {
   const object = checkSchema(withEmptyAnnotations(value), kind.schema, [], report) as JsonObject
   if (isObject(object['metadata'])) checkMetadata(object['metadata'], report)
   for (const [ofKind, path, effect] of SAFEGUARDS)
     if (ofKind === kind.kind && isNullAt(value, path))
-      report(path, `${pathText(path)} has no value, so ${effect}, or remove the field`, {
+      report(path, `${quotedPathText(path)} has no value, so ${effect}, or remove the field`, {
         severity: 'warning',
       })
   return kind.kind === 'Secret' ? storedSecret(object, report) : object
@@ -54,9 +58,12 @@ const LABEL_RULE = `can have up to 63 letters, digits, "-", "_" and ".", and ${N
 const KEY_RULE = `has an invalid key: after a prefix such as example.com/, it ${LABEL_RULE}`
 
 /** The rules of ValidateObjectMeta in k8s.io/apimachinery for the fields that people write. */
-function checkMetadata({ name, namespace, labels, annotations }: JsonObject, report: Report): void {
+function checkMetadata(
+  { name, namespace, labels, annotations }: JsonObject,
+  report: ReportProblem,
+): void {
   const fail = (problem: string, ...steps: string[]): void =>
-    report(['metadata', ...steps], `${pathText(['metadata', ...steps])} ${problem}`, {
+    report(['metadata', ...steps], `${quotedPathText(['metadata', ...steps])} ${problem}`, {
       isKey: problem === KEY_RULE,
     })
   if (typeof name === 'string' && name !== '' && !isSubdomain(name))
@@ -75,11 +82,12 @@ function checkMetadata({ name, namespace, labels, annotations }: JsonObject, rep
   if (size > MAX_ANNOTATION_BYTES) fail('must be at most 256 KiB in total', 'annotations')
 }
 
-function storedSecret({ stringData, ...secret }: JsonObject, report: Report): JsonObject {
+function storedSecret({ stringData, ...secret }: JsonObject, report: ReportProblem): JsonObject {
   const data = new Map<string, string>()
   for (const [key, value] of textEntries(secret['data'])) {
     const path = ['data', key]
-    if (!isBase64(value)) report(path, `${pathText(path)} is not base64. Use stringData for text`)
+    if (!isBase64(value))
+      report(path, `${quotedPathText(path)} is not base64. Use stringData for text`)
     data.set(key, Buffer.from(value, 'base64').toString('base64'))
   }
   for (const [key, value] of textEntries(stringData))

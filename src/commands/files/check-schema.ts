@@ -5,20 +5,25 @@
 import type { Schema } from '../../api/crd-parts.ts'
 import type { FieldPath } from '../../api/fault.ts'
 import { isObject, type Json, type JsonObject } from '../../base/json.ts'
-import { type Problem, pathText } from './manifest.ts'
+import { type FileProblem, quotedPathText } from './manifest.ts'
 import { nearestName } from './nearest-name.ts'
 
 /** The message names the field, and never quotes its value. */
-export type Report = (
+export type ReportProblem = (
   path: FieldPath,
   message: string,
-  options?: { readonly severity?: Problem['severity']; readonly isKey?: boolean },
+  options?: { readonly severity?: FileProblem['severity']; readonly isKey?: boolean },
 ) => void
 
 /** Returns the value without its null fields, which `kubectl apply` drops. */
-export function checkSchema(value: Json, schema: Schema, path: FieldPath, report: Report): Json {
+export function checkSchema(
+  value: Json,
+  schema: Schema,
+  path: FieldPath,
+  report: ReportProblem,
+): Json {
   const fault = typeFault(value, schema) ?? valueFault(value, schema)
-  if (fault !== undefined) report(path, `${pathText(path)} ${fault}`)
+  if (fault !== undefined) report(path, `${quotedPathText(path)} ${fault}`)
   if (Array.isArray(value) && schema.items !== undefined) {
     const { items } = schema
     checkUnique(value, schema, path, report)
@@ -28,7 +33,12 @@ export function checkSchema(value: Json, schema: Schema, path: FieldPath, report
   return isObject(value) && hasFields ? checkFields(value, schema, path, report) : value
 }
 
-function checkFields(value: JsonObject, schema: Schema, path: FieldPath, report: Report): Json {
+function checkFields(
+  value: JsonObject,
+  schema: Schema,
+  path: FieldPath,
+  report: ReportProblem,
+): Json {
   const { properties = {}, additionalProperties, required = [] } = schema
   const kept: [string, Json][] = []
   const meant = new Set<string | undefined>()
@@ -41,14 +51,14 @@ function checkFields(value: JsonObject, schema: Schema, path: FieldPath, report:
       const hint =
         nearest === undefined ? homeOf(key, properties, path) : `. Did you mean ${nearest}?`
       const severity = field === null ? 'warning' : 'error'
-      report(here, `unknown field ${pathText(here)}${hint}`, { severity, isKey: true })
+      report(here, `unknown field ${quotedPathText(here)}${hint}`, { severity, isKey: true })
     } else if (field !== null) kept.push([key, checkSchema(field, known, here, report)])
   }
   for (const key of required)
     if ((value[key] ?? properties[key]?.default) === undefined && !meant.has(key))
-      report([...path, key], `${pathText([...path, key])} is required`)
+      report([...path, key], `${quotedPathText([...path, key])} is required`)
   if (kept.length < (schema.minProperties ?? 0) && meant.size === 0)
-    report(path, `${pathText(path)} must not be empty`)
+    report(path, `${quotedPathText(path)} must not be empty`)
   return Object.fromEntries(kept)
 }
 
@@ -57,11 +67,16 @@ function homeOf(key: string, siblings: Readonly<Record<string, Schema>>, path: F
   const homes = Object.keys(siblings).filter(
     (name) => name !== 'status' && Object.hasOwn(siblings[name]?.properties ?? {}, key),
   )
-  const paths = homes.map((name) => pathText([...path, name]))
+  const paths = homes.map((name) => quotedPathText([...path, name]))
   return homes.length === 0 ? '' : `. Indent it if it belongs to ${paths.join(' or ')}`
 }
 
-function checkUnique(list: readonly Json[], schema: Schema, path: FieldPath, report: Report): void {
+function checkUnique(
+  list: readonly Json[],
+  schema: Schema,
+  path: FieldPath,
+  report: ReportProblem,
+): void {
   const keys = schema['x-kubernetes-list-map-keys']
   if (keys === undefined) return
   const seen = new Set<string>()
@@ -71,7 +86,7 @@ function checkUnique(list: readonly Json[], schema: Schema, path: FieldPath, rep
     const identity = JSON.stringify(values)
     const here = [...path, index]
     if (seen.has(identity))
-      report(here, `${pathText(here)} has the same ${keys.join(' and ')} as an earlier item`)
+      report(here, `${quotedPathText(here)} has the same ${keys.join(' and ')} as an earlier item`)
     seen.add(identity)
   }
 }

@@ -1,12 +1,20 @@
 /** The kinds that Drover reads from files, and how to tell a typo from an unrelated object. */
 import { planCRD } from '../../api/crd.ts'
-import { flag, integer, list, object, type Schema, text, textMap } from '../../api/crd-parts.ts'
+import {
+  trueOrFalse,
+  integer,
+  list,
+  object,
+  type Schema,
+  text,
+  textMap,
+} from '../../api/crd-parts.ts'
 import { policyCRD } from '../../api/crd-policy.ts'
 import { isObject, type JsonObject } from '../../base/json.ts'
 import type { Manifest } from './manifest.ts'
 import { nearestName } from './nearest-name.ts'
 
-export interface Kind {
+export interface ManifestKind {
   readonly kind: Exclude<Manifest['type'], 'other'>
   readonly apiVersion: string
   readonly schema: Schema
@@ -28,7 +36,11 @@ const METADATA = object('', {
     '',
     object(
       '',
-      { ...texts('apiVersion kind name uid'), controller: flag(), blockOwnerDeletion: flag() },
+      {
+        ...texts('apiVersion kind name uid'),
+        controller: trueOrFalse(),
+        blockOwnerDeletion: trueOrFalse(),
+      },
       { required: ['apiVersion', 'kind', 'name', 'uid'] },
     ),
   ),
@@ -41,7 +53,7 @@ const METADATA = object('', {
   ),
 })
 
-function kindOf({ spec }: typeof planCRD | typeof policyCRD): Kind {
+function kindOf({ spec }: typeof planCRD | typeof policyCRD): ManifestKind {
   const [{ name, schema }] = spec.versions
   const root = schema.openAPIV3Schema
   return {
@@ -51,7 +63,7 @@ function kindOf({ spec }: typeof planCRD | typeof policyCRD): Kind {
   }
 }
 
-const KINDS: readonly Kind[] = [
+const KINDS: readonly ManifestKind[] = [
   kindOf(planCRD),
   kindOf(policyCRD),
   {
@@ -60,7 +72,7 @@ const KINDS: readonly Kind[] = [
     schema: object('', {
       ...texts('apiVersion kind type'),
       metadata: METADATA,
-      immutable: flag(),
+      immutable: trueOrFalse(),
       data: textMap(''),
       stringData: textMap(''),
     }),
@@ -79,7 +91,7 @@ export function intendedKind(
   apiVersion: string,
   kind: string,
   value: JsonObject,
-): Kind | undefined {
+): ManifestKind | undefined {
   const group = groupOf(apiVersion.slice(0, 300))
   const byGroup = KINDS.find(
     (known) => known.kind !== 'Secret' && nearestName(group, [groupOf(known.apiVersion)]),
@@ -94,7 +106,7 @@ export function intendedKind(
   return isForeign ? undefined : byKind
 }
 
-function hasSpecOf({ schema }: Kind, { spec }: JsonObject): boolean {
+function hasSpecOf({ schema }: ManifestKind, { spec }: JsonObject): boolean {
   const fields = isObject(spec) ? Object.keys(spec) : []
   const known = schema.properties?.['spec']?.properties ?? {}
   return fields.filter((field) => Object.hasOwn(known, field)).length > fields.length / 2

@@ -1,7 +1,7 @@
 /** Finds the files that kustomizations use as something other than resources. */
 import { dirname, join } from 'node:path/posix'
 import { isObject, type Json, type JsonObject, stringifyJson } from '../../base/json.ts'
-import type { Manifest, Problem } from './manifest.ts'
+import type { Manifest, FileProblem } from './manifest.ts'
 
 /** Source: kubernetes-sigs/kustomize, api/types/kustomization.go. */
 const PATCHES = ['patches', 'patchesJson6902', 'patchesStrategicMerge', 'replacements']
@@ -59,8 +59,8 @@ export function inputMatcher(kustomizations: readonly Manifest[]): (file: string
 export function patchWarnings(
   kustomizations: readonly Manifest[],
   textOf: (path: string) => string,
-): Problem[] {
-  return kustomizations.flatMap((kustomization): Problem[] => {
+): FileProblem[] {
+  return kustomizations.flatMap((kustomization): FileProblem[] => {
     const { file, object, lineOf } = kustomization
     const field = PATCHES.find((key) =>
       [stringifyJson(object[key] ?? null), ...pathsIn(kustomization, [key]).map(textOf)].some(

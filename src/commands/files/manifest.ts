@@ -29,7 +29,7 @@ export interface Manifest {
   readonly lineOf: (path: FieldPath) => number
 }
 
-export interface Problem {
+export interface FileProblem {
   /** A warning is about input that kubectl accepts, but does not read as it looks. */
   readonly severity: 'error' | 'warning'
   readonly file: string
@@ -49,7 +49,7 @@ export interface Problem {
 export interface Manifests {
   /** In the order in which kubectl applies them. Of an object that is repeated, only the last. */
   readonly objects: readonly Manifest[]
-  readonly problems: readonly Problem[]
+  readonly problems: readonly FileProblem[]
 }
 
 /** Replaces characters that would control a terminal or start a new line. */
@@ -70,7 +70,7 @@ export const nameText = (name: string): string =>
   /^[\w./:-]{1,253}$/.test(name) ? name : quote(name)
 
 /** Such as `spec.tolerations[0].key`. */
-export const pathText = (path: FieldPath): string =>
+export const quotedPathText = (path: FieldPath): string =>
   path
     .map((step, index) => {
       if (typeof step === 'number') return `[${step}]`
@@ -80,5 +80,5 @@ export const pathText = (path: FieldPath): string =>
     .join('')
 
 /** Such as `plans.yaml:12`. */
-export const placeText = ({ file, line }: Pick<Problem, 'file' | 'line'>): string =>
+export const placeText = ({ file, line }: Pick<FileProblem, 'file' | 'line'>): string =>
   `${printable(file)}${line === undefined ? '' : `:${line}`}`

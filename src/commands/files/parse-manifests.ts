@@ -3,7 +3,7 @@ import type { FieldPath } from '../../api/fault.ts'
 import { decodeText } from '../../base/decode-text.ts'
 import { isObject, type Json, type JsonObject } from '../../base/json.ts'
 import { checkObject } from './check-object.ts'
-import { type Report, typeName } from './check-schema.ts'
+import { type ReportProblem, typeName } from './check-schema.ts'
 import { intendedKind, isKnownKind } from './kinds.ts'
 import { inputMatcher, normalizedPath, patchWarnings } from './kustomize.ts'
 import {
@@ -12,7 +12,7 @@ import {
   type Manifest,
   type Manifests,
   nameText,
-  type Problem,
+  type FileProblem,
   placeText,
   quote,
 } from './manifest.ts'
@@ -80,7 +80,7 @@ function missingText(missing: readonly string[], value: JsonObject): string {
 
 class Reader {
   readonly objects = new Map<string, Manifest>()
-  readonly problems: Problem[] = []
+  readonly problems: FileProblem[] = []
   private readonly counts = { error: 0, warning: 0 }
   private readonly budget = {
     values: MAX_VALUES,
@@ -118,7 +118,12 @@ class Reader {
     else if (isEmpty && toolOf(name) === undefined) warn(1, 'the file contains no objects')
   }
 
-  private add(severity: Problem['severity'], line: number, text: string, field?: Problem['field']) {
+  private add(
+    severity: FileProblem['severity'],
+    line: number,
+    text: string,
+    field?: FileProblem['field'],
+  ) {
     const count = ++this.counts[severity]
     if (count > MAX_PROBLEMS + 1) return
     const isLast = count > MAX_PROBLEMS
@@ -182,7 +187,7 @@ class Reader {
       lineOf,
     }
     const subject = `${nameText(known?.kind ?? kind)}${name === '' ? '' : ` ${nameText(name)}`}`
-    const report: Report = (path, message, { severity = 'error', isKey = false } = {}) => {
+    const report: ReportProblem = (path, message, { severity = 'error', isKey = false } = {}) => {
       if (severity === 'error') manifest.valid = false
       this.add(severity, lineOf(path), `${subject}: ${message}`, { manifest, path, isKey })
     }

@@ -25,7 +25,7 @@ export class DocumentError extends Error {
   }
 }
 
-export interface Context {
+export interface YamlContext {
   /** What all documents have left: values, and characters that aliases add or rewrites parse. */
   readonly budget: { values: number; aliases: number; rewrites: number }
   readonly warn: (line: number, message: string) => void
@@ -43,7 +43,7 @@ export interface Syntax {
 const REWRITE_COST = 1000
 
 /** @throws DocumentError */
-export function parseSyntax(chunk: Chunk, { budget, warn, fail }: Context): Syntax {
+export function parseSyntax(chunk: Chunk, { budget, warn, fail }: YamlContext): Syntax {
   if (chunk.format === 'invalid') throw new DocumentError(chunk.line, chunk.text)
   let { text } = chunk
   budget.values -= countValues(text)

@@ -8,7 +8,7 @@ import { isObject, type Json } from '../../base/json.ts'
 import { MAX_DEPTH, MAX_INPUT_TEXT, quote } from './manifest.ts'
 import { type Chunk, lineCounter } from './split-documents.ts'
 import { keyText, resolvePlain, resolveTagged, type Scalar } from './yaml-scalars.ts'
-import { type Context, DocumentError, parseSyntax } from './yaml-syntax.ts'
+import { type YamlContext, DocumentError, parseSyntax } from './yaml-syntax.ts'
 
 export interface Document {
   readonly value: Json
@@ -27,7 +27,7 @@ interface Node {
 }
 
 /** @throws DocumentError */
-export function parseDocument(chunk: Chunk, context: Context): Document {
+export function parseDocument(chunk: Chunk, context: YamlContext): Document {
   const lines: Lines = new Map()
   const { value, line } = new Builder(chunk, context, lines).document()
   return { value, lineOf: (path) => lineIn(lines, value, path) ?? line }
@@ -61,7 +61,7 @@ class Builder {
   private readonly text: string
   private readonly events: readonly Event[]
   private readonly lineAt: (offset: number) => number
-  private readonly context: Context
+  private readonly context: YamlContext
   private readonly lines: Lines
   /** Undefined while the anchor's own value is being built. */
   private readonly anchors = new Map<string, Node | undefined>()
@@ -69,7 +69,7 @@ class Builder {
   private index = 1
   private line: number
 
-  constructor(chunk: Chunk, context: Context, lines: Lines) {
+  constructor(chunk: Chunk, context: YamlContext, lines: Lines) {
     const { text, events } = parseSyntax(chunk, context)
     this.text = text
     this.events = events

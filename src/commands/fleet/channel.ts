@@ -5,7 +5,7 @@ import type { Reply } from '../../base/http-server.ts'
 import type { Log } from '../../base/log.ts'
 import { WITHDRAWN_HEADER } from '../../suc/channel.ts'
 import { pollClusters } from './identity.ts'
-import { failureText, type Fleet, readPlans } from './members.ts'
+import { failureText, type Fleet, plansReader } from './members.ts'
 import { isOlder } from './plan-evidence.ts'
 import { answerChannel, channelNamedIn, failure } from './protocol.ts'
 import { channelsOf, evidenceIn, type Ring, ringOf, withdrawnForHeader } from './ring.ts'
@@ -27,15 +27,15 @@ export function ringChannel(
   { tolerate, log, onJudged }: { tolerate: number; log: Log; onJudged?: () => void },
   signal: AbortSignal,
 ): RingChannel {
-  const polling = pollClusters(fleet, readPlans(fleet), signal)
+  const polling = pollClusters(fleet, plansReader(fleet), signal)
   let ring = ringOf(polling.readings(), 0)
   let channels = channelsOf(ring)
   let inHeader: readonly string[] = []
-  let isJudged = false
+  let isEvaluated = false
   /** The newest version that each channel has had, for as long as a cluster lists it. */
   const highest = new Map<string, string>()
 
-  function judge(): void {
+  function evaluateRing(): void {
     const before = ring
     const readings = polling.readings()
     ring = ringOf(readings, tolerate)
@@ -47,11 +47,11 @@ export function ringChannel(
     for (const [name, version] of channels)
       if (!isOlder(version, highest.get(name))) highest.set(name, version)
     for (const { name: cluster, failure: failed } of readings)
-      if (failed !== undefined && !(isJudged && before.unreachable.includes(cluster)))
+      if (failed !== undefined && !(isEvaluated && before.unreachable.includes(cluster)))
         log.warn('cannot read a cluster', { cluster, error: failureText(failed.error) })
     if (JSON.stringify(ring) !== JSON.stringify(before))
       log.info('the ring has changed', { ...ring, withdrawn: inHeader })
-    isJudged = true
+    isEvaluated = true
     onJudged?.()
   }
 
@@ -81,9 +81,9 @@ export function ringChannel(
     return [...[...wanted].filter(isMissing), ...inHeader]
   }
 
-  const ready = polling.tried.then(judge)
+  const ready = polling.tried.then(evaluateRing)
   const keepJudging = async (): Promise<void> => {
-    for (;;) await fleet.clock.sleep(JUDGE_MS, signal).then(judge)
+    for (;;) await fleet.clock.sleep(JUDGE_MS, signal).then(evaluateRing)
   }
   ready.then(keepJudging).catch(() => undefined)
   return {

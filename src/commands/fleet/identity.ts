@@ -16,19 +16,19 @@ import {
   type Plans,
   poll,
   type Polling,
-  type Read,
+  type MemberReader,
   type Reading,
 } from './members.ts'
 
 /** Like `poll`, but with one reading for each cluster: that of its first context that works. */
 export function pollClusters<T extends Plans>(
   fleet: Fleet,
-  read: Read<T>,
+  read: MemberReader<T>,
   signal: AbortSignal,
   options: { readonly once?: boolean } = {},
 ): Polling<T> {
   const identities = createIdentities(fleet)
-  const readAndIdentify: Read<T> = async (member, inTime, last) => {
+  const readAndIdentify: MemberReader<T> = async (member, inTime, last) => {
     const value = await read(member, inTime, last)
     await identities.identify(member, value, inTime)
     return value

@@ -20,7 +20,7 @@ import { DEFAULT_NAMESPACE, findNamespace } from '../view/find-namespace.ts'
 import { limitedClient } from './limited-client.ts'
 
 /** Polling costs less than a watch that is renewed every 15 seconds, and needs only `list`. */
-export const POLL_MS = 10_000
+export const MEMBER_POLL_MS = 10_000
 
 /** How many clusters are read at once. With more, TLS handshakes would use up their timeouts. */
 const CONCURRENCY = 300
@@ -63,7 +63,7 @@ export interface Reading<T> {
   readonly failure?: { readonly error: unknown; readonly since: number }
 }
 
-export type Read<T> = (member: Member, signal: AbortSignal, last?: T) => Promise<T>
+export type MemberReader<T> = (member: Member, signal: AbortSignal, last?: T) => Promise<T>
 
 /** The message may quote what the cluster sent. */
 export const failureText = (error: unknown): string => bounded(messageOf(error), 500)
@@ -83,8 +83,8 @@ export async function ask<T>(
 }
 
 /** Reads only Plans, unless it has to look for the namespace. */
-export const readPlans =
-  (fleet: Fleet): Read<Plans> =>
+export const plansReader =
+  (fleet: Fleet): MemberReader<Plans> =>
   async (member, signal, last) => {
     const locate = (client: Client) => locatePlans(client, fleet, last?.namespace)
     const { namespace, plans } = await ask(fleet, member, signal, locate)
@@ -141,7 +141,7 @@ export interface Polling<T> {
 /** Reads each cluster again and again, until the signal aborts. */
 export function poll<T>(
   { members, clock }: Pick<Fleet, 'members' | 'clock'>,
-  read: Read<T>,
+  read: MemberReader<T>,
   signal: AbortSignal,
   { once = false } = {},
 ): Polling<T> {
@@ -158,7 +158,7 @@ export function poll<T>(
   }
   const keepReading = async (member: Member, index: number): Promise<void> => {
     // The first wait differs, so that the requests of later rounds are spread out.
-    for (let waitMs = (POLL_MS * (index + 1)) / members.length; ; waitMs = POLL_MS) {
+    for (let waitMs = (MEMBER_POLL_MS * (index + 1)) / members.length; ; waitMs = MEMBER_POLL_MS) {
       await clock.sleep(waitMs, signal)
       await readAgain(member, index)
     }

@@ -7,7 +7,7 @@ import type { Follower } from '../view/follow.ts'
 import { capitalize } from '../view/notices.ts'
 import { type Site, textOnPage, viewRoute } from '../view/page-server.ts'
 import type { View } from '../view/view.ts'
-import { type FleetView, pathOf } from './states.ts'
+import { type FleetView, clusterPagePath } from './states.ts'
 
 /** A cluster's nodes are watched only while its page is open, and for few clusters at a time. */
 const IDLE_MS = 120_000
@@ -32,7 +32,7 @@ export function fleetSite(pages: FleetPages, signal: AbortSignal): Site {
   const { clock } = pages
   // The page makes its links from the names that it shows.
   const byPath = new Map(
-    pages.names.map((name) => [decodeURIComponent(pathOf(textOnPage(name))), name]),
+    pages.names.map((name) => [decodeURIComponent(clusterPagePath(textOnPage(name))), name]),
   )
   const followed = new Map<string, Followed>()
 

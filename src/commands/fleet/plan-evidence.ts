@@ -22,10 +22,10 @@ export const newestFirst = (versions: Iterable<string>): string[] =>
     .toSorted((a, b) => compareVersionTexts(b, a) ?? b.localeCompare(a, 'en', { numeric: true }))
 
 /** A Plan that cannot be read, or has no version yet, may be one that upgrades Kubernetes. */
-export const upgradesKubernetes = ({ plan }: PlanView): boolean =>
+export const mayUpgradeKubernetes = ({ plan }: PlanView): boolean =>
   plan === undefined || classify(plan).installs || isKubernetesVersion(plan.status.latestVersion)
 
-export interface Evidence {
+export interface RingEvidence {
   /** What all its Plans have qualified. */
   readonly qualified: ReadonlySet<string>
   /** What any of its Plans has qualified. */
@@ -41,11 +41,11 @@ export interface Evidence {
 /** A controller lists far fewer. The limit keeps a faulty cluster from slowing down the channel. */
 const MAX_VERSIONS = 500
 
-export const evidenceOf = cachedByObject(({ plans }: Plans): Evidence => {
+export const ringEvidenceOf = cachedByObject(({ plans }: Plans): RingEvidence => {
   // A Plan without nodes, such as one for servers that run only etcd, qualifies nothing.
   const voters = plans.filter(
     (view) =>
-      upgradesKubernetes(view) &&
+      mayUpgradeKubernetes(view) &&
       !(isComplete(view) && view.plan?.status.nodeCounts?.selected === 0),
   )
   const byPlan = voters.map(({ plan }) => new Set(qualifiedBy(plan)))
@@ -81,7 +81,7 @@ const qualifiedBy = (plan: Plan | undefined): readonly string[] =>
     ? []
     : (plan?.status.qualified?.map(({ version }) => version).filter(isKubernetesVersion) ?? [])
 
-function lackOf(voters: readonly PlanView[]): Evidence['lacks'] {
+function lackOf(voters: readonly PlanView[]): RingEvidence['lacks'] {
   if (voters.length === 0) return 'Plans'
   if (voters.some(({ plan }) => isUnresolved(plan))) return 'Version'
   return voters.some(({ plan }) => qualifiedBy(plan).length === 0) ? 'Soak' : undefined

@@ -6,7 +6,7 @@ import { minorName, parseVersion } from '../../api/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
 import type { Plans, Reading } from './members.ts'
-import { type Evidence, evidenceOf, newestFirst } from './plan-evidence.ts'
+import { type RingEvidence, ringEvidenceOf, newestFirst } from './plan-evidence.ts'
 
 /** Versions are named as their releases are, with `+`. */
 export interface Ring {
@@ -25,7 +25,8 @@ export interface Ring {
 const NO_PLANS: Plans = { namespace: '', plans: [] }
 
 /** For a cluster that is unreachable, this is what it said last. */
-export const evidenceIn = ({ value = NO_PLANS }: Reading<Plans>): Evidence => evidenceOf(value)
+export const evidenceIn = ({ value = NO_PLANS }: Reading<Plans>): RingEvidence =>
+  ringEvidenceOf(value)
 
 /** @param tolerate how many clusters may be unreachable */
 export function ringOf(clusters: readonly Reading<Plans>[], tolerate: number): Ring {
@@ -51,14 +52,14 @@ export function ringOf(clusters: readonly Reading<Plans>[], tolerate: number): R
   return { ...common, qualified, waitsFor, problem }
 }
 
-const LACKS: Readonly<Record<NonNullable<Evidence['lacks']>, string>> = {
+const LACKS: Readonly<Record<NonNullable<RingEvidence['lacks']>, string>> = {
   Plans: 'no Plan upgrades Kubernetes',
   Version: 'a Plan is invalid or has no version',
   Soak: 'a Plan has qualified nothing, which takes release.soak in its RolloutPolicy and a finished soak',
 }
 
 /** Anyone may read the response, so it names no cluster. */
-function whatIsMissing(evidence: readonly Evidence[]): string {
+function whatIsMissing(evidence: readonly RingEvidence[]): string {
   const byLack = groupedBy(evidence, ({ lacks }) => lacks)
   const [first] = (['Plans', 'Version', 'Soak'] as const).filter((lack) => byLack.has(lack))
   return first === undefined

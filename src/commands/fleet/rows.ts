@@ -24,14 +24,14 @@ import {
   failureText,
   type Fleet,
   type Plans,
-  type Read,
+  type MemberReader,
   type Reading,
-  readPlans,
+  plansReader,
 } from './members.ts'
-import { isOlder, upgradesKubernetes } from './plan-evidence.ts'
-import { type ClusterRow, type ClusterState, type FleetView, STATES } from './states.ts'
+import { isOlder, mayUpgradeKubernetes } from './plan-evidence.ts'
+import { type ClusterRow, type FleetState, type FleetView, STATES } from './states.ts'
 
-export type Row = Plans & { readonly row: ClusterRow }
+export type ClusterReading = Plans & { readonly row: ClusterRow }
 
 const serverVersion = z.object({ gitVersion: z.string() })
 
@@ -44,9 +44,9 @@ export const rowReader =
     fleet: Fleet,
     base: Settings,
     prefixesOf: (name: string, namespace: string) => Prefixes,
-  ): Read<Row> =>
+  ): MemberReader<ClusterReading> =>
   async (member, signal, last) => {
-    const found = await readPlans(fleet)(member, signal, last)
+    const found = await plansReader(fleet)(member, signal, last)
     const settings = { ...base, namespace: found.namespace }
     const prefixes = prefixesOf(member.name, found.namespace)
     // The row is worth showing without these. They queue behind the other clusters' Plans.
@@ -73,7 +73,7 @@ function rowOf(found: Plans, context: Context): Omit<ClusterRow, 'cluster'> {
   const { plans } = found
   const read = plans.filter((view): view is ReadPlan => view.plan !== undefined)
   // Other Plans select the same nodes again, so they count only while they are the ones at work.
-  const upgrades = read.filter(upgradesKubernetes)
+  const upgrades = read.filter(mayUpgradeKubernetes)
   const isIdle = upgrades.every(isComplete)
   const open = read.filter((view) => !isComplete(view))
   const counted = isIdle && open.length > 0 ? open : upgrades.length > 0 ? upgrades : read
@@ -127,7 +127,7 @@ function stateOf(
   read: readonly ReadPlan[],
   inFlight: number,
   { settings, prefixes, now, leader }: Context,
-): readonly [ClusterState, Notice | undefined] {
+): readonly [FleetState, Notice | undefined] {
   if (plans.length === 0)
     return ['NoPlans', { text: `No Plans in namespace ${settings.namespace}` }]
   if (leader?.situation === 'NoController') return ['NoController', leader]
@@ -171,7 +171,7 @@ function stateOf(
 const ORDER = Object.keys(STATES)
 const names = new Intl.Collator('en', { numeric: true })
 
-export function fleetViewOf(readings: readonly Reading<Row>[], now: number): FleetView {
+export function fleetViewOf(readings: readonly Reading<ClusterReading>[], now: number): FleetView {
   const clusters = readings
     .map(({ name, contexts, value, failure }): ClusterRow => {
       const others = contexts && { contexts }

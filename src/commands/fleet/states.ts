@@ -17,14 +17,14 @@ export const STATES = {
   NoPlans: { words: 'No Plans', tone: 'idle' },
 } as const
 
-export type ClusterState = keyof typeof STATES
+export type FleetState = keyof typeof STATES
 
 export interface ClusterRow {
   /** The kubeconfig's context. */
   readonly cluster: string
   /** All the contexts that reach the cluster, if there are several. */
   readonly contexts?: readonly string[]
-  readonly state: ClusterState
+  readonly state: FleetState
   readonly namespace?: string
   /** All its Plans are complete. */
   readonly complete?: boolean
@@ -44,7 +44,7 @@ export interface FleetView {
   /** In the order of `STATES`, then by name. */
   readonly clusters: readonly ClusterRow[]
   /** Numbers of clusters. */
-  readonly states: Readonly<Partial<Record<ClusterState, number>>>
+  readonly states: Readonly<Partial<Record<FleetState, number>>>
   readonly versions: Readonly<Record<string, number>>
 }
 
@@ -52,7 +52,7 @@ export interface FleetView {
 export const statesText = ({ states }: FleetView): string =>
   Object.entries(states)
     .map(([state, count]) => {
-      const { words } = STATES[state as ClusterState]
+      const { words } = STATES[state as FleetState]
       return `${count} ${words.replace(/^No /, 'with no ').replace(/^./, (first) => first.toLowerCase())}`
     })
     .join(', ')
@@ -65,5 +65,5 @@ export const versionsText = ({ versions }: FleetView): string =>
     .join(', ')
 
 /** The path of a cluster's own page. With the prefix, `..` is a name like any other. */
-export const pathOf = (cluster: string): string =>
+export const clusterPagePath = (cluster: string): string =>
   `clusters/@${encodeURIComponent(cluster.replace(/\p{Cs}/gu, '?'))}/`

@@ -6,7 +6,7 @@ import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { type Bundle, bundleIn, PART_PREFIX } from '../../api/bundle.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
-import { deleteObject, type Manifest, OWN_LABELS } from './manifest.ts'
+import { deleteObject, type InstallObject, OWN_LABELS } from './manifest.ts'
 
 const LABEL_BUNDLE = 'drover.io/bundle'
 
@@ -18,13 +18,13 @@ const PART_BYTES = 180 * 1024
 
 const PARTS_PER_PAGE = 10
 
-export const isBundlePart = ({ metadata }: Manifest): boolean =>
+export const isBundlePart = ({ metadata }: InstallObject): boolean =>
   metadata.labels?.[LABEL_BUNDLE] !== undefined
 
 export function splitBundle(
   bytes: Uint8Array,
   namespace: string,
-): { readonly bundle: Bundle; readonly parts: readonly Manifest[] } {
+): { readonly bundle: Bundle; readonly parts: readonly InstallObject[] } {
   const checksum = createHash('sha256').update(bytes).digest('hex')
   const id = checksum.slice(0, 12)
   const parts = Array.from({ length: Math.ceil(bytes.length / PART_BYTES) }, (_, index) => {
@@ -69,7 +69,7 @@ export async function deleteBundlesExcept(
   const unused = await listReduced(
     client,
     `/api/v1/namespaces/${namespace}/configmaps`,
-    ({ metadata: { name } }: Manifest) => (kept.has(name) ? undefined : name),
+    ({ metadata: { name } }: InstallObject) => (kept.has(name) ? undefined : name),
     { query: { labelSelector: LABEL_BUNDLE }, pageSize: PARTS_PER_PAGE },
   )
   for (const name of unused)

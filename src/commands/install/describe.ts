@@ -6,19 +6,19 @@ import { covers } from '../../controller/setup/install-crds.ts'
 import { capitalize } from '../view/notices.ts'
 import { buildOf, buildText } from './build.ts'
 import { isBundlePart } from './bundles.ts'
-import { nameOf } from './manifest.ts'
+import { kindAndName } from './manifest.ts'
 import { isSettings } from './objects.ts'
-import type { Change, Installation, InstallRequest } from './propose.ts'
-import { imageOf, sourceOf, templateOf } from './runtime.ts'
+import type { ObjectChange, InstallProposal, InstallRequest } from './propose.ts'
+import { controllerImageOf, sourceOf, templateOf } from './runtime.ts'
 import { sucBeside, type Survey } from './survey.ts'
 
 /** One line for each action and kind. */
-export function changesText({ changes }: Installation, { namespace }: Survey): string[] {
+export function objectChangesText({ changes }: InstallProposal, { namespace }: Survey): string[] {
   const groups = groupedBy(
     changes,
     ({ action, object }) => `${action} ${isBundlePart(object) ? 'bundle' : object.kind}`,
   )
-  const qualified = ({ object: { metadata } }: Change): string =>
+  const qualified = ({ object: { metadata } }: ObjectChange): string =>
     (metadata.namespace ?? namespace) === namespace
       ? metadata.name
       : `${metadata.namespace}/${metadata.name}`
@@ -33,8 +33,8 @@ export function changesText({ changes }: Installation, { namespace }: Survey): s
 }
 
 /** What the user may not expect, as sentences. */
-export function consequences(
-  installation: Installation,
+export function installConsequences(
+  installation: InstallProposal,
   survey: Survey,
   request: InstallRequest,
 ): string[] {
@@ -48,7 +48,7 @@ export function consequences(
     ...aboutSuc(survey),
     ...ownedElsewhere.map(
       ({ object, owner }) =>
-        `${nameOf(object)} is managed by ${owner.tool} and is left alone. Change it ${owner.where}.`,
+        `${kindAndName(object)} is managed by ${owner.tool} and is left alone. Change it ${owner.where}.`,
     ),
     ...(keptFields.length === 0
       ? []
@@ -59,12 +59,12 @@ export function consequences(
 }
 
 function aboutRuntime(
-  { runtime }: Installation,
+  { runtime }: InstallProposal,
   survey: Survey,
   request: InstallRequest,
 ): string[] {
   const pod = templateOf(survey.deployment)
-  const [image, build] = [imageOf(pod), buildOf(pod)]
+  const [image, build] = [controllerImageOf(pod), buildOf(pod)]
   if (runtime.bundle === undefined)
     return request.source === undefined
       ? [`The controller keeps its image, ${runtime.image}. To update that, add --image.`]
@@ -79,7 +79,7 @@ function aboutRuntime(
 }
 
 /** An existing namespace may be in use by others. */
-function aboutNamespace({ changes }: Installation, survey: Survey): string[] {
+function aboutNamespace({ changes }: InstallProposal, survey: Survey): string[] {
   const namespace = changes.find(({ object }) => object.kind === 'Namespace')?.object
   const live = namespace && survey.live(namespace)
   if (live === undefined || covers(live.metadata.labels ?? {}, namespace?.metadata.labels ?? {}))
@@ -90,7 +90,7 @@ function aboutNamespace({ changes }: Installation, survey: Survey): string[] {
 }
 
 function aboutFirstInstallation(
-  { changes, ownedElsewhere }: Installation,
+  { changes, ownedElsewhere }: InstallProposal,
   survey: Survey,
 ): string[] {
   const objects = [

@@ -4,24 +4,24 @@
  */
 import { isObject, type JsonObject } from '../../base/json.ts'
 import { covers } from '../../controller/setup/install-crds.ts'
-import type { Manifest } from './manifest.ts'
+import type { InstallObject } from './manifest.ts'
 
-export const FIELD_MANAGER = 'drover-install'
+export const INSTALL_FIELD_MANAGER = 'drover-install'
 
 /** One tree for each other program that has written to the object. */
-export const fieldsOfOthers = ({ metadata }: Manifest): readonly JsonObject[] =>
+export const fieldsOfOthers = ({ metadata }: InstallObject): readonly JsonObject[] =>
   (metadata.managedFields ?? []).flatMap(({ manager, fieldsV1 }) =>
-    manager !== FIELD_MANAGER && isObject(fieldsV1) ? [fieldsV1] : [],
+    manager !== INSTALL_FIELD_MANAGER && isObject(fieldsV1) ? [fieldsV1] : [],
   )
 
 export interface Reduced {
-  readonly object: Manifest
+  readonly object: InstallObject
   /** The paths of the omitted fields whose value in the cluster differs. */
   readonly differing: readonly string[]
 }
 
-export function withoutFieldsOfOthers(wanted: Manifest, live: Manifest): Reduced {
-  const object = JSON.parse(JSON.stringify(wanted)) as Manifest
+export function withoutFieldsOfOthers(wanted: InstallObject, live: InstallObject): Reduced {
+  const object = JSON.parse(JSON.stringify(wanted)) as InstallObject
   const differing = fieldsOfOthers(live).flatMap((fields) => omit(object, live, fields, ''))
   return { object, differing }
 }

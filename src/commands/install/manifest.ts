@@ -4,7 +4,7 @@ import { DroverError } from '../../base/errors.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 
-export interface Manifest {
+export interface InstallObject {
   readonly apiVersion: string
   readonly kind: string
   readonly metadata: ObjectMeta & { readonly name: string }
@@ -15,16 +15,19 @@ export const DEPLOYMENT = 'drover'
 export const SETTINGS_CONFIG_MAP = 'default-controller-env'
 export const OWN_LABELS = { 'app.kubernetes.io/name': 'drover' } as const
 
-export const isNamed = ({ kind, metadata }: Manifest, wantedKind: string, name: string): boolean =>
-  kind === wantedKind && metadata.name === name
+export const isNamed = (
+  { kind, metadata }: InstallObject,
+  wantedKind: string,
+  name: string,
+): boolean => kind === wantedKind && metadata.name === name
 
-export const nameOf = ({ kind, metadata }: Manifest): string => `${kind} ${metadata.name}`
+export const kindAndName = ({ kind, metadata }: InstallObject): string => `${kind} ${metadata.name}`
 
-export const groupPath = ({ apiVersion }: Manifest): string =>
+export const groupPath = ({ apiVersion }: InstallObject): string =>
   apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`
 
 /** The plural follows from the kind for all kinds in the manifests. */
-export function pathOf(manifest: Manifest): string {
+export function installObjectPath(manifest: InstallObject): string {
   const { namespace, name } = manifest.metadata
   const scope = namespace === undefined ? '' : `/namespaces/${namespace}`
   const resource = `${manifest.kind.toLowerCase().replace(/y$/, 'ie')}s`
@@ -37,8 +40,8 @@ export const unlessMissing = <T>(request: Promise<T>): Promise<T | undefined> =>
     throw error
   })
 
-export const deleteObject = (client: Client, object: Manifest): Promise<unknown> =>
-  unlessMissing(client.delete(pathOf(object), { propagationPolicy: 'Background' }))
+export const deleteObject = (client: Client, object: InstallObject): Promise<unknown> =>
+  unlessMissing(client.delete(installObjectPath(object), { propagationPolicy: 'Background' }))
 
 /** `drover install` has changed nothing. */
 export const cannotInstall = (message: string, hint: string): DroverError =>

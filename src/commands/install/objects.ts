@@ -1,7 +1,7 @@
 /** The objects of manifests/, for a namespace and a choice of optional parts. */
 import { isObject } from '../../base/json.ts'
 import { DEFAULT_NAMESPACE } from '../view/find-namespace.ts'
-import { isNamed, type Manifest, SETTINGS_CONFIG_MAP } from './manifest.ts'
+import { isNamed, type InstallObject, SETTINGS_CONFIG_MAP } from './manifest.ts'
 import type { Description, Part } from './shipped.ts'
 
 /** The keys whose value is the name of a namespace. */
@@ -12,26 +12,29 @@ export function objectsOf(
   shipped: Description,
   namespace: string,
   parts: readonly Part[],
-): readonly Manifest[] {
+): readonly InstallObject[] {
   const chosen = parts.map((part) => shipped.parts[part])
   const patches = chosen.flatMap((part) => part.patches)
   const objects = [...shipped.core, ...chosen.flatMap((part) => part.objects)].map((object) => {
     const own = patches.filter((patch) => isNamed(patch, object.kind, object.metadata.name))
-    return inNamespace(own.reduce<unknown>(merged, object) as Manifest, namespace)
+    return inNamespace(own.reduce<unknown>(merged, object) as InstallObject, namespace)
   })
   return objects.toSorted((a, b) => Number(isDeployment(a)) - Number(isDeployment(b)))
 }
 
-export const objectsOfPart = (shipped: Description, namespace: string, part: Part): Manifest[] =>
-  shipped.parts[part].objects.map((object) => inNamespace(object, namespace))
+export const objectsOfPart = (
+  shipped: Description,
+  namespace: string,
+  part: Part,
+): InstallObject[] => shipped.parts[part].objects.map((object) => inNamespace(object, namespace))
 
-export const isDeployment = ({ kind }: Manifest): boolean => kind === 'Deployment'
+export const isDeployment = ({ kind }: InstallObject): boolean => kind === 'Deployment'
 
-export const isSettings = (object: Manifest): boolean =>
+export const isSettings = (object: InstallObject): boolean =>
   isNamed(object, 'ConfigMap', SETTINGS_CONFIG_MAP)
 
 /** A first installation turns on automatic rollback, unless the settings already choose. */
-export const withFirstSettings = (settings: Manifest): Manifest => ({
+export const withFirstSettings = (settings: InstallObject): InstallObject => ({
   ...settings,
   data: { DROVER_SUPERVISE: 'Auto', ...(settings['data'] as object | undefined) },
 })
@@ -42,12 +45,12 @@ function merged(target: unknown, patch: unknown): unknown {
   return { ...target, ...Object.fromEntries(changed) }
 }
 
-function inNamespace(object: Manifest, namespace: string): Manifest {
+function inNamespace(object: InstallObject, namespace: string): InstallObject {
   if (object.kind === 'Namespace')
     return { ...object, metadata: { ...object.metadata, name: namespace } }
   const replace = (key: string, value: unknown): unknown => {
     if (NAMESPACE_KEYS.has(key) && value === DEFAULT_NAMESPACE) return namespace
     return value === `--namespace=${DEFAULT_NAMESPACE}` ? `--namespace=${namespace}` : value
   }
-  return JSON.parse(JSON.stringify(object), replace) as Manifest
+  return JSON.parse(JSON.stringify(object), replace) as InstallObject
 }

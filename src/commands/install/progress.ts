@@ -5,22 +5,22 @@ import { shortenLine } from '../../base/log-excerpt.ts'
 import { isPullError } from '../../rollout/stages/jobs/check-verdict.ts'
 import { leaderAmong, type Replicas } from './replicas.ts'
 
-export interface Obstacle {
+export interface StartObstacle {
   readonly reason: 'Admission' | 'Scheduling' | 'ImagePull' | 'Start' | 'Permission' | 'Paused'
   readonly message: string
   readonly fix: string
 }
 
-export type Progress =
+export type InstallProgress =
   | { readonly state: 'Leading'; readonly leader: string }
   | { readonly state: 'Starting'; readonly message: string }
   /** A pod runs, but is not the leader or not Ready. */
   | { readonly state: 'Running'; readonly message: string }
-  | ({ readonly state: 'Blocked' } & Obstacle)
+  | ({ readonly state: 'Blocked' } & StartObstacle)
 
 const MAX_DETAIL = 400
 
-export function progressOf(replicas: Replicas): Progress {
+export function installProgressOf(replicas: Replicas): InstallProgress {
   const { deployment, replicaSet, holder } = replicas
   const isOwnedBy = (pod: Pod, uid: string | undefined): boolean =>
     pod.metadata?.ownerReferences?.some((owner) => owner.uid === uid) === true
@@ -48,7 +48,7 @@ const isReady = ({ status }: Pod): boolean =>
 
 const detail = (text = ''): string => shortenLine(text.trim().split('\n').at(-1) ?? '', MAX_DETAIL)
 
-function deploymentObstacle({ deployment, replicaSet }: Replicas): Obstacle | undefined {
+function deploymentObstacle({ deployment, replicaSet }: Replicas): StartObstacle | undefined {
   if (deployment.spec?.paused === true)
     return {
       reason: 'Paused',
@@ -65,7 +65,7 @@ function deploymentObstacle({ deployment, replicaSet }: Replicas): Obstacle | un
   )
 }
 
-function podObstacle({ status }: Pod): Obstacle | undefined {
+function podObstacle({ status }: Pod): StartObstacle | undefined {
   const unscheduled = status?.conditions?.find(
     (condition) => condition.type === 'PodScheduled' && condition.status === 'False',
   )
@@ -82,7 +82,7 @@ function podObstacle({ status }: Pod): Obstacle | undefined {
   return containers.flatMap((container) => containerObstacle(container) ?? [])[0]
 }
 
-function containerObstacle({ name, state, lastState }: ContainerStatus): Obstacle | undefined {
+function containerObstacle({ name, state, lastState }: ContainerStatus): StartObstacle | undefined {
   const { reason = '', message } = state?.waiting ?? {}
   if (isPullError({ reason }))
     return {

@@ -4,7 +4,7 @@ import { covers } from '../../controller/setup/install-crds.ts'
 import { type Owner, ownerOf } from '../upgrade/owner.ts'
 import { isBundlePart } from './bundles.ts'
 import { withoutFieldsOfOthers } from './field-owners.ts'
-import { type Manifest, nameOf, pathOf } from './manifest.ts'
+import { type InstallObject, kindAndName, installObjectPath } from './manifest.ts'
 import { isDeployment, isSettings, objectsOf, objectsOfPart, withFirstSettings } from './objects.ts'
 import {
   type Runtime,
@@ -28,18 +28,18 @@ export interface InstallRequest {
   readonly forceConflicts: boolean
 }
 
-export interface Change {
+export interface ObjectChange {
   /** `replace` deletes and creates an immutable object. */
   readonly action: 'create' | 'update' | 'replace' | 'delete'
-  readonly object: Manifest
+  readonly object: InstallObject
 }
 
-export interface Installation {
+export interface InstallProposal {
   readonly runtime: Runtime
   /** In the order in which they are made. */
-  readonly changes: readonly Change[]
+  readonly changes: readonly ObjectChange[]
   /** Objects that another tool would change back. */
-  readonly ownedElsewhere: readonly { readonly object: Manifest; readonly owner: Owner }[]
+  readonly ownedElsewhere: readonly { readonly object: InstallObject; readonly owner: Owner }[]
   /** The fields that keep another value than Drover's, each after the name of its object. */
   readonly keptFields: readonly string[]
 }
@@ -52,12 +52,16 @@ export function exportedObjects(
   shipped: Shipped,
   namespace: string,
   request: InstallRequest,
-): readonly Manifest[] {
+): readonly InstallObject[] {
   const empty = { namespace, controllers: [], deployment: undefined, live: () => undefined }
-  return propose(shipped, empty, request).changes.map(({ object }) => object)
+  return proposeInstallation(shipped, empty, request).changes.map(({ object }) => object)
 }
 
-export function propose(shipped: Shipped, survey: Survey, request: InstallRequest): Installation {
+export function proposeInstallation(
+  shipped: Shipped,
+  survey: Survey,
+  request: InstallRequest,
+): InstallProposal {
   const { namespace } = survey
   const runtime = chooseRuntime(shipped, survey, request)
   const parts = PARTS.filter(
@@ -65,24 +69,25 @@ export function propose(shipped: Shipped, survey: Survey, request: InstallReques
       !request.removeParts.includes(part) &&
       (request.addParts.includes(part) || hasPart(shipped, survey, part)),
   )
-  const core = new Set(objectsOf(shipped, namespace, []).map(pathOf))
+  const core = new Set(objectsOf(shipped, namespace, []).map(installObjectPath))
   const objects = objectsOf(shipped, namespace, parts)
-  const ownerOfLive = (object: Manifest): Owner | undefined =>
+  const ownerOfLive = (object: InstallObject): Owner | undefined =>
     ownerOf(survey.live(object)?.metadata ?? {})
-  const isOurs = (object: Manifest): boolean => ownerOfLive(object) === undefined
+  const isOurs = (object: InstallObject): boolean => ownerOfLive(object) === undefined
   const removed = request.removeParts
     .flatMap((part) => objectsOfPart(shipped, namespace, part))
     .filter((object) => survey.live(object) !== undefined)
 
   const keptFields: string[] = []
-  function keepingUsersValues(object: Manifest): Manifest {
+  function keepingUsersValues(object: InstallObject): InstallObject {
     const live = survey.live(object)
     if (isSettings(object)) {
       const settings = live === undefined ? object : { ...object, data: live['data'] }
       return survey.deployment === undefined ? withFirstSettings(settings) : settings
     }
     const isForced =
-      request.forceConflicts || (core.has(pathOf(object)) && ALWAYS_WRITTEN.test(object.kind))
+      request.forceConflicts ||
+      (core.has(installObjectPath(object)) && ALWAYS_WRITTEN.test(object.kind))
     if (live === undefined || isForced) return object
     const { object: reduced, differing } = withoutFieldsOfOthers(object, live)
     // `drover uninstall` leaves no replicas, and the runtime chooses the image.
@@ -90,7 +95,7 @@ export function propose(shipped: Shipped, survey: Survey, request: InstallReques
     const isOverridden = (path: string): boolean =>
       path.endsWith('].image') || (isStopped && path === '.spec.replicas')
     for (const path of differing)
-      if (!isOverridden(path)) keptFields.push(`${nameOf(object)} ${path}`)
+      if (!isOverridden(path)) keptFields.push(`${kindAndName(object)} ${path}`)
     return isStopped ? withReplicasOf(object, reduced) : reduced
   }
 
@@ -103,7 +108,7 @@ export function propose(shipped: Shipped, survey: Survey, request: InstallReques
   return {
     runtime,
     changes: [
-      ...removed.filter(isOurs).map((object): Change => ({ action: 'delete', object })),
+      ...removed.filter(isOurs).map((object): ObjectChange => ({ action: 'delete', object })),
       ...written.map((object) => ({ action: actionFor(object, survey.live(object)), object })),
     ],
     ownedElsewhere: [...objects, ...removed].flatMap((object) => {
@@ -131,12 +136,12 @@ function hasPart(shipped: Shipped, survey: Survey, part: Part): boolean {
   )
 }
 
-function withReplicasOf(wanted: Manifest, deployment: Manifest): Manifest {
+function withReplicasOf(wanted: InstallObject, deployment: InstallObject): InstallObject {
   const replicas = (wanted as Deployment).spec?.replicas
   return { ...deployment, spec: { ...(deployment['spec'] as object), replicas } }
 }
 
-function actionFor(object: Manifest, live: Manifest | undefined): Change['action'] {
+function actionFor(object: InstallObject, live: InstallObject | undefined): ObjectChange['action'] {
   if (live === undefined) return 'create'
   const isDamaged =
     isBundlePart(object) &&

@@ -8,8 +8,8 @@ import { type Build, buildOf, buildText, isOlderBuild, releaseBuild } from './bu
 import { fieldsOfOthers } from './field-owners.ts'
 import { cannotInstall, groupPath, unlessMissing } from './manifest.ts'
 import { objectsOfPart } from './objects.ts'
-import type { Installation } from './propose.ts'
-import { imageOf, templateOf } from './runtime.ts'
+import type { InstallProposal } from './propose.ts'
+import { controllerImageOf, templateOf } from './runtime.ts'
 import type { Part, Shipped } from './shipped.ts'
 import type { Survey } from './survey.ts'
 
@@ -43,7 +43,7 @@ export function requireNoOtherOwner({ controllers, namespace }: Survey): void {
 
 export function requireNoDowngrade(build: Build, { deployment }: Survey): void {
   const pod = templateOf(deployment)
-  const installed = buildOf(pod) ?? releaseBuild(parseImage(imageOf(pod) ?? '')?.tag)
+  const installed = buildOf(pod) ?? releaseBuild(parseImage(controllerImageOf(pod) ?? '')?.tag)
   if (installed !== undefined && isOlderBuild(build, installed))
     throw cannotInstall(
       `the cluster has Drover ${buildText(installed)}, which is newer than this command, ${buildText(build)}`,
@@ -53,7 +53,7 @@ export function requireNoDowngrade(build: Build, { deployment }: Survey): void {
 
 /** Server-side apply removes only the fields that nobody else has set. */
 export function requireRemovableBundle(
-  { runtime }: Installation,
+  { runtime }: InstallProposal,
   { deployment }: Survey,
   { command, kubectl }: Prefixes,
 ): void {

@@ -5,14 +5,14 @@ import { covers } from '../../controller/setup/install-crds.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { ownerOf } from '../upgrade/owner.ts'
 import { bundlesOfJobs, deleteBundlesExcept } from './bundles.ts'
-import { deleteObject, isNamed, type Manifest, nameOf, OWN_LABELS } from './manifest.ts'
+import { deleteObject, isNamed, type InstallObject, kindAndName, OWN_LABELS } from './manifest.ts'
 import { isSettings, objectsOf } from './objects.ts'
 import { PARTS, type Shipped } from './shipped.ts'
 import { sucBeside, type Survey } from './survey.ts'
 
 export interface Removal {
   /** In the order in which they are deleted. */
-  readonly objects: readonly Manifest[]
+  readonly objects: readonly InstallObject[]
   /** What stays although Drover uses it, and why. */
   readonly kept: readonly string[]
 }
@@ -22,7 +22,7 @@ export function proposeRemoval(shipped: Shipped, survey: Survey, settings: Setti
   const { namespace, name } = settings
   requireDeletable(survey)
   const hasSuc = sucBeside(survey).length > 0
-  function whyKept(object: Manifest): string | undefined {
+  function whyKept(object: InstallObject): string | undefined {
     const owner = ownerOf(survey.live(object)?.metadata ?? {})
     if (owner !== undefined) return `it is managed by ${owner.tool}`
     const isShared = isSettings(object) || isNamed(object, 'ServiceAccount', 'system-upgrade')
@@ -42,7 +42,7 @@ export function proposeRemoval(shipped: Shipped, survey: Survey, settings: Setti
     objects: [...present.filter((object) => !whyKept(object)), ...(hasSuc ? [] : [lease])],
     kept: present.flatMap((object) => {
       const why = whyKept(object)
-      return why === undefined ? [] : `${nameOf(object)}, because ${why}`
+      return why === undefined ? [] : `${kindAndName(object)}, because ${why}`
     }),
   }
 }
@@ -66,7 +66,7 @@ function requireDeletable({ controllers, namespace }: Survey): void {
 }
 
 /** Returns the names of the deleted objects, and what stays. */
-export async function remove(
+export async function removeInstallation(
   client: Client,
   namespace: string,
   { objects, kept }: Removal,
@@ -76,7 +76,7 @@ export async function remove(
   const configMaps = await deleteBundlesExcept(client, namespace, used)
   const inUse = "Drover's code, because a Job still runs it; repeat this command when it has ended"
   return {
-    deleted: [...objects.map(nameOf), ...configMaps.map((name) => `ConfigMap ${name}`)],
+    deleted: [...objects.map(kindAndName), ...configMaps.map((name) => `ConfigMap ${name}`)],
     kept: used.length === 0 ? kept : [...kept, inUse],
   }
 }

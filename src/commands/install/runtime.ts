@@ -5,7 +5,7 @@ import { type Bundle, bundleIn, withBundle } from '../../api/bundle.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { ANNOTATION_BUILD, buildAnnotation, buildOf } from './build.ts'
 import { splitBundle } from './bundles.ts'
-import type { Manifest } from './manifest.ts'
+import type { InstallObject } from './manifest.ts'
 import type { Shipped } from './shipped.ts'
 
 export type Source =
@@ -16,7 +16,7 @@ export type Source =
 export interface Runtime {
   readonly image: string
   readonly bundle: Bundle | undefined
-  readonly configMaps: readonly Manifest[]
+  readonly configMaps: readonly InstallObject[]
   readonly pullSecrets: readonly string[]
   readonly annotations: Readonly<Record<string, string>>
 }
@@ -41,12 +41,12 @@ const UNPACK_RESOURCES = { requests: { cpu: '20m', memory: '64Mi' }, limits: { m
 export const templateOf = (deployment: object | undefined): PodTemplateSpec | undefined =>
   (deployment as Deployment | undefined)?.spec?.template
 
-export const imageOf = (pod: PodTemplateSpec | undefined): string | undefined =>
+export const controllerImageOf = (pod: PodTemplateSpec | undefined): string | undefined =>
   pod?.spec?.containers.find(({ name }) => name === 'drover')?.image
 
 /** What an earlier `drover install` has chosen. Undefined if the pods came from elsewhere. */
 export function sourceOf(pod: PodTemplateSpec | undefined): Source | undefined {
-  const image = imageOf(pod)
+  const image = controllerImageOf(pod)
   if (image === undefined || buildOf(pod) === undefined) return undefined
   if (bundleIn(pod?.spec) === undefined) return { from: 'Image', image }
   return { from: 'Bundle', baseImage: pod?.metadata?.annotations?.[ANNOTATION_BASE_IMAGE] }
@@ -79,7 +79,7 @@ function mirrored(official: string, mirror: string): string {
   return `${mirror}${official.slice(official.indexOf(':'))}`
 }
 
-export function withRuntime(deployment: Manifest, runtime: Runtime): Manifest {
+export function withRuntime(deployment: InstallObject, runtime: Runtime): InstallObject {
   const { metadata, spec } = templateOf(deployment) ?? {}
   if (spec === undefined) return deployment
   const annotations = { ...metadata?.annotations, ...runtime.annotations }

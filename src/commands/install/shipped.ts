@@ -1,6 +1,6 @@
 /** What the build puts beside the program for `drover install`. See tools/install-files.ts. */
 import type { Build } from './build.ts'
-import type { Manifest } from './manifest.ts'
+import type { InstallObject } from './manifest.ts'
 
 /** The folders of manifests/components. */
 export const PARTS = [
@@ -15,9 +15,9 @@ export const PARTS = [
 export type Part = (typeof PARTS)[number]
 
 export interface Kustomization {
-  readonly objects: readonly Manifest[]
+  readonly objects: readonly InstallObject[]
   /** Merge patches, each for the object that it names. */
-  readonly patches: readonly Manifest[]
+  readonly patches: readonly InstallObject[]
 }
 
 export interface Description {
@@ -25,7 +25,7 @@ export interface Description {
   /** The official Node.js image, with a tag and a digest. */
   readonly baseImage: string
   /** The objects of manifests/, in the order in which they can be created. */
-  readonly core: readonly Manifest[]
+  readonly core: readonly InstallObject[]
   readonly parts: Readonly<Record<Part, Kustomization>>
 }
 

@@ -6,7 +6,7 @@ import { listReduced } from '../../kube/client/list-reduced.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import { type Owner, ownerOf } from '../upgrade/owner.ts'
 import { splitBundle } from './bundles.ts'
-import { DEPLOYMENT, type Manifest, pathOf, unlessMissing } from './manifest.ts'
+import { DEPLOYMENT, type InstallObject, installObjectPath, unlessMissing } from './manifest.ts'
 import { objectsOf } from './objects.ts'
 import { PARTS, type Shipped } from './shipped.ts'
 
@@ -23,9 +23,9 @@ export interface Survey {
   /** The Deployments of upgrade controllers in all namespaces. */
   readonly controllers: readonly Controller[]
   /** Drover's Deployment in the namespace. */
-  readonly deployment: Manifest | undefined
+  readonly deployment: InstallObject | undefined
   /** The cluster's version of one of Drover's objects. */
-  live(object: Manifest): Manifest | undefined
+  live(object: InstallObject): InstallObject | undefined
 }
 
 export async function readSurvey(
@@ -35,17 +35,19 @@ export async function readSurvey(
 ): Promise<Survey> {
   const controllers = await listReduced(client, '/apis/apps/v1/deployments', controllerIn)
   const { parts } = splitBundle(shipped.bundle, namespace)
-  const paths = [...objectsOf(shipped, namespace, PARTS), ...parts].map(pathOf)
+  const paths = [...objectsOf(shipped, namespace, PARTS), ...parts].map(installObjectPath)
   const found = new Map(
     await Promise.all(
-      paths.map(async (path) => [path, await unlessMissing(client.get<Manifest>(path))] as const),
+      paths.map(
+        async (path) => [path, await unlessMissing(client.get<InstallObject>(path))] as const,
+      ),
     ),
   )
   return {
     namespace,
     controllers,
     deployment: found.get(`/apis/apps/v1/namespaces/${namespace}/deployments/${DEPLOYMENT}`),
-    live: (object) => found.get(pathOf(object)),
+    live: (object) => found.get(installObjectPath(object)),
   }
 }
 

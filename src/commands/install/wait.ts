@@ -8,13 +8,13 @@ import { missingPermissions } from '../../controller/setup/self-check.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { formatSpan } from '../view/time-format.ts'
 import { DEPLOYMENT } from './manifest.ts'
-import { type Obstacle, type Progress, progressOf } from './progress.ts'
+import { type StartObstacle, type InstallProgress, installProgressOf } from './progress.ts'
 import { readReplicas } from './replicas.ts'
 
 export interface WaitOptions {
   readonly timeoutMs: number
   /** Called when something new stops the controller. It may still resolve. */
-  readonly onObstacle: (obstacle: Obstacle) => void
+  readonly onObstacle: (obstacle: StartObstacle) => void
   /** Ends the error's hint. */
   readonly advice: string
 }
@@ -35,11 +35,11 @@ export async function waitForLeader(
   signal: AbortSignal,
 ): Promise<string> {
   const began = clock.mono()
-  const reported = new Set<Obstacle['reason']>()
-  let review: Promise<Obstacle | undefined> | undefined
+  const reported = new Set<StartObstacle['reason']>()
+  let review: Promise<StartObstacle | undefined> | undefined
   for (;;) {
     // During a rollout, the API server may be restarting.
-    const progress = await readReplicas(client, settings).then(progressOf, unreadable)
+    const progress = await readReplicas(client, settings).then(installProgressOf, unreadable)
     signal.throwIfAborted()
     if (progress.state === 'Leading') return progress.leader
     const waitedMs = clock.mono() - began
@@ -60,13 +60,16 @@ export async function waitForLeader(
   }
 }
 
-const unreadable = (error: unknown): Progress => ({ state: 'Starting', message: messageOf(error) })
+const unreadable = (error: unknown): InstallProgress => ({
+  state: 'Starting',
+  message: messageOf(error),
+})
 
 async function reviewPermissions(
   client: Client,
   { namespace, name }: Settings,
   signal: AbortSignal,
-): Promise<Obstacle | undefined> {
+): Promise<StartObstacle | undefined> {
   const account = { namespace, name: DEPLOYMENT }
   const needed = neededPermissions(namespace, name)
   // Without the review, the error still says how far the pods have come.

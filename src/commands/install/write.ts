@@ -5,9 +5,9 @@ import { DroverError, messageOf } from '../../base/errors.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
-import { FIELD_MANAGER } from './field-owners.ts'
-import { cannotInstall, deleteObject, nameOf, pathOf } from './manifest.ts'
-import type { Change } from './propose.ts'
+import { INSTALL_FIELD_MANAGER } from './field-owners.ts'
+import { cannotInstall, deleteObject, kindAndName, installObjectPath } from './manifest.ts'
+import type { ObjectChange } from './propose.ts'
 import type { Controller } from './survey.ts'
 
 const POLL_MS = 1000
@@ -15,7 +15,10 @@ const POLL_MS = 1000
 const STOP_MS = 60_000
 
 /** Objects in a namespace that does not exist yet cannot be tried. */
-export async function dryRunChanges(client: Client, changes: readonly Change[]): Promise<void> {
+export async function dryRunChanges(
+  client: Client,
+  changes: readonly ObjectChange[],
+): Promise<void> {
   const created = changes.find(
     ({ action, object }) => action === 'create' && object.kind === 'Namespace',
   )?.object.metadata.name
@@ -23,25 +26,33 @@ export async function dryRunChanges(client: Client, changes: readonly Change[]):
     if (action !== 'create' && action !== 'update') continue
     if (created !== undefined && object.metadata.namespace === created) continue
     try {
-      await client.apply(pathOf(object), object, { fieldManager: FIELD_MANAGER, dryRun: true })
+      await client.apply(installObjectPath(object), object, {
+        fieldManager: INSTALL_FIELD_MANAGER,
+        dryRun: true,
+      })
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
       throw cannotInstall(
-        `the API server refuses ${nameOf(object)}: ${error.serverMessage}`,
+        `the API server refuses ${kindAndName(object)}: ${error.serverMessage}`,
         'Nothing was changed. Installing needs the cluster-admin role, and admission policies that allow these objects',
       )
     }
   }
 }
 
-export async function writeChanges(client: Client, changes: readonly Change[]): Promise<void> {
+export async function writeChanges(
+  client: Client,
+  changes: readonly ObjectChange[],
+): Promise<void> {
   for (const { action, object } of changes) {
     try {
       if (action === 'delete' || action === 'replace') await deleteObject(client, object)
       if (action !== 'delete')
-        await client.apply(pathOf(object), object, { fieldManager: FIELD_MANAGER })
+        await client.apply(installObjectPath(object), object, {
+          fieldManager: INSTALL_FIELD_MANAGER,
+        })
     } catch (cause) {
-      throw unfinished(`cannot ${action} ${nameOf(object)}: ${messageOf(cause)}`, cause)
+      throw unfinished(`cannot ${action} ${kindAndName(object)}: ${messageOf(cause)}`, cause)
     }
   }
 }

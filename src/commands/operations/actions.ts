@@ -33,7 +33,7 @@ export interface Subject {
   readonly awaitsRetry?: boolean | undefined
 }
 
-export interface Change {
+export interface ActionChange {
   /** What will happen. In the future tense, because the change may still be declined or fail. */
   readonly effect: string
   /** Printed after the change has been made. */
@@ -54,12 +54,12 @@ export interface Input {
   readonly bulk?: boolean
 }
 
-export interface Action {
+export interface OperatorAction {
   readonly kind: 'plan' | 'node'
   /** Set for actions that let Drover change machines. Actions that stop it apply immediately. */
   readonly needsConfirmation?: true
   /** @throws DroverError `Usage` when the action does not apply to a named subject */
-  change(subject: Subject, input: Input): Change
+  change(subject: Subject, input: Input): ActionChange
 }
 
 export const ACTIONS = {
@@ -70,14 +70,18 @@ export const ACTIONS = {
   abort: { kind: 'plan', change: abort },
   hold: { kind: 'node', change: hold },
   release: { kind: 'node', needsConfirmation: true, change: release },
-} as const satisfies Record<string, Action>
+} as const satisfies Record<string, OperatorAction>
 
 export type ActionName = keyof typeof ACTIONS
 
 export const notApplicable = (message: string, hint?: string): DroverError =>
   new DroverError('Usage', message, { retry: 'never', hint })
 
-export const unchanged = (text: string): Change => ({ effect: text, result: text, annotations: {} })
+export const unchanged = (text: string): ActionChange => ({
+  effect: text,
+  result: text,
+  annotations: {},
+})
 
 const describeReason = (value: string | undefined): string =>
   reasonOf(value) === undefined ? '' : ` (reason: ${value})`
@@ -92,7 +96,7 @@ const isPausedByAll = (value = ''): boolean => value === BY_ALL || value.startsW
 
 export const JOBS_FINISH = 'Upgrade Jobs that are already running will finish.'
 
-function pause({ name, annotations }: Subject, { reason, bulk, command }: Input): Change {
+function pause({ name, annotations }: Subject, { reason, bulk, command }: Input): ActionChange {
   if (reason === NOT_SET) {
     return {
       effect: `Plan ${name} will not be paused.`,
@@ -122,7 +126,7 @@ function pause({ name, annotations }: Subject, { reason, bulk, command }: Input)
   }
 }
 
-function resume(subject: Subject, { command, bulk }: Input): Change {
+function resume(subject: Subject, { command, bulk }: Input): ActionChange {
   if (bulk) return undoPauseAll(subject, command)
   const { name, annotations, status } = subject
   const { leadingHold } = status
@@ -171,7 +175,7 @@ export const missesPolicy = ({
   [leadingHold, ...upcoming].some((entry) => entry?.reason === 'PolicyGone')
 
 /** Never lifts an abort, the pause of a single Plan, or the need for a deleted policy. */
-function undoPauseAll(subject: Subject, command: string): Change {
+function undoPauseAll(subject: Subject, command: string): ActionChange {
   const { name, annotations, status } = subject
   const value = annotations[ANNOTATION_PAUSED]
   const state = stoppedState(subject)
@@ -201,8 +205,8 @@ function undoPauseAll(subject: Subject, command: string): Change {
 function resumed(
   { name, status }: Subject,
   state: string,
-  annotations: Change['annotations'],
-): Change {
+  annotations: ActionChange['annotations'],
+): ActionChange {
   const policy = pausingPolicy(status)
   const rest = `but stays paused by spec.paused of RolloutPolicy ${policy}.`
   return {
@@ -228,7 +232,7 @@ function stoppedState({ annotations, status }: Subject): string | undefined {
   return states.length === 0 ? undefined : states.join(' and ')
 }
 
-function approve({ name, annotations, status, waves }: Subject, input: Input): Change {
+function approve({ name, annotations, status, waves }: Subject, input: Input): ActionChange {
   const hash = (status.latestHash ?? '').slice(0, 8)
   const wave = input.wave ?? waitingWave(annotations[ANNOTATION_MEMORY], status)
   if (hash === '' || wave === undefined) {
@@ -262,7 +266,7 @@ function approve({ name, annotations, status, waves }: Subject, input: Input): C
 }
 
 /** A needless value is not harmless: it would retry a node in progress as soon as that fails. */
-function retry({ name, status, awaitsRetry }: Subject, { now }: Input): Change {
+function retry({ name, status, awaitsRetry }: Subject, { now }: Input): ActionChange {
   if (awaitsRetry === false)
     return unchanged(`Plan ${name} has no failed nodes or gates. Nothing to retry.`)
   return {
@@ -287,7 +291,7 @@ function retryEffect(name: string, status: Partial<PlanStatus>): string {
   return `Plan ${name} will retry ${plural(failed, 'failed node')}${names}.`
 }
 
-function abort({ name, annotations, status }: Subject, { command }: Input): Change {
+function abort({ name, annotations, status }: Subject, { command }: Input): ActionChange {
   const hash = status.latestHash ?? ''
   if (hash === '')
     throw notApplicable(
@@ -309,7 +313,7 @@ function abort({ name, annotations, status }: Subject, { command }: Input): Chan
   }
 }
 
-function hold({ name, annotations }: Subject, { reason, bulk, command }: Input): Change {
+function hold({ name, annotations }: Subject, { reason, bulk, command }: Input): ActionChange {
   if (reason === NOT_SET) {
     return {
       effect: `Node ${name} will not be on hold.`,
@@ -332,7 +336,7 @@ function hold({ name, annotations }: Subject, { reason, bulk, command }: Input):
   }
 }
 
-function release({ name, annotations }: Subject, { bulk }: Input): Change {
+function release({ name, annotations }: Subject, { bulk }: Input): ActionChange {
   const value = annotations[ANNOTATION_HOLD]
   if (bulk && !isSet(value)) return unchanged(`Node ${name} is not on hold.`)
   if (value === undefined) throw notApplicable(`node ${name} is not on hold`)

@@ -3,10 +3,10 @@ import { codeOf, messageOf, TransportError } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { ACTIONS, type ActionName, type Change, type Input } from './actions.ts'
+import { ACTIONS, type ActionName, type ActionChange, type Input } from './actions.ts'
 import { readSubjects, type Targets } from './subjects.ts'
 
-export interface PlannedChange extends Change {
+export interface PlannedChange extends ActionChange {
   readonly kind: 'Plan' | 'Node'
   readonly name: string
   readonly path: string
@@ -22,7 +22,7 @@ export interface ChangeResult {
 }
 
 /** What a command is about to do. */
-export interface Proposal {
+export interface ActionProposal {
   readonly changes: readonly ChangeResult[]
   /** What else the operator should know before confirming, as sentences. */
   readonly notes?: readonly string[]

@@ -25,7 +25,7 @@ export interface Holds {
   readonly notes: readonly string[]
 }
 
-export interface Inventory {
+export interface HoldSources {
   readonly namespace: string
   readonly plans: readonly PlanView[]
   readonly nodes: readonly NodeView[]
@@ -49,7 +49,7 @@ export const reasonOf = (value: string | undefined): string | undefined =>
 export const isAborted = (annotations: Readonly<Record<string, string>>, hash = ''): boolean =>
   hash !== '' && annotations[ANNOTATION_ABORT] === hash.slice(0, 8)
 
-export async function readInventory(client: Client, namespace: string): Promise<Inventory> {
+export async function readHoldSources(client: Client, namespace: string): Promise<HoldSources> {
   const [plans, nodes, policies, namespaces] = await Promise.all([
     listPlans(client, namespace),
     readNodes(client),
@@ -61,7 +61,7 @@ export async function readInventory(client: Client, namespace: string): Promise<
   return { namespace, plans, nodes, policies, namespaces }
 }
 
-export function holdsOf({ namespace, plans, nodes, policies, namespaces }: Inventory): Holds {
+export function holdsOf({ namespace, plans, nodes, policies, namespaces }: HoldSources): Holds {
   const held = (kind: Hold['kind'], name: string, value: string | undefined): Hold[] =>
     isSet(value)
       ? [{ kind, name, state: kind === 'Plan' ? 'Paused' : 'Held', reason: reasonOf(value) }]

@@ -10,7 +10,7 @@ import { DroverError, notFound } from '../../base/errors.ts'
 import { ApiError, isForbidden } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listPlans } from '../cluster/read.ts'
-import { unitOf } from '../view/unreachable.ts'
+import { defaultUnitOf } from '../view/unreachable.ts'
 import { type ContainerLog, openContainerLog } from './container-log.ts'
 import { endOf, findNodeJobs, isPrepareJob, type JobQuery, type NodeJobs } from './node-jobs.ts'
 
@@ -301,7 +301,7 @@ function nodeState({ node }: NodeJobs): string {
 function machineHint({ node }: NodeJobs, pod?: Pod): string {
   const { namespace, name, uid } = pod?.metadata ?? {}
   const files = pod === undefined ? '' : `read /var/log/pods/${namespace}_${name}_${uid}/ and `
-  return `On the machine, ${files}run: journalctl -u ${unitOf(node)}`
+  return `On the machine, ${files}run: journalctl -u ${defaultUnitOf(node)}`
 }
 
 function* recordedFailure({ failure, plan = '' }: NodeJobs, query: LogQuery): Generator<LogEvent> {

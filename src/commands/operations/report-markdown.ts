@@ -7,7 +7,7 @@ import { stripControlCharacters } from '../../base/plain-text.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { plainLogLine } from '../view/terminal-format.ts'
 import type { Hold } from './holds.ts'
-import type { NodeReport, Period, PlanReport, Report } from './report.ts'
+import type { ReportedNode, Period, ReportedPlan, Report } from './report.ts'
 
 const WORDS: Readonly<Record<string, string>> = {
   InProgress: 'In progress',
@@ -77,12 +77,12 @@ function periodFields({ start, end, seconds, partial, outcome }: Period & Pick<R
 
 const span = (seconds: number): string => formatMs(seconds * 1000)
 
-function planBlocks(plan: PlanReport): Block[] {
+function planBlocks(plan: ReportedPlan): Block[] {
   const { nodes, earlier } = plan
   const results = [...new Set(nodes.map(({ result }) => result))]
   const known = nodes.filter(({ from }) => from !== undefined).length
   const share = known < nodes.length ? ` (recorded for ${known} of ${nodes.length} nodes)` : ''
-  const having = (wanted: NodeReport['result']) => nodes.filter(({ result }) => result === wanted)
+  const having = (wanted: ReportedNode['result']) => nodes.filter(({ result }) => result === wanted)
   return [
     [`## Plan ${code(plan.name)}`],
     fields({
@@ -125,7 +125,7 @@ function planBlocks(plan: PlanReport): Block[] {
 const rollbackText = ({ automatic, message, fix }: Rollback): string =>
   `${automatic ? 'yes' : 'no'}: ${code(message)}${fix === undefined ? '' : ` ${code(fix)}`}`
 
-function outlookFields({ health, lastQualified, withdrawn = [], silentSince }: PlanReport) {
+function outlookFields({ health, lastQualified, withdrawn = [], silentSince }: ReportedPlan) {
   const at = (version: string, time: string): string => `${code(version)} at ${code(time)}`
   const why = health?.message === undefined ? '' : `: ${code(health.message)}`
   const scope =
@@ -151,7 +151,7 @@ function outlookFields({ health, lastQualified, withdrawn = [], silentSince }: P
 
 const NODE_COLUMNS = ['Node', 'Result', 'Start', 'End', 'Duration', 'Kubelet now', 'Notes']
 
-function nodeRow(node: NodeReport): Block {
+function nodeRow(node: ReportedNode): Block {
   const notes = [
     node.wave && `wave ${code(node.wave)}`,
     node.reason && code(node.reason),
@@ -172,7 +172,7 @@ function nodeRow(node: NodeReport): Block {
   ]
 }
 
-function nodeItem({ name, reason, message, log }: NodeReport): Block {
+function nodeItem({ name, reason, message, log }: ReportedNode): Block {
   const item = `- ${code(name)}: ${code([reason, message].filter(Boolean).join(': '))}`
   if (!log) return [item]
   const lines = log.trimEnd().split('\n').map(plainLogLine)

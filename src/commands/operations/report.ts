@@ -18,7 +18,7 @@ import { isInProgress, type ReadPlan, rowsOf, withPlus } from '../view/node-rows
 import { type Outlook, outlookOf } from '../view/outlook.ts'
 import { reconcileOf } from '../view/pending-nodes.ts'
 import type { NodeRow } from '../view/view.ts'
-import { type Hold, holdsOf, type Inventory } from './holds.ts'
+import { type Hold, holdsOf, type HoldSources } from './holds.ts'
 
 /** If Plans differ, the first of these that one of them has is the outcome of the report. */
 const OUTCOMES = [
@@ -50,13 +50,13 @@ export interface Report extends Period {
   readonly cluster: string | undefined
   readonly namespace: string
   readonly outcome: Outcome
-  readonly plans: readonly PlanReport[]
+  readonly plans: readonly ReportedPlan[]
   readonly holds: readonly Hold[]
   /** What the report cannot know, as sentences. */
   readonly notes: readonly string[]
 }
 
-export interface PlanReport extends Period, Outlook {
+export interface ReportedPlan extends Period, Outlook {
   readonly name: string
   readonly outcome: Outcome
   /** The earlier versions of those nodes for which the cluster still has them. */
@@ -69,12 +69,12 @@ export interface PlanReport extends Period, Outlook {
   /** The values of drover.io/approve for this hash. */
   readonly approvals: readonly string[]
   readonly blocker: string | undefined
-  readonly nodes: readonly NodeReport[]
+  readonly nodes: readonly ReportedNode[]
   /** The history's finished upgrades to other versions. */
   readonly earlier: readonly { readonly name: string; readonly to: string; readonly end: string }[]
 }
 
-export interface NodeReport {
+export interface ReportedNode {
   readonly name: string
   readonly result: 'Done' | 'Failed' | 'InProgress' | 'Skipped' | 'Pending'
   readonly wave: string | undefined
@@ -108,7 +108,7 @@ export interface ReportOptions {
 }
 
 /** @throws CommandError `NotFound` when a named Plan does not exist */
-export function reportOf(inventory: Inventory, options: ReportOptions): Report {
+export function reportOf(inventory: HoldSources, options: ReportOptions): Report {
   const { settings, plans: names, cluster, now, warning } = options
   const { namespace, policies, nodes } = inventory
   const unknown = names.find((name) => !inventory.plans.some((view) => view.name === name))
@@ -152,7 +152,7 @@ export function reportOf(inventory: Inventory, options: ReportOptions): Report {
 const LIMITS =
   "Times are those of each node's last attempt. The cluster does not keep failures that a retry has fixed, pauses and holds that have ended, or nodes that a Plan no longer selects."
 
-function notesOn({ name, outcome, nodes, earlier }: PlanReport): string[] {
+function notesOn({ name, outcome, nodes, earlier }: ReportedPlan): string[] {
   const untimed = nodes.filter(lacksTimes).length
   return [
     outcome === 'Unknown' && `The controller has not reported on the current spec of Plan ${name}.`,
@@ -163,7 +163,7 @@ function notesOn({ name, outcome, nodes, earlier }: PlanReport): string[] {
   ].filter((note) => note !== false)
 }
 
-function planReport(view: ReadPlan, reconcile: Reconcile, holds: readonly Hold[]): PlanReport {
+function planReport(view: ReadPlan, reconcile: Reconcile, holds: readonly Hold[]): ReportedPlan {
   const { name, key, plan, state } = view
   const { latestHash, latestVersion, history = [], leadingHold } = plan.status
   const rules = reconcile.rollouts.get(key)?.rules
@@ -203,11 +203,15 @@ function planReport(view: ReadPlan, reconcile: Reconcile, holds: readonly Hold[]
   }
 }
 
-function outcomeOf(view: ReadPlan, nodes: readonly NodeReport[], holds: readonly Hold[]): Outcome {
+function outcomeOf(
+  view: ReadPlan,
+  nodes: readonly ReportedNode[],
+  holds: readonly Hold[],
+): Outcome {
   const { metadata, status } = view.plan
   const { conditions, observedGeneration = metadata.generation } = status
   if (conditions.length === 0 || observedGeneration !== metadata.generation) return 'Unknown'
-  const has = (wanted: NodeReport['result']): boolean =>
+  const has = (wanted: ReportedNode['result']): boolean =>
     nodes.some(({ result }) => result === wanted)
   const retrying = status.nodeStatuses?.filter(({ reason }) => reason === 'BackingOff') ?? []
   if (nodes.filter(({ result }) => result === 'Failed').length > retrying.length) return 'Failed'
@@ -220,7 +224,7 @@ function outcomeOf(view: ReadPlan, nodes: readonly NodeReport[], holds: readonly
   return has('InProgress') ? 'InProgress' : 'Waiting'
 }
 
-function resultOf(row: NodeRow): NodeReport['result'] {
+function resultOf(row: NodeRow): ReportedNode['result'] {
   if (row.phase === 'Done' || row.phase === 'Failed') return row.phase
   if (isInProgress(row)) return 'InProgress'
   return row.skipped === true ? 'Skipped' : 'Pending'
@@ -232,7 +236,7 @@ function nodeReport(
   node: NodeView,
   upgrade: NodeUpgrade | undefined,
   kubernetes: boolean,
-): NodeReport {
+): ReportedNode {
   const result = resultOf(row)
   const isDone = result === 'Done'
   const isWaiting = result === 'Pending' || result === 'Skipped'
@@ -279,10 +283,10 @@ const secondsBetween = (start: string | undefined, end: string | undefined): num
     ? undefined
     : (Date.parse(end) - Date.parse(start)) / 1000
 
-const lacksTimes = ({ result, start }: NodeReport): boolean =>
+const lacksTimes = ({ result, start }: ReportedNode): boolean =>
   result !== 'Pending' && result !== 'Skipped' && start === undefined
 
-function periodOf(nodes: readonly NodeReport[], outcome: Outcome): Period {
+function periodOf(nodes: readonly ReportedNode[], outcome: Outcome): Period {
   const start = nodes.flatMap((node) => node.start ?? []).toSorted()[0]
   const ends = outcome === 'Complete' ? nodes.flatMap((node) => node.end ?? []) : []
   const end = ends.toSorted().at(-1)

@@ -5,7 +5,7 @@ import type { Client } from '../../kube/client/client.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { recordOf } from '../../rollout/reconcile/node.ts'
 import { NODES_PATH, readNode } from '../cluster/read.ts'
-import { type Change, type Input, unchanged } from './actions.ts'
+import { type ActionChange, type Input, unchanged } from './actions.ts'
 import { type ChangeResult, plannedChange } from './apply-changes.ts'
 
 /** @throws CommandError `NotFound` */
@@ -27,7 +27,7 @@ export async function planNodeRetries(
 }
 
 /** A needless value would retry a node in progress as soon as that fails. */
-function retryOf(node: NodeView, { now }: Input): Change {
+function retryOf(node: NodeView, { now }: Input): ActionChange {
   const { work, past, blocked } = recordOf(node)
   const plans = Object.keys({ ...past, ...blocked })
     .filter((key) => key !== work?.plan)

@@ -12,9 +12,9 @@ import { openRequest } from '../../rollout/plans/start-request.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
 import type { Rollout } from '../../rollout/reconcile/rollout.ts'
 import { reconcileOf } from '../view/pending-nodes.ts'
-import { type Change, type Input, notApplicable, unchanged } from './actions.ts'
-import { type ChangeResult, plannedChange, type Proposal } from './apply-changes.ts'
-import { holdsOf, readInventory } from './holds.ts'
+import { type ActionChange, type Input, notApplicable, unchanged } from './actions.ts'
+import { type ChangeResult, plannedChange, type ActionProposal } from './apply-changes.ts'
+import { holdsOf, readHoldSources } from './holds.ts'
 import { comesAfter, delaysOf, type WaitingRelease, waitingReleasesOf } from './waiting-releases.ts'
 
 export interface StartOptions extends Pick<Input, 'command' | 'now'> {
@@ -30,8 +30,8 @@ export async function planStart(
   client: Client,
   settings: Settings,
   options: StartOptions,
-): Promise<Proposal> {
-  const inventory = await readInventory(client, settings.namespace)
+): Promise<ActionProposal> {
+  const inventory = await readHoldSources(client, settings.namespace)
   const reconcile = reconcileOf({ settings, ...inventory, now: options.now })
   const rollouts = chosenPlans(options.names, reconcile)
   if (options.cancel === true) return cancel(rollouts, reconcile)
@@ -85,7 +85,7 @@ function chosenPlans(names: readonly string[], { rollouts, cluster }: Reconcile)
   })
 }
 
-const changeOf = ({ ref, plan }: Rollout, change: Change): ChangeResult =>
+const changeOf = ({ ref, plan }: Rollout, change: ActionChange): ChangeResult =>
   plannedChange({
     ...change,
     kind: 'Plan',
@@ -205,7 +205,7 @@ function start(
   { rollout, listed, startsAt }: WaitingRelease,
   request: StartRequest,
   { now }: StartOptions,
-): Change {
+): ActionChange {
   const { plan, state, ref } = rollout
   const { version, inWindow } = request
   const when = inWindow ? 'in a maintenance window' : 'now, regardless of maintenance windows'
@@ -224,7 +224,7 @@ function start(
   }
 }
 
-function cancel(rollouts: readonly Rollout[], reconcile: Reconcile): Proposal {
+function cancel(rollouts: readonly Rollout[], reconcile: Reconcile): ActionProposal {
   const requested = [...reconcile.rollouts.values()].flatMap((rollout) => {
     const request = openRequest(rollout.plan, rollout.state)
     return request === undefined ? [] : [{ rollout, version: request.version }]

@@ -14,7 +14,7 @@ import type {
   Answer,
   DrainView,
   EvictionTries,
-  Kind,
+  QuestionKind,
   KuredView,
   SnapshotView,
 } from '../../rollout/reconcile/questions.ts'
@@ -31,7 +31,7 @@ import {
 import { ModelObjects } from './model-objects.ts'
 import { createBatcher } from './batching.ts'
 import type { Snapshot } from './snapshot.ts'
-import { VirtualClock } from './virtual-clock.ts'
+import { RehearsalClock } from './virtual-clock.ts'
 import { createWorkloads, type Workloads } from './model-workloads.ts'
 
 export interface ModelOptions {
@@ -48,7 +48,7 @@ const NO_TRIES: EvictionTries = {
 
 export class ClusterModel {
   readonly cache = createLeaderCache()
-  readonly clock: VirtualClock
+  readonly clock: RehearsalClock
   private readonly snapshot: Snapshot
   private readonly objects: ModelObjects
   private readonly workloads: Workloads
@@ -65,7 +65,7 @@ export class ClusterModel {
     this.snapshot = snapshot
     this.decidedOn = start
     this.objects = new ModelObjects(start)
-    this.clock = new VirtualClock(start.now, this.objects.nodes.size <= 100 ? 1000 : 5000)
+    this.clock = new RehearsalClock(start.now, this.objects.nodes.size <= 100 ? 1000 : 5000)
     this.kured = start.answers.get('kured lock') as Fresh<KuredView | null> | undefined
     this.lastingFaults = lastingFaults(start)
     this.acks = (start.policies ?? [])
@@ -111,7 +111,7 @@ export class ClusterModel {
       observed: { ...cache, heartbeats },
       answers: computedMap((key) => {
         const space = key.indexOf(' ')
-        return this.answer(key.slice(0, space) as Kind, key.slice(space + 1))
+        return this.answer(key.slice(0, space) as QuestionKind, key.slice(space + 1))
       }),
       timers: cache.since,
       confirmed: cache.confirmed,
@@ -240,7 +240,7 @@ export class ClusterModel {
   }
 
   /** The result of a read that `decide` asks for. Results are never stale in the model. */
-  private answer(kind: Kind, about: string): Fresh<unknown> | undefined {
+  private answer(kind: QuestionKind, about: string): Fresh<unknown> | undefined {
     const { state: start, daemonSets } = this.snapshot
     const { now } = this.clock
     const known = (value: unknown): Fresh<unknown> => ({ at: now.mono, ok: true, value })

@@ -5,23 +5,23 @@ import { updateLeaderCache } from '../../controller/gather/leader-cache.ts'
 import { decide } from '../../rollout/decide.ts'
 import type { Decision } from '../../rollout/reconcile/decision.ts'
 import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
-import { keyOf } from '../../rollout/reconcile/questions.ts'
+import { questionKey } from '../../rollout/reconcile/questions.ts'
 import { selectNodes } from '../../rollout/plans/node-selector.ts'
 import { ClusterModel, type ModelOptions } from './cluster-model.ts'
 import type { Durations } from './durations.ts'
 import { withoutIdleWindows } from './idle-windows.ts'
-import { type Halt, Recorder, type Upgrade } from './recorder.ts'
+import { type Halt, Recorder, type RehearsedUpgrade } from './recorder.ts'
 import { type RehearsedRelease, ReleaseRecorder } from './releases.ts'
 import type { Snapshot } from './snapshot.ts'
 
-export type { Halt, Upgrade }
+export type { Halt, RehearsedUpgrade as Upgrade }
 
-export interface RunResult {
+export interface LoopResult {
   readonly fromMs: number
   /** When the last upgrade ended; undefined when there was none. */
   readonly endMs: number | undefined
   /** In the order in which the nodes were claimed. */
-  readonly upgrades: readonly Upgrade[]
+  readonly upgrades: readonly RehearsedUpgrade[]
   readonly halts: readonly Halt[]
   readonly releases?: readonly RehearsedRelease[]
   /** How many nodes are not upgraded at the end, by Plan. */
@@ -42,7 +42,7 @@ export function runDecisions(
   snapshot: Snapshot,
   durations: Durations,
   options: ModelOptions = {},
-): RunResult {
+): LoopResult {
   const decisions = runDecisionSteps(snapshot, durations, options)
   for (;;) {
     const next = decisions.next()
@@ -55,7 +55,7 @@ export function* runDecisionSteps(
   snapshot: Snapshot,
   durations: Durations,
   options: ModelOptions = {},
-): Generator<void, RunResult> {
+): Generator<void, LoopResult> {
   const model = new ClusterModel(snapshot, durations, options)
   const recorder = new Recorder(snapshot.state)
   const releases = new ReleaseRecorder(snapshot.state)
@@ -115,7 +115,7 @@ function nextPoll(
     (question) =>
       question.kind === 'channel' &&
       question.maxAgeMs !== settings.planPollingIntervalMs &&
-      answers.get(keyOf(question))?.ok === true,
+      answers.get(questionKey(question))?.ok === true,
   )
   return confirming && now.mono + confirming.maxAgeMs
 }
@@ -153,7 +153,7 @@ function unfinishedNodes({
   plans,
   nodes,
   settings,
-}: ClusterState): Pick<RunResult, 'left' | 'leftNodes'> {
+}: ClusterState): Pick<LoopResult, 'left' | 'leftNodes'> {
   const left = new Map<PlanKey, number>()
   const leftNodes = new Map<PlanKey, readonly string[]>()
   for (const { key, plan } of plans) {

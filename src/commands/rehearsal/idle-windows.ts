@@ -2,12 +2,12 @@
  * When a node is blocked for good, a rehearsal runs on idly while its Plan's window opens and
  * closes. Each closing hides the node's blocker, so the window would get the blame.
  */
-import type { Halt, Upgrade } from './recorder.ts'
+import type { Halt, RehearsedUpgrade } from './recorder.ts'
 
 /** Returns the halts as if each blocked Plan's window stayed open after its last upgrade. */
 export function withoutIdleWindows(
   halts: readonly Halt[],
-  upgrades: readonly Upgrade[],
+  upgrades: readonly RehearsedUpgrade[],
   startMs: number,
 ): readonly Halt[] {
   const changed = new Map<Halt, Halt[]>()

@@ -12,11 +12,11 @@ import { recordOf } from '../../rollout/reconcile/node.ts'
 import { type Durations, reboots } from './durations.ts'
 import type { ModelObjects } from './model-objects.ts'
 import { type createBatcher, postponed } from './batching.ts'
-import type { VirtualClock } from './virtual-clock.ts'
+import type { RehearsalClock } from './virtual-clock.ts'
 
 export interface JobContext {
   readonly objects: ModelObjects
-  readonly clock: VirtualClock
+  readonly clock: RehearsalClock
   readonly durations: Durations
   readonly batcher: ReturnType<typeof createBatcher> | undefined
   /** The name of a node whose upgrade fails. */

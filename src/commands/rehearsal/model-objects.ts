@@ -1,6 +1,6 @@
 /** The API objects of the cluster model. Each update gives the object a new resourceVersion. */
 import type { JsonObject } from '../../base/json.ts'
-import type { Component } from '../../kube/objects/node-config.ts'
+import type { ControlPlaneComponent } from '../../kube/objects/node-config.ts'
 import type {
   ClusterState,
   JobView,
@@ -35,7 +35,7 @@ export class ModelObjects {
   }
 
   /** Adds a static pod that is new and Ready, in place of any earlier one. */
-  startStaticPod(node: string, component: Component, image: string): void {
+  startStaticPod(node: string, component: ControlPlaneComponent, image: string): void {
     const name = `${component}-${node}`
     const id = this.newId()
     this.staticPods.set(name, {

@@ -10,7 +10,7 @@ import type { DrainPod } from '../../rollout/reconcile/questions.ts'
 import {
   findEvictionObstacles,
   type FreedPods,
-  type Obstacle,
+  type EvictionObstacle,
 } from '../../rollout/stages/drain/obstacles.ts'
 
 export interface WorkloadsOptions {
@@ -144,7 +144,7 @@ export function createWorkloads({
   }
 
   /** Operators that lift a budget once the node is cordoned are assumed to do so at once. */
-  function isFreedByOperator({ pod, cause }: Obstacle, node?: string): boolean {
+  function isFreedByOperator({ pod, cause }: EvictionObstacle, node?: string): boolean {
     if (cause !== 'Managed' || databaseOf(pod) === undefined) return cause === 'Managed'
     return [...(peers.get(ownerOf(pod)) ?? [])].some(([on, count]) => on !== node && count > 0)
   }

@@ -10,7 +10,7 @@ import { isComplete } from '../../rollout/reconcile/rollout.ts'
 /**
  * The upgrade of one node, in `drover rehearse -o json`. Times are milliseconds since the epoch.
  */
-export interface Upgrade {
+export interface RehearsedUpgrade {
   readonly plan: PlanKey
   readonly node: string
   readonly version?: string
@@ -41,9 +41,9 @@ export class Recorder {
   readonly halts: Halt[] = []
   /** When the last upgrade ended. */
   endMs: number | undefined
-  private readonly upgrades: Upgrade[] = []
+  private readonly upgrades: RehearsedUpgrade[] = []
   /** By node name. */
-  private readonly inProgress = new Map<string, Upgrade>()
+  private readonly inProgress = new Map<string, RehearsedUpgrade>()
   private readonly openHalts = new Map<string, Halt>()
   /** The order of claims. Node records cannot tell it, because several are written at once. */
   private readonly claimOrder = new Map<string, number>()
@@ -58,8 +58,9 @@ export class Recorder {
   }
 
   /** In the order in which the nodes were claimed. */
-  sortedUpgrades(): Upgrade[] {
-    const position = ({ plan, node }: Upgrade) => this.claimOrder.get(`${plan} ${node}`) ?? -1
+  sortedUpgrades(): RehearsedUpgrade[] {
+    const position = ({ plan, node }: RehearsedUpgrade) =>
+      this.claimOrder.get(`${plan} ${node}`) ?? -1
     return this.upgrades.toSorted((a, b) => a.takenAt - b.takenAt || position(a) - position(b))
   }
 
@@ -124,8 +125,8 @@ export class Recorder {
     }
   }
 
-  private beginUpgrade({ plan, target }: Work, node: string, takenAt: number): Upgrade {
-    const upgrade: Upgrade = { plan, node, version: toReleaseForm(target), takenAt }
+  private beginUpgrade({ plan, target }: Work, node: string, takenAt: number): RehearsedUpgrade {
+    const upgrade: RehearsedUpgrade = { plan, node, version: toReleaseForm(target), takenAt }
     this.upgrades.push(upgrade)
     this.inProgress.set(node, upgrade)
     return upgrade

@@ -4,7 +4,7 @@ import type { PlanKey } from '../../api/record.ts'
 import type { RehearsedRelease } from './releases.ts'
 import { failedChannels, type Snapshot } from './snapshot.ts'
 import { type Durations, durationsFor, isMeasured } from './durations.ts'
-import { type Halt, runDecisions, type RunResult, type Upgrade } from './decision-loop.ts'
+import { type Halt, runDecisions, type LoopResult, type Upgrade } from './decision-loop.ts'
 
 /** `drover rehearse -o json` prints this, so its keys are released names. */
 export interface Rehearsal {
@@ -81,7 +81,7 @@ export function rehearse(snapshot: Snapshot, only: readonly PlanKey[] = []): Reh
   const rounds = roundsOf(usual)
   const stops = distinct(halts.filter(({ reason }) => STOPS.has(reason)))
   const batched = all.upgrades.length > MANY
-  const again = (durations: Durations, failingNode?: string): RunResult =>
+  const again = (durations: Durations, failingNode?: string): LoopResult =>
     restricted(runDecisions(snapshot, durations, { batched, failingNode }), only)
   const blockers = blockersOf(usual)
   const ends = (['quick', 'slow'] as const).map(
@@ -121,7 +121,7 @@ export function rehearse(snapshot: Snapshot, only: readonly PlanKey[] = []): Reh
   }
 }
 
-function restricted(run: RunResult, only: readonly PlanKey[]): RunResult {
+function restricted(run: LoopResult, only: readonly PlanKey[]): LoopResult {
   if (only.length === 0) return run
   const upgrades = run.upgrades.filter(({ plan }) => only.includes(plan))
   const ends = upgrades.flatMap(({ endedAt }) => endedAt ?? [])
@@ -137,7 +137,7 @@ function restricted(run: RunResult, only: readonly PlanKey[]): RunResult {
 }
 
 /** How many upgrades run one after another. */
-function roundsOf({ fromMs, endMs = fromMs, upgrades }: RunResult): number {
+function roundsOf({ fromMs, endMs = fromMs, upgrades }: LoopResult): number {
   const took = upgrades.map(({ takenAt, endedAt = takenAt }) => endedAt - takenAt)
   const mean = took.reduce((sum, ms) => sum + ms, 0) / Math.max(1, took.length)
   // A release may wait for days before the first upgrade.
@@ -158,7 +158,7 @@ const ENDS: readonly Blocker['endedBy'][] = ['person', 'cluster', 'time']
 const INVALID: ReadonlySet<string> = new Set(['PlanUnreadable', 'PlanInvalid'])
 
 /** The most important first. A node's wait in the queue counts only if nothing else blocks. */
-function blockersOf({ left, halts }: RunResult): readonly Halt[] {
+function blockersOf({ left, halts }: LoopResult): readonly Halt[] {
   const open = halts.filter(
     ({ plan, reason, untilMs }) => untilMs === undefined && (left.has(plan) || INVALID.has(reason)),
   )
@@ -170,7 +170,7 @@ function blockersOf({ left, halts }: RunResult): readonly Halt[] {
     .toSorted((a, b) => ENDS.indexOf(a.endedBy) - ENDS.indexOf(b.endedBy) || a.fromMs - b.fromMs)
 }
 
-function leftOf({ left, leftNodes }: RunResult, blockers: readonly Halt[]): Rehearsal['left'] {
+function leftOf({ left, leftNodes }: LoopResult, blockers: readonly Halt[]): Rehearsal['left'] {
   return [...left].map(([plan, nodes]) => {
     const why = blockers.find((halt) => halt.plan === plan)
     return { plan, nodes, names: leftNodes.get(plan) ?? [], ...(why === undefined ? {} : { why }) }
@@ -188,8 +188,8 @@ function isNeededForAPI(name: string, { state: { nodes } }: Snapshot): boolean {
 
 function failureOf(
   { plan, node }: Upgrade,
-  usual: RunResult,
-  withFailure: RunResult,
+  usual: LoopResult,
+  withFailure: LoopResult,
 ): NonNullable<Rehearsal['failure']> {
   const blocked = [...withFailure.leftNodes].flatMap(([key, names]) => {
     const anyway = new Set(usual.leftNodes.get(key))

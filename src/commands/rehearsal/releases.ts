@@ -4,7 +4,7 @@ import type { PlanKey } from '../../api/record.ts'
 import { toReleaseForm } from '../../api/version.ts'
 import type { ClusterState, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { wallOf } from '../../rollout/reconcile/stamps.ts'
-import type { Halt, Upgrade } from './recorder.ts'
+import type { Halt, RehearsedUpgrade } from './recorder.ts'
 import { withdrawnReleases } from './withdrawn-releases.ts'
 
 /** In `drover rehearse -o json`. */
@@ -71,7 +71,7 @@ export class ReleaseRecorder {
   }
 
   /** For each Plan, the versions that it installs or qualifies, then those that it does not take. */
-  releases(end: ClusterState, upgrades: readonly Upgrade[]): readonly RehearsedRelease[] {
+  releases(end: ClusterState, upgrades: readonly RehearsedUpgrade[]): readonly RehearsedRelease[] {
     return end.plans.flatMap((view) => {
       const { key: plan } = view
       const found = new Map<string, RehearsedRelease>()

@@ -5,7 +5,7 @@ import { CommandError } from '../../base/errors.ts'
 import { isObject, type JsonObject } from '../../base/json.ts'
 import { planView } from '../../controller/watch/views.ts'
 import type { PlanView, ClusterState } from '../../rollout/reconcile/cluster-state.ts'
-import { keyOf } from '../../rollout/reconcile/questions.ts'
+import { questionKey } from '../../rollout/reconcile/questions.ts'
 
 interface Metadata {
   readonly name?: string
@@ -37,7 +37,7 @@ export function withManifests(
     const isHere = (written || namespace) === namespace
     if (kind === 'Secret' && isHere) {
       const answer = { at: state.now.mono, ok: true, value: object } as const
-      answers.set(keyOf({ kind: 'secret', about: name }), answer)
+      answers.set(questionKey({ kind: 'secret', about: name }), answer)
     }
     if (kind !== 'Plan' && kind !== 'RolloutPolicy') continue
     const place = places[index] === undefined ? '' : `${places[index]}: `

@@ -1,7 +1,7 @@
 /** The clock of a rehearsal. Time passes only when `advance` is called. */
 import type { Moment } from '../../rollout/reconcile/cluster-state.ts'
 
-export class VirtualClock {
+export class RehearsalClock {
   now: Moment
   private readonly resolutionMs: number
   private readonly timers: { readonly dueAt: number; readonly callback: () => void }[] = []

@@ -1,10 +1,10 @@
 /** What `drover upgrade` says about the cluster once all nodes are upgraded, and when it says it. */
 import type { ComponentHealth, Plan } from '../../api/plan.ts'
-import { summaryOf } from '../../rollout/health/cluster-health.ts'
-import { POLL_MS } from '../../rollout/health/read-add-ons.ts'
+import { componentsSummary } from '../../rollout/health/cluster-health.ts'
+import { ADD_ON_POLL_MS } from '../../rollout/health/read-add-ons.ts'
 
 /** By then the status shows a read of the workloads from after the last node. */
-const OBSERVE_MS = POLL_MS.rollout + 5_000
+const OBSERVE_MS = ADD_ON_POLL_MS.rollout + 5_000
 
 /** Longer than a component may stay Settling after the last node. */
 const SETTLE_MS = 900_000
@@ -32,7 +32,9 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
   const unchecked = reports.find(({ message }) => message !== undefined)
   const warnings = [
     ...(degraded === undefined ? [] : [`the cluster is degraded: ${degraded.message}`]),
-    ...(settling.length === 0 ? [] : [`the cluster has not settled: ${summaryOf(settling)}`]),
+    ...(settling.length === 0
+      ? []
+      : [`the cluster has not settled: ${componentsSummary(settling)}`]),
   ]
   if (warnings.length === 0 && unchecked?.message !== undefined) warnings.push(unchecked.message)
   const sentences = [

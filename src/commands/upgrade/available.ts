@@ -18,7 +18,7 @@ import { defaultChannel } from './target.ts'
 /** In an air gap, a request may get no response at all. */
 const CHANNEL_MS = 2_000
 
-export type Answer =
+export type ChannelLookup =
   | { readonly is: 'Release'; readonly version: Version }
   /** The minor version has no release yet. */
   | { readonly is: 'None' }
@@ -29,7 +29,7 @@ export async function askBriefly(
   distribution: Distribution,
   { clock, outside }: Process,
   signal: AbortSignal,
-): Promise<Answer> {
+): Promise<ChannelLookup> {
   const url = defaultChannel(name, distribution)
   const response = await withDeadline(clock, CHANNEL_MS, signal, (limited) =>
     outside.get(url, {}, CHANNEL_MS, limited),
@@ -62,10 +62,10 @@ export async function availableText(
     .flatMap(({ kubeletVersion }) => parseVersion(kubeletVersion) ?? [])
     .toSorted(compareVersions)
   if (oldest === undefined) return []
-  const ask = (minor: number): Promise<Answer> =>
+  const ask = (minor: number): Promise<ChannelLookup> =>
     askBriefly(minorName({ ...oldest, minor }), oldest.distribution, process, signal)
   const [patch, minor] = await Promise.all([ask(oldest.minor), ask(oldest.minor + 1)])
-  const describe = (answer: Answer): string => {
+  const describe = (answer: ChannelLookup): string => {
     if (answer.is === 'None') return 'none released yet'
     if (answer.is === 'Unreachable') return 'unknown, because the release channel did not respond'
     const { text } = answer.version

@@ -7,10 +7,10 @@ import { plural, upToFive } from '../../base/text.ts'
 import { isServer } from '../../rollout/reconcile/node.ts'
 import { disruptionText, isPaused, settingsText, unreadText } from './describe.ts'
 import type { Inventory } from './inventory.ts'
-import { type Change, nodesInProgress, writesOf } from './propose.ts'
+import { type PlanChange, nodesInProgress, writesOf } from './propose.ts'
 import type { RollbackProposal } from './propose-rollback.ts'
 
-const nodesGoingBack = ({ nodes }: Change, { target }: RollbackProposal): Change['nodes'] =>
+const nodesGoingBack = ({ nodes }: PlanChange, { target }: RollbackProposal): PlanChange['nodes'] =>
   nodes.filter(({ kubeletVersion }) => runsExactly(kubeletVersion, target.rollback.from.text))
 
 /** Two lines for each Plan. */

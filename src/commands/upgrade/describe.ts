@@ -12,12 +12,12 @@ import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { deletesLocalData } from '../../suc/drain.ts'
 import type { Inventory } from './inventory.ts'
 import { SERVICE_ACCOUNT } from './new-plans.ts'
-import { type Change, isSetBack, type Proposal } from './propose.ts'
+import { type PlanChange, isSetBack, type UpgradeProposal } from './propose.ts'
 import { ownedWrites } from './refusals.ts'
 import { isBehind, targetField, targetText } from './target.ts'
 
 /** Two lines for each Plan. */
-export function changesText({ changes, target }: Proposal): string[] {
+export function changesText({ changes, target }: UpgradeProposal): string[] {
   const to = targetText(targetField(target))
   return changes.flatMap((change) => {
     const {
@@ -37,7 +37,7 @@ export function changesText({ changes, target }: Proposal): string[] {
   })
 }
 
-export const settingsText = ({ plan: { spec }, rules }: Change): string[] => [
+export const settingsText = ({ plan: { spec }, rules }: PlanChange): string[] => [
   `${spec.concurrency ?? 0} at a time`,
   spec.drain !== undefined ? 'drain' : spec.cordon === true ? 'cordon only' : 'no cordon',
   `image ${spec.upgrade.image}`,
@@ -47,7 +47,7 @@ export const settingsText = ({ plan: { spec }, rules }: Change): string[] => [
 
 /** What happens to pods and to the API. */
 export function disruptionText(
-  changes: readonly Change[],
+  changes: readonly PlanChange[],
   { nodes }: Inventory,
   restartsServers: boolean,
 ): string[] {
@@ -64,7 +64,7 @@ export function disruptionText(
 
 /** What the user may not expect, as sentences. */
 export function consequences(
-  proposal: Proposal,
+  proposal: UpgradeProposal,
   inventory: Inventory,
   prefixes: Prefixes,
 ): string[] {
@@ -85,7 +85,7 @@ export function consequences(
   ]
 }
 
-function aboutRelease({ rules }: Change, { target }: Proposal): string[] {
+function aboutRelease({ rules }: PlanChange, { target }: UpgradeProposal): string[] {
   const { minAgeMs, staggerMs, minorsBehind } = rules.release
   const policy = `RolloutPolicy ${rules.policy?.name}`
   const delays = minAgeMs + staggerMs > 0
@@ -108,7 +108,7 @@ export const isPaused = ({ metadata }: Plan): boolean =>
   (metadata.annotations[ANNOTATION_PAUSED] ?? 'false') !== 'false'
 
 /** What to know before the printed Plans are applied or committed. */
-export const notesOnManifests = (proposal: Proposal, inventory: Inventory): string[] => [
+export const notesOnManifests = (proposal: UpgradeProposal, inventory: Inventory): string[] => [
   ...ownedWrites(proposal).map(([problem, where]) => `${problem}. Change the version ${where}.`),
   ...proposal.changes.flatMap(({ plan }) =>
     isPaused(plan)
@@ -118,7 +118,7 @@ export const notesOnManifests = (proposal: Proposal, inventory: Inventory): stri
   ...omissions(proposal, inventory),
 ]
 
-function drainText(changes: readonly Change[]): string[] {
+function drainText(changes: readonly PlanChange[]): string[] {
   const drains = changes.flatMap(({ plan, nodes }) => (nodes.length > 0 && plan.spec.drain) || [])
   if (drains.length === 0) return []
   const losses = [
@@ -134,8 +134,8 @@ function drainText(changes: readonly Change[]): string[] {
 }
 
 function aboutPlan(
-  { action, plan, rules, nodes }: Change,
-  { target }: Proposal,
+  { action, plan, rules, nodes }: PlanChange,
+  { target }: UpgradeProposal,
   { policies, hasServiceAccount }: Inventory,
   { command }: Prefixes,
 ): string[] {
@@ -194,7 +194,7 @@ function aboutPlan(
 
 /** Nodes and Plans that are left alone, and what could not be read. */
 export function omissions(
-  { leftOut, others, elsewhere }: Proposal,
+  { leftOut, others, elsewhere }: UpgradeProposal,
   inventory: Inventory,
 ): string[] {
   const namesOf = (windows: boolean): string =>

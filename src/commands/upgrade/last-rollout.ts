@@ -9,7 +9,7 @@ import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { cannotRollBack } from './error.ts'
 
 /** An upgrade of one node, whether it has finished, has failed or is in progress. */
-export interface NodeUpgrade {
+export interface RecordedUpgrade {
   readonly node: NodeView
   readonly release: Version
   readonly previous: Version
@@ -17,7 +17,7 @@ export interface NodeUpgrade {
   readonly at: number
 }
 
-export const keyOf = ({ metadata }: Plan): string => `${metadata.namespace}/${metadata.name}`
+export const keyOfPlan = ({ metadata }: Plan): string => `${metadata.namespace}/${metadata.name}`
 
 const nodesOf = (plan: Plan, nodes: readonly NodeView[]): NodeView[] => [
   ...selectNodes(plan, nodes).selected.values(),
@@ -29,11 +29,14 @@ const highest = (versions: readonly Version[]): Version | undefined =>
   versions.toSorted(compareVersions).at(-1)
 
 /** From the Plans' history and the node records, oldest first. */
-export function nodeUpgradesOf(plans: readonly Plan[], nodes: readonly NodeView[]): NodeUpgrade[] {
+export function nodeUpgradesOf(
+  plans: readonly Plan[],
+  nodes: readonly NodeView[],
+): RecordedUpgrade[] {
   const all = plans.flatMap((plan) =>
     nodesOf(plan, nodes).flatMap((node) => {
-      const work = workOn(node, keyOf(plan))
-      const failure = recordOf(node).past?.[keyOf(plan)]
+      const work = workOn(node, keyOfPlan(plan))
+      const failure = recordOf(node).past?.[keyOfPlan(plan)]
       const entries = [
         ...(plan.status.history ?? []).filter((entry) => entry.node === node.name),
         ...(work === undefined ? [] : [{ ...work, version: work.target }]),
@@ -41,7 +44,7 @@ export function nodeUpgradesOf(plans: readonly Plan[], nodes: readonly NodeView[
           ? []
           : [{ from: failure.from, version: failure.target, claimedAt: failure.at }]),
       ]
-      return entries.flatMap((entry): NodeUpgrade[] => {
+      return entries.flatMap((entry): RecordedUpgrade[] => {
         const [release, previous] = [parseRelease(entry.version), parseRelease(entry.from ?? '')]
         if (release === undefined || previous === undefined || !isAbove(release, previous))
           return []
@@ -66,7 +69,7 @@ export function findRollbackStep(
   const nodes = plans.flatMap((plan) => nodesOf(plan, allNodes))
   const running = nodes.flatMap(({ kubeletVersion }) => parseRelease(kubeletVersion) ?? [])
   const targets = plans.flatMap(({ status }) => parseRelease(status.latestVersion) ?? [])
-  const isInUse = ({ release }: NodeUpgrade): boolean =>
+  const isInUse = ({ release }: RecordedUpgrade): boolean =>
     [...running, ...targets].some(({ text }) => text === release.text)
   const upgrades = nodeUpgradesOf(plans, allNodes).filter(isInUse)
   const last = upgrades.at(-1)?.release
@@ -115,7 +118,7 @@ function setBack({ metadata, status }: Plan, running: Version): RollbackStep {
 }
 
 /** Any kubelet can report any version, so the servers decide. */
-function versionBefore(upgrades: readonly NodeUpgrade[]): Version | undefined {
+function versionBefore(upgrades: readonly RecordedUpgrade[]): Version | undefined {
   const ofServers = upgrades.filter(({ node }) => isLabeledServer(node))
   return highest((ofServers.length > 0 ? ofServers : upgrades).map(({ previous }) => previous))
 }

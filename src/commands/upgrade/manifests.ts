@@ -12,7 +12,7 @@ import {
 } from '../../api/names.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { isAddedByTool } from './owner.ts'
-import type { Change } from './propose.ts'
+import type { PlanChange } from './propose.ts'
 import { specHasTarget, type Target, targetField } from './target.ts'
 
 /** What the controller and the commands record about the current rollout. */
@@ -27,15 +27,15 @@ const STATE: ReadonlySet<string> = new Set([
 ])
 
 /** The Plan as it will be in the cluster, without its status and the server's metadata. */
-export const manifestOf = (change: Change, target: Target): JsonObject =>
+export const manifestOf = (change: PlanChange, target: Target): JsonObject =>
   manifestWith(change, target, () => true)
 
 /** Also leaves out what belongs to one cluster or one rollout. */
-export const manifestForGit = (change: Change, target: Target): JsonObject =>
+export const manifestForGit = (change: PlanChange, target: Target): JsonObject =>
   manifestWith(change, target, (key) => !STATE.has(key) && !isAddedByTool(key))
 
 function manifestWith(
-  { plan, raw }: Change,
+  { plan, raw }: PlanChange,
   target: Target,
   keep: (key: string) => boolean,
 ): JsonObject {

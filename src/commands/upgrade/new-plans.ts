@@ -10,20 +10,20 @@ const CONTROL_PLANE = `${ROLE_PREFIX}control-plane`
 const ETCD = `${ROLE_PREFIX}etcd`
 
 export const ROLES = ['server', 'agent', 'etcd'] as const
-export type Role = (typeof ROLES)[number]
+export type PlanRole = (typeof ROLES)[number]
 
 export const SERVICE_ACCOUNT = 'system-upgrade'
 
 const has = (key: string) => ({ key, operator: 'In', values: ['true'] })
 const lacks = (key: string) => ({ key, operator: 'DoesNotExist' })
 
-export const SELECTORS: Readonly<Record<Role, LabelSelector>> = {
+export const SELECTORS: Readonly<Record<PlanRole, LabelSelector>> = {
   server: { matchExpressions: [has(CONTROL_PLANE)] },
   agent: { matchExpressions: [lacks(CONTROL_PLANE), lacks(ETCD)] },
   etcd: { matchExpressions: [has(ETCD), lacks(CONTROL_PLANE)] },
 }
 
-const TOLERATED: Readonly<Record<Role, readonly string[]>> = {
+const TOLERATED: Readonly<Record<PlanRole, readonly string[]>> = {
   server: ['CriticalAddonsOnly', CONTROL_PLANE, ETCD],
   agent: [],
   etcd: ['CriticalAddonsOnly', ETCD],
@@ -50,7 +50,7 @@ export interface NewPlanInput extends NewPlanOptions {
 }
 
 /** Returns the spec without a version or channel. */
-export function newSpec(role: Role, input: NewPlanInput): PlanSpec {
+export function newSpec(role: PlanRole, input: NewPlanInput): PlanSpec {
   const { image, hasServiceAccount, agentConcurrency = 1, noDrain = false } = input
   const lasting = untoleratedTaints(input.taints, []).flatMap((taint) =>
     taintOutlook(taint) === 'Stays' && taint.key !== OUT_OF_SERVICE ? taint.key : [],
@@ -72,7 +72,7 @@ export function newSpec(role: Role, input: NewPlanInput): PlanSpec {
 }
 
 function prepareOf(
-  role: Role,
+  role: PlanRole,
   { image, serverPlan, hasServiceAccount }: NewPlanInput,
 ): Pick<PlanSpec, 'prepare'> {
   const args = role === 'server' ? ['prepare'] : ['prepare', serverPlan]

@@ -15,8 +15,8 @@ import { phaseIn } from '../../rollout/plans/rollback.ts'
 import { mayHaveRelease } from '../../rollout/reconcile/rollout.ts'
 import { cannotRollBack } from './error.ts'
 import type { Inventory } from './inventory.ts'
-import { findRollbackStep, keyOf } from './last-rollout.ts'
-import { type Change, existingPlans, type Proposal } from './propose.ts'
+import { findRollbackStep, keyOfPlan } from './last-rollout.ts'
+import { type PlanChange, existingPlans, type UpgradeProposal } from './propose.ts'
 import { requireNotManagedByRancher } from './refusals.ts'
 import { distributionOf, hasTarget } from './target.ts'
 
@@ -29,8 +29,8 @@ export interface RollbackWish extends RollbackOptions {
   readonly serial: number
 }
 
-export interface RollbackProposal extends Proposal {
-  readonly target: Proposal['target'] & { readonly rollback: RollbackRequest }
+export interface RollbackProposal extends UpgradeProposal {
+  readonly target: UpgradeProposal['target'] & { readonly rollback: RollbackRequest }
 }
 
 /** @throws DroverError `CannotRollBack`, `NotFound` */
@@ -65,7 +65,10 @@ export function proposeRollback(
   requireEarlierRollbacksKept(affected, step)
   const target = { version: step.to, rollback: requestFor(step, wish, affected, inventory) }
   const changes = affected.map(
-    (change): Change => ({ ...change, action: hasTarget(change.plan, target) ? 'none' : 'update' }),
+    (change): PlanChange => ({
+      ...change,
+      action: hasTarget(change.plan, target) ? 'none' : 'update',
+    }),
   )
   const selected = new Set(changes.flatMap(({ nodes }) => nodes))
   const leftOut = inventory.nodes.filter(
@@ -77,11 +80,11 @@ export function proposeRollback(
 const targetOf = ({ spec, status }: Plan): string => spec.version || status.latestVersion
 
 function chosenPlans(
-  existing: readonly Change[],
-  elsewhere: readonly Change[],
+  existing: readonly PlanChange[],
+  elsewhere: readonly PlanChange[],
   names: readonly string[],
   { namespace }: Settings,
-): readonly Change[] {
+): readonly PlanChange[] {
   const known = existing.map(({ plan }) => plan.metadata)
   const other = elsewhere[0]?.plan.metadata.namespace
   if (existing.length === 0)
@@ -95,7 +98,7 @@ function chosenPlans(
 }
 
 /** A Plan has one request, so the next one would let its channel bring the first bad release back. */
-function requireEarlierRollbacksKept(changes: readonly Change[], { from }: RollbackStep): void {
+function requireEarlierRollbacksKept(changes: readonly PlanChange[], { from }: RollbackStep): void {
   for (const { plan, rules } of changes) {
     const earlier = rules.rollback?.from
     if (plan.spec.version || earlier === undefined || compareVersions(earlier, from) <= 0) continue
@@ -111,11 +114,11 @@ function requireEarlierRollbacksKept(changes: readonly Change[], { from }: Rollb
 function requestFor(
   step: RollbackStep,
   wish: RollbackWish,
-  changes: readonly Change[],
+  changes: readonly PlanChange[],
   { plans }: Inventory,
 ): RollbackRequest {
   const earlier = changes.flatMap(({ plan, rules: { rollback }, owner }) => {
-    const view = plans.find((stored) => stored.view.key === keyOf(plan))?.view
+    const view = plans.find((stored) => stored.view.key === keyOfPlan(plan))?.view
     return rollback !== undefined && view !== undefined && isSameStep(step, rollback)
       ? [{ request: rollback, phase: phaseIn(rollback, view), isOwned: owner !== undefined }]
       : []
@@ -131,11 +134,16 @@ function requestFor(
   )
 }
 
-export const hasNodesToRollBack = (changes: readonly Change[], { from }: RollbackStep): boolean =>
-  changes.some(({ plan, nodes }) => nodes.some((node) => mayHaveRelease(node, keyOf(plan), from)))
+export const hasNodesToRollBack = (
+  changes: readonly PlanChange[],
+  { from }: RollbackStep,
+): boolean =>
+  changes.some(({ plan, nodes }) =>
+    nodes.some((node) => mayHaveRelease(node, keyOfPlan(plan), from)),
+  )
 
 /** The Plans have the request, and the controller has served it. */
-export const isRolledBack = (
+export const isRollbackServed = (
   { changes, target }: RollbackProposal,
   { plans }: Inventory,
 ): boolean =>
@@ -143,6 +151,6 @@ export const isRolledBack = (
     ({ action, plan }) =>
       action === 'none' &&
       plans.some(
-        ({ view }) => view.key === keyOf(plan) && phaseIn(target.rollback, view) === 'Served',
+        ({ view }) => view.key === keyOfPlan(plan) && phaseIn(target.rollback, view) === 'Served',
       ),
   )

@@ -13,12 +13,12 @@ import { type Rules, rulesFor } from '../../rollout/policy/rules.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLinuxMachine, isServer, recordOf } from '../../rollout/reconcile/node.ts'
 import type { Inventory, StoredPlan } from './inventory.ts'
-import { type NewPlanOptions, newSpec, ROLES, type Role, SELECTORS } from './new-plans.ts'
+import { type NewPlanOptions, newSpec, ROLES, type PlanRole, SELECTORS } from './new-plans.ts'
 import { type Owner, ownerOf } from './owner.ts'
 import { cannotUpgrade } from './error.ts'
 import { hasTarget, isBehind, type Target, targetField } from './target.ts'
 
-export interface Change {
+export interface PlanChange {
   readonly action: 'create' | 'update' | 'none'
   /** Before the change. For a new Plan: as it will be created. */
   readonly plan: Plan
@@ -29,12 +29,12 @@ export interface Change {
   readonly nodes: readonly NodeView[]
 }
 
-export interface Proposal {
+export interface UpgradeProposal {
   readonly target: Target
   /** Plans for the control plane first, then those for etcd-only servers, then those for agents. */
-  readonly changes: readonly Change[]
+  readonly changes: readonly PlanChange[]
   /** Plans that upgrade nodes of this cluster, but belong to a controller in another namespace. */
-  readonly elsewhere: readonly Change[]
+  readonly elsewhere: readonly PlanChange[]
   /** Plans of the namespace that are left alone. */
   readonly others: readonly Plan[]
   /** Nodes below the target that none of the Plans selects. */
@@ -49,8 +49,8 @@ export function existingPlans(
   inventory: Inventory,
   distribution: Distribution,
   settings: Settings,
-): Pick<Proposal, 'elsewhere' | 'others'> & { readonly existing: readonly Change[] } {
-  const isOwn = ({ plan }: Change): boolean => plan.metadata.namespace === settings.namespace
+): Pick<UpgradeProposal, 'elsewhere' | 'others'> & { readonly existing: readonly PlanChange[] } {
+  const isOwn = ({ plan }: PlanChange): boolean => plan.metadata.namespace === settings.namespace
   const stored = inventory.plans.flatMap(({ view, raw }) => {
     if (view.plan !== undefined) return [changeOf(view.plan, raw, inventory, settings)]
     const image = (raw.spec?.['upgrade'] as { image?: unknown } | undefined)?.image
@@ -69,10 +69,10 @@ export function existingPlans(
 
 const changeOf = (
   plan: Plan,
-  raw: Change['raw'],
+  raw: PlanChange['raw'],
   { nodes, policies }: Inventory,
   settings: Settings,
-): Change => ({
+): PlanChange => ({
   action: raw === undefined ? 'create' : 'none',
   plan,
   raw,
@@ -82,16 +82,19 @@ const changeOf = (
 })
 
 /** @throws DroverError `CannotUpgrade` when it is unclear which Plans upgrade the cluster */
-export function propose(
+export function proposeUpgrade(
   inventory: Inventory,
   target: Target,
   options: NewPlanOptions,
   settings: Settings,
-): Proposal {
+): UpgradeProposal {
   const { nodes } = inventory
   const found = existingPlans(inventory, target.version.distribution, settings)
   const existing = found.existing.map(
-    (change): Change => ({ ...change, action: hasTarget(change.plan, target) ? 'none' : 'update' }),
+    (change): PlanChange => ({
+      ...change,
+      action: hasTarget(change.plan, target) ? 'none' : 'update',
+    }),
   )
   // Plans that are kept in two places would be a surprise.
   const created = existing.some(({ owner }) => owner !== undefined)
@@ -112,16 +115,19 @@ export function propose(
 }
 
 /** A Plan for the other distribution counts only if it selects nodes, which is then an error. */
-function upgradesThisCluster({ plan, rules, nodes }: Change, distribution: Distribution): boolean {
+function upgradesThisCluster(
+  { plan, rules, nodes }: PlanChange,
+  distribution: Distribution,
+): boolean {
   const isForOther =
     classify(plan).installs && !imageBasename(plan.spec.upgrade.image).includes(distribution)
   return upgradesKubernetes(plan, rules) && (nodes.length > 0 || !isForOther)
 }
 
-const hasControlPlane = ({ nodes }: Change): boolean =>
+const hasControlPlane = ({ nodes }: PlanChange): boolean =>
   nodes.some(({ controlPlane }) => controlPlane)
 
-const SERVERS_FIRST = inOrder<Change>(
+const SERVERS_FIRST = inOrder<PlanChange>(
   firstIf(hasControlPlane),
   firstIf(({ nodes }) => nodes.some(isServer)),
   (a, b) => a.plan.metadata.name.localeCompare(b.plan.metadata.name),
@@ -132,7 +138,7 @@ const SERVERS_FIRST = inOrder<Change>(
  * those without an opt-in label, are assumed to be left out on purpose.
  */
 function newPlans(
-  existing: readonly Change[],
+  existing: readonly PlanChange[],
   { nodes, plans, hasServiceAccount }: Inventory,
   target: Target,
   options: NewPlanOptions,
@@ -140,7 +146,7 @@ function newPlans(
 ): readonly Plan[] {
   const { distribution } = target.version
   const linux = nodes.filter(isLinuxMachine)
-  const planFor = (role: Role): Plan | undefined =>
+  const planFor = (role: PlanRole): Plan | undefined =>
     existing.find(({ plan }) => isMeantFor(plan, matching(SELECTORS[role], linux), linux))?.plan
   const missing = ROLES.filter(
     (role) => matching(SELECTORS[role], linux).length > 0 && planFor(role) === undefined,
@@ -148,7 +154,7 @@ function newPlans(
   const taken = new Set(
     plans.flatMap(({ view }) => (view.namespace === namespace ? view.name : [])),
   )
-  const nameOf = (role: Role): string => {
+  const nameOf = (role: PlanRole): string => {
     let name = `${role}-plan`
     for (let count = 1; taken.has(name); count++)
       name = `${distribution}-${role}-plan${count === 1 ? '' : `-${count}`}`
@@ -219,11 +225,11 @@ const unsaved = (name: string, namespace: string, spec: PlanSpec): Plan => ({
   status: { conditions: [], latestVersion: '', latestHash: '', applying: [] },
 })
 
-export const writesOf = ({ changes }: Proposal): readonly Change[] =>
+export const writesOf = ({ changes }: UpgradeProposal): readonly PlanChange[] =>
   changes.filter(({ action }) => action !== 'none')
 
 /** The nodes whose upgrade Job has started. Nothing can stop those. */
-export const nodesInProgress = (changes: readonly Change[]): readonly NodeView[] =>
+export const nodesInProgress = (changes: readonly PlanChange[]): readonly NodeView[] =>
   changes.flatMap(({ nodes }) =>
     nodes.filter((node) => {
       const { work } = recordOf(node)
@@ -236,7 +242,7 @@ const isStuck = ({ status }: Plan): boolean =>
   (status.nodeCounts?.failed ?? 0) > 0 || status.leadingHold?.reason === 'RestoredState'
 
 /** All nodes run the target, and the Plans that stand in the way are set back to it. */
-export const isSetBack = ({ changes, target }: Proposal, { nodes }: Inventory): boolean =>
+export const isSetBack = ({ changes, target }: UpgradeProposal, { nodes }: Inventory): boolean =>
   changes.some(({ action, plan }) => action === 'update' && isStuck(plan)) && allRun(nodes, target)
 
 const allRun = (nodes: readonly NodeView[], { version }: Target): boolean =>
@@ -248,9 +254,9 @@ const allRun = (nodes: readonly NodeView[], { version }: Target): boolean =>
  * Every Linux node runs the version, and no Plan for it is still verifying one or has failed to.
  * Starting or ceasing to follow a channel is about future releases, so that must be written.
  */
-export function isUpToDate(proposal: Proposal, inventory: Inventory): boolean {
+export function isUpToDate(proposal: UpgradeProposal, inventory: Inventory): boolean {
   const { target, changes } = proposal
-  const isUnfinished = ({ action, owner, plan: { spec, status } }: Change): boolean =>
+  const isUnfinished = ({ action, owner, plan: { spec, status } }: PlanChange): boolean =>
     action === 'none'
       ? status.applying.length + (status.nodeCounts?.failed ?? 0) > 0
       : target.channel !== undefined || (owner === undefined && !spec.version && !!spec.channel)

@@ -24,16 +24,16 @@ import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLinuxMachine, isServer } from '../../rollout/reconcile/node.ts'
 import { createLeaderCheck, isInstalled, listReplicasCommand } from '../view/leader.ts'
 import type { Inventory } from './inventory.ts'
-import { keyOf } from './last-rollout.ts'
+import { keyOfPlan } from './last-rollout.ts'
 import type { NewPlanOptions } from './new-plans.ts'
 import { RANCHER } from './owner.ts'
-import { type Change, type Proposal, writesOf } from './propose.ts'
+import { type PlanChange, type UpgradeProposal, writesOf } from './propose.ts'
 import { cannotRollBack, cannotUpgrade } from './error.ts'
 import { isBehind, type Target } from './target.ts'
 
 /** @throws DroverError `CannotRollBack` */
 export function requireNotManagedByRancher(
-  plans: Pick<Proposal, 'changes' | 'elsewhere'>,
+  plans: Pick<UpgradeProposal, 'changes' | 'elsewhere'>,
   inventory: Inventory,
 ): void {
   const evidence = evidenceOfRancher(plans, inventory)
@@ -44,17 +44,17 @@ export function requireNotManagedByRancher(
   )
 }
 
-const provisionedIn = (changes: readonly Change[]): NodeView | undefined =>
+const provisionedIn = (changes: readonly PlanChange[]): NodeView | undefined =>
   changes
     .flatMap(({ nodes, rules }) => (rules.managedElsewhere === 'Ignore' ? [] : nodes))
     .find(({ provisioner }) => provisioner !== undefined)
 
 function evidenceOfRancher(
-  { changes, elsewhere }: Pick<Proposal, 'changes' | 'elsewhere'>,
+  { changes, elsewhere }: Pick<UpgradeProposal, 'changes' | 'elsewhere'>,
   inventory: Inventory,
 ): string | undefined {
   const byRancher = [...changes, ...elsewhere].find(({ owner }) => owner === RANCHER)
-  if (byRancher !== undefined) return `it owns Plan ${keyOf(byRancher.plan)}`
+  if (byRancher !== undefined) return `it owns Plan ${keyOfPlan(byRancher.plan)}`
   const provisioned = provisionedIn(changes)
   if (provisioned?.provisioner === 'Rancher') return `it provisioned ${provisioned.name}`
   return inventory.hasRancherController
@@ -63,7 +63,7 @@ function evidenceOfRancher(
 }
 
 /** Applies to Plans for Git as well, because they would compete with the other system. */
-export function requireNotManagedElsewhere(proposal: Proposal, inventory: Inventory): void {
+export function requireNoOtherManager(proposal: UpgradeProposal, inventory: Inventory): void {
   const { changes, elsewhere } = proposal
   if (writesOf(proposal).length === 0) return
   const provisioned = provisionedIn(changes)
@@ -81,14 +81,14 @@ export function requireNotManagedElsewhere(proposal: Proposal, inventory: Invent
   const [other] = elsewhere.filter(({ nodes }) => nodes.length > 0)
   if (other !== undefined && changes.some(({ action }) => action === 'create'))
     throw cannotUpgrade(
-      `Plan ${keyOf(other.plan)} in another namespace already upgrades this cluster`,
+      `Plan ${keyOfPlan(other.plan)} in another namespace already upgrades this cluster`,
       `Add -n ${other.plan.metadata.namespace} to update that Plan, or delete it`,
     )
 }
 
 /** The existing Plans must be able to install the target, and must not contradict the flags. */
 export function requireUsablePlans(
-  { changes, target }: Proposal,
+  { changes, target }: UpgradeProposal,
   options: NewPlanOptions,
   { kubectl }: Prefixes,
 ): void {
@@ -123,7 +123,10 @@ export function requireUsablePlans(
 }
 
 /** A Plan with a channel moves on to the next release, but a pinned one would stay blocked. */
-export function requireNotBlocked({ changes, target }: Proposal, { kubectl }: Prefixes): void {
+export function requireNotBlocked(
+  { changes, target }: UpgradeProposal,
+  { kubectl }: Prefixes,
+): void {
   const { text } = target.version
   const blocked = changes.filter(({ rules }) => isBlocked(rules.release, text))
   const [first] = blocked
@@ -139,7 +142,10 @@ export function requireNotBlocked({ changes, target }: Proposal, { kubectl }: Pr
   )
 }
 
-function imageProblem({ plan, action }: Change, { version, channel }: Target): string | undefined {
+function imageProblem(
+  { plan, action }: PlanChange,
+  { version, channel }: Target,
+): string | undefined {
   if (!classify(plan).installs) return undefined
   const { image } = plan.spec.upgrade
   if (!imageBasename(image).includes(version.distribution))
@@ -153,7 +159,10 @@ function imageProblem({ plan, action }: Change, { version, channel }: Target): s
   return fits && channel === undefined ? undefined : `its image is pinned to ${image}`
 }
 
-function contradictedFlag({ plan, nodes }: Change, options: NewPlanOptions): string | undefined {
+function contradictedFlag(
+  { plan, nodes }: PlanChange,
+  options: NewPlanOptions,
+): string | undefined {
   const { drain, upgrade, concurrency } = plan.spec
   const { noDrain, image = upgrade.image, agentConcurrency = concurrency } = options
   if (nodes.length === 0) return undefined
@@ -165,7 +174,9 @@ function contradictedFlag({ plan, nodes }: Change, options: NewPlanOptions): str
 }
 
 /** Describes the Plans whose edit another tool would undo, for each place that they come from. */
-export const ownedWrites = (proposal: Proposal): (readonly [problem: string, where: string])[] =>
+export const ownedWrites = (
+  proposal: UpgradeProposal,
+): (readonly [problem: string, where: string])[] =>
   [...groupedBy(writesOf(proposal), ({ owner }) => owner?.where).values()].flatMap((group) => {
     const owner = group[0]?.owner
     const names = upToFive(group.map(({ plan }) => plan.metadata.name))
@@ -175,7 +186,7 @@ export const ownedWrites = (proposal: Proposal): (readonly [problem: string, whe
       : [[`${subject} managed by ${owner.tool}`, owner.where] as const]
   })
 
-export function requireEditable(proposal: Proposal, { command }: Prefixes): void {
+export function requireEditable(proposal: UpgradeProposal, { command }: Prefixes): void {
   const { target, changes, leftOut } = proposal
   const owned = ownedWrites(proposal)
   if (owned.length > 0)

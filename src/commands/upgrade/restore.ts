@@ -19,8 +19,8 @@ import { PACKAGE_NOTE } from '../../rollout/status/supervision.ts'
 import { listNodes } from '../cluster/read.ts'
 import { cannotRollBack } from './error.ts'
 import type { Inventory } from './inventory.ts'
-import { keyOf, type NodeUpgrade, nodeUpgradesOf } from './last-rollout.ts'
-import type { Change, Proposal } from './propose.ts'
+import { keyOfPlan, type RecordedUpgrade, nodeUpgradesOf } from './last-rollout.ts'
+import type { PlanChange, UpgradeProposal } from './propose.ts'
 
 export interface RestoredMachine {
   readonly name: string
@@ -30,7 +30,7 @@ export interface RestoredMachine {
   readonly args: readonly unknown[]
 }
 
-export interface Backup {
+export interface RestorePoint {
   /** Undefined if only the machine knows it. */
   readonly name: string | undefined
   readonly path: string | undefined
@@ -42,20 +42,20 @@ export interface Restore {
   readonly datastore: 'Etcd' | 'SQLite' | 'External'
   /** The server that has the backup. */
   readonly source: RestoredMachine & { readonly address: string }
-  readonly backup: Backup
+  readonly backup: RestorePoint
   /** In the order in which they join: etcd members first, and the oldest of them first. */
   readonly otherServers: readonly RestoredMachine[]
   readonly agents: readonly RestoredMachine[]
 }
 
 /** A server that is Ready with the old release has not changed the datastore, even after a failure. */
-const hasRun = (node: NodeView, { plan }: Change, { from }: RollbackStep): boolean =>
+const hasRun = (node: NodeView, { plan }: PlanChange, { from }: RollbackStep): boolean =>
   runsExactly(node.kubeletVersion, from.text) ||
-  (node.ready !== 'True' && mayHaveRelease(node, keyOf(plan), from))
+  (node.ready !== 'True' && mayHaveRelease(node, keyOfPlan(plan), from))
 
 /** Why the proposed rollback needs a restore instead. Undefined if it does not. */
 export function reasonForRestore(
-  { changes }: Proposal,
+  { changes }: UpgradeProposal,
   { nodes }: Inventory,
   step: RollbackStep,
 ): string | undefined {
@@ -69,7 +69,7 @@ export function reasonForRestore(
 /** @throws DroverError `CannotRollBack` */
 export async function planRestore(
   client: Client,
-  { changes }: Proposal,
+  { changes }: UpgradeProposal,
   inventory: Inventory,
   step: RollbackStep,
 ): Promise<Restore> {
@@ -120,7 +120,7 @@ export async function planRestore(
 const AHEAD_MS = 300_000
 
 /** The payload takes its snapshot before the cordon, whatever the two clocks say. */
-function isFromBefore({ name, node, createdAt }: SnapshotView, upgrade: NodeUpgrade): boolean {
+function isFromBefore({ name, node, createdAt }: SnapshotView, upgrade: RecordedUpgrade): boolean {
   const isOwn = node === upgrade.node.name && /^drover-[0-9a-f]{8}-/.test(name)
   return createdAt <= upgrade.at + (isOwn ? AHEAD_MS : 0)
 }
@@ -138,7 +138,7 @@ function publishedBy(raw: JsonObject) {
 
 function upgraderOf(
   node: NodeView,
-  changes: readonly Change[],
+  changes: readonly PlanChange[],
   { plans }: Inventory,
   step: RollbackStep,
 ): RestoredMachine['upgradedBy'] {
@@ -150,7 +150,7 @@ function upgraderOf(
   if (runsOwnPayload(spec.upgrade)) return 'Payload'
   const supervised = status.conditions.find(({ type }) => type === SUPERVISED)
   if (supervised?.status !== 'False') return supervised === undefined ? 'Script' : 'Payload'
-  const view = plans.find((stored) => stored.view.key === keyOf(change.plan))?.view
+  const view = plans.find((stored) => stored.view.key === keyOfPlan(change.plan))?.view
   const state = view?.plan !== undefined && view.state.ok ? view.state.memory : undefined
   const notes = state?.supervision?.notes.filter(({ reason }) => reason !== PACKAGE_NOTE) ?? []
   const isOthers = notes.length > 0 && notes.every(({ nodes }) => !nodes.includes(node.name))

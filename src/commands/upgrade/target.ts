@@ -64,7 +64,7 @@ export async function resolveTarget(
 ): Promise<Target> {
   const target =
     typeof wanted === 'string'
-      ? await askChannel(wanted, distribution, outside, signal)
+      ? await fetchChannelRelease(wanted, distribution, outside, signal)
       : { version: wanted }
   const { version } = target
   if (version.distribution === distribution) return target
@@ -96,7 +96,7 @@ export const defaultChannel = (name: string, distribution: Distribution): string
   channelOf({ spec: { upgrade: { image: '' } } }, name, distribution)
 
 /** @param given the name or URL of a channel */
-export async function askChannel(
+export async function fetchChannelRelease(
   given: string,
   distribution: Distribution,
   outside: Outside,

@@ -10,7 +10,7 @@ import type { Process } from '../../base/process.ts'
 import { parseTarget } from '../check/target.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { askBriefly } from './available.ts'
-import { askChannel, distributionOf } from './target.ts'
+import { fetchChannelRelease, distributionOf } from './target.ts'
 
 export type Wanted =
   | { readonly is: 'Release'; readonly version: Version }
@@ -42,7 +42,8 @@ export async function resolveWanted(
   if (wanted.is === 'Release') return wanted.version
   const distribution = distributionOf(nodes)
   if (wanted.is === 'Newest')
-    return (await askChannel(wanted.channel, distribution, process.outside, signal)).version
+    return (await fetchChannelRelease(wanted.channel, distribution, process.outside, signal))
+      .version
   const first = parseTarget(`${wanted.patch}+${FIRST_REVISION[distribution]}`)
   // A channel names only its newest release, so later revisions of an older patch stay unknown.
   const answer = await askBriefly(minorName(first), distribution, process, signal)

@@ -6,14 +6,14 @@ import type { Client } from '../../kube/client/client.ts'
 import { refusalFor } from './error.ts'
 import { storedPlan } from './inventory.ts'
 import { manifestOf } from './manifests.ts'
-import { type Change, type Proposal, writesOf } from './propose.ts'
+import { type PlanChange, type UpgradeProposal, writesOf } from './propose.ts'
 import { hasTarget, specHasTarget, type Target, targetField } from './target.ts'
 
 /** Not the controller's, so that managedFields show who set the version. */
 const FIELD_MANAGER = 'drover-upgrade'
 
 /** Asks the API server and its admission control about every write, without making any. */
-export async function dryRunWrites(client: Client, proposal: Proposal): Promise<void> {
+export async function dryRunWrites(client: Client, proposal: UpgradeProposal): Promise<void> {
   for (const change of writesOf(proposal))
     await write(client, change, proposal.target, true).catch((error: unknown) => {
       if (!(error instanceof ApiError)) throw error
@@ -31,8 +31,8 @@ export async function dryRunWrites(client: Client, proposal: Proposal): Promise<
  */
 export async function writePlans(
   client: Client,
-  proposal: Proposal,
-  onWritten: (change: Change) => void,
+  proposal: UpgradeProposal,
+  onWritten: (change: PlanChange) => void,
 ): Promise<void> {
   const { target } = proposal
   const writes = writesOf(proposal)
@@ -64,7 +64,12 @@ export async function writePlans(
   }
 }
 
-function write(client: Client, change: Change, target: Target, dryRun: boolean): Promise<unknown> {
+function write(
+  client: Client,
+  change: PlanChange,
+  target: Target,
+  dryRun: boolean,
+): Promise<unknown> {
   const { name, namespace, uid, generation } = change.plan.metadata
   const options = { dryRun, fieldManager: FIELD_MANAGER }
   if (change.action === 'create')
@@ -82,7 +87,7 @@ function write(client: Client, change: Change, target: Target, dryRun: boolean):
   )
 }
 
-function specEdits({ raw }: Change, target: Target) {
+function specEdits({ raw }: PlanChange, target: Target) {
   const [field, other] =
     target.channel === undefined ? ['version', 'channel'] : ['channel', 'version']
   const [value] = Object.values(targetField(target))
@@ -93,7 +98,7 @@ function specEdits({ raw }: Change, target: Target) {
   ]
 }
 
-function annotationEdits({ raw }: Change, { rollback }: Target) {
+function annotationEdits({ raw }: PlanChange, { rollback }: Target) {
   if (rollback === undefined) return []
   const { value } = rollback
   const path = '/metadata/annotations'

@@ -22,11 +22,11 @@ import { policyFaults } from '../../rollout/policy/rules.ts'
 import { checkChannelURL } from '../../suc/channel.ts'
 import { drainTimeoutMs } from '../../suc/drain.ts'
 import { specFaults } from '../../suc/validate.ts'
-import { type Finding, isPlaceholder, unchecked, withCode } from './finding.ts'
+import { type ValidationFinding, isPlaceholder, unchecked, withCode } from './finding.ts'
 import { formFor, valueAt } from './forms.ts'
-import { distributionOf } from './targets.ts'
+import { distributionOfImage } from './targets.ts'
 
-export function errorsIn(manifest: Manifest): readonly Finding[] {
+export function errorsIn(manifest: Manifest): readonly ValidationFinding[] {
   const { type, object } = manifest
   const errors =
     type === 'Plan'
@@ -116,7 +116,7 @@ function targetFaults(object: JsonObject): readonly Fault[] {
 }
 
 function channelFix(channel: string, image: string): string | undefined {
-  const distribution = distributionOf(image)
+  const distribution = distributionOfImage(image)
   if (/^[a-z0-9.-]+\/[\w./-]+$/.test(channel)) return `Use "https://${channel}"`
   const name = channel.toLowerCase().replace(/^(?=\d)/, 'v')
   return distribution !== undefined && /^(?:stable|latest|testing|v1\.\d+)$/.test(name)

@@ -3,7 +3,7 @@ import { type Fault, type FieldPath, faultAt, faultText } from '../../api/fault.
 import { nameText, printable } from '../files/manifest.ts'
 
 /** `note` says what could not be checked, or what is often intended. */
-export type Severity = 'error' | 'warning' | 'note'
+export type ValidationSeverity = 'error' | 'warning' | 'note'
 
 /** The codes are stable, and listed in docs/cli.md. */
 export const SEVERITIES = {
@@ -44,11 +44,11 @@ export const SEVERITIES = {
   NoPlans: 'note',
   PolicyOverridden: 'note',
   Placeholder: 'note',
-} as const satisfies Record<string, Severity>
+} as const satisfies Record<string, ValidationSeverity>
 
 export type Code = keyof typeof SEVERITIES
 
-export interface Finding extends Fault {
+export interface ValidationFinding extends Fault {
   readonly code: Code
 }
 
@@ -58,14 +58,14 @@ export interface ObjectRef {
   readonly name: string
 }
 
-export interface ObjectFinding extends Finding {
+export interface ObjectFinding extends ValidationFinding {
   readonly object: ObjectRef
 }
 
 export const about = (
   kind: ObjectRef['kind'],
   { namespace, name }: Omit<ObjectRef, 'kind'>,
-  findings: readonly Finding[],
+  findings: readonly ValidationFinding[],
 ): readonly ObjectFinding[] =>
   findings.map((finding) => ({ ...finding, object: { kind, namespace, name } }))
 
@@ -78,14 +78,14 @@ export function findingText(
   return printable(`${subject}: ${faultText(fault)}`)
 }
 
-export const withCode = (code: Code, faults: readonly Fault[]): readonly Finding[] =>
+export const withCode = (code: Code, faults: readonly Fault[]): readonly ValidationFinding[] =>
   faults.map((fault) => ({ ...fault, code }))
 
 /** A variable that Flux, envsubst or a template replaces before the object is applied. */
 export const isPlaceholder = (value: unknown): boolean =>
   typeof value === 'string' && /\$\{|\{\{|\$[A-Z][A-Z\d_]+\b/.test(value)
 
-export const unchecked = (path: FieldPath): Finding => ({
+export const unchecked = (path: FieldPath): ValidationFinding => ({
   code: 'Placeholder',
   ...faultAt(
     path,

@@ -18,14 +18,20 @@ import {
   suggestZone,
 } from '../../api/suggest-schedule.ts'
 import { isObject, type Json, stringifyJson } from '../../base/json.ts'
-import { type Manifest, nameText, type Problem, pathText, printable } from '../files/manifest.ts'
+import {
+  type Manifest,
+  nameText,
+  type FileProblem,
+  quotedPathText,
+  printable,
+} from '../files/manifest.ts'
 import { windowFix } from '../../suc/validate.ts'
 
 /** Names the form to use in a problem that the reader found, if it can be guessed. */
-export function withForm(problem: Problem): Problem {
+export function withForm(problem: FileProblem): FileProblem {
   if (problem.field === undefined) return problem
   const { manifest, path } = problem.field
-  const subject = `${manifest.type} ${nameText(manifest.name)}: ${pathText(path)}`
+  const subject = `${manifest.type} ${nameText(manifest.name)}: ${quotedPathText(path)}`
   if (isBareLabel(manifest, path))
     return { ...problem, message: `${subject}: unknown field. Put labels under matchLabels` }
   const fix = formFor(manifest, path)

@@ -6,9 +6,9 @@ import { parseImage } from '../../kube/objects/image.ts'
 import { validateLabelKey, validateLabelValue } from '../../kube/objects/label-validation.ts'
 import { drainTimeoutMs } from '../../suc/drain.ts'
 import { doneLabels } from '../../suc/labels.ts'
-import { isPlaceholder, type Finding, withCode } from './finding.ts'
+import { isPlaceholder, type ValidationFinding, withCode } from './finding.ts'
 
-export const jobProblems = (plan: Plan): readonly Finding[] => [
+export const jobProblems = (plan: Plan): readonly ValidationFinding[] => [
   ...withCode('InvalidJob', [...imageFaults(plan), ...tolerationFaults(plan), ...modeFaults(plan)]),
   ...withCode('InvalidLabel', labelFaults(plan)),
   ...withCode('DrainTimeoutTooShort', timeoutFaults(plan)),

@@ -10,7 +10,7 @@ import {
   type Ordered,
   planOfPrepare,
 } from '../../rollout/guards/earlier-plans.ts'
-import { isPlaceholder, type Finding, withCode } from './finding.ts'
+import { isPlaceholder, type ValidationFinding, withCode } from './finding.ts'
 import { roleOf } from './roles.ts'
 
 /** The Plans of one namespace. */
@@ -30,7 +30,7 @@ export function orderProblems(
   rollout: Ordered,
   all: Namespace,
   policyIsKnown: boolean,
-): readonly Finding[] {
+): readonly ValidationFinding[] {
   const { plan } = rollout
   const { name, namespace } = plan.metadata
   const prepare = planOfPrepare(rollout, all)
@@ -58,7 +58,11 @@ export function orderProblems(
   ]
 }
 
-export function unknownPlan(path: FieldPath, name: string, all: Namespace): readonly Finding[] {
+export function unknownPlan(
+  path: FieldPath,
+  name: string,
+  all: Namespace,
+): readonly ValidationFinding[] {
   if (all.names.has(name) || isPlaceholder(name)) return []
   return withCode('UnknownPlan', [
     faultAt(
@@ -70,7 +74,7 @@ export function unknownPlan(path: FieldPath, name: string, all: Namespace): read
 }
 
 /** The guard for versions keeps agents from passing the servers, but nothing more. */
-function agentsDoNotWait({ spec }: Plan, { serverPlans }: Namespace): Finding {
+function agentsDoNotWait({ spec }: Plan, { serverPlans }: Namespace): ValidationFinding {
   const { image } = spec.upgrade
   const prepare = {
     image,
@@ -92,7 +96,7 @@ function otherVersions(
   plan: Plan,
   earlier: readonly Ordered[],
   serverPlans: readonly Plan[],
-): readonly Finding[] {
+): readonly ValidationFinding[] {
   const other =
     earlier.find((one) => targetsDiffer(plan, one.plan))?.plan ??
     (serverPlans.every((one) => targetsDiffer(plan, one)) ? serverPlans[0] : undefined)

@@ -7,9 +7,9 @@ import { ANNOTATION_ROLLBACK } from '../../api/names.ts'
 import { hasReleaseRules, isBlocked, isSameVersion } from '../../api/release.ts'
 import { rollbackRequestOf } from '../../api/rollback-request.ts'
 import { DISTRIBUTION_NAMES, parseVersion } from '../../api/version.ts'
-import { type Code, type Finding, isPlaceholder } from './finding.ts'
+import { type Code, type ValidationFinding, isPlaceholder } from './finding.ts'
 import { roleOf } from './roles.ts'
-import { distributionOf } from './targets.ts'
+import { distributionOfImage } from './targets.ts'
 
 /** A Plan with the policy that applies to it. */
 export interface Governed {
@@ -17,7 +17,7 @@ export interface Governed {
   readonly policy: RolloutPolicy | undefined
 }
 
-const finding = (code: Code, path: FieldPath, problem: string, fix: string): Finding => ({
+const finding = (code: Code, path: FieldPath, problem: string, fix: string): ValidationFinding => ({
   code,
   ...faultAt(path, problem, fix),
 })
@@ -31,7 +31,7 @@ const channelOf = ({ spec }: Plan): string | undefined => (spec.version ? undefi
 export function policyReleaseProblems(
   policy: RolloutPolicy,
   plans: readonly Plan[],
-): readonly Finding[] {
+): readonly ValidationFinding[] {
   return [
     ...unusedRules(policy, plans),
     ...unmatchedBlocks(policy, plans),
@@ -43,7 +43,7 @@ export function policyReleaseProblems(
 const LONG_SOAK_MS = 12 * 3_600_000
 
 /** Two spaces less turn `release.soak` into `soak`, which is a field too. */
-function misplacedSoak({ spec }: RolloutPolicy): readonly Finding[] {
+function misplacedSoak({ spec }: RolloutPolicy): readonly ValidationFinding[] {
   if (!hasReleaseRules(spec.release) || spec.release.soakMs !== undefined) return []
   if ((spec.soakMs ?? 0) < LONG_SOAK_MS) return []
   return [
@@ -56,7 +56,10 @@ function misplacedSoak({ spec }: RolloutPolicy): readonly Finding[] {
   ]
 }
 
-function unusedRules({ spec }: RolloutPolicy, plans: readonly Plan[]): readonly Finding[] {
+function unusedRules(
+  { spec }: RolloutPolicy,
+  plans: readonly Plan[],
+): readonly ValidationFinding[] {
   if (plans.length === 0 || plans.some((plan) => !plan.spec.version)) return []
   const { minAgeMs: minAge, staggerMs: stagger, minorsBehind } = spec.release
   return Object.entries({ minAge, stagger, minorsBehind })
@@ -71,10 +74,13 @@ function unusedRules({ spec }: RolloutPolicy, plans: readonly Plan[]): readonly 
     )
 }
 
-function unmatchedBlocks({ spec }: RolloutPolicy, plans: readonly Plan[]): readonly Finding[] {
+function unmatchedBlocks(
+  { spec }: RolloutPolicy,
+  plans: readonly Plan[],
+): readonly ValidationFinding[] {
   // Versions of other software can have any form.
   if (!plans.every(installs)) return []
-  const installed = plans.map((plan) => distributionOf(plan.spec.upgrade.image))
+  const installed = plans.map((plan) => distributionOfImage(plan.spec.upgrade.image))
   return spec.release.block.flatMap((entry, index) => {
     const never = (why: string, fix: string) =>
       finding('BlockNeverMatches', ['spec', 'release', 'block', index], why, fix)
@@ -96,7 +102,10 @@ function unmatchedBlocks({ spec }: RolloutPolicy, plans: readonly Plan[]): reado
 }
 
 /** Only under `release`, because SUC's own example follows `stable` without a policy. */
-function missingSteps({ spec }: RolloutPolicy, plans: readonly Plan[]): readonly Finding[] {
+function missingSteps(
+  { spec }: RolloutPolicy,
+  plans: readonly Plan[],
+): readonly ValidationFinding[] {
   const follower = plans.find(
     (plan) => installs(plan) && /\/(stable|latest|testing)\/*([?#]|$)/.test(channelOf(plan) ?? ''),
   )
@@ -114,11 +123,14 @@ function missingSteps({ spec }: RolloutPolicy, plans: readonly Plan[]): readonly
   ]
 }
 
-export function planReleaseProblems(own: Governed, all: readonly Governed[]): readonly Finding[] {
+export function planReleaseProblems(
+  own: Governed,
+  all: readonly Governed[],
+): readonly ValidationFinding[] {
   return [...blockedPin(own), ...rolledBackPin(own), ...unfitChannel(own), ...otherRules(own, all)]
 }
 
-function rolledBackPin({ plan }: Governed): readonly Finding[] {
+function rolledBackPin({ plan }: Governed): readonly ValidationFinding[] {
   const request = rollbackRequestOf(plan)
   if (request === undefined || !isSameVersion(request.from.text, plan.spec.version ?? '')) return []
   return [
@@ -131,7 +143,7 @@ function rolledBackPin({ plan }: Governed): readonly Finding[] {
   ]
 }
 
-function blockedPin({ plan: { spec }, policy }: Governed): readonly Finding[] {
+function blockedPin({ plan: { spec }, policy }: Governed): readonly ValidationFinding[] {
   if (policy === undefined || !isBlocked(policy.spec.release, spec.version ?? '')) return []
   return [
     finding(
@@ -143,7 +155,7 @@ function blockedPin({ plan: { spec }, policy }: Governed): readonly Finding[] {
   ]
 }
 
-function unfitChannel({ plan, policy }: Governed): readonly Finding[] {
+function unfitChannel({ plan, policy }: Governed): readonly ValidationFinding[] {
   const channel = channelOf(plan)
   if (!policy?.spec.release.minorsBehind || !installs(plan) || isPlaceholder(channel)) return []
   if (channel === undefined || !URL.canParse(channel)) return []
@@ -160,7 +172,7 @@ function unfitChannel({ plan, policy }: Governed): readonly Finding[] {
 }
 
 /** Reported once, on the agents' Plan. */
-function otherRules(own: Governed, all: readonly Governed[]): readonly Finding[] {
+function otherRules(own: Governed, all: readonly Governed[]): readonly ValidationFinding[] {
   const channel = channelOf(own.plan)
   if (channel === undefined || !installs(own.plan) || roleOf(own.plan) === 'server') return []
   return all

@@ -13,7 +13,7 @@ import {
   selectPolicy,
 } from '../../rollout/policy/select.ts'
 import { ENGINE_WARNING } from '../../rollout/status/policy.ts'
-import { about, type Finding, type ObjectFinding, withCode } from './finding.ts'
+import { about, type ValidationFinding, type ObjectFinding, withCode } from './finding.ts'
 import { jobProblems } from './jobs.ts'
 import { type Namespace, orderProblems, unknownPlan } from './order.ts'
 import { planReleaseProblems, policyReleaseProblems } from './release.ts'
@@ -77,7 +77,7 @@ function reviewNamespace(
   const governed = isKnown ? rollouts.filter(({ selected }) => selected.ok) : []
   const plansOf = (policy: RolloutPolicy): readonly Plan[] =>
     governed.flatMap((one) => (one.policy === policy ? one.plan : []))
-  const usage = (view: ReadablePolicy): readonly Finding[] => {
+  const usage = (view: ReadablePolicy): readonly ValidationFinding[] => {
     if (!canMatch(view)) return [SELECTS_NOTHING]
     if (!hasPlans) return [NO_PLANS]
     const unused = inUse.has(view.policy) || !isKnown ? [] : unusedPolicy(view, plans)
@@ -109,7 +109,7 @@ function reviewNamespace(
 
 const keyOf = ({ metadata }: Plan): string => `${metadata.namespace}/${metadata.name}`
 
-function planProblems(plan: Plan): readonly Finding[] {
+function planProblems(plan: Plan): readonly ValidationFinding[] {
   const zero = requireConcurrency({ plan })
   return [
     ...(zero === undefined
@@ -122,7 +122,7 @@ function planProblems(plan: Plan): readonly Finding[] {
 }
 
 /** A policy that cannot be read counts as matching, but is reported for its own errors. */
-const conflict = (selected: Selected): readonly Finding[] =>
+const conflict = (selected: Selected): readonly ValidationFinding[] =>
   selected.ok || selected.contenders.filter(({ ok }) => ok).length < 2
     ? []
     : [{ code: 'PolicyConflict', path: ['metadata', 'name'], message: selected.blocker.message }]
@@ -134,26 +134,26 @@ const canMatch = ({ policy: { metadata, spec } }: ReadablePolicy): boolean =>
 
 const NAME = ['metadata', 'name']
 
-const SELECTS_NOTHING: Finding = {
+const SELECTS_NOTHING: ValidationFinding = {
   code: 'PolicyUnused',
   path: NAME,
   message: 'the policy cannot match any Plan',
   fix: `Set spec.planNames or spec.planSelector, or name the policy "${DEFAULT_POLICY}"`,
 }
 
-const NO_PLANS: Finding = {
+const NO_PLANS: ValidationFinding = {
   code: 'NoPlans',
   path: NAME,
   message: 'there are no Plans to check the policy against',
 }
 
-const DEPRECATED_ENGINE: Finding = {
+const DEPRECATED_ENGINE: ValidationFinding = {
   code: 'DeprecatedField',
   path: ['spec', 'drain', 'engine'],
   message: ENGINE_WARNING.replace(/\.$/, ''),
 }
 
-function unusedPolicy(view: ReadablePolicy, plans: readonly Plan[]): readonly Finding[] {
+function unusedPolicy(view: ReadablePolicy, plans: readonly Plan[]): readonly ValidationFinding[] {
   const { metadata, spec } = view.policy
   const alone = [view]
   if (plans.some((plan) => policyOf(selectPolicy(plan, alone)) !== undefined))
@@ -173,7 +173,7 @@ function unusedPolicy(view: ReadablePolicy, plans: readonly Plan[]): readonly Fi
   ])
 }
 
-const unknownNames = ({ policy }: ReadablePolicy, all: Namespace): readonly Finding[] =>
+const unknownNames = ({ policy }: ReadablePolicy, all: Namespace): readonly ValidationFinding[] =>
   (['planNames', 'after'] as const).flatMap((field) =>
     policy.spec[field].flatMap((name, index) => unknownPlan(['spec', field, index], name, all)),
   )

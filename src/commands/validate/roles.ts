@@ -8,7 +8,7 @@ import {
   matchesSelector,
   type Requirement,
 } from '../../kube/objects/selector.ts'
-import { type Finding, withCode } from './finding.ts'
+import { type ValidationFinding, withCode } from './finding.ts'
 
 const MASTER = `${ROLE_PREFIX}master`
 const CONTROL_PLANE = `${ROLE_PREFIX}control-plane`
@@ -37,7 +37,7 @@ export function roleOf(plan: Plan): 'server' | 'agent' | undefined {
   return excludesServers ? 'agent' : undefined
 }
 
-export function selectorProblems(plan: Plan): readonly Finding[] {
+export function selectorProblems(plan: Plan): readonly ValidationFinding[] {
   const path = ['spec', 'nodeSelector']
   if (plan.spec.nodeSelector === undefined)
     return withCode('SelectsNoNodes', [

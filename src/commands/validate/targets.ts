@@ -12,19 +12,19 @@ import {
 } from '../../api/version.ts'
 import { imageBasename, parseImage } from '../../kube/objects/image.ts'
 import { requireImageMatchesVersion } from '../../rollout/guards/plan-eligibility.ts'
-import { isPlaceholder, type Finding, unchecked, withCode } from './finding.ts'
+import { isPlaceholder, type ValidationFinding, unchecked, withCode } from './finding.ts'
 
 const SUFFIXES = { rke2: '+rke2r1', k3s: '+k3s1' }
 
 /** The distribution that a known upgrade image installs. */
-export function distributionOf(image: string): Distribution | undefined {
+export function distributionOfImage(image: string): Distribution | undefined {
   if (!isKnownImage(image)) return undefined
   return imageBasename(image).includes('k3s') ? 'k3s' : 'rke2'
 }
 
-export function targetProblems(plan: Plan): readonly Finding[] {
+export function targetProblems(plan: Plan): readonly ValidationFinding[] {
   const { version, upgrade } = plan.spec
-  const distribution = classify(plan).installs ? distributionOf(upgrade.image) : undefined
+  const distribution = classify(plan).installs ? distributionOfImage(upgrade.image) : undefined
   if (distribution === undefined) return []
   if (isPlaceholder(version)) return [unchecked(['spec', 'version'])]
   const mismatches = otherDistributions(plan, distribution)
@@ -34,7 +34,7 @@ export function targetProblems(plan: Plan): readonly Finding[] {
   ]
 }
 
-function versionFormat({ spec }: Plan, distribution: Distribution): readonly Finding[] {
+function versionFormat({ spec }: Plan, distribution: Distribution): readonly ValidationFinding[] {
   const { version } = spec
   if (version === undefined) return []
   const { tag, digest } = parseImage(spec.upgrade.image) ?? {}
@@ -56,14 +56,14 @@ function versionFormat({ spec }: Plan, distribution: Distribution): readonly Fin
   ])
 }
 
-function otherDistributions({ spec }: Plan, own: Distribution): readonly Finding[] {
+function otherDistributions({ spec }: Plan, own: Distribution): readonly ValidationFinding[] {
   const { version, channel = '', prepare } = spec
   const host = /^https?:\/\/update\.(rke2|k3s)\.io\//.exec(channel)?.[1] as Distribution | undefined
   const fields = [
     version === undefined
       ? { path: ['spec', 'channel'], other: host }
       : { path: ['spec', 'version'], other: parseVersion(version)?.distribution },
-    { path: ['spec', 'prepare', 'image'], other: distributionOf(prepare?.image ?? '') },
+    { path: ['spec', 'prepare', 'image'], other: distributionOfImage(prepare?.image ?? '') },
   ]
   return fields.flatMap(({ path, other = own }) =>
     other === own
@@ -78,7 +78,7 @@ function otherDistributions({ spec }: Plan, own: Distribution): readonly Finding
   )
 }
 
-function pinnedImage(plan: Plan): readonly Finding[] {
+function pinnedImage(plan: Plan): readonly ValidationFinding[] {
   const { version, channel, upgrade } = plan.spec
   const path = ['spec', 'upgrade', 'image']
   if (version !== undefined) {
@@ -94,7 +94,7 @@ function pinnedImage(plan: Plan): readonly Finding[] {
 }
 
 /** `FROM -> TO` is read with the `-` as part of the first version, so it allows nothing. */
-export function allowedStepProblems({ spec }: RolloutPolicy): readonly Finding[] {
+export function allowedStepProblems({ spec }: RolloutPolicy): readonly ValidationFinding[] {
   return spec.versionPath.allow.flatMap(({ from, to }, index) =>
     // A vendor's kubelet may report a version that names no distribution.
     /^[\w.-]+\w$/.test(from) && parseVersion(to) !== undefined

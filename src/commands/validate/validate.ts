@@ -3,23 +3,28 @@ import { decodePolicy } from '../../api/decode-policy.ts'
 import type { FieldPath } from '../../api/fault.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { isObject } from '../../base/json.ts'
-import { type Manifest, type Manifests, type Problem, pathText } from '../files/manifest.ts'
+import {
+  type Manifest,
+  type Manifests,
+  type FileProblem,
+  quotedPathText,
+} from '../files/manifest.ts'
 import { errorsIn, planIn } from './errors.ts'
 import {
   type Code,
-  type Finding,
+  type ValidationFinding,
   findingText,
   isPlaceholder,
   type ObjectRef,
   SEVERITIES,
-  type Severity,
+  type ValidationSeverity,
   unchecked,
 } from './finding.ts'
 import { formFor, schemaAt, valueAt, withForm } from './forms.ts'
 import { review } from './review.ts'
 
 export interface Diagnostic {
-  readonly severity: Severity
+  readonly severity: ValidationSeverity
   readonly code: Code
   readonly file: string
   /** Absent if the file could not be read. */
@@ -64,7 +69,7 @@ export function validate(read: Manifests, namespace: string, nowMs: number): rea
 export function objectProblems(read: Manifests): readonly Diagnostic[] {
   const { objects, problems } = read
   const byObject = groupedBy(problems, ({ field }) => field?.manifest)
-  const replaced = new Set<Problem>()
+  const replaced = new Set<FileProblem>()
   const errors = objects
     .filter(({ type }) => type === 'Plan' || type === 'RolloutPolicy')
     .flatMap((manifest) =>
@@ -84,7 +89,7 @@ function inOrder({ objects }: Manifests, all: readonly Diagnostic[]): readonly D
   )
 }
 
-function fromReader(problem: Problem): Diagnostic {
+function fromReader(problem: FileProblem): Diagnostic {
   if (problem.field !== undefined) {
     const { manifest, path, isKey } = problem.field
     if (isPlaceholder(isKey ? path.at(-1) : valueAt(manifest.object, path)))
@@ -95,7 +100,10 @@ function fromReader(problem: Problem): Diagnostic {
   return { severity, code, file, ...(line === undefined ? {} : { line }), message }
 }
 
-function located(finding: Finding, { type: kind, name, file, lineOf }: Manifest): Diagnostic {
+function located(
+  finding: ValidationFinding,
+  { type: kind, name, file, lineOf }: Manifest,
+): Diagnostic {
   const { code, path } = finding
   const message = findingText({ kind, name }, finding)
   return { severity: SEVERITIES[code], code, file, line: lineOf(path), message }
@@ -110,20 +118,20 @@ const isWithin = (path: FieldPath, parent: FieldPath): boolean =>
  */
 function furtherErrors(
   manifest: Manifest,
-  found: readonly Problem[],
-  replaced: Set<Problem>,
-): readonly Finding[] {
+  found: readonly FileProblem[],
+  replaced: Set<FileProblem>,
+): readonly ValidationFinding[] {
   const byField = new Map(
     errorsIn(manifest)
       .toReversed()
-      .map((one) => [pathText(one.path), one]),
+      .map((one) => [quotedPathText(one.path), one]),
   )
   const reported = found.flatMap((problem) => {
     const path = problem.field?.path ?? []
     const isPattern =
       typeof valueAt(manifest.object, path) === 'string' &&
       schemaAt(manifest, path)?.pattern !== undefined
-    if (!isPattern || !byField.has(pathText(path)) || formFor(manifest, path) !== undefined)
+    if (!isPattern || !byField.has(quotedPathText(path)) || formFor(manifest, path) !== undefined)
       return [path]
     replaced.add(problem)
     return []

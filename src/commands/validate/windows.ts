@@ -10,12 +10,15 @@ import { type Calendar, nextOpen } from '../../rollout/policy/calendar.ts'
 import { firstLongEnoughOpening, openingsOf } from '../../rollout/policy/openings.ts'
 import { calendarOf } from '../../rollout/policy/rules.ts'
 import { overnightWarning, parseWindow } from '../../suc/window.ts'
-import { type Finding, withCode } from './finding.ts'
+import { type ValidationFinding, withCode } from './finding.ts'
 
 /** Every exclusion ends, so one that leaves no opening for this long counts as forever. */
 const HORIZON_MS = 366 * 86_400_000
 
-export function policyWindowProblems(policy: RolloutPolicy, nowMs: number): readonly Finding[] {
+export function policyWindowProblems(
+  policy: RolloutPolicy,
+  nowMs: number,
+): readonly ValidationFinding[] {
   const read = calendarOf(policy)
   if (!read.ok) return []
   const { calendar } = read
@@ -38,7 +41,7 @@ export function policyWindowProblems(policy: RolloutPolicy, nowMs: number): read
 }
 
 /** `0 22 1-7 * SAT` looks like the first Saturday of a month. */
-function eitherDay(start: string, index: number): readonly Finding[] {
+function eitherDay(start: string, index: number): readonly ValidationFinding[] {
   const [minute, hour, days = '', month, weekday = ''] = start.trim().split(/\s+/)
   const [first = 0, last = 0] = days.split('-').map(Number)
   if (last - first !== 6 || !/^(?:[a-z]+|\d)$/i.test(weekday)) return []
@@ -52,7 +55,7 @@ function eitherDay(start: string, index: number): readonly Finding[] {
   ])
 }
 
-function alwaysExcluded(calendar: Calendar, nowMs: number): readonly Finding[] {
+function alwaysExcluded(calendar: Calendar, nowMs: number): readonly ValidationFinding[] {
   const usual = nextOpen({ ...calendar, exclusions: [] }, nowMs)
   if (usual === undefined) return []
   const next = nextOpen(calendar, nowMs)
@@ -71,7 +74,7 @@ export function planWindowProblems(
   { spec: { window } }: Plan,
   policy: RolloutPolicy | undefined,
   nowMs: number,
-): readonly Finding[] {
+): readonly ValidationFinding[] {
   const parsed = window && parseWindow(window)
   if (window === undefined || parsed?.ok !== true) return []
   const path = ['spec', 'window']
@@ -98,7 +101,7 @@ function withoutOverlap(
   window: TimeWindowSpec,
   policy: RolloutPolicy,
   nowMs: number,
-): readonly Finding[] {
+): readonly ValidationFinding[] {
   const read = calendarOf(policy)
   if (!read.ok) return []
   const calendar = { ...read.calendar, exclusions: [] }

@@ -17,7 +17,7 @@ import { taintOutlook } from '../../kube/objects/taints.ts'
 import { listPolicies, named } from '../cluster/read.ts'
 import { clusterStateOf } from '../cluster/state.ts'
 import { durationsFor } from '../rehearsal/durations.ts'
-import { type RunResult, runDecisionSteps } from '../rehearsal/decision-loop.ts'
+import { type LoopResult, runDecisionSteps } from '../rehearsal/decision-loop.ts'
 import type { Snapshot } from '../rehearsal/snapshot.ts'
 import { isServer, recordOf } from '../../rollout/reconcile/node.ts'
 import type { DrainPod, KuredView, SnapshotView } from '../../rollout/reconcile/questions.ts'
@@ -33,7 +33,7 @@ import type { End, NodeRow, Notice, SkippedNode, View } from './view.ts'
 export interface Estimate {
   /** The estimate assumes that the current blockers have ended. */
   readonly cleared: boolean
-  readonly result: RunResult
+  readonly result: LoopResult
 }
 
 /** There is no way to know when an operator or the cluster will end the wait. */

@@ -24,7 +24,7 @@ import type { ObservedNode, ObservedStaticPod, UnmetCondition } from './observed
 import { endSentence } from './terminal-format.ts'
 import { formatSpan } from './time-format.ts'
 import { machineCommands } from './unreachable.ts'
-import type { Notice, Role, Situation } from './view.ts'
+import type { Notice, ShownRole, Situation } from './view.ts'
 
 /**
  * The time allowed for a restart. In successful upgrades of real RKE2 servers, the Node was not
@@ -316,17 +316,17 @@ function outageOf(node: ObservedNode, staticPods: HealthInput['staticPods']): Ou
 const conditionText = (state: string, { message = '' }: UnmetCondition = {}): string =>
   message === '' ? state : `${state}: ${shortenLine(message, MAX_MESSAGE)}`
 
-const rolesOf = ({ controlPlane, etcd }: ObservedNode): Role[] => [
+const rolesOf = ({ controlPlane, etcd }: ObservedNode): ShownRole[] => [
   ...(controlPlane ? (['control-plane'] as const) : []),
   ...(etcd ? (['etcd'] as const) : []),
 ]
 
-const COMPONENT_OF: Readonly<Record<Role, string>> = {
+const COMPONENT_OF: Readonly<Record<ShownRole, string>> = {
   'control-plane': 'an API server',
   etcd: 'an etcd member',
 }
 
-const rolesSentence = (roles: readonly Role[]): string | undefined =>
+const rolesSentence = (roles: readonly ShownRole[]): string | undefined =>
   roles.length === 0
     ? undefined
     : `This server hosts ${roles.map((role) => COMPONENT_OF[role]).join(' and ')}`

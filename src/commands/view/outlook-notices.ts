@@ -5,7 +5,7 @@ import { canUndo } from '../../api/rollback-request.ts'
 import { SUPERVISED } from '../../api/supervision.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { shellCommand } from '../../base/shell.ts'
-import { summaryOf } from '../../rollout/health/cluster-health.ts'
+import { componentsSummary } from '../../rollout/health/cluster-health.ts'
 import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { type ReadPlan, withPlus } from './node-rows.ts'
 import { capitalize } from './notices.ts'
@@ -140,7 +140,7 @@ function aboutSettling(components: readonly ComponentHealth[]): Statement[] {
     .flatMap((component) => (component.reason === 'Unavailable' && component.deadline) || [])
     .toSorted()
   const consequence = deadline && `if that lasts until ${deadline}, the cluster is degraded`
-  return [{ topic: 'Settling', key: '', text: summaryOf(shown), ...details(consequence) }]
+  return [{ topic: 'Settling', key: '', text: componentsSummary(shown), ...details(consequence) }]
 }
 
 function aboutChannel(

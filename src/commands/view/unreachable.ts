@@ -5,7 +5,7 @@ import { isServer, recordOf } from '../../rollout/reconcile/node.ts'
 import type { Notice } from './view.ts'
 
 /** The default name of the node's systemd unit. */
-export function unitOf(node: NodeView | undefined): string {
+export function defaultUnitOf(node: NodeView | undefined): string {
   const role = node !== undefined && isServer(node) ? 'server' : 'agent'
   if (node?.kubeletVersion.includes('k3s') !== true) return `rke2-${role}`
   return role === 'server' ? 'k3s' : 'k3s-agent'
@@ -18,7 +18,7 @@ export function machineCommands(node: NodeView): NonNullable<Notice['run']> {
     work?.supervision?.state === 'Supervised' ||
     Object.values(past).some(({ supervision }) => supervision === 'Failed')
   return [
-    [`On ${node.name}, read the log`, `journalctl -u ${unitOf(node)} -n 100`],
+    [`On ${node.name}, read the log`, `journalctl -u ${defaultUnitOf(node)} -n 100`],
     ...(hasPayload && isServer(node)
       ? [[`On ${node.name}, see the way back`, 'cat /var/lib/drover/rollback.txt'] as const]
       : []),
@@ -38,7 +38,7 @@ export function restartText(nodes: readonly NodeView[]): string | undefined {
       ? `This is expected while the only server, ${server.name}, restarts.`
       : `Server ${server.name} is restarting, and the kubeconfig may point to it.`
   return (
-    `${cause} If it lasts, run "journalctl -u ${unitOf(server)}" there. ` +
+    `${cause} If it lasts, run "journalctl -u ${defaultUnitOf(server)}" there. ` +
     'If it exists, see also /var/lib/drover/rollback.txt.'
   )
 }

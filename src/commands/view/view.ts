@@ -81,7 +81,7 @@ export type Topic =
   | 'Rollback'
   | 'NoRollback'
 
-export type Role = 'control-plane' | 'etcd'
+export type ShownRole = 'control-plane' | 'etcd'
 
 export interface Notice {
   readonly situation?: Situation
@@ -93,7 +93,7 @@ export interface Notice {
    * With `situation`: the status of the Ready condition of `node`, and its roles if it is a server.
    */
   readonly ready?: 'True' | 'False' | 'Unknown'
-  readonly roles?: readonly Role[]
+  readonly roles?: readonly ShownRole[]
   /** Latest time at which the upgrade of `node` is marked as failed if nothing changes. */
   readonly failsAt?: string
   /** One of BLOCKER_REASONS. Missing when nothing is blocked, and with `situation`. */

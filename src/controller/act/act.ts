@@ -7,7 +7,7 @@ import { messageOf } from '../../base/errors.ts'
 import { type ApiError, isAdmissionDenied, isForbidden } from '../../kube/client/api-error.ts'
 import type { Action, Step } from '../../rollout/reconcile/decision.ts'
 import { perform, recordEvent } from './perform.ts'
-import { subjectOf } from './step-subject.ts'
+import { stepSubjectOf } from './step-subject.ts'
 import { createStepDelays, NOT_LEADING, StepBlocked } from './step-delays.ts'
 import { isPermanentError, type WriteContext } from './write.ts'
 
@@ -56,7 +56,7 @@ export function createAct(options: ActOptions): Act {
     } catch (error) {
       if (isPermanentError(error) && current !== undefined)
         leaderCache.writeErrors.set(step.about, {
-          ...subjectOf(step, current, caches),
+          ...stepSubjectOf(step, current, caches),
           blocker: blocker(
             'Refused',
             `the API server rejected a request from Drover: ${error.message}${remedy(current, error)}`,

@@ -7,7 +7,7 @@ import type { Destination } from '../../api/notify.ts'
 import { type Backoff, createBackoff } from '../../kube/client/backoff.ts'
 import type { EventRecorder } from '../../kube/client/events.ts'
 import type { Metrics } from '../../observability/metrics.ts'
-import type { Notification, Target } from '../../rollout/reconcile/decision.ts'
+import type { Notification, WebhookTarget } from '../../rollout/reconcile/decision.ts'
 import { postNotification, type Sender } from './post-notification.ts'
 
 /** Maximum number of concurrent requests to all webhooks together. */
@@ -47,7 +47,7 @@ export interface NotifierOptions extends Sender {
 interface Delivery {
   readonly key: string
   readonly notice: Notification
-  readonly target: Target
+  readonly target: WebhookTarget
   readonly since: number
   attempts: number
   /** `sending`: the request is in progress and cannot be canceled. */
@@ -184,4 +184,4 @@ const nameOf = (to: Destination): string =>
   to.kind === 'url' ? `url ${to.url}` : `secret ${to.name} ${to.key}`
 
 /** With the format, so that a corrected format applies to messages that are still being retried. */
-const keyOf = (id: string, to: Target): string => `${id} ${to.format} ${nameOf(to)}`
+const keyOf = (id: string, to: WebhookTarget): string => `${id} ${to.format} ${nameOf(to)}`

@@ -1,6 +1,6 @@
 /** Maps each action of a decision to its request. */
 import { LABEL_CONTROLLER } from '../../api/names.ts'
-import { keyOf } from '../../rollout/reconcile/questions.ts'
+import { questionKey } from '../../rollout/reconcile/questions.ts'
 import type { Action } from '../../rollout/reconcile/decision.ts'
 import { SHIELD, UNSHIELD } from '../../suc/ownership.ts'
 import { writeKured } from '../gather/kured.ts'
@@ -12,8 +12,8 @@ import {
   patchJob,
   pausedJobVersion,
 } from './write-job.ts'
-import { patchNode } from './write-node.ts'
-import { writePlanState, writePlanStatus, writePolicyStatus } from './write-plan.ts'
+import { sendNodePatch } from './write-node.ts'
+import { sendPlanState, writePlanStatus, writePolicyStatus } from './write-plan.ts'
 import {
   createPod,
   deletePod,
@@ -32,13 +32,13 @@ export async function perform(context: WriteContext, action: Action): Promise<vo
       await writePolicyStatus(context, action)
       return
     case 'annotatePlan':
-      await writePlanState(context, action)
+      await sendPlanState(context, action)
       return
     case 'patchNode':
     case 'labelNode':
-      return patchNode(context, action)
+      return sendNodePatch(context, action)
     case 'lockKured':
-      leaderCache.answers.set(keyOf({ kind: 'kured', about: 'lock' }), {
+      leaderCache.answers.set(questionKey({ kind: 'kured', about: 'lock' }), {
         at: process.clock.mono(),
         ok: true,
         value: await writeKured(client, action.daemonSet, action, WRITE_TIMEOUT_MS),

@@ -9,7 +9,7 @@ import type { Process } from '../../base/process.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { parseRetryAfter } from '../../kube/client/retry-after.ts'
-import type { Notification, Target } from '../../rollout/reconcile/decision.ts'
+import type { Notification, WebhookTarget } from '../../rollout/reconcile/decision.ts'
 import { readSecretKey, UnusableSecret } from '../gather/secret.ts'
 
 const TIMEOUT_MS = 10_000
@@ -23,7 +23,7 @@ export interface Sender {
   readonly signal: AbortSignal
 }
 
-export type Result =
+export type PostResult =
   | { readonly kind: 'sent' }
   | {
       readonly kind: 'refused' | 'failed'
@@ -35,8 +35,8 @@ export type Result =
 export async function postNotification(
   sender: Sender,
   { message, summary, policy }: Notification,
-  target: Target,
-): Promise<Result> {
+  target: WebhookTarget,
+): Promise<PostResult> {
   const { clock, outside } = sender.process
   try {
     const url = await urlOf(sender, target, policy.namespace)

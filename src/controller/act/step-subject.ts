@@ -5,7 +5,7 @@ import type { WriteError } from '../../rollout/reconcile/cluster-state.ts'
 import { safeName } from '../../suc/names.ts'
 import type { Caches } from '../watch/caches.ts'
 
-export function subjectOf(
+export function stepSubjectOf(
   step: Step,
   action: Action,
   { plans, nodes, jobs, pods }: Pick<Caches, 'plans' | 'nodes' | 'jobs' | 'pods'>,

@@ -4,9 +4,9 @@
  */
 import pLimit from 'p-limit'
 import type { WebhookResult } from '../../api/notify.ts'
-import type { Notification, Target } from '../../rollout/reconcile/decision.ts'
+import type { Notification, WebhookTarget } from '../../rollout/reconcile/decision.ts'
 import type { Notifier } from './notifier.ts'
-import { postNotification, type Result, type Sender } from './post-notification.ts'
+import { postNotification, type PostResult, type Sender } from './post-notification.ts'
 
 /** Enough for all webhooks of one policy. */
 const MAX_CONCURRENT_REQUESTS = 10
@@ -48,7 +48,7 @@ export function createWebhookTester(options: WebhookTesterOptions): Notifier {
   }
 }
 
-const resultOf = ({ field, format }: Target, result: Result): WebhookResult =>
+const resultOf = ({ field, format }: WebhookTarget, result: PostResult): WebhookResult =>
   result.kind === 'sent'
     ? { field, format, result: 'Accepted', message: '' }
     : {

@@ -6,7 +6,7 @@ import type { JsonObject } from '../../base/json.ts'
 import { isConflict } from '../../kube/client/api-error.ts'
 import { type ActionOf, PATCH_OPTIONS, type WriteContext, writeThrough } from './write.ts'
 
-export async function patchNode(
+export async function sendNodePatch(
   context: WriteContext,
   action: ActionOf<'patchNode' | 'labelNode'>,
 ): Promise<void> {

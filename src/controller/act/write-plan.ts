@@ -125,7 +125,7 @@ function withdrawalPatch(plan: Ref, read: PlanAsRead, withdrawn: ReadonlySet<str
   }
 }
 
-export function writePlanState(
+export function sendPlanState(
   { client, caches }: WriteContext,
   { plan, resourceVersion, state }: ActionOf<'annotatePlan'>,
 ): Promise<void> {

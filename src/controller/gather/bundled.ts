@@ -1,6 +1,6 @@
 /** Recognizes what RKE2 and K3s install, and the workloads that a cluster must not lose. */
 import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
-import type { AddOn, AddOnKind, Service } from '../../rollout/reconcile/add-ons.ts'
+import type { AddOn, AddOnKind, EssentialService } from '../../rollout/reconcile/add-ons.ts'
 
 /** Sources: rke2, charts/chart_versions.yaml; k3s, manifests/traefik.yaml. */
 const CHART =
@@ -33,7 +33,7 @@ export function originOf({
 }
 
 /** By the names of the bundled workloads (rancher/rke2-charts), and of their usual replacements. */
-export function serviceOf(kind: AddOnKind, name: string): Service | undefined {
+export function serviceOf(kind: AddOnKind, name: string): EssentialService | undefined {
   if (/(^|-)coredns$|^(kube-)?dns$/.test(name)) return 'DNS'
   if (kind === 'DaemonSet' && /(^|-)(canal|calico-node|cilium|flannel(-ds)?)$/.test(name))
     return 'CNI'

@@ -6,7 +6,7 @@ import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import { LABEL_NODE, plansPath } from '../../api/names.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { podView } from '../watch/views.ts'
-import { findNamespace } from './namespace.ts'
+import { readNamespace } from './namespace.ts'
 import type { Reader, Sources } from './reader.ts'
 
 interface Listed {
@@ -23,7 +23,7 @@ async function namespaceState(
   client: Client,
   name: string,
 ): Promise<'Active' | 'Terminating' | 'Gone'> {
-  const found = isName(name) ? await findNamespace(client, name) : undefined
+  const found = isName(name) ? await readNamespace(client, name) : undefined
   return found === undefined
     ? 'Gone'
     : found.metadata?.deletionTimestamp === undefined

@@ -4,7 +4,7 @@
  */
 import pLimit from 'p-limit'
 import { messageOf } from '../../base/errors.ts'
-import { keyOf, type Kind, type Question } from '../../rollout/reconcile/questions.ts'
+import { questionKey, type QuestionKind, type Question } from '../../rollout/reconcile/questions.ts'
 import type { Fresh, ClusterState } from '../../rollout/reconcile/cluster-state.ts'
 import { addOnsReader } from './add-ons.ts'
 import { attachmentsReader } from './volume-attachments.ts'
@@ -24,7 +24,7 @@ import { secretReader, UnusableSecret } from './secret.ts'
 import { snapshotsReader } from './etcd-snapshots.ts'
 import { evictionDryRunReader } from './eviction-dry-run.ts'
 
-const READERS: { readonly [K in Kind]: (sources: Sources) => Reader<K> } = {
+const READERS: { readonly [K in QuestionKind]: (sources: Sources) => Reader<K> } = {
   drain: drainReader,
   budgets: budgetsReader,
   tries: evictionDryRunReader,
@@ -88,9 +88,9 @@ export function createGather(
   const readers = Object.fromEntries(
     Object.entries(READERS).map(([kind, create]) => [kind, create(sources)]),
   ) as {
-    readonly [K in Kind]: Reader<K>
+    readonly [K in QuestionKind]: Reader<K>
   }
-  const readerOf = ({ kind }: Question) => readers[kind] as Reader<Kind>
+  const readerOf = ({ kind }: Question) => readers[kind] as Reader<QuestionKind>
   const inProgress = new Set<string>()
   const reads = new Map<string, Read>()
   const forget = (key: string) => {
@@ -107,7 +107,7 @@ export function createGather(
         )
     )
       caches.watchSecrets((name) => {
-        const key = keyOf({ kind: 'secret', about: name })
+        const key = questionKey({ kind: 'secret', about: name })
         forget(key)
         // A read in progress may have seen the Secret before the change.
         if (inProgress.has(key)) leaderCache.expired.add(key)
@@ -143,7 +143,7 @@ export function createGather(
   function forgetUnasked(asked: ReadonlySet<string>, now: number): void {
     for (const [key, { wantedAt }] of reads) if (now - wantedAt >= FORGET_MS) forget(key)
     for (const key of leaderCache.answers.keys()) {
-      const kind = key.slice(0, key.indexOf(' ')) as Kind
+      const kind = key.slice(0, key.indexOf(' ')) as QuestionKind
       if (readers[kind].brief === true && !asked.has(key)) leaderCache.answers.delete(key)
     }
   }
@@ -180,7 +180,7 @@ export function createGather(
       const now = clock.mono()
       let next: number | undefined
       for (const question of questions) {
-        const key = keyOf(question)
+        const key = questionKey(question)
         if (inProgress.has(key)) continue
         const last = reads.get(key)
         if (last !== undefined) last.wantedAt = now
@@ -204,14 +204,18 @@ export function createGather(
           },
         )
       }
-      forgetUnasked(new Set(questions.map(keyOf)), now)
+      forgetUnasked(new Set(questions.map(questionKey)), now)
       return next
     },
   }
 }
 
 /** Returns how long to wait after this many failures in a row. */
-function pauseMs({ maxPauseMs }: Reader<Kind>, { maxAgeMs }: Question, failures: number): number {
+function pauseMs(
+  { maxPauseMs }: Reader<QuestionKind>,
+  { maxAgeMs }: Question,
+  failures: number,
+): number {
   if (maxPauseMs === undefined) return Math.min(PAUSE_MS, Math.max(maxAgeMs, 1000))
   return Math.min(maxPauseMs, PAUSE_MS * 2 ** (failures - 1))
 }

@@ -8,7 +8,7 @@ import type { Decision } from '../../rollout/reconcile/decision.ts'
 import { recordOf, slotName } from '../../rollout/reconcile/node.ts'
 import type { DrainView } from '../../rollout/reconcile/questions.ts'
 import type {
-  EvictionResult,
+  EvictionAnswer,
   Fresh,
   Moment,
   WriteError,
@@ -18,7 +18,7 @@ import type {
 export interface LeaderCache {
   /** Answers to questions, by `keyOf`. */
   readonly answers: Map<string, Fresh<unknown>>
-  readonly evictions: Map<string, EvictionResult>
+  readonly evictions: Map<string, EvictionAnswer>
   readonly rechecks: Map<string, Blocker>
   /** By a step's subject, or `claim <Plan> <node>`. */
   readonly writeErrors: Map<string, WriteError & { readonly at: number }>

@@ -7,7 +7,7 @@ import type { Settings } from '../../base/settings.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import type { Metrics } from '../../observability/metrics.ts'
-import type { Kind, Question, Questions } from '../../rollout/reconcile/questions.ts'
+import type { QuestionKind, Question, Questions } from '../../rollout/reconcile/questions.ts'
 import type { Caches } from '../watch/caches.ts'
 
 export interface Sources {
@@ -20,7 +20,7 @@ export interface Sources {
   readonly uninstalling?: boolean | undefined
 }
 
-export interface Reader<K extends Kind> {
+export interface Reader<K extends QuestionKind> {
   /** @throws when there is no answer; the message is shown to operators */
   readonly read: (question: Question<K>) => Promise<Questions[K]['answer']>
   /**

@@ -7,21 +7,21 @@ import { durationToMs, parseDuration } from '../../kube/objects/duration.ts'
 import { parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 
 /** Parses the text of a setting. Returns the value, or a description of what is accepted. */
-export interface Kind<T> {
+export interface SettingKind<T> {
   /** For the documentation. */
   readonly name: string
   read(text: string): { readonly ok: T } | { readonly expected: string }
 }
 
-export const text: Kind<string> = { name: 'text', read: (value) => ({ ok: value }) }
+export const anyText: SettingKind<string> = { name: 'text', read: (value) => ({ ok: value }) }
 
-export const optionalText: Kind<string | undefined> = {
+export const optionalText: SettingKind<string | undefined> = {
   name: 'text',
   read: (value) => ({ ok: value === '' ? undefined : value }),
 }
 
 /** Accepts the same values as Go's strconv.ParseBool. */
-export const bool: Kind<boolean> = {
+export const bool: SettingKind<boolean> = {
   name: 'true or false',
   read(value) {
     if (['1', 't', 'T', 'true', 'True', 'TRUE'].includes(value)) return { ok: true }
@@ -31,7 +31,7 @@ export const bool: Kind<boolean> = {
 }
 
 /** One of a few words, in any case. */
-export function oneOf<T extends string>(words: readonly T[]): Kind<T> {
+export function oneOf<T extends string>(words: readonly T[]): SettingKind<T> {
   const expected = `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`
   return {
     name: expected,
@@ -43,7 +43,7 @@ export function oneOf<T extends string>(words: readonly T[]): Kind<T> {
 }
 
 /** Accepts the same values as Go's strconv.ParseInt in base 10, within bounds. */
-export function integer(min: number, max: number): Kind<number> {
+export function integerWithin(min: number, max: number): SettingKind<number> {
   const expected = `an integer from ${min} to ${max}`
   return {
     name: 'number',
@@ -60,7 +60,7 @@ export function integer(min: number, max: number): Kind<number> {
  * milliseconds, rounded up.
  * @param above the duration must be longer than this many milliseconds; -1 allows 0
  */
-export function duration(above: number): Kind<number> {
+export function duration(above: number): SettingKind<number> {
   const expected =
     above < 0
       ? 'a duration such as 1h30m or 90s'
@@ -76,7 +76,7 @@ export function duration(above: number): Kind<number> {
 }
 
 /** A count of nodes or a percentage of them, kept as text; empty = none. */
-export const intOrPercent: Kind<string | undefined> = {
+export const intOrPercent: SettingKind<string | undefined> = {
   name: 'number or percentage',
   read(value) {
     if (value === '') return { ok: undefined }
@@ -88,7 +88,7 @@ export const intOrPercent: Kind<string | undefined> = {
 }
 
 /** Names of namespaces, separated by commas; empty = none given. */
-export const namespaces: Kind<readonly string[] | undefined> = {
+export const namespaces: SettingKind<readonly string[] | undefined> = {
   name: 'namespaces',
   read(value) {
     if (value === '') return { ok: undefined }
@@ -100,7 +100,7 @@ export const namespaces: Kind<readonly string[] | undefined> = {
 }
 
 /** A reference to an object: `namespace/name`. */
-export const namespacedName: Kind<{ readonly namespace: string; readonly name: string }> = {
+export const namespacedName: SettingKind<{ readonly namespace: string; readonly name: string }> = {
   name: 'namespace/name',
   read(value) {
     const [, namespace, name] = /^([a-z0-9][-a-z0-9]*)\/([a-z0-9][-.a-z0-9]*)$/.exec(value) ?? []

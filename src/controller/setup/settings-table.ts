@@ -3,14 +3,14 @@ import { SUPERVISE_MODES } from '../../api/supervision.ts'
 import {
   bool,
   duration,
-  integer,
+  integerWithin,
   intOrPercent,
-  type Kind,
+  type SettingKind,
   namespacedName,
   namespaces,
   oneOf,
   optionalText,
-  text,
+  anyText,
 } from './setting-kinds.ts'
 
 const INT32 = 2 ** 31 - 1
@@ -18,11 +18,11 @@ const INT32 = 2 ** 31 - 1
 const MINUTE = 60_000
 
 /** One setting. docs/settings.md is generated from these rows. */
-export interface Row<T> {
+export interface SettingRow<T> {
   readonly env: string
   /** Command-line flag without dashes, named as in SUC. Flags override the environment. */
   readonly flag?: string
-  readonly kind: Kind<T>
+  readonly kind: SettingKind<T>
   /** Written like a value of the variable; empty for none. */
   readonly default: string
   readonly about: string
@@ -30,7 +30,7 @@ export interface Row<T> {
   readonly emptyCounts?: true
 }
 
-const row = <T>(fields: Row<T>): Row<T> => fields
+const row = <T>(fields: SettingRow<T>): SettingRow<T> => fields
 
 const controller = (name: string) => `SYSTEM_UPGRADE_CONTROLLER_${name}`
 
@@ -44,7 +44,7 @@ export const SETTINGS = {
   name: row({
     env: controller('NAME'),
     flag: 'name',
-    kind: text,
+    kind: anyText,
     // SUC has no default. This is the value in SUC's manifests, so that both controllers compete
     // for one Lease, and Drover starts without arguments.
     default: 'system-upgrade-controller',
@@ -100,27 +100,27 @@ export const SETTINGS = {
   threads: row({
     env: controller('THREADS'),
     flag: 'threads',
-    kind: integer(1, 1000),
+    kind: integerWithin(1, 1000),
     default: '2',
     about:
       'Accepted for compatibility with system-upgrade-controller. Has no effect: Drover runs up to 32 operations concurrently.',
   }),
   jobActiveDeadlineSeconds: row({
     env: job('ACTIVE_DEADLINE_SECONDS'),
-    kind: integer(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
+    kind: integerWithin(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
     default: '600',
     about: 'Deadline of upgrade Jobs in seconds, for Plans that do not set jobActiveDeadlineSecs.',
   }),
   jobActiveDeadlineSecondsMax: row({
     env: job('ACTIVE_DEADLINE_SECONDS_MAX'),
-    kind: integer(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
+    kind: integerWithin(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
     default: '0',
     about:
       'Upper limit, in seconds, for the Job deadline that a Plan sets in jobActiveDeadlineSecs. Set to 0 for no limit.',
   }),
   jobBackoffLimit: row({
     env: job('BACKOFF_LIMIT'),
-    kind: integer(-INT32 - 1, INT32),
+    kind: integerWithin(-INT32 - 1, INT32),
     default: '2',
     about: "Number of times that an upgrade Job retries a failed pod (the Job's backoffLimit).",
   }),
@@ -132,19 +132,19 @@ export const SETTINGS = {
   }),
   jobImagePullPolicy: row({
     env: job('IMAGE_PULL_POLICY'),
-    kind: text,
+    kind: anyText,
     default: 'IfNotPresent',
     about: 'Image pull policy for the containers of upgrade Jobs.',
   }),
   jobTtlSecondsAfterFinish: row({
     env: job('TTL_SECONDS_AFTER_FINISH'),
-    kind: integer(-INT32 - 1, INT32),
+    kind: integerWithin(-INT32 - 1, INT32),
     default: '900',
     about: 'Number of seconds to keep a finished Job before it is deleted.',
   }),
   jobPodReplacementPolicy: row({
     env: job('POD_REPLACEMENT_POLICY'),
-    kind: text,
+    kind: anyText,
     default: 'TerminatingOrFailed',
     about: 'The podReplacementPolicy of upgrade Jobs: TerminatingOrFailed or Failed.',
   }),
@@ -312,7 +312,7 @@ export const SETTINGS = {
   }),
   metricsAddress: row({
     env: 'DROVER_METRICS_ADDRESS',
-    kind: text,
+    kind: anyText,
     default: ':8080',
     about:
       'Address on which to serve /metrics, /healthz and /readyz, as host:port or :port. Set to an empty value to disable these endpoints.',
@@ -322,6 +322,6 @@ export const SETTINGS = {
 
 export type SettingKey = keyof typeof SETTINGS
 
-type ValueOf<R> = R extends Row<infer T> ? T : never
+type ValueOf<R> = R extends SettingRow<infer T> ? T : never
 
 export type SettingValues = { readonly [K in SettingKey]: ValueOf<(typeof SETTINGS)[K]> }

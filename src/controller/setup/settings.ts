@@ -1,6 +1,6 @@
 import { DroverError } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
-import { type Row, type SettingKey, SETTINGS, type SettingValues } from './settings-table.ts'
+import { type SettingRow, type SettingKey, SETTINGS, type SettingValues } from './settings-table.ts'
 
 export interface ParsedSettings {
   readonly settings: Settings
@@ -32,7 +32,7 @@ export function parseSettings(
   const warnings: string[] = []
   const flags = parseFlags(argv, warnings)
   const values = Object.fromEntries(
-    KEYS.map((key) => [key, valueOf(SETTINGS[key] as Row<unknown>, env, flags, warnings)]),
+    KEYS.map((key) => [key, valueOf(SETTINGS[key] as SettingRow<unknown>, env, flags, warnings)]),
   ) as unknown as SettingValues
   if (values.compatibility !== undefined) warnings.push(COMPATIBILITY_WARNING)
   const namespace = values.namespace ?? podNamespace?.trim()
@@ -92,7 +92,7 @@ function assemble(
 }
 
 function valueOf<T>(
-  row: Row<T>,
+  row: SettingRow<T>,
   env: Readonly<Record<string, string | undefined>>,
   flags: ReadonlyMap<string, string>,
   warnings: string[],
@@ -139,9 +139,9 @@ function leaseOf(values: SettingValues, warnings: string[]): Settings['lease'] {
 
 /** Go's flag syntax: one dash or two, `-x=v` or `-x v`; booleans take a value only after `=`. */
 function parseFlags(argv: readonly string[], warnings: string[]): ReadonlyMap<string, string> {
-  const known = new Map<string, Row<unknown>>()
+  const known = new Map<string, SettingRow<unknown>>()
   for (const key of KEYS) {
-    const row: Row<unknown> = SETTINGS[key]
+    const row: SettingRow<unknown> = SETTINGS[key]
     if (row.flag !== undefined) known.set(row.flag, row)
   }
   const flags = new Map<string, string>()

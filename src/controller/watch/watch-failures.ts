@@ -5,7 +5,7 @@
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, TransportError } from '../../base/errors.ts'
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
-import type { Refusal } from '../../rollout/reconcile/cluster-state.ts'
+import type { ReadRefusal } from '../../rollout/reconcile/cluster-state.ts'
 
 /** A starting API server denies all requests until it has loaded its RBAC roles. */
 const REFUSED_MS = 5_000
@@ -42,7 +42,7 @@ export interface WatchFailures {
    * Returns why no node may be claimed: the API server has denied a watch for a while, or a watch
    * keeps failing. Undefined otherwise.
    */
-  refusal(): Refusal | undefined
+  refusal(): ReadRefusal | undefined
   /**
    * Returns true when no decision may be made: a watch that every decision needs is down, or any
    * watch has just failed or is still catching up. A watch without any response stops decisions

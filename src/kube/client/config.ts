@@ -4,7 +4,7 @@ import { delimiter, join } from 'node:path'
 import type { Clock } from '../../base/clock.ts'
 import { DroverError } from '../../base/errors.ts'
 import type { Log } from '../../base/log.ts'
-import type { Terminal } from './exec-plugin.ts'
+import type { PluginTerminal } from './exec-plugin.ts'
 import {
   createHttpsTransport,
   type HttpsTransport,
@@ -36,7 +36,7 @@ export interface ConfigOptions
    */
   readonly preferServiceAccount?: boolean
   /** For the prompts of credential plugins. */
-  readonly terminal?: Terminal
+  readonly terminal?: PluginTerminal
   readonly pluginMs?: number
 }
 

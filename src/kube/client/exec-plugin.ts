@@ -12,7 +12,7 @@ import type { KubeconfigCluster, KubeconfigExec } from './kubeconfig-file.ts'
 import type { Env } from './proxy.ts'
 
 /** The standard streams of this process, through which a plugin talks to the user. */
-export interface Terminal {
+export interface PluginTerminal {
   readonly stdin: { readonly isTTY?: boolean }
   readonly stderr: { write(text: string): unknown }
 }
@@ -21,7 +21,7 @@ export interface PluginHost {
   readonly clock: Clock
   readonly env: Env
   /** Default: plugins get no input, and their messages appear only in errors. */
-  readonly terminal?: Terminal | undefined
+  readonly terminal?: PluginTerminal | undefined
   /** Replaces the default timeout. A failure of the first run is then not retried. */
   readonly pluginMs?: number
 }
@@ -43,7 +43,7 @@ const execCredential = z.object({
   }),
 })
 
-export const isInteractive = (exec: KubeconfigExec, { terminal }: PluginHost): boolean =>
+export const mayPrompt = (exec: KubeconfigExec, { terminal }: PluginHost): boolean =>
   exec.interactiveMode !== 'Never' && terminal?.stdin.isTTY === true
 
 /** `ca` is the cluster's certificate authority in PEM. */
@@ -53,7 +53,7 @@ export async function runExecPlugin(
   ca: string | undefined,
   host: PluginHost,
 ): Promise<Credential> {
-  const interactive = isInteractive(exec, host)
+  const interactive = mayPrompt(exec, host)
   if (exec.interactiveMode === 'Always' && !interactive)
     throw new Error(
       'the plugin needs a terminal (interactiveMode is Always), but standard input is not a ' +

@@ -24,7 +24,7 @@ import { createTokenBucket, type TokenBucket } from './token-bucket.ts'
 export type { TlsMaterial }
 
 /** A finished request, for metrics. */
-export interface Call {
+export interface FinishedCall {
   readonly verb: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'WATCH'
   /** The path with placeholders instead of names. */
   readonly template: string
@@ -59,7 +59,7 @@ export interface HttpsTransportOptions {
   readonly qps?: number
   /** Requests that may be sent at once. Default 400. */
   readonly burst?: number
-  readonly observe?: (call: Call) => void
+  readonly observe?: (call: FinishedCall) => void
   /**
    * For CLI commands. A GET whose response has not onHeaders after this many milliseconds is sent
    * again on a new connection, for up to a minute. An API server that has lost etcd accepts
@@ -183,7 +183,7 @@ class ApiTransport {
 
   /** Runs one call under its deadline, and reports the result to the log and to `observe`. */
   private async call<R extends { readonly status: number }>(
-    verb: Call['verb'],
+    verb: FinishedCall['verb'],
     request: Request,
     outer: AbortSignal,
     run: (deadline: Deadline) => Promise<R>,

@@ -5,7 +5,7 @@ import type { Clock } from '../../base/clock.ts'
 import { DroverError, messageOf } from '../../base/errors.ts'
 import { createAuthProvider } from './auth-provider.ts'
 import { type CredentialPlugin, createCredentialPlugin } from './credential-plugin.ts'
-import { isInteractive, type PluginHost, runExecPlugin } from './exec-plugin.ts'
+import { mayPrompt, type PluginHost, runExecPlugin } from './exec-plugin.ts'
 import type { TlsMaterial } from './https-transport.ts'
 import type { Access } from './in-cluster.ts'
 import {
@@ -71,7 +71,7 @@ async function startPlugin(
   } catch (error) {
     // Requests are retried, and would prompt the user again after a failed or canceled login. Other
     // failures may be temporary.
-    if (host.pluginMs !== undefined || (exec && isInteractive(exec, host)))
+    if (host.pluginMs !== undefined || (exec && mayPrompt(exec, host)))
       throw new DroverError('Kubeconfig', messageOf(error), { retry: 'never', cause: error })
   }
   return plugin

@@ -20,7 +20,7 @@ export function proxyFor(url: URL, env: Env): URL | undefined {
   const value = envValue(env, variable)
   const host = bareHostname(url.hostname)
   if (value === '' || isLoopback(host)) return undefined
-  const port = String(portOf(url))
+  const port = String(portOfURL(url))
   if (
     envValue(env, 'NO_PROXY')
       .split(',')
@@ -42,7 +42,7 @@ export function isProxyURL(text: string): boolean {
 
 export const isSocks = (proxy: URL): boolean => proxy.protocol.startsWith('socks')
 
-export function portOf(url: URL): number {
+export function portOfURL(url: URL): number {
   if (url.port !== '') return Number(url.port)
   if (isSocks(url)) return 1080
   return url.protocol === 'https:' ? 443 : 80

@@ -7,7 +7,7 @@ import tls from 'node:tls'
 import { SocksClient } from 'socks'
 import { messageOf } from '../../base/errors.ts'
 import type { Exchange } from './http-exchange.ts'
-import { bareHostname, basicAuthorization, isSocks, portOf } from './proxy.ts'
+import { bareHostname, basicAuthorization, isSocks, portOfURL } from './proxy.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000
 
@@ -55,7 +55,7 @@ async function connectThrough(
   url: URL,
   options: https.AgentOptions,
 ): Promise<net.Socket> {
-  const address = { host: bareHostname(proxy.hostname), port: portOf(proxy) }
+  const address = { host: bareHostname(proxy.hostname), port: portOfURL(proxy) }
   const socket =
     proxy.protocol === 'https:'
       ? tls.connect({ ...tlsOptions(proxy, options), ...address })
@@ -98,19 +98,19 @@ async function socksConnect(socket: net.Socket, proxy: URL, url: URL): Promise<v
   await SocksClient.createConnection({
     command: 'connect',
     existing_socket: socket,
-    proxy: { type: 5, host: bareHostname(proxy.hostname), port: portOf(proxy), ...login },
-    destination: { host: bareHostname(url.hostname), port: portOf(url) },
+    proxy: { type: 5, host: bareHostname(proxy.hostname), port: portOfURL(proxy), ...login },
+    destination: { host: bareHostname(url.hostname), port: portOfURL(url) },
     timeout: CONNECT_TIMEOUT_MS,
   }).catch((error: unknown) => {
     // The library's error is not kept as the cause, because it carries the password.
     throw new Error(
-      `proxy ${proxy.host} cannot connect to ${url.hostname}:${portOf(url)}: ${messageOf(error)}`,
+      `proxy ${proxy.host} cannot connect to ${url.hostname}:${portOfURL(url)}: ${messageOf(error)}`,
     )
   })
 }
 
 function httpConnect(socket: net.Socket, proxy: URL, url: URL): Promise<void> {
-  const authority = `${url.hostname}:${portOf(url)}`
+  const authority = `${url.hostname}:${portOfURL(url)}`
   const headers = { host: authority, ...proxyAuthorization(proxy) }
   return new Promise((resolve, reject) => {
     const request = http.request({

@@ -43,17 +43,17 @@ const DISABLED_BY = {
   'kube-proxy': '--disable-kube-proxy',
 } as const
 
-export type Component = keyof typeof DISABLED_BY
+export type ControlPlaneComponent = keyof typeof DISABLED_BY
 
-export const COMPONENTS = Object.keys(DISABLED_BY) as readonly Component[]
+export const COMPONENTS = Object.keys(DISABLED_BY) as readonly ControlPlaneComponent[]
 
 /** These bring their own cloud controller (rke2, pkg/cli/cmds/root.go). */
 const BUNDLED_PROVIDERS: readonly unknown[] = ['rancher-vsphere', 'harvester']
 
 export interface StaticPodConfig {
-  readonly disabled: readonly Component[]
+  readonly disabled: readonly ControlPlaneComponent[]
   /** Components whose image the configuration sets, so that a release does not change it. */
-  readonly pinned: readonly Component[]
+  readonly pinned: readonly ControlPlaneComponent[]
 }
 
 /** Undefined if the node has the defaults, as most of a large cluster's nodes do. */

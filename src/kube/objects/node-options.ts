@@ -2,7 +2,7 @@
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { isFlagSet, nodeArgs, nodeEnv } from './node-config.ts'
 
-export type Program =
+export type KubernetesProgram =
   | 'etcd'
   | 'kube-apiserver'
   | 'kube-controller-manager'
@@ -11,13 +11,13 @@ export type Program =
   | 'kubelet'
 
 export interface NodeOption {
-  readonly program: Program
+  readonly program: KubernetesProgram
   /** Such as `--flag`, `feature gate NAME`, `feature gate NAME=false` or `admission plugin NAME`. */
   readonly name: string
 }
 
 /** Source: k3s, pkg/cli/cmds. */
-const PROGRAM_OF: ReadonlyMap<unknown, Program> = new Map([
+const PROGRAM_OF: ReadonlyMap<unknown, KubernetesProgram> = new Map([
   ['--etcd-arg', 'etcd'],
   ['--kube-apiserver-arg', 'kube-apiserver'],
   ['--kube-controller-manager-arg', 'kube-controller-manager'],
@@ -57,7 +57,7 @@ export function nodeOptions(node: Node): NodeOption[] {
 }
 
 /** `flag+=value` and `flag-=value` extend the default (k3s, `GetArgs` in pkg/util). */
-function namesIn(program: Program, argument: string): string[] {
+function namesIn(program: KubernetesProgram, argument: string): string[] {
   const [, spelled = '', value = ''] = /^(?:--)?([^=]*)=?(.*)/s.exec(argument) ?? []
   const flag = spelled.replace(/[-+]$/, '').replaceAll('_', '-')
   const items = value.split(',').map((item) => item.replaceAll(' ', ''))

@@ -2,9 +2,9 @@
 import { posix } from 'node:path'
 import * as z from 'zod'
 import type { Distribution } from '../../api/version.ts'
-import type { Role } from './find-service.ts'
+import type { ServiceRole } from './find-service.ts'
 import type { MachineFiles } from '../machine/host.ts'
-import type { Process } from '../machine/processes.ts'
+import type { MachineProcess } from '../machine/processes.ts'
 import type { Configuration } from './service-config.ts'
 
 export const datastoreSchema = z.discriminatedUnion('kind', [
@@ -24,9 +24,9 @@ export type Datastore = Readonly<z.infer<typeof datastoreSchema>>
 
 interface DatastoreUser {
   readonly distribution: Distribution
-  readonly role: Role
+  readonly role: ServiceRole
   readonly configuration: Pick<Configuration, 'dataDir' | 'externalDatastore' | 'datastoreSettings'>
-  readonly processes: readonly Pick<Process, 'pid'>[]
+  readonly processes: readonly Pick<MachineProcess, 'pid'>[]
 }
 
 /**

@@ -6,16 +6,22 @@ import { posix } from 'node:path'
 import type { Distribution } from '../../api/version.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import {
-  type CommandLine,
+  type ServiceCommandLine,
   type Configuration,
   readConfiguration,
   readUnit,
   type Unit,
 } from './service-config.ts'
-import { environmentOf, listProcesses, type Process, unitOf, userOf } from '../machine/processes.ts'
+import {
+  environmentOf,
+  listProcesses,
+  type MachineProcess,
+  unitOf,
+  userOf,
+} from '../machine/processes.ts'
 import { Refusal } from '../refusal.ts'
 
-export type Role = 'server' | 'agent'
+export type ServiceRole = 'server' | 'agent'
 /**
  * What restarts the service: systemd, OpenRC's supervise-daemon, another init process (or something
  * that it started), nothing known.
@@ -24,11 +30,11 @@ export type Supervisor = 'systemd' | 'openrc' | 'other' | 'none'
 
 export interface Service {
   readonly distribution: Distribution
-  readonly role: Role
+  readonly role: ServiceRole
   /** The topmost process of the service. The service has ended when this process has. */
-  readonly main: Process
+  readonly main: MachineProcess
   /** All processes that run the service's program, including `main`. */
-  readonly processes: readonly Process[]
+  readonly processes: readonly MachineProcess[]
   /** The file to replace, with symbolic links resolved. */
   readonly binary: string
   /**
@@ -59,14 +65,14 @@ export function findServices(host: Host): FoundServices {
   const processes = listProcesses(host)
   const byPid = new Map(processes.map((process) => [process.pid, process]))
   const ignored: string[] = []
-  const own = new Map<number, Process>()
+  const own = new Map<number, MachineProcess>()
   for (const process of processes) {
     if (!PROGRAM.test(posix.basename(process.exe))) continue
     const foreign = whyNotHostService(host.machine, process)
     if (foreign === undefined) own.set(process.pid, process)
     else ignored.push(`process ${process.pid} (${process.exe}): ${foreign}`)
   }
-  const groups = new Map<number, Process[]>()
+  const groups = new Map<number, MachineProcess[]>()
   for (const process of own.values()) {
     const top = topOf(process, own)
     groups.set(top.pid, [...(groups.get(top.pid) ?? []), process])
@@ -121,7 +127,10 @@ function describeService({ main, distribution, role, binary, unit }: Service): s
  * Every user of the machine can start a program that is called k3s. The service itself always runs
  * as root.
  */
-function whyNotHostService(machine: MachineFiles, { pid, native }: Process): string | undefined {
+function whyNotHostService(
+  machine: MachineFiles,
+  { pid, native }: MachineProcess,
+): string | undefined {
   const user = userOf(machine, pid)
   if (user === undefined) return 'the process has exited'
   if (user !== 0) return `the process runs as user ${user}, not as root`
@@ -129,7 +138,7 @@ function whyNotHostService(machine: MachineFiles, { pid, native }: Process): str
 }
 
 /** `k3s init` and similar commands start the service as a child process of the same program. */
-function topOf(process: Process, own: ReadonlyMap<number, Process>): Process {
+function topOf(process: MachineProcess, own: ReadonlyMap<number, MachineProcess>): MachineProcess {
   let top = process
   for (;;) {
     const parent = own.get(top.parent)
@@ -141,9 +150,9 @@ function topOf(process: Process, own: ReadonlyMap<number, Process>): Process {
 /** Returns a string with the reason when the process is not a service. */
 function serviceOf(
   machine: MachineFiles,
-  main: Process,
-  group: readonly Process[],
-  byPid: ReadonlyMap<number, Process>,
+  main: MachineProcess,
+  group: readonly MachineProcess[],
+  byPid: ReadonlyMap<number, MachineProcess>,
 ): Service | string {
   const role = group.map(({ words }) => roleOf(words)).find((found) => found !== undefined)
   if (role === undefined) return 'the process is not an RKE2 or K3s server or agent'
@@ -179,10 +188,10 @@ function serviceOf(
 /** RKE2 and K3s erase their arguments, so only the supervisor's `command` still has them. */
 function commandLineOf(
   machine: MachineFiles,
-  group: readonly Process[],
+  group: readonly MachineProcess[],
   command: readonly string[],
   binary: string,
-): CommandLine {
+): ServiceCommandLine {
   const [program = ''] = command
   const startsBinary = program.startsWith('/')
     ? machine.real(program) === machine.real(binary)
@@ -194,7 +203,7 @@ function commandLineOf(
 }
 
 /** `supervise-daemon NAME --start OPTIONS PROGRAM -- ARGUMENTS` */
-function openRcCommand(parent: Process | undefined): readonly string[] {
+function openRcCommand(parent: MachineProcess | undefined): readonly string[] {
   const words = isOpenRc(parent) ? (parent?.words ?? []) : []
   const end = words.indexOf('--')
   return end < 1 ? [] : words.slice(end - 1).toSpliced(1, 1)
@@ -205,7 +214,7 @@ function openRcCommand(parent: Process | undefined): readonly string[] {
  * option nor possibly an option's value. Undefined when the program was called by another name,
  * because the same file is also kubectl and crictl.
  */
-function roleOf(words: readonly string[]): Role | undefined {
+function roleOf(words: readonly string[]): ServiceRole | undefined {
   if (!PROGRAM.test(posix.basename(words[0] ?? ''))) return undefined
   for (const [index, word] of words.entries()) {
     if (index === 0 || word.startsWith('-')) continue
@@ -218,7 +227,7 @@ function roleOf(words: readonly string[]): Role | undefined {
 
 function launcherOf(
   machine: MachineFiles,
-  group: readonly Process[],
+  group: readonly MachineProcess[],
   unit: Unit | undefined,
   environment: Readonly<Record<string, string>>,
 ): string | undefined {
@@ -233,9 +242,9 @@ function launcherOf(
 }
 
 function supervisorOf(
-  main: Process,
+  main: MachineProcess,
   unit: Unit | undefined,
-  byPid: ReadonlyMap<number, Process>,
+  byPid: ReadonlyMap<number, MachineProcess>,
 ): Supervisor {
   const first = byPid.get(1)
   if (first !== undefined && (first.comm === 'systemd' || first.exe.endsWith('/systemd')))
@@ -248,7 +257,7 @@ function supervisorOf(
  * Checks the file, because the kernel truncates process names to 15 characters and
  * `supervise-daemon` has 16.
  */
-const isOpenRc = (parent: Process | undefined): boolean =>
+const isOpenRc = (parent: MachineProcess | undefined): boolean =>
   posix.basename(parent?.exe ?? '') === 'supervise-daemon'
 
 /**
@@ -258,8 +267,8 @@ const isOpenRc = (parent: Process | undefined): boolean =>
  */
 function environmentFor(
   machine: MachineFiles,
-  main: Process,
-  byPid: ReadonlyMap<number, Process>,
+  main: MachineProcess,
+  byPid: ReadonlyMap<number, MachineProcess>,
 ): Readonly<Record<string, string>> {
   const own = environmentOf(machine, main.pid)
   return isOpenRc(byPid.get(main.parent)) ? { ...environmentOf(machine, main.parent), ...own } : own
@@ -270,9 +279,9 @@ function environmentFor(
  * and the process does not show it.
  */
 function dataDirSeen(
-  main: Process,
-  group: readonly Process[],
-  byPid: ReadonlyMap<number, Process>,
+  main: MachineProcess,
+  group: readonly MachineProcess[],
+  byPid: ReadonlyMap<number, MachineProcess>,
 ): string | undefined {
   if (UNPACKED.test(main.exe)) return main.exe.replace(UNPACKED, '')
   const own = new Set(group.map(({ pid }) => pid))

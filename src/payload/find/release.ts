@@ -14,7 +14,7 @@ export interface ImageTarball {
   readonly sha256: string
 }
 
-export interface Release {
+export interface PackagedRelease {
   readonly distribution: Distribution
   /** Path in the image. */
   readonly path: string
@@ -36,7 +36,7 @@ export const IMAGES = /\.(?:tar|tar\.gz|tgz|tar\.zst|tzst|tar\.lz4|tar\.bz2|tbz)
  * Reads the image's folder and checks every file against its recorded checksum.
  * @throws Refusal `BadPayload` when something is missing, truncated or unknown
  */
-export async function readRelease(host: Host, folder: string): Promise<Release> {
+export async function readRelease(host: Host, folder: string): Promise<PackagedRelease> {
   const { image } = host
   const sums = readSums(image.text(`${folder}/${SUMS}`), `${folder}/${SUMS}`)
   const programs = (['rke2', 'k3s'] as const).flatMap((distribution) =>

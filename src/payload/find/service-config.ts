@@ -121,7 +121,7 @@ interface KubeletSettings {
 }
 
 /** The service's command line, as far as it can be seen. */
-export interface CommandLine {
+export interface ServiceCommandLine {
   readonly words: readonly string[]
   /** False when a script or a variable may add arguments. */
   readonly complete: boolean
@@ -135,7 +135,7 @@ export interface CommandLine {
 export function readConfiguration(
   machine: MachineFiles,
   distribution: Distribution,
-  { words: written, complete }: CommandLine,
+  { words: written, complete }: ServiceCommandLine,
   environment: Readonly<Record<string, string>>,
   dataDirSeen: string | undefined,
 ): Configuration {

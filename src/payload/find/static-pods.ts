@@ -6,12 +6,12 @@
 import type { Distribution } from '../../api/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import { severityOf, shortenLine } from '../../base/log-excerpt.ts'
-import type { Role } from './find-service.ts'
+import type { ServiceRole } from './find-service.ts'
 import type { MachineFiles } from '../machine/host.ts'
-import type { Process } from '../machine/processes.ts'
+import type { MachineProcess } from '../machine/processes.ts'
 
 /** The pods that RKE2 starts first. Stored journals and fingerprints depend on this exact list. */
-export const STATIC_PODS = ['etcd', 'kube-apiserver'] as const
+export const FIRST_STATIC_PODS = ['etcd', 'kube-apiserver'] as const
 /**
  * RKE2 writes their manifests once the API server is ready, which it notices up to a minute late
  * (RKE2, pkg/executor/staticpod/staticpod.go).
@@ -22,7 +22,7 @@ export const LATE_PODS = [
   'cloud-controller-manager',
   'kube-proxy',
 ] as const
-type EarlyPod = (typeof STATIC_PODS)[number]
+type EarlyPod = (typeof FIRST_STATIC_PODS)[number]
 export type StaticPod = EarlyPod | (typeof LATE_PODS)[number]
 
 const POD_LOGS = '/var/log/pods'
@@ -32,15 +32,15 @@ const LOG_BYTES = 256 * 1024
 /** The kernel truncates process names. */
 const MAX_COMM = 15
 
-export const manifestOf = (dataDir: string, pod: string): string =>
+export const staticPodManifestPath = (dataDir: string, pod: string): string =>
   `${dataDir}/agent/pod-manifests/${pod}.yaml`
 
 export const hasManifest = (machine: MachineFiles, dataDir: string, pod: StaticPod): boolean =>
-  machine.stat(manifestOf(dataDir, pod)) !== undefined
+  machine.stat(staticPodManifestPath(dataDir, pod)) !== undefined
 
 interface Installation {
   readonly distribution: Distribution
-  readonly role: Role
+  readonly role: ServiceRole
   readonly dataDir: string
 }
 
@@ -50,7 +50,7 @@ export function staticPodsOf(
   { distribution, role, dataDir }: Installation,
 ): EarlyPod[] {
   if (distribution !== 'rke2' || role !== 'server') return []
-  return STATIC_PODS.filter((pod) => hasManifest(machine, dataDir, pod))
+  return FIRST_STATIC_PODS.filter((pod) => hasManifest(machine, dataDir, pod))
 }
 
 /**
@@ -62,9 +62,9 @@ export function staticPodProcess(
   machine: MachineFiles,
   dataDir: string,
   pod: StaticPod,
-  processes: readonly Process[],
-): Process | undefined {
-  const manifest = machine.text(manifestOf(dataDir, pod))
+  processes: readonly MachineProcess[],
+): MachineProcess | undefined {
+  const manifest = machine.text(staticPodManifestPath(dataDir, pod))
   if (manifest === undefined) return undefined
   // The kubelet mounts files of the pod's folder into each container. RKE2 before v1.24 writes no
   // UID: then any pod counts.
@@ -77,8 +77,8 @@ export function staticPodProcess(
 }
 
 /** Returns the image that the pod's manifest names; empty when there is none. */
-export const imageOf = (machine: MachineFiles, dataDir: string, pod: StaticPod): string =>
-  /image: *"?([^\s"]+)/.exec(machine.text(manifestOf(dataDir, pod)) ?? '')?.[1] ?? ''
+export const staticPodImage = (machine: MachineFiles, dataDir: string, pod: StaticPod): string =>
+  /image: *"?([^\s"]+)/.exec(machine.text(staticPodManifestPath(dataDir, pod)) ?? '')?.[1] ?? ''
 
 /**
  * Returns true when the manifest names another tag of the API server's image. Either RKE2 has not
@@ -90,8 +90,8 @@ export function lagsBehindApiServer(
   dataDir: string,
   pod: StaticPod,
 ): boolean {
-  const own = imageOf(machine, dataDir, pod)
-  const apiServer = imageOf(machine, dataDir, 'kube-apiserver')
+  const own = staticPodImage(machine, dataDir, pod)
+  const apiServer = staticPodImage(machine, dataDir, 'kube-apiserver')
   return own !== apiServer && withoutTag(own) === withoutTag(apiServer)
 }
 
@@ -113,10 +113,10 @@ export const wasStarted = (machine: MachineFiles, dataDir: string, pod: StaticPo
 export function failureCauseOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string {
   try {
     if (!hasManifest(machine, dataDir, pod))
-      return `RKE2 has not written ${manifestOf(dataDir, pod)}`
+      return `RKE2 has not written ${staticPodManifestPath(dataDir, pod)}`
     const log = lastLogOf(machine, dataDir, pod)
     if (log === undefined)
-      return `no container with image ${imageOf(machine, dataDir, pod)} has been started`
+      return `no container with image ${staticPodImage(machine, dataDir, pod)} has been started`
     return shortenLine(errorLineOf(machine.tail(log, LOG_BYTES) ?? ''), MAX_CAUSE)
   } catch (error) {
     return `cannot read the pod's log: ${messageOf(error)}`
@@ -138,7 +138,7 @@ function errorLineOf(log: string): string {
 }
 
 function lastLogOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string | undefined {
-  const uid = uidOf(machine.text(manifestOf(dataDir, pod)) ?? '')
+  const uid = uidOf(machine.text(staticPodManifestPath(dataDir, pod)) ?? '')
   const folder = machine
     .list(POD_LOGS)
     ?.find((name) => name.startsWith(`kube-system_${pod}-`) && name.endsWith(`_${uid}`))

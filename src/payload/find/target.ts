@@ -8,11 +8,11 @@ import { findServices, onlyService, type Service } from './find-service.ts'
 import type { Host } from '../machine/host.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { Run } from '../options.ts'
-import { type PodAttempt, retryOf } from '../machine/pod-info.ts'
+import { type PodAttempt, retryOfAttempt } from '../machine/pod-info.ts'
 import { Refusal } from '../refusal.ts'
-import type { Release } from './release.ts'
+import type { PackagedRelease } from './release.ts'
 
-export interface Target
+export interface TargetService
   extends Pick<
     Journal,
     | 'distribution'
@@ -40,7 +40,7 @@ export async function findTarget(
   host: Host,
   { options, signal }: Run,
   journal: Journal | undefined,
-): Promise<Target> {
+): Promise<TargetService> {
   const { clock } = host
   const deadline = clock.mono() + SERVICE_WAIT_MS
   for (;;) {
@@ -55,7 +55,7 @@ export async function findTarget(
   }
 }
 
-function targetOf({ machine }: Host, service: Service): Target {
+function targetOf({ machine }: Host, service: Service): TargetService {
   const { distribution, role, supervisor, unit, binary, configuration } = service
   return {
     service,
@@ -75,7 +75,7 @@ const VERDICTS = ['RolledBack', 'RollbackFailed', 'DatastoreTouched', 'NotProven
 /** @throws Refusal `AlreadyTried`, or the verdict that the standby reached for this attempt */
 export function refuseIfAlreadyTried(
   journal: Journal | undefined,
-  { sha256 }: Pick<Release, 'sha256'>,
+  { sha256 }: Pick<PackagedRelease, 'sha256'>,
   attempt: PodAttempt,
 ): void {
   if (journal === undefined || attempt.key === '') return
@@ -101,5 +101,5 @@ function applies({ key, count, reason }: Journal['tried'][number], attempt: PodA
     return key === attempt.key && count >= attempt.count
   // An operator has had to repair this machine. An automatic retry must not undo that, nor a Plan
   // that GitOps recreates after a restore.
-  return ['', retryOf(key)].includes(retryOf(attempt.key))
+  return ['', retryOfAttempt(key)].includes(retryOfAttempt(attempt.key))
 }

@@ -9,8 +9,8 @@ import type { Host } from '../machine/host.ts'
 import { imagesFolder } from './images.ts'
 import { checkOwners } from '../prechecks/file-permissions.ts'
 import { Refusal } from '../refusal.ts'
-import type { Release } from '../find/release.ts'
-import { imageOf, staticPodsOf } from '../find/static-pods.ts'
+import type { PackagedRelease } from '../find/release.ts'
+import { staticPodImage, staticPodsOf } from '../find/static-pods.ts'
 
 /** For all images together. An upgrade Job has 15 minutes, and the restart may need 7 of them. */
 const PULL_MS = 240_000
@@ -38,7 +38,7 @@ export const runtimeList = (dataDir: string): string => `${imagesFolder(dataDir)
 export async function runtimeImage(
   host: Host,
   service: Service,
-  release: Release,
+  release: PackagedRelease,
 ): Promise<string | undefined> {
   const registry = registryToPullFrom(host, service, release)
   return registry === undefined
@@ -56,7 +56,7 @@ export async function runtimeImage(
 export async function pullImages(
   host: Host,
   service: Service,
-  release: Release,
+  release: PackagedRelease,
   say: (text: string) => void,
   isRollback = false,
 ): Promise<void> {
@@ -123,7 +123,11 @@ export async function pullImages(
  * image contains the images. Agents get `system-default-registry` from their server, so their own
  * settings do not have it.
  */
-function registryToPullFrom(host: Host, service: Service, release: Release): string | undefined {
+function registryToPullFrom(
+  host: Host,
+  service: Service,
+  release: PackagedRelease,
+): string | undefined {
   if (service.distribution !== 'rke2' || release.images.length > 0) return undefined
   const names = [
     ...staticPodImages(host, service),
@@ -136,12 +140,14 @@ function registryToPullFrom(host: Host, service: Service, release: Release): str
 
 function staticPodImages({ machine }: Host, service: Service): readonly string[] {
   const { dataDir } = service.configuration
-  return staticPodsOf(machine, { ...service, dataDir }).map((pod) => imageOf(machine, dataDir, pod))
+  return staticPodsOf(machine, { ...service, dataDir }).map((pod) =>
+    staticPodImage(machine, dataDir, pod),
+  )
 }
 
 async function nameInRelease(
   { image }: Host,
-  release: Release,
+  release: PackagedRelease,
   registry: string,
   repository: string,
 ): Promise<string | undefined> {

@@ -10,7 +10,7 @@ import type { Host } from '../machine/host.ts'
 import { imagesFolder, removeImages } from './images.ts'
 import { checkOwners } from '../prechecks/file-permissions.ts'
 import { runtimeImage, runtimeList } from './pull.ts'
-import type { Release } from '../find/release.ts'
+import type { PackagedRelease } from '../find/release.ts'
 
 const EXPORT_MS = 60_000
 const CONTAINERD_SOCKET = '/run/k3s/containerd/containerd.sock'
@@ -45,7 +45,7 @@ function pathsIn(dataDir: string): {
 export async function placeRuntimeArchive(
   host: Host,
   service: Service,
-  release: Release,
+  release: PackagedRelease,
   say: (text: string) => void,
 ): Promise<void> {
   const { machine } = host

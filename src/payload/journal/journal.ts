@@ -11,7 +11,7 @@ import { datastoreSchema } from '../find/find-datastore.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import type { Run } from '../options.ts'
 import { type Reason, Refusal } from '../refusal.ts'
-import { STATIC_PODS } from '../find/static-pods.ts'
+import { FIRST_STATIC_PODS } from '../find/static-pods.ts'
 
 export const STATE_FOLDER = '/var/lib/drover'
 const JOURNAL = `${STATE_FOLDER}/journal.json`
@@ -55,7 +55,7 @@ const schema = z.object({
   /** State of the datastore before the upgrade; see datastore.ts. */
   datastore: z.string().optional(),
   /** The server's static pods before the upgrade, which have to run again after it. */
-  staticPods: z.array(z.enum(STATIC_PODS)).optional(),
+  staticPods: z.array(z.enum(FIRST_STATIC_PODS)).optional(),
   /** What was healthy before the upgrade; see baseline.ts. Earlier payloads do not record it. */
   baseline: baseline.optional(),
   /** What was healthy before an earlier release failed and was left in place. */

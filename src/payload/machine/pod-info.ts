@@ -25,7 +25,7 @@ export function readAttempt(image: ReadFiles, folder: string): PodAttempt {
 }
 
 /** Returns the value of `drover.io/retry` in an attempt's key; empty when there is none. */
-export const retryOf = (key: string): string => key.split('/').slice(1).join('/')
+export const retryOfAttempt = (key: string): string => key.split('/').slice(1).join('/')
 
 /** Names this pod as kubectl does, for the log of another pod that has to wait for this one. */
 export function describePod({ image, machine }: Pick<Host, 'image' | 'machine'>): string {

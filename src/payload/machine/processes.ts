@@ -3,7 +3,7 @@ import { messageOf } from '../../base/errors.ts'
 import type { Host, MachineFiles } from './host.ts'
 import { Refusal } from '../refusal.ts'
 
-export interface Process {
+export interface MachineProcess {
   readonly pid: number
   readonly parent: number
   /**
@@ -28,15 +28,15 @@ const DELETED = ' (deleted)'
 /** The same on all architectures that RKE2 and K3s run on. */
 const TICKS_PER_SECOND = 100
 
-export const identityOf = ({ pid, startTicks }: Process): string => `${pid}/${startTicks}`
+export const identityOf = ({ pid, startTicks }: MachineProcess): string => `${pid}/${startTicks}`
 
 /**
  * Lists the processes that run a file. Skips kernel threads and processes that end in the meantime.
  */
-export function listProcesses(host: Host): readonly Process[] {
+export function listProcesses(host: Host): readonly MachineProcess[] {
   const { machine } = host
   const { pidSpace, root } = inspectInit(machine)
-  const found: Process[] = []
+  const found: MachineProcess[] = []
   for (const name of machine.list('/proc') ?? []) {
     if (!/^\d+$/.test(name)) continue
     const process = readProcess(machine, Number(name), pidSpace, root)
@@ -69,7 +69,7 @@ function readProcess(
   pid: number,
   pidSpace: string,
   root: string,
-): Process | undefined {
+): MachineProcess | undefined {
   const folder = `/proc/${pid}`
   try {
     const link = machine.link(`${folder}/exe`)
@@ -142,7 +142,10 @@ export function unitOf(machine: MachineFiles, pid: number): string | undefined {
  * Returns the process's start time in milliseconds since the epoch; undefined when the boot time is
  * unknown.
  */
-export function startedAt(machine: MachineFiles, { startTicks }: Process): number | undefined {
+export function startedAt(
+  machine: MachineFiles,
+  { startTicks }: MachineProcess,
+): number | undefined {
   const boot = /^btime (\d+)$/m.exec(machine.text('/proc/stat') ?? '')?.[1]
   return boot === undefined
     ? undefined

@@ -9,7 +9,7 @@ import type { Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
 import type { Run } from '../options.ts'
 import { Refusal } from '../refusal.ts'
-import type { Release } from '../find/release.ts'
+import type { PackagedRelease } from '../find/release.ts'
 
 /** The new binary unpacks itself first. */
 const KUBECTL_MS = 120_000
@@ -20,7 +20,7 @@ export async function checkBuildDate(
   host: Host,
   { options, say }: Pick<Run, 'options' | 'say'>,
   service: Service,
-  release: Release,
+  release: PackagedRelease,
   { from, to }: { readonly from: Version; readonly to: Version },
 ): Promise<void> {
   // Within a minor version, the version numbers give the order.

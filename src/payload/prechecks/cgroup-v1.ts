@@ -26,7 +26,7 @@ type Verdict =
  * be read.
  * @throws Refusal `CgroupV1`
  */
-export function checkCgroups(
+export function requireSupportedCgroups(
   machine: MachineFiles,
   service: Service,
   from: Version,

@@ -6,7 +6,7 @@ import type { Service } from '../find/find-service.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import { imagesFolder } from '../images/images.ts'
 import { Refusal } from '../refusal.ts'
-import type { Release } from '../find/release.ts'
+import type { PackagedRelease } from '../find/release.ts'
 import { checkPackage } from './rpm.ts'
 
 /** Bytes that must stay free besides the files to write, so that the machine keeps working. */
@@ -14,7 +14,7 @@ const RESERVE = 32 * 1024 * 1024
 const SYSTEMCTL_MS = 30_000
 const MIB = 1024 * 1024
 
-export interface CheckOptions {
+export interface PrecheckOptions {
   /**
    * `refuse`: do not replace a binary that belongs to an RPM package. `replace`: replace it anyway.
    */
@@ -28,7 +28,7 @@ export interface CheckOptions {
 export function checkArchitecture(
   host: Host,
   service: Pick<Service, 'binary'>,
-  release: Release,
+  release: PackagedRelease,
 ): void {
   const own = architectureOf(host.machine.head(service.binary, 64))
   // The installed binary is already broken, so a complete one is an improvement.
@@ -45,9 +45,9 @@ export function checkArchitecture(
 export async function checkTarget(
   host: Host,
   service: Service,
-  release: Release,
+  release: PackagedRelease,
   to: Version,
-  options: CheckOptions,
+  options: PrecheckOptions,
 ): Promise<void> {
   const { machine } = host
   const { binary, supervisor, main } = service

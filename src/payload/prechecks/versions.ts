@@ -8,7 +8,7 @@ import {
   runsExactly,
   type Version,
 } from '../../api/version.ts'
-import type { Role } from '../find/find-service.ts'
+import type { ServiceRole } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
 import { checkOwners } from './file-permissions.ts'
 import { Refusal } from '../refusal.ts'
@@ -19,7 +19,7 @@ const VERSION_MS = 30_000
  * Returns the version that the program prints; undefined when it fails or prints an unknown format.
  * @throws Refusal `WritableByOthers`
  */
-export async function versionOf(
+export async function printedVersion(
   host: Host,
   where: 'machine' | 'image',
   path: string,
@@ -47,7 +47,7 @@ export interface VersionChangeOptions {
 export function checkVersionChange(
   from: Version,
   to: Version,
-  role: Role,
+  role: ServiceRole,
   { allowDowngrade, rollbackFrom, allowSkip }: VersionChangeOptions,
 ): void {
   if (from.distribution !== to.distribution)
@@ -89,4 +89,4 @@ export function checkPlanVersion(planned: string | undefined, to: Version): void
     )
 }
 
-export const nameOf = (path: string): string => posix.basename(path)
+export const programName = (path: string): string => posix.basename(path)

@@ -10,7 +10,7 @@ import { canEtcdGoBack } from '../etcd/etcd-cluster-version.ts'
 import { type Datastore, findDatastore } from '../find/find-datastore.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import type { Journal } from '../journal/journal.ts'
-import { manifestOf } from '../find/static-pods.ts'
+import { staticPodManifestPath } from '../find/static-pods.ts'
 
 /**
  * RKE2 runs etcd and the API server as static pods. Changed manifests are the first sign that the
@@ -18,7 +18,7 @@ import { manifestOf } from '../find/static-pods.ts'
  */
 export function datastoreFingerprint(machine: MachineFiles, dataDir: string): string {
   const manifests = ['etcd', 'kube-apiserver'].map(
-    (pod) => machine.text(manifestOf(dataDir, pod)) ?? '',
+    (pod) => machine.text(staticPodManifestPath(dataDir, pod)) ?? '',
   )
   const sum = createHash('sha256').update(manifests.join('\0')).digest('hex').slice(0, 16)
   return `${etcdMinor(manifests[0] ?? '')}/${sum}`

@@ -13,7 +13,7 @@ const SUPERVISOR_PORTS = { k3s: 6443, rke2: 9345 }
 const inSequence = (...commands: readonly string[]): string => commands.join(' && ')
 
 /** What the commands need to know about a machine, besides its releases. */
-export type Installation = Pick<
+export type InstalledService = Pick<
   Journal,
   'distribution' | 'dataDir' | 'supervisor' | 'unit' | 'configFile' | 'supervisorPort'
 > & { readonly binary?: string }
@@ -21,10 +21,10 @@ export type Installation = Pick<
 /** Where the installers put the programs, if not into root's PATH. */
 const INSTALL_PATH = 'PATH="$PATH:/usr/local/bin:/opt/rke2/bin:/opt/bin"'
 
-const hasDefaultDataDir = ({ dataDir, distribution }: Installation): boolean =>
+const hasDefaultDataDir = ({ dataDir, distribution }: InstalledService): boolean =>
   dataDir === `/var/lib/rancher/${distribution}`
 
-export function stopServer(installation: Installation): string {
+export function stopServer(installation: InstalledService): string {
   const { binary, dataDir, distribution } = installation
   const name = `${distribution}-killall.sh`
   const script =
@@ -84,7 +84,7 @@ export const restoreSnapshot = (journal: Journal, snapshot: string): string =>
   whileStopped(journal, resetEtcd(journal, journal.restoreFlags ?? [], snapshot))
 
 export function resetEtcd(
-  installation: Installation,
+  installation: InstalledService,
   flags: readonly string[],
   snapshot: string,
 ): string {
@@ -105,7 +105,7 @@ export const rejoinServer = (journal: Journal, address = '<ADDRESS>'): string =>
  * @param beforehand commands to run before anything else is changed
  */
 export function joinServer(
-  installation: Installation,
+  installation: InstalledService,
   address: string,
   ...beforehand: readonly string[]
 ): string {
@@ -124,11 +124,11 @@ export function joinServer(
   )
 }
 
-export const removeRejoinSettings = (installation: Installation): string =>
+export const removeRejoinSettings = (installation: InstalledService): string =>
   `rm ${shellQuote(rejoinFile(installation))}`
 
 /** Of the files in this folder, the last one wins. */
-function rejoinFile({ distribution, configFile }: Installation): string {
+function rejoinFile({ distribution, configFile }: InstalledService): string {
   return `${configFile ?? `/etc/rancher/${distribution}/config.yaml`}.d/zz-drover-rejoin.yaml`
 }
 
@@ -162,7 +162,7 @@ function restoreBinary({ binary, dataDir, distribution, to }: Journal): string {
 }
 
 export function serviceCommand(
-  { distribution, supervisor, unit }: Installation,
+  { distribution, supervisor, unit }: InstalledService,
   verb: 'stop' | 'start' | 'restart',
 ): string {
   const service =

@@ -4,7 +4,7 @@
  */
 import { findServiceOf, type Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
-import { identityOf, listProcesses, type Process } from '../machine/processes.ts'
+import { identityOf, listProcesses, type MachineProcess } from '../machine/processes.ts'
 import { Refusal } from '../refusal.ts'
 
 const SYSTEMCTL_MS = 60_000
@@ -53,9 +53,9 @@ export async function restartService(
  * old kubelet would keep its port.
  */
 export function childrenOf(
-  processes: readonly Process[],
+  processes: readonly MachineProcess[],
   { main, processes: own }: Pick<Service, 'main' | 'processes'>,
-): readonly Process[] {
+): readonly MachineProcess[] {
   const parents = new Set(own.map(({ pid }) => pid))
   return processes.filter(
     ({ parent, comm, pid }) =>
@@ -65,7 +65,7 @@ export function childrenOf(
 
 async function terminate(
   host: Host,
-  processes: readonly Process[],
+  processes: readonly MachineProcess[],
   signal: AbortSignal,
 ): Promise<void> {
   for (const { pid } of processes) host.kill(pid, 'SIGTERM')

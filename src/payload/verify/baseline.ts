@@ -10,11 +10,11 @@ import { listProcesses, startedAt } from '../machine/processes.ts'
 import {
   hasManifest,
   LATE_PODS,
-  STATIC_PODS,
+  FIRST_STATIC_PODS,
   type StaticPod,
   staticPodProcess,
 } from '../find/static-pods.ts'
-import type { Target } from '../find/target.ts'
+import type { TargetService } from '../find/target.ts'
 import { isUnitActive } from './unit-state.ts'
 
 export interface Baseline {
@@ -53,11 +53,11 @@ export function requiredOfNewRelease({
 export async function observeBaseline(
   host: Host,
   { say, signal }: Run,
-  { distribution, dataDir, service }: Target,
+  { distribution, dataDir, service }: TargetService,
   inherited: Baseline | undefined,
 ): Promise<Baseline> {
   const { machine, clock } = host
-  const known = distribution === 'rke2' ? [...STATIC_PODS, ...LATE_PODS] : []
+  const known = distribution === 'rke2' ? [...FIRST_STATIC_PODS, ...LATE_PODS] : []
   const pods = known.filter((pod) => hasManifest(machine, dataDir, pod))
   const broken = new Set(pods)
   const deadline = clock.mono() + RECOVERY_MS
@@ -71,8 +71,8 @@ export async function observeBaseline(
       say(`warning: the ${pod} pod is already unhealthy, so it will not be verified`)
   const healthy = pods.filter((pod) => !broken.has(pod))
   // Without etcd or the API server, a restarted RKE2 neither becomes active nor starts the rest.
-  if (STATIC_PODS.some((pod) => broken.has(pod)))
-    return { pods: STATIC_PODS.filter((pod) => healthy.includes(pod)), unitActive: false }
+  if (FIRST_STATIC_PODS.some((pod) => broken.has(pod)))
+    return { pods: FIRST_STATIC_PODS.filter((pod) => healthy.includes(pod)), unitActive: false }
   return { pods: healthy, unitActive: service !== undefined && (await isUnitActive(host, service)) }
 }
 

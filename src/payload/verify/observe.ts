@@ -6,14 +6,14 @@ import { findServiceOf, type Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
 import type { Journal } from '../journal/journal.ts'
 import { podResponds } from './pod-probes.ts'
-import { identityOf, listProcesses, type Process } from '../machine/processes.ts'
+import { identityOf, listProcesses, type MachineProcess } from '../machine/processes.ts'
 import { childrenOf } from '../swap/restart.ts'
 import { runsInstalledBinary } from '../find/running-binary.ts'
 import {
   hasManifest,
   LATE_PODS,
   lagsBehindApiServer,
-  STATIC_PODS,
+  FIRST_STATIC_PODS,
   staticPodProcess,
   type StaticPod,
 } from '../find/static-pods.ts'
@@ -115,7 +115,7 @@ async function observeComponents(
   host: Host,
   { dataDir, phase, baseline, staticPods = [] }: Expected,
   service: Service,
-  processes: readonly Process[],
+  processes: readonly MachineProcess[],
   serviceIdentities: readonly string[],
 ): Promise<Observation> {
   const { machine } = host
@@ -141,7 +141,7 @@ async function observeComponents(
     identities.push(identityOf(process))
     return undefined
   }
-  for (const pod of STATIC_PODS.filter((name) => required.includes(name))) {
+  for (const pod of FIRST_STATIC_PODS.filter((name) => required.includes(name))) {
     // RKE2 does not become ready without one of these, unless it is disabled.
     if (!hasManifest(machine, dataDir, pod) && (await hasReportedReady(host, service))) continue
     const failure = await failureOf(pod)

@@ -1,6 +1,6 @@
 /** Asks a static pod of RKE2 whether it is healthy. */
 import type { Host, MachineFiles } from '../machine/host.ts'
-import { manifestOf, type StaticPod } from '../find/static-pods.ts'
+import { staticPodManifestPath, type StaticPod } from '../find/static-pods.ts'
 
 const ETCD_HEALTH = [
   'http://127.0.0.1:2381/health?serializable=true',
@@ -20,7 +20,8 @@ export async function podResponds(host: Host, dataDir: string, pod: StaticPod): 
 
 /** The paths differ between releases. Returns none for a pod without an HTTP probe. */
 function livenessUrls(machine: MachineFiles, dataDir: string, pod: StaticPod): readonly string[] {
-  const probe = LIVENESS_PROBE.exec(machine.text(manifestOf(dataDir, pod)) ?? '')?.[0] ?? ''
+  const probe =
+    LIVENESS_PROBE.exec(machine.text(staticPodManifestPath(dataDir, pod)) ?? '')?.[0] ?? ''
   const port = / port: (\d+)/.exec(probe)?.[1]
   const path = / path: (\/\S*)/.exec(probe)?.[1]
   if (port === undefined || path === undefined) return []

@@ -3,8 +3,13 @@ import { type Blocker, blocker } from '../../api/reasons.ts'
 import { parseCore, runsExactly } from '../../api/version.ts'
 import { nodesAway } from '../health/add-on-faults.ts'
 import { apiServerVersions } from '../health/charts.ts'
-import { concerns, evaluateHealth, type HealthResult, summaryOf } from '../health/cluster-health.ts'
-import type { Fault } from '../health/evidence.ts'
+import {
+  concerns,
+  evaluateHealth,
+  type HealthResult,
+  componentsSummary,
+} from '../health/cluster-health.ts'
+import type { ComponentFault } from '../health/evidence.ts'
 import { isAddOn, isChart, isGate, NEW_CHARTS } from '../health/ids.ts'
 import { NODE_GRACE_MS } from '../health/node-faults.ts'
 import { isPending } from '../health/read-add-ons.ts'
@@ -33,7 +38,11 @@ export const healthFor = (rollout: Rollout, reconcile: Reconcile): HealthResult 
     }
   })
 
-function gateFaults({ rollout, watch }: Watcher, pollMs: number, reconcile: Reconcile): Fault[] {
+function gateFaults(
+  { rollout, watch }: Watcher,
+  pollMs: number,
+  reconcile: Reconcile,
+): ComponentFault[] {
   const { soak } = rollout.state
   if (soak === undefined) return []
   const isDisturbed = nodesAway(reconcile).length > 0
@@ -44,7 +53,7 @@ function gateFaults({ rollout, watch }: Watcher, pollMs: number, reconcile: Reco
     reconcile,
   )
   const faults = gates.map(
-    ({ name, message, isOverdue, timeoutMs }): Fault => ({
+    ({ name, message, isOverdue, timeoutMs }): ComponentFault => ({
       id: `Gate/${name}`,
       message,
       graceMs: timeoutMs,
@@ -98,10 +107,13 @@ function blockerOf(holding: readonly Component[]): Blocker | undefined {
     .filter((component) => component.state === 'Down')
     .filter(({ id, reason }) => !isChart(id) || !(hasNewCharts || reason === 'Recovering'))
   if (down.length === 0)
-    return blocker('ClusterSettling', `waiting for the cluster to settle: ${summaryOf(holding)}`)
+    return blocker(
+      'ClusterSettling',
+      `waiting for the cluster to settle: ${componentsSummary(holding)}`,
+    )
   return blocker(
     'ClusterDegraded',
-    `the rollout has stopped because the cluster is degraded: ${summaryOf(down)}; it continues ` +
+    `the rollout has stopped because the cluster is degraded: ${componentsSummary(down)}; it continues ` +
       'when the cluster recovers, or when you set annotation drover.io/retry on the Plan',
   )
 }

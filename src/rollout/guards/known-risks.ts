@@ -20,7 +20,7 @@ import {
   type Version,
 } from '../../api/version.ts'
 import { groupedBy } from '../../base/cached.ts'
-import { optionKey, optionText, type Program } from '../../kube/objects/node-options.ts'
+import { optionKey, optionText, type KubernetesProgram } from '../../kube/objects/node-options.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent, upToThree } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -94,7 +94,7 @@ function severityOf(risk: KnownRisk, from: CoreVersion, to: Version): OptionSeve
 }
 
 /** The program is neither disabled nor pinned to an image. Servers disable kube-proxy for all. */
-function runsTargetOf(program: Program, node: NodeView, { servers }: Reconcile): boolean {
+function runsTargetOf(program: KubernetesProgram, node: NodeView, { servers }: Reconcile): boolean {
   if (program === 'kubelet') return true
   const isDisabledOn = ({ staticPodConfig }: NodeView): boolean =>
     staticPodConfig?.disabled.includes(program) === true

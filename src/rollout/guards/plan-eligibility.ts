@@ -17,11 +17,11 @@ import { parseImage } from '../../kube/objects/image.ts'
 import { drainTimeoutMs } from '../../suc/drain.ts'
 import { specFaults } from '../../suc/validate.ts'
 import { hasCompleteCondition, type Rollout } from '../reconcile/rollout.ts'
-import type { Refusal } from '../reconcile/cluster-state.ts'
+import type { ReadRefusal } from '../reconcile/cluster-state.ts'
 import { type PlanGuard, reasonGiven } from './guard.ts'
 import { requireWavesFit } from './waves.ts'
 
-export const clusterUnreadable = ({ message, endedBy }: Refusal): Blocker =>
+export const clusterUnreadable = ({ message, endedBy }: ReadRefusal): Blocker =>
   blocker('Refused', `cannot read the cluster's state: ${message}`, { endedBy })
 
 /**

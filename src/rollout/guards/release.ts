@@ -18,7 +18,7 @@ const versionsOf = ({ version, stepping }: Rollout): readonly string[] =>
 const chosenByChannel = (rollout: Rollout): readonly string[] =>
   rollout.rollingBack === undefined ? versionsOf(rollout) : []
 
-export const isUnderWay = (rollout: Rollout, reconcile: Reconcile): boolean =>
+export const hasStartedVersion = (rollout: Rollout, reconcile: Reconcile): boolean =>
   startedVersion(rollout.plan, reconcile) === rollout.version
 
 export const requireReleaseNotWithdrawn: PlanGuard = (rollout) => {
@@ -53,7 +53,7 @@ export const requireReleaseOldEnough: PlanGuard = (rollout, reconcile) => {
     .findLast((one) => one?.dueAt !== undefined)
   if (waiting?.dueAt === undefined) return undefined
   const { version, firstSeen, dueAt } = waiting
-  if (!wouldInstall(rollout) || isUnderWay(rollout, reconcile)) return undefined
+  if (!wouldInstall(rollout) || hasStartedVersion(rollout, reconcile)) return undefined
   return blocker(
     'ReleasePending',
     `version ${toReleaseForm(version)} is not old enough until ${formatTime(dueAt)}; a channel gives no ` +
@@ -64,8 +64,11 @@ export const requireReleaseOldEnough: PlanGuard = (rollout, reconcile) => {
 
 /** The first node does not start while the channel may be withdrawing the release. */
 export const requireReleaseConfirmed: PlanGuard = (rollout, reconcile) => {
-  const doubt = chosenByChannel(rollout).length === 0 ? undefined : rollout.channel?.doubt
-  return doubt === undefined || !wouldInstall(rollout) || isUnderWay(rollout, reconcile)
+  const unconfirmed =
+    chosenByChannel(rollout).length === 0 ? undefined : rollout.channel?.unconfirmed
+  return unconfirmed === undefined ||
+    !wouldInstall(rollout) ||
+    hasStartedVersion(rollout, reconcile)
     ? undefined
-    : blocker('ReleasePending', doubt, { endedBy: 'cluster' })
+    : blocker('ReleasePending', unconfirmed, { endedBy: 'cluster' })
 }

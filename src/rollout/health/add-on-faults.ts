@@ -7,9 +7,9 @@ import { isAvailable, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow } from '../reconcile/stamps.ts'
 import { doServersDiffer } from './charts.ts'
-import type { Fault } from './evidence.ts'
+import type { ComponentFault } from './evidence.ts'
 import { idOf } from './ids.ts'
-import { isInProgress } from './node-faults.ts'
+import { isBeingUpgraded } from './node-faults.ts'
 import { includes } from './read-add-ons.ts'
 import type { Explanation } from './states.ts'
 import { addedNamespaces } from './watch.ts'
@@ -36,7 +36,7 @@ export function counts(addOn: AddOn, record: HealthRecord, reconcile: Reconcile)
 
 /** The nodes that any Plan has taken out of service. They are few. */
 export const nodesAway = ({ recorded }: Reconcile): readonly NodeView[] =>
-  recorded.filter((node) => isInProgress(node) && !isAvailable(node))
+  recorded.filter((node) => isBeingUpgraded(node) && !isAvailable(node))
 
 /**
  * Whether a DaemonSet's status counts the node. It leaves out one that is off unless the pods
@@ -65,7 +65,7 @@ const absentNodes = (reconcile: Reconcile): readonly NodeView[] =>
   reconcile.once('absent nodes', () => {
     const joinedSince = stampNow(reconcile) - ADD_ON_GRACE_MS
     return reconcile.cluster.nodes.filter((node) =>
-      node.ready === 'True' ? node.createdAt > joinedSince : !isInProgress(node),
+      node.ready === 'True' ? node.createdAt > joinedSince : !isBeingUpgraded(node),
     )
   })
 
@@ -79,9 +79,9 @@ export function addOnFaults(
   report: AddOnReport,
   record: HealthRecord,
   reconcile: Reconcile,
-): readonly Fault[] {
+): readonly ComponentFault[] {
   const { baseline = {}, problems = [] } = record
-  const faults = report.faults.flatMap((fault): Fault[] => {
+  const faults = report.faults.flatMap((fault): ComponentFault[] => {
     const id = idOf(fault)
     const wasRecreated = problems.includes(id) && isInScope(fault, addedNamespaces(reconcile))
     if (!counts(fault, record, reconcile) && !wasRecreated) return []
@@ -102,7 +102,7 @@ export function addOnFaults(
   return [...faults, ...lostServices(report, record)]
 }
 
-function extentOf({ kind, available, updated }: AddOnFault): Fault['extent'] {
+function extentOf({ kind, available, updated }: AddOnFault): ComponentFault['extent'] {
   if (kind === 'Job') return 'Unfinished'
   if (available === 0) return 'Outage'
   return updated === undefined ? 'Partial' : 'Unfinished'
@@ -125,7 +125,10 @@ function explanationOf(
   return isExplained ? 'NodeInProgress' : undefined
 }
 
-function lostServices(report: AddOnReport, { providers = {} }: HealthRecord): readonly Fault[] {
+function lostServices(
+  report: AddOnReport,
+  { providers = {} }: HealthRecord,
+): readonly ComponentFault[] {
   return Object.entries(providers)
     .filter(([service]) => report.providers?.every((other) => other.service !== service))
     .filter(([, id]) => includes(report, id))

@@ -11,7 +11,7 @@ import { isTrustedApiServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow, stampOf } from '../reconcile/stamps.ts'
 import { NEW_CHARTS } from './ids.ts'
-import { isInProgress } from './node-faults.ts'
+import { isBeingUpgraded } from './node-faults.ts'
 import { type AddOns, isPending } from './read-add-ons.ts'
 import type { Component } from './states.ts'
 
@@ -25,7 +25,9 @@ const REPLACE_MS = 300_000
 export const apiServerVersions = (reconcile: Reconcile): readonly string[] =>
   reconcile.once('API server versions', () => {
     const versions = reconcile.servers
-      .filter((node) => isTrustedApiServer(node) && (node.ready === 'True' || isInProgress(node)))
+      .filter(
+        (node) => isTrustedApiServer(node) && (node.ready === 'True' || isBeingUpgraded(node)),
+      )
       .map(({ kubeletVersion }) => kubeletVersion)
     return [...new Set(versions)].toSorted((a, b) => compareVersionTexts(a, b) ?? 0)
   })

@@ -6,10 +6,10 @@ import { stampNow } from '../reconcile/stamps.ts'
 import { addOnFaults, trackProviders } from './add-on-faults.ts'
 import { withBaseline } from './baseline.ts'
 import { awaitCharts, chartWaitOf, firstUsefulRead } from './charts.ts'
-import { evidenceOf, type Fault, keepEvidence, recentFailures } from './evidence.ts'
+import { evidenceOf, type ComponentFault, keepEvidence, recentFailures } from './evidence.ts'
 import { isAddOn, isGate, isIgnored, nodeNameOf } from './ids.ts'
-import { isInProgress, nodeFaults } from './node-faults.ts'
-import { type AddOns, includes, POLL_MS, readAddOns } from './read-add-ons.ts'
+import { isBeingUpgraded, nodeFaults } from './node-faults.ts'
+import { type AddOns, includes, ADD_ON_POLL_MS, readAddOns } from './read-add-ons.ts'
 import { listed, revised, storedRecord } from './record.ts'
 import { type Component, type Evidence, nextComponentState, type StoredState } from './states.ts'
 import { hasQualified, soakOf } from './stored-soak.ts'
@@ -23,7 +23,7 @@ export interface HealthResult {
   readonly record: HealthRecord
 }
 
-export type GateFaults = (watcher: Watcher, pollMs: number) => readonly Fault[]
+export type GateFaults = (watcher: Watcher, pollMs: number) => readonly ComponentFault[]
 
 /** How long a component must work to leave Down: longer after each relapse of the cluster. */
 const RECOVERY_MS = [1, 4, 16, 64, 256].map((minutes) => minutes * 60_000)
@@ -75,7 +75,7 @@ export function concerns(id: string, rollout: Rollout, { servers }: Reconcile): 
 }
 
 interface ObservedAddOns extends Pick<HealthResult, 'addOns' | 'record'> {
-  readonly faults: readonly Fault[]
+  readonly faults: readonly ComponentFault[]
   readonly awaited?: Component | undefined
 }
 
@@ -107,11 +107,11 @@ function pollMsOf(watchers: readonly Watcher[], reconcile: Reconcile): number {
     timers.peek('unsettled', 'cluster') !== undefined || timers.subjects('faultGone').length > 0
   const isRecent = ({ watch }: Watcher): boolean =>
     stampNow(reconcile) < watch.activeAt + AFTERMATH_MS
-  if (isUnsettled || watchers.some(isRecent)) return POLL_MS.rollout
+  if (isUnsettled || watchers.some(isRecent)) return ADD_ON_POLL_MS.rollout
   const isWaiting = (watcher: Watcher): boolean =>
     watcher.watch.state === 'Degraded' ||
     (watcher.rollout.state.soak !== undefined && !isQualified(watcher))
-  return watchers.some(isWaiting) ? POLL_MS.soak : POLL_MS.idle
+  return watchers.some(isWaiting) ? ADD_ON_POLL_MS.soak : ADD_ON_POLL_MS.idle
 }
 
 const isAboutToChange = (component: Component): boolean => 'deadline' in component
@@ -142,18 +142,18 @@ function withStates(record: HealthRecord, components: readonly Component[]): Hea
 function observe(
   id: string,
   before: StoredState,
-  fault: Fault | undefined,
+  fault: ComponentFault | undefined,
   addOns: AddOns,
   reconcile: Reconcile,
 ): Evidence {
   const common = { id, fault, recoveryMs: before === 'Down' ? recoveryMsOf(reconcile) : STEADY_MS }
   if (!isAddOn(id)) {
     const node = reconcile.nodeNamed(nodeNameOf(id) ?? '')
-    const isDisturbed = node === undefined || isInProgress(node)
+    const isDisturbed = node === undefined || isBeingUpgraded(node)
     return evidenceOf({ ...common, at: reconcile.now.mono, isDisturbed }, reconcile)
   }
   if (addOns.is !== 'Read' || !includes(addOns, id)) return { is: 'Unobserved' }
-  const isDisturbed = reconcile.recorded.some(isInProgress)
+  const isDisturbed = reconcile.recorded.some(isBeingUpgraded)
   return evidenceOf({ ...common, at: addOns.at, isDisturbed }, reconcile)
 }
 
@@ -162,7 +162,7 @@ function recoveryMsOf(reconcile: Reconcile): number {
   return RECOVERY_MS[Math.min(episodes, RECOVERY_MS.length) - 1] ?? 0
 }
 
-function describe(id: string, fault: Fault | undefined, evidence: Evidence): string {
+function describe(id: string, fault: ComponentFault | undefined, evidence: Evidence): string {
   if (evidence.is === 'Flapping') return `${id} keeps failing and recovering`
   if (evidence.is === 'Unobserved') return `${id} was down when it was last checked`
   if (fault === undefined) return `${id} has only just recovered`
@@ -171,7 +171,7 @@ function describe(id: string, fault: Fault | undefined, evidence: Evidence): str
     : fault.message.slice(0, 300)
 }
 
-export function summaryOf(components: readonly { readonly message: string }[]): string {
+export function componentsSummary(components: readonly { readonly message: string }[]): string {
   const shown = components.slice(0, 3).map(({ message }) => message)
   const hidden = components.length - shown.length
   return [...shown, ...(hidden > 0 ? [`and ${hidden} more`] : [])].join('; ')

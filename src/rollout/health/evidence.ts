@@ -5,7 +5,7 @@ import { stampOf } from '../reconcile/stamps.ts'
 import type { Evidence, Explanation, Extent } from './states.ts'
 
 /** Something that is wrong with a component now. */
-export interface Fault {
+export interface ComponentFault {
   readonly id: string
   readonly message: string
   /** How long it may last. */
@@ -18,9 +18,9 @@ export interface Fault {
   readonly isOverdue?: boolean
 }
 
-export interface Observation {
+export interface ComponentObservation {
   readonly id: string
-  readonly fault: Fault | undefined
+  readonly fault: ComponentFault | undefined
   /** Monotonic. */
   readonly at: number
   /** An upgrade may cause brief faults, so they do not add up. */
@@ -51,7 +51,7 @@ export const recentFailures = (reconcile: Reconcile): ReadonlyMap<string, readon
     ),
   )
 
-export function evidenceOf(observation: Observation, reconcile: Reconcile): Evidence {
+export function evidenceOf(observation: ComponentObservation, reconcile: Reconcile): Evidence {
   const { id, fault, isDisturbed } = observation
   const failures = isDisturbed ? [] : (recentFailures(reconcile).get(id) ?? [])
   return fault === undefined || fault.extent === 'AsBefore'
@@ -60,8 +60,8 @@ export function evidenceOf(observation: Observation, reconcile: Reconcile): Evid
 }
 
 function whileFailing(
-  { id, at, isDisturbed }: Observation,
-  fault: Fault,
+  { id, at, isDisturbed }: ComponentObservation,
+  fault: ComponentFault,
   earlier: readonly string[],
   reconcile: Reconcile,
 ): Evidence {
@@ -80,7 +80,7 @@ function whileFailing(
 
 function withFailure(
   failures: readonly string[],
-  { id, extent }: Fault,
+  { id, extent }: ComponentFault,
   { timers, now }: Reconcile,
 ): readonly string[] {
   const [first = ''] = failures
@@ -98,7 +98,7 @@ function keepFailures(failures: readonly string[], { timers }: Reconcile): boole
 }
 
 function whileWorking(
-  { id, at, fault, recoveryMs }: Observation,
+  { id, at, fault, recoveryMs }: ComponentObservation,
   failures: readonly string[],
   reconcile: Reconcile,
 ): Evidence {

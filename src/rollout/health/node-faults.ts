@@ -7,7 +7,7 @@ import { isServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { stampNow } from '../reconcile/stamps.ts'
-import type { Fault } from './evidence.ts'
+import type { ComponentFault } from './evidence.ts'
 import { nodeNameOf, shortened } from './ids.ts'
 import { listed } from './record.ts'
 import { staticPodsDown } from './static-pods-down.ts'
@@ -15,12 +15,12 @@ import { staticPodsDown } from './static-pods-down.ts'
 /** Long enough for a reboot. */
 export const NODE_GRACE_MS = 300_000
 
-interface NodeProblem extends Pick<Fault, 'id' | 'message'> {
+interface NodeProblem extends Pick<ComponentFault, 'id' | 'message'> {
   readonly kind: 'Node' | 'Pod'
   readonly node: NodeView
 }
 
-export const isInProgress = (node: NodeView): boolean => recordOf(node).work !== undefined
+export const isBeingUpgraded = (node: NodeView): boolean => recordOf(node).work !== undefined
 
 function nodeProblems(reconcile: Reconcile): readonly NodeProblem[] {
   const ofNodes = reconcile.cluster.nodes
@@ -63,7 +63,7 @@ const relevantPlans = ({ rollouts }: Reconcile): readonly Rollout[] =>
     ({ kubernetesUpgrade, rules }) => kubernetesUpgrade || rules.release.soakMs !== undefined,
   )
 
-export function nodeFaults(record: HealthRecord, reconcile: Reconcile): readonly Fault[] {
+export function nodeFaults(record: HealthRecord, reconcile: Reconcile): readonly ComponentFault[] {
   const { offline = [], offlineAt = 0, problems = [] } = record
   const plans = relevantPlans(reconcile)
   const stored = new Set([...offline, ...problems])
@@ -77,7 +77,7 @@ export function nodeFaults(record: HealthRecord, reconcile: Reconcile): readonly
       message,
       graceMs: NODE_GRACE_MS,
       extent: offline.includes(id) ? 'AsBefore' : 'Outage',
-      explanation: isInProgress(node) ? 'NodeInProgress' : undefined,
+      explanation: isBeingUpgraded(node) ? 'NodeInProgress' : undefined,
     }))
 }
 

@@ -1,7 +1,7 @@
 /** What the cluster's health means for one Plan: Healthy, Degraded or Unknown, and what it accepts. */
 import type { HealthState } from '../../api/memory.ts'
 import { upToFive } from '../../base/text.ts'
-import { type HealthResult, summaryOf } from './cluster-health.ts'
+import { type HealthResult, componentsSummary } from './cluster-health.ts'
 import { isAddOn, isChart, NEW_CHARTS, nodeNameOf } from './ids.ts'
 import { type AddOns, isPending } from './read-add-ons.ts'
 import { copyOf, listed } from './record.ts'
@@ -22,7 +22,7 @@ const REMEDY =
   'StatefulSets in all namespaces, and Jobs in kube-system'
 
 /** Undefined unless a permission is missing or a list is too large. */
-export function refusalOf(addOns: AddOns): Required<Verdict> | undefined {
+export function unreadableVerdict(addOns: AddOns): Required<Verdict> | undefined {
   const text = (what: string, why: string): string =>
     `${what} are not checked: ${why.slice(0, 300)}; ${REMEDY}`
   if (addOns.is === 'Refused')
@@ -48,15 +48,17 @@ function verdictOf(health: HealthResult, before: HealthState): Verdict | undefin
   const { components, addOns } = health
   const down = components.filter((component) => component.state === 'Down')
   const failing = down.filter(({ reason }) => reason === 'Unavailable' || reason === 'Flapping')
-  if (failing.length > 0) return { state: 'Degraded', message: summaryOf(failing) }
+  if (failing.length > 0) return { state: 'Degraded', message: componentsSummary(failing) }
   if (down.length > 0)
-    return before.state === 'Degraded' ? undefined : { state: 'Degraded', message: summaryOf(down) }
+    return before.state === 'Degraded'
+      ? undefined
+      : { state: 'Degraded', message: componentsSummary(down) }
   if (isPending(addOns)) return undefined
   if (addOns.is === 'Unreadable') return { state: 'Unknown', message: UNREADABLE_TEXT }
   const unknown = unattributed(health)
-  if (unknown.length === 0) return refusalOf(addOns) ?? { state: 'Healthy' }
+  if (unknown.length === 0) return unreadableVerdict(addOns) ?? { state: 'Healthy' }
   const message =
-    `${summaryOf(unknown)}; the state before the upgrade was not recorded, so it is unknown ` +
+    `${componentsSummary(unknown)}; the state before the upgrade was not recorded, so it is unknown ` +
     'whether the upgrade caused this'
   return { state: 'Unknown', message }
 }
@@ -81,7 +83,7 @@ export function advanceWatch(
     since: state === before.state ? before.since : now,
     retrySeen: retry,
     excused: listed(excusedBy(before, health, retry)),
-    refused: isPending(addOns) ? before.refused : refusalOf(addOns) && true,
+    refused: isPending(addOns) ? before.refused : unreadableVerdict(addOns) && true,
   }
   const { episodes = 0, problems = [] } = before
   // A release that breaks something else in a degraded cluster is news too.

@@ -15,10 +15,10 @@ import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isTrustedApiServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { cannotResolve, stillResolving, type VersionProblem } from '../reconcile/rollout.ts'
-import type { ChannelAnswer } from './sightings.ts'
+import type { TimedChannelAnswer } from './sightings.ts'
 
 export type Asked = (
-  | ({ readonly ok: true } & ChannelAnswer)
+  | ({ readonly ok: true } & TimedChannelAnswer)
   | { readonly ok: false; readonly problem: VersionProblem }
 ) & {
   /** The versions that the channel itself names as withdrawn. */

@@ -13,7 +13,7 @@ import { soakOf } from '../health/stored-soak.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Release } from '../reconcile/rollout.ts'
-import { hasCome } from '../reconcile/stamps.ts'
+import { isReached } from '../reconcile/stamps.ts'
 import { selectedBy } from './node-selector.ts'
 import { type Peer, startedVersion } from './peers.ts'
 import { isLower } from './sightings.ts'
@@ -38,7 +38,7 @@ export function releaseOf(sighting: Sighting, terms: Terms, reconcile: Reconcile
     withdrawnAt === undefined &&
     !blocked &&
     !isUrgent(version, terms) &&
-    !hasCome(at + delayMs, reconcile)
+    !isReached(at + delayMs, reconcile)
   return isWaiting ? { ...common, dueAt: at + delayMs } : common
 }
 

@@ -21,7 +21,7 @@ import type { PlanView } from '../reconcile/cluster-state.ts'
 import { rollbackRules } from '../policy/rollback-rules.ts'
 import type { Rules } from '../policy/rules.ts'
 import { selectedBy } from './node-selector.ts'
-import { phaseOf, rollbackInProgress, withRollbackTracked } from './rollback.ts'
+import { rollbackPhaseOf, rollbackInProgress, withRollbackTracked } from './rollback.ts'
 import { openRequest, withRequestTracked } from './start-request.ts'
 import { isVerifiedByKubelet, resolveVersion } from './target-version.ts'
 
@@ -77,7 +77,7 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
   const isUrgentStart =
     request?.inWindow === false && isSameVersion(request.version, targetOf(resolved))
   const isUrgentRollback =
-    rollingBack?.inWindow === false && phaseOf(rollingBack, state) === 'Urgent'
+    rollingBack?.inWindow === false && rollbackPhaseOf(rollingBack, state) === 'Urgent'
   let hash = ''
   if (resolved.version !== '') {
     // Fails while a Secret is missing or has not been read.

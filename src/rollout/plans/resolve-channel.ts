@@ -10,7 +10,7 @@ import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { cannotResolve, type Release } from '../reconcile/rollout.ts'
-import { stampNow, steadied } from '../reconcile/stamps.ts'
+import { stampNow, correctedStamp } from '../reconcile/stamps.ts'
 import { type Asked, askChannel, askStep } from './ask-channel.ts'
 import { chooseRelease, isUrgent, releaseOf, soakEndFor, type Terms } from './choose-release.ts'
 import { selectedBy } from './node-selector.ts'
@@ -24,7 +24,7 @@ const MAX_STEPS = 8
 /** A shorter outage of a channel is not stored. */
 const BRIEF_MS = 300_000
 
-export interface Follower {
+export interface ChannelFollower {
   readonly plan: Plan
   readonly rules: Rules
   readonly state: PlanState
@@ -34,7 +34,7 @@ export interface Follower {
   readonly urgent: string | undefined
 }
 
-export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
+export function resolveChannel(follower: ChannelFollower, reconcile: Reconcile): Goal {
   const { plan, rules, urgent } = follower
   const url = plan.spec.channel
   if (url === undefined || url === '')
@@ -66,8 +66,8 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
     (version === accepted ? undefined : startedVersion(plan, reconcile)) ?? channel.floor
   // A change of `minorsBehind` drops a version for which a node may have been claimed.
   const floor = isLower(version, started ?? '') ? undefined : started
-  const { minors, doubt } = lacksRules
-    ? { minors: known.minors, doubt: undefined }
+  const { minors, unconfirmed } = lacksRules
+    ? { minors: known.minors, unconfirmed: undefined }
     : followSteps({ ...channel, version }, follower, reconcile)
   // The target's stagger has already spread the clusters.
   const stepTerms = { ...terms, spec: { ...terms.spec, staggerMs: 0 } }
@@ -91,20 +91,27 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
       steps,
       withdrawnByPeers: withdrawnIn(peers),
       lacksRules,
-      doubt: doubtAbout(version, asked, candidate) ?? doubt,
+      unconfirmed: whyUnconfirmed(version, asked, candidate) ?? unconfirmed,
     },
     ...stored({ channel: next, ...silence }, follower),
   }
 }
 
 /** The state to persist, if it has changed. */
-function stored(parts: Partial<PlanState>, { state, writable }: Follower): Pick<Goal, 'state'> {
+function stored(
+  parts: Partial<PlanState>,
+  { state, writable }: ChannelFollower,
+): Pick<Goal, 'state'> {
   const next = asStored({ ...state, ...parts }) as PlanState
   return !writable || isDeepStrictEqual(next, state) ? {} : { state: next }
 }
 
 /** What is known about the channel, in which the Plan's version counts as a release. */
-function remembered(url: string, { plan, state }: Follower, reconcile: Reconcile): ChannelState {
+function remembered(
+  url: string,
+  { plan, state }: ChannelFollower,
+  reconcile: Reconcile,
+): ChannelState {
   const { conditions, latestVersion } = plan.status
   // A version that SUC resolved is kept until the channel has returned another one for long enough.
   const isInherited =
@@ -125,19 +132,19 @@ function remembered(url: string, { plan, state }: Follower, reconcile: Reconcile
   const all = seen.some((one) => one.version === version)
     ? seen
     : withSighting(seen, { version, at: stampNow(reconcile) })
-  return steadiedTrack({ ...channel, answer, seen: all }, reconcile)
+  return correctedTrack({ ...channel, answer, seen: all }, reconcile)
 }
 
-const steadiedTrack = <T extends Track>(track: T, reconcile: Reconcile): T => ({
+const correctedTrack = <T extends Track>(track: T, reconcile: Reconcile): T => ({
   ...track,
-  seen: track.seen?.map((one) => ({ ...one, at: steadied(one.at, reconcile) })),
+  seen: track.seen?.map((one) => ({ ...one, at: correctedStamp(one.at, reconcile) })),
 })
 
 /**
  * Returns true when the policy that chose the Plan's releases cannot be read or was removed. The
  * Plan then keeps its version, instead of taking a release that the policy may have held back.
  */
-function areRulesMissing({ plan, rules, state }: Follower, reconcile: Reconcile): boolean {
+function areRulesMissing({ plan, rules, state }: ChannelFollower, reconcile: Reconcile): boolean {
   if (reconcile.cluster.policies === undefined) return true
   return state.policy?.release === true && isPolicyUnknown(plan, rules)
 }
@@ -176,7 +183,7 @@ function followed(track: Track, asked: Asked, reconcile: Reconcile): Track {
 /** Since when the channel has failed. */
 function silenceOf(
   asked: Asked,
-  { plan, state: { silentSince, silenceID } }: Follower,
+  { plan, state: { silentSince, silenceID } }: ChannelFollower,
   reconcile: Reconcile,
 ): Pick<PlanState, 'silentSince' | 'silenceID'> {
   const isSilent =
@@ -186,7 +193,7 @@ function silenceOf(
         reconcile.timers.elapsed('channelFailing', plan.metadata.uid, BRIEF_MS)))
   if (!isSilent) return { silentSince: undefined, silenceID: undefined }
   const since = silentSince ?? stampNow(reconcile) - BRIEF_MS
-  return { silentSince: steadied(since, reconcile), silenceID: silenceID ?? since }
+  return { silentSince: correctedStamp(since, reconcile), silenceID: silenceID ?? since }
 }
 
 /**
@@ -220,9 +227,9 @@ function releasesOf(
  */
 function followSteps(
   channel: ChannelState & { readonly version: string },
-  { plan, rules, state }: Follower,
+  { plan, rules, state }: ChannelFollower,
   reconcile: Reconcile,
-): { readonly minors?: ChannelState['minors']; readonly doubt?: string | undefined } {
+): { readonly minors?: ChannelState['minors']; readonly unconfirmed?: string | undefined } {
   const { version, answer = version } = channel
   const last = parseVersion(isLower(answer, version) ? version : answer)
   const step = state.step?.version
@@ -234,20 +241,21 @@ function followSteps(
     .filter((node) => isLabeledServer(node) && selected.has(node.name))
     .map(({ kubeletVersion }) => parseCore(kubeletVersion)?.minor ?? last.minor)
   const minors: Record<string, Track> = {}
-  let doubt: string | undefined
+  let unconfirmed: string | undefined
   const low = Math.min(last.minor, ...running)
   // The servers' own minor version matters for the step in progress, and for one that etcd needs.
   const needsLow = rules.release.minAgeMs > 0 || parseCore(step ?? '')?.minor === low
   const first = needsLow ? low : low + 1
   for (let minor = first; minor < Math.min(last.minor, first + MAX_STEPS); minor++) {
     const name = minorName({ ...last, minor })
-    const track = steadiedTrack(channel.minors?.[name] ?? {}, reconcile)
+    const track = correctedTrack(channel.minors?.[name] ?? {}, reconcile)
     const asked = askStep({ ...last, minor }, { plan, latestVersion: version, track }, reconcile)
     if (asked.ok || track.answer !== undefined)
       minors[name] = trimmed(followed(track, asked, reconcile), step)
-    if (step?.startsWith(`${name}.`)) doubt = doubtAbout(step, asked, minors[name]?.candidate)
+    if (step?.startsWith(`${name}.`))
+      unconfirmed = whyUnconfirmed(step, asked, minors[name]?.candidate)
   }
-  return Object.keys(minors).length === 0 ? { doubt } : { minors, doubt }
+  return Object.keys(minors).length === 0 ? { unconfirmed } : { minors, unconfirmed }
 }
 
 /** The agents' Plan steps to the servers' version, whose channel only the servers' Plan follows. */
@@ -257,8 +265,8 @@ const withdrawnIn = (peers: readonly Peer[]): readonly string[] =>
     .flatMap(({ seen = [] }) => seen)
     .flatMap(({ version, withdrawnAt }) => (withdrawnAt === undefined ? [] : [version]))
 
-/** Why the version may have been withdrawn. A channel that fails raises no doubt. */
-function doubtAbout(version: string, asked: Asked, candidate?: string): string | undefined {
+/** Why the version may have been withdrawn. A channel that fails is no reason. */
+function whyUnconfirmed(version: string, asked: Asked, candidate?: string): string | undefined {
   if (!asked.ok) return asked.problem.failed ? undefined : asked.problem.message
   return candidate !== undefined && isLower(candidate, version)
     ? `the channel has just returned the lower version ${toReleaseForm(candidate)}; waiting to see if that lasts`

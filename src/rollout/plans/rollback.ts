@@ -15,26 +15,29 @@ import { compareToTarget, compareVersionTexts, toTagForm } from '../../api/versi
 import type { NodeView, PlanView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasCompleteCondition, mayHaveRelease } from '../reconcile/rollout.ts'
-import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
+import { isReached, stampNow, correctedStamp } from '../reconcile/stamps.ts'
 import { selectedBy } from './node-selector.ts'
 import { URGENT_MS } from './start-request.ts'
 import type { Goal } from './stepping.ts'
 
 export type RollbackPhase = 'Urgent' | 'Lapsed' | 'Served'
 
-export function phaseOf({ value }: RollbackRequest, state: PlanState | undefined): RollbackPhase {
+export function rollbackPhaseOf(
+  { value }: RollbackRequest,
+  state: PlanState | undefined,
+): RollbackPhase {
   const stored = state?.rollback
   if (stored?.value !== value) return 'Urgent'
   return stored.phase === 'Urgent' || stored.phase === 'Lapsed' ? stored.phase : 'Served'
 }
 
 export const phaseIn = (request: RollbackRequest, view: PlanView): RollbackPhase =>
-  phaseOf(request, view.plan !== undefined && view.state.ok ? view.state.memory : undefined)
+  rollbackPhaseOf(request, view.plan !== undefined && view.state.ok ? view.state.memory : undefined)
 
 /** For a Plan on a channel, which keeps TO until the channel has a release after FROM. */
 export function rolledBackGoal(goal: Goal, request: RollbackRequest, state: PlanState): Goal {
   const { from, to } = request
-  const isUrgent = phaseOf(request, state) === 'Urgent'
+  const isUrgent = rollbackPhaseOf(request, state) === 'Urgent'
   const isSkipped =
     compareVersionTexts(goal.version, to.text) === 1 &&
     (isUrgent || compareVersionTexts(goal.version, from.text) !== 1)
@@ -50,7 +53,7 @@ export function rollbackInProgress(
   selected: ReadonlyMap<string, NodeView>,
 ): RollbackRequest | undefined {
   if (request === undefined || !isSameVersion(version, request.to.text)) return undefined
-  if (phaseOf(request, state) === 'Served') return undefined
+  if (rollbackPhaseOf(request, state) === 'Served') return undefined
   const nodes = [...selected.values()]
   // Clusters may share their Plans. In one that is further behind, this is an ordinary upgrade.
   const isUpgrade =
@@ -68,11 +71,11 @@ export function withRollbackTracked(
   const { rollback: stored, ...rest } = state
   // An annotation that is added again is a new request, even with the same value.
   if (request === undefined) return stored === undefined ? undefined : rest
-  if (phaseOf(request, state) === 'Served') return undefined
+  if (rollbackPhaseOf(request, state) === 'Served') return undefined
   const { value } = request
   const known = stored?.value === value ? stored : undefined
-  const at = known === undefined ? stampNow(reconcile) : steadied(known.at, reconcile)
-  const hasLapsed = known?.phase === 'Lapsed' || hasCome(at + URGENT_MS, reconcile)
+  const at = known === undefined ? stampNow(reconcile) : correctedStamp(known.at, reconcile)
+  const hasLapsed = known?.phase === 'Lapsed' || isReached(at + URGENT_MS, reconcile)
   const open: RollbackPhase = hasLapsed ? 'Lapsed' : 'Urgent'
   const rollback = { value, at, phase: isServed(request, reconcile) ? 'Served' : open }
   return isDeepStrictEqual(rollback, stored) ? undefined : { ...state, rollback }

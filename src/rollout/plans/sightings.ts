@@ -11,7 +11,7 @@ const MAX_SIGHTINGS = 12
 /** How many releases before the one in use are kept, for a Plan that has to go back. */
 const KEPT_EARLIER = 2
 
-export interface ChannelAnswer {
+export interface TimedChannelAnswer {
   /** With `-` for `+`. */
   readonly version: string
   /** When the channel responded, by the API server's clock. */
@@ -28,7 +28,7 @@ export interface ChannelAnswer {
  */
 export function considerSighting(
   track: Track,
-  { version, atMs, oldestMs = atMs }: ChannelAnswer,
+  { version, atMs, oldestMs = atMs }: TimedChannelAnswer,
   stamp: number,
   agreementMs: number,
 ): Track {

@@ -14,7 +14,7 @@ import {
 } from '../../api/release.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasCompleteCondition } from '../reconcile/rollout.ts'
-import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
+import { isReached, stampNow, correctedStamp } from '../reconcile/stamps.ts'
 
 /** How long a request skips the windows. One that was stuck for days would be a surprise. */
 export const URGENT_MS = 24 * 3_600_000
@@ -46,8 +46,8 @@ export function withRequestTracked(
     return before === undefined ? undefined : rest
   const known = before?.value === value ? before : undefined
   if (known?.lapsed === true) return undefined
-  const at = known === undefined ? stampNow(reconcile) : steadied(known.at, reconcile)
-  const start = { value, at, lapsed: hasCome(at + URGENT_MS, reconcile) }
+  const at = known === undefined ? stampNow(reconcile) : correctedStamp(known.at, reconcile)
+  const start = { value, at, lapsed: isReached(at + URGENT_MS, reconcile) }
   return isDeepStrictEqual(start, before) ? undefined : { ...rest, start }
 }
 

@@ -9,7 +9,7 @@ import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { selectedBy } from './node-selector.ts'
-import { type Follower, resolveChannel } from './resolve-channel.ts'
+import { type ChannelFollower, resolveChannel } from './resolve-channel.ts'
 import { rolledBackGoal } from './rollback.ts'
 import {
   type Goal,
@@ -20,7 +20,7 @@ import {
   withoutStep,
 } from './stepping.ts'
 
-interface Unresolved extends Follower {
+interface Unresolved extends ChannelFollower {
   readonly selected: ReadonlyMap<string, NodeView>
 }
 

@@ -90,7 +90,7 @@ export function opening(calendar: Calendar, nowMs: number): Opening {
 }
 
 /** When an open calendar closes. Undefined when no end is found. */
-export function closing(calendar: Calendar, fromMs: number): number | undefined {
+export function calendarClosing(calendar: Calendar, fromMs: number): number | undefined {
   const known = closingCache.get(calendar)
   if (known !== undefined && known.from <= fromMs && fromMs < known.to) return known.closes
   const closes = closesAt(calendar, fromMs)

@@ -4,7 +4,7 @@
  */
 import type { TimeWindowSpec } from '../../api/plan.ts'
 import * as window from '../../suc/window.ts'
-import { type Calendar, closing, nextOpen, opening } from './calendar.ts'
+import { type Calendar, calendarClosing, nextOpen, opening } from './calendar.ts'
 
 /** `until` is undefined when no end is found. */
 export interface Open {
@@ -59,7 +59,7 @@ const ofWindow = (one: window.Window): Part => ({
 const ofCalendar = (calendar: Calendar): Part => ({
   isOpen: (at) => opening(calendar, at).open,
   opens: (from) => nextOpen(calendar, from),
-  closes: (from) => closing(calendar, from),
+  closes: (from) => calendarClosing(calendar, from),
 })
 
 /** The opening at that time, or the next one; undefined if there is none. */
@@ -136,7 +136,7 @@ function search(
  * Returns true when no window, or series of windows without a gap, is ever open for `leadMs`.
  * Exclusions are ignored.
  */
-export function isTooLong({ windows }: Calendar, leadMs: number): boolean {
+export function fitsNoWindow({ windows }: Calendar, leadMs: number): boolean {
   if (windows.length === 0 || windows.some(({ durationMs }) => durationMs >= leadMs)) return false
   return (
     search({ parts: [ofCalendar({ windows, exclusions: [] })] }, Date.UTC(2026, 0, 1), leadMs) ===

@@ -15,11 +15,11 @@ import { type RollbackRequest, rollbackRequestOf } from '../../api/rollback-requ
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import type { Settings } from '../../base/settings.ts'
 import { type Calendar, readCalendar, windowFaults } from './calendar.ts'
-import { isTooLong } from './openings.ts'
+import { fitsNoWindow } from './openings.ts'
 import { metadataOf, selectPolicy, unreadable } from './select.ts'
 
 /** A policy whose webhooks get notifications about a Plan. */
-export interface Subscriber {
+export interface NotifiedPolicy {
   readonly policy: { readonly name: string; readonly uid: string }
   readonly notify: readonly NotifySpec[]
 }
@@ -48,7 +48,7 @@ export interface Rules extends PolicySpec, Verify, Coordinate {
   /**
    * The policy that applies, or the readable ones among those in conflict, if they have webhooks.
    */
-  readonly subscribers: readonly Subscriber[]
+  readonly subscribers: readonly NotifiedPolicy[]
 }
 
 /** The rules for a Plan without a policy. */
@@ -133,7 +133,7 @@ export const isPolicyUnknown = ({ metadata }: Plan, { problem, policy }: Rules):
   problem !== undefined ||
   (policy === undefined && metadata.annotations[ANNOTATION_POLICY] !== 'none')
 
-const subscribersOf = (policies: readonly RolloutPolicy[]): readonly Subscriber[] =>
+const subscribersOf = (policies: readonly RolloutPolicy[]): readonly NotifiedPolicy[] =>
   policies.flatMap(({ metadata: { name, uid }, spec: { notify } }) =>
     notify.length === 0 ? [] : [{ policy: { name, uid }, notify }],
   )
@@ -241,7 +241,7 @@ function isLeadTooLong({ spec }: RolloutPolicy, calendar: Calendar): boolean {
   if (tooLong.size > MAX_TOO_LONG) tooLong.clear()
   return (
     leadMs !== undefined &&
-    getOrSet(tooLong, JSON.stringify([leadMs, windows]), () => isTooLong(calendar, leadMs))
+    getOrSet(tooLong, JSON.stringify([leadMs, windows]), () => fitsNoWindow(calendar, leadMs))
   )
 }
 

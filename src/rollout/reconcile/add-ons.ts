@@ -31,7 +31,7 @@ export interface AddOnFault extends AddOn {
 }
 
 /** What a cluster must not lose. */
-export type Service = 'DNS' | 'CNI' | 'ingress'
+export type EssentialService = 'DNS' | 'CNI' | 'ingress'
 
 /** A kind that could not be listed in all namespaces. */
 export interface Unread {
@@ -46,7 +46,7 @@ export interface AddOnReport {
   /** Of all namespaces. */
   readonly faults: readonly AddOnFault[]
   /** The workloads that provide a service. Undefined if unknown, as in a rehearsal. */
-  readonly providers?: readonly (AddOn & { readonly service: Service })[] | undefined
+  readonly providers?: readonly (AddOn & { readonly service: EssentialService })[] | undefined
   /** When the newest Job of a bundled chart was created, if there is one. */
   readonly chartsCreatedAt?: number | undefined
   readonly unread?: readonly Unread[]

@@ -12,7 +12,7 @@ import type { PolicyView } from '../../api/policy.ts'
 import type { Blocker } from '../../api/reasons.ts'
 import type { ParsedRecord, PlanKey } from '../../api/record.ts'
 import type { Settings } from '../../base/settings.ts'
-import type { Component, StaticPodConfig } from '../../kube/objects/node-config.ts'
+import type { ControlPlaneComponent, StaticPodConfig } from '../../kube/objects/node-config.ts'
 import type { NodeOption } from '../../kube/objects/node-options.ts'
 import type { Provisioner, NodeRoles } from '../../kube/objects/node.ts'
 
@@ -175,7 +175,7 @@ export interface PayloadImage {
 export interface StaticPodView {
   readonly name: string
   readonly node: string
-  readonly component: Component
+  readonly component: ControlPlaneComponent
   readonly image: string
   /** Changes when the pod's manifest changes, and when a new kubelet takes the pod over. */
   readonly revision: string
@@ -218,7 +218,7 @@ export interface Heartbeat {
 }
 
 /** The API server's response to the last eviction of a pod. */
-export interface EvictionResult {
+export interface EvictionAnswer {
   readonly at: number
   /**
    * True when the eviction was accepted; false when it was refused, with the reason in `message`.
@@ -277,7 +277,7 @@ export interface Observed {
    */
   readonly unstarted?: ReadonlyMap<string, boolean>
   /** Responses to evictions, by pod UID. */
-  readonly evictions: ReadonlyMap<string, EvictionResult>
+  readonly evictions: ReadonlyMap<string, EvictionAnswer>
   /** Blockers that guards found with fresh reads, by node name; reported until the next attempt. */
   readonly rechecks: ReadonlyMap<string, Blocker>
   readonly writeErrors: ReadonlyMap<string, WriteError>
@@ -293,7 +293,7 @@ export interface Observed {
  * Why the cluster cannot be read completely, and what resolves it: an operator grants a permission,
  * or a broken watch recovers.
  */
-export interface Refusal {
+export interface ReadRefusal {
   readonly message: string
   readonly endedBy: 'person' | 'cluster'
 }
@@ -321,7 +321,7 @@ export interface ClusterState {
   /**
    * Set when not all watched objects can be read: a permission is missing, or a watch stays broken.
    */
-  readonly refusal?: Refusal | undefined
+  readonly refusal?: ReadRefusal | undefined
   readonly observed: Observed
   /** Answers to the questions of earlier reconciles (`questions.ts`), by kind and subject. */
   readonly answers: ReadonlyMap<string, Fresh<unknown>>

@@ -45,7 +45,7 @@ export function componentNotRecovered(
   for (const [name, pod] of componentsOf(node, reconcile)) {
     if (pod === undefined) continue
     const revision = before?.[pod.component]
-    const release = releaseOf(pod)
+    const release = releaseOfImage(pod)
     if (revision !== undefined) {
       if (revision === pod.revision && isRestarted(node, before) && !isKept(pod, node, reconcile))
         return `pod ${name} has not been restarted by the new kubelet yet`
@@ -108,14 +108,14 @@ export function componentsOf(
 }
 
 /** RKE2's images have tags such as `v1.33.4-rke2r1-build20250819`. */
-export const releaseOf = ({ image }: StaticPodView): string | undefined =>
+export const releaseOfImage = ({ image }: StaticPodView): string | undefined =>
   /^v\d+\.\d+\.\d+-rke2r\d+/.exec(parseImage(image)?.tag ?? '')?.[0]
 
 export const isPinned = ({ component }: StaticPodView, { staticPodConfig }: NodeView): boolean =>
   staticPodConfig?.pinned.includes(component) === true
 
 const hasKubeletRelease = (pod: StaticPodView, { kubeletVersion }: NodeView): boolean =>
-  compareVersionTexts(releaseOf(pod) ?? '', kubeletVersion) === 0
+  compareVersionTexts(releaseOfImage(pod) ?? '', kubeletVersion) === 0
 
 const waitingText = ({ waiting }: StaticPodView): string =>
   waiting === undefined

@@ -22,11 +22,11 @@ export interface Notification {
   readonly summary: Summary
   /** Events about failed deliveries are recorded on this policy. */
   readonly policy: Ref
-  readonly to: readonly Target[]
+  readonly to: readonly WebhookTarget[]
 }
 
 /** `field` names the webhook in messages, which must not contain its URL. */
-export type Target = Destination & { readonly field: string; readonly format: NotifyFormat }
+export type WebhookTarget = Destination & { readonly field: string; readonly format: NotifyFormat }
 
 /** A status as sent to the API server: `null` removes a field. */
 export type WrittenStatus = { readonly [field in keyof PlanStatus]?: PlanStatus[field] | null }

@@ -4,7 +4,7 @@
  * only after its pods. No controller empties `status.applying` of such a Plan.
  */
 import type { PlanKey } from '../../api/record.ts'
-import { type Answer, keyOf, type Question } from './questions.ts'
+import { type Answer, questionKey, type Question } from './questions.ts'
 import type { PlanView, ClusterState } from './cluster-state.ts'
 
 /** How often a Plan is read while the watch shows it, and while the watch does not. */
@@ -38,7 +38,7 @@ export function withoutDeletedPlans(
     if (settings.trustedNamespaces?.includes(view.namespace) === false) return true
     const question = deletionQuestion(view.key, view.uid, true)
     questions.push(question)
-    const deleted = answers.get(keyOf(question)) as Answer<'planDeleted'> | undefined
+    const deleted = answers.get(questionKey(question)) as Answer<'planDeleted'> | undefined
     return !(deleted?.ok === true && deleted.value)
   })
 }

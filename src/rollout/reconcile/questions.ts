@@ -86,10 +86,10 @@ export interface UnwatchedJob {
   readonly pods: readonly PodView[]
 }
 
-export type Kind = keyof Questions
+export type QuestionKind = keyof Questions
 
 /** Fetched only when there is no answer yet, or the last one is older than `maxAgeMs`. */
-export type Question<K extends Kind = Kind> = {
+export type Question<K extends QuestionKind = QuestionKind> = {
   readonly [kind in K]: {
     readonly kind: kind
     readonly about: string
@@ -98,14 +98,19 @@ export type Question<K extends Kind = Kind> = {
 }[K]
 
 /** The last argument of `Reconcile.ask`, for the kinds that need one. */
-export type Details<K extends Kind> = unknown extends Questions[K]['details']
+export type Details<K extends QuestionKind> = unknown extends Questions[K]['details']
   ? []
   : [Questions[K]['details']]
 
-export type Answer<K extends Kind> = Fresh<Questions[K]['answer']>
+export type Answer<K extends QuestionKind> = Fresh<Questions[K]['answer']>
 
-export const keyOf = ({ kind, about }: { readonly kind: Kind; readonly about: string }): string =>
-  `${kind} ${about}`
+export const questionKey = ({
+  kind,
+  about,
+}: {
+  readonly kind: QuestionKind
+  readonly about: string
+}): string => `${kind} ${about}`
 
 export interface DrainView {
   readonly pods: readonly DrainPod[]

@@ -7,7 +7,7 @@ import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
 import type { Blocker } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { cachedByObject, getOrSet, groupedBy } from '../../base/cached.ts'
-import type { Component } from '../../kube/objects/node-config.ts'
+import type { ControlPlaneComponent } from '../../kube/objects/node-config.ts'
 import { defaultRules, type Rules, rulesFor } from '../policy/rules.ts'
 import type {
   Action,
@@ -22,7 +22,13 @@ import { withoutDeletedPlans } from './deleted-plans.ts'
 import { createSlotLedger, type SlotLedger } from './slot-ledger.ts'
 import { settleHostnames } from './hostnames.ts'
 import { isServer, runsRole, slotName } from './node.ts'
-import { type Answer, type Details, keyOf, type Kind, type Question } from './questions.ts'
+import {
+  type Answer,
+  type Details,
+  questionKey,
+  type QuestionKind,
+  type Question,
+} from './questions.ts'
 import type { Rollout } from './rollout.ts'
 import { createTimers, type Timers } from './timers.ts'
 import type {
@@ -67,7 +73,7 @@ export interface Reconcile extends SlotLedger {
   /** The Job with this UID, if it was created for the node. */
   jobOn(node: NodeView, uid: string): JobView | undefined
   podsOf(jobUID: string): readonly PodView[]
-  staticPod(node: string, component: Component): StaticPodView | undefined
+  staticPod(node: string, component: ControlPlaneComponent): StaticPodView | undefined
   /** Unfinished pods of the Plan's apply Jobs on the node. */
   podsOn(plan: PlanKey, node: string): readonly PodView[]
   /** The rollout rules for a Plan; the defaults for a Plan that is deleted or unreadable. */
@@ -79,14 +85,14 @@ export interface Reconcile extends SlotLedger {
    * Returns the last answer, whatever its age. The question is asked again when there is no answer,
    * or when it is older than `maxAgeMs` by the next reconcile.
    */
-  ask<K extends Kind>(
+  ask<K extends QuestionKind>(
     kind: K,
     about: string,
     maxAgeMs: number,
     ...details: Details<K>
   ): Answer<K> | undefined
   /** The last answer, without asking again. */
-  answer<K extends Kind>(kind: K, about: string): Answer<K> | undefined
+  answer<K extends QuestionKind>(kind: K, about: string): Answer<K> | undefined
   notify(notification: Notification): void
   /** Requests the next reconcile at this monotonic time at the latest. */
   wakeAt(mono: number): void
@@ -172,8 +178,8 @@ export function createReconcile(seen: ClusterState): Reconcile {
       questions.push({ kind, about, maxAgeMs, ...(details as object | undefined) } as Question)
       return reconcile.answer(kind, about)
     },
-    answer: <K extends Kind>(kind: K, about: string) =>
-      cluster.answers.get(keyOf({ kind, about })) as Answer<K> | undefined,
+    answer: <K extends QuestionKind>(kind: K, about: string) =>
+      cluster.answers.get(questionKey({ kind, about })) as Answer<K> | undefined,
     notify(notification) {
       notifications.push(notification)
     },

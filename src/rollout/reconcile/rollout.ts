@@ -164,7 +164,7 @@ export interface Channel {
   /** The Plan keeps its version, because the policy that chose it is unreadable or gone. */
   readonly lacksRules: boolean
   /** Why the Plan's version may be about to be withdrawn. */
-  readonly doubt: string | undefined
+  readonly unconfirmed: string | undefined
 }
 
 /** The version that the Plan is to reach in the end. */

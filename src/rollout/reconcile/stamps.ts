@@ -20,7 +20,7 @@ export const stampNow = ({ now }: Pick<Reconcile, 'now'>): number => stampOf(now
  * Returns the stamp to use and to persist. Call it in every reconcile for as long as the stamp
  * matters. A stamp in the future, or from a clock that had not been set yet, becomes the present.
  */
-export function steadied(stamp: number, { timers, now }: Reconcile): number {
+export function correctedStamp(stamp: number, { timers, now }: Reconcile): number {
   const first = timers.since('stamp', String(stamp))
   const wasUnset = stamp < EARLIEST && stampOf(first) >= EARLIEST
   const ageMs = (wasUnset ? 0 : Math.max(0, stampOf(first) - stamp)) + now.mono - first.mono
@@ -33,7 +33,7 @@ export const wallOf = (stamp: number, { now }: Pick<Reconcile, 'now'>): number =
   stamp - (now.skew ?? 0)
 
 /** If the time has not come, requests a reconcile for it. */
-export function hasCome(stamp: number, reconcile: Reconcile): boolean {
+export function isReached(stamp: number, reconcile: Reconcile): boolean {
   if (stampNow(reconcile) >= stamp) return true
   reconcile.wakeAtWall(wallOf(stamp, reconcile) + 1)
   return false

@@ -7,7 +7,7 @@
 import type { StaticPodsBefore, Work } from '../../api/record.ts'
 import { parseVersion } from '../../api/version.ts'
 import type { NodeView, StaticPodView } from './cluster-state.ts'
-import { isPinned, podDown, releaseOf } from './control-plane.ts'
+import { isPinned, podDown, releaseOfImage } from './control-plane.ts'
 import { isLabeledServer, recordOf } from './node.ts'
 import type { Reconcile } from './reconcile.ts'
 
@@ -78,7 +78,7 @@ const hasCrashed = ({ lastFailure }: StaticPodView): boolean =>
 
 /** Ignores the revision, because two releases of one Kubernetes version may share an image. */
 const hasKubernetesOf = ({ kubeletVersion }: NodeView, pod: StaticPodView): boolean =>
-  releaseOf(pod)?.split('-')[0] === kubeletVersion.split(/[+-]/)[0]
+  releaseOfImage(pod)?.split('-')[0] === kubeletVersion.split(/[+-]/)[0]
 
 /**
  * Why the pods are not verified yet. Call it only while the Node, etcd and the API server are
@@ -173,7 +173,7 @@ function notReplaced(
   node: NodeView,
   hasBooted: boolean,
 ): string | undefined {
-  const release = old.followsKubelet && !isPinned(pod, node) ? releaseOf(pod) : undefined
+  const release = old.followsKubelet && !isPinned(pod, node) ? releaseOfImage(pod) : undefined
   if (release !== undefined && !hasKubernetesOf(node, pod))
     return `pod ${pod.name} still runs ${release}`
   if (hasBooted && pod.startedAt === old.startedAt)

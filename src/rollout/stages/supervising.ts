@@ -5,7 +5,7 @@
  */
 import { blocker } from '../../api/reasons.ts'
 import type { Supervision } from '../../api/record.ts'
-import type { Obstacle } from '../../api/supervision.ts'
+import type { SupervisionObstacle } from '../../api/supervision.ts'
 import { formatTime } from '../../base/clock.ts'
 import { checkJobName } from '../../suc/names.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
@@ -25,7 +25,7 @@ import { obstacleIn, pullErrorIn } from './jobs/check-verdict.ts'
 import { dryRunOf } from './jobs/dry-run.ts'
 import { finalRefusal, snapshotOf } from './jobs/payload-result.ts'
 import { checkJob } from './jobs/prepare-job.ts'
-import type { Supervisor } from './jobs/supervised-pod.ts'
+import type { SupervisedPodOptions } from './jobs/supervised-pod.ts'
 import { fail } from './outcomes.ts'
 import { type JobProgress, runPreflightJob } from './preflight-job.ts'
 import { type ClaimedNode, hasJobOfClaim, inPhase, type Stage } from './stage.ts'
@@ -69,7 +69,7 @@ function isStillValid(
 
 function checkMachine(
   visit: ClaimedNode,
-  supervisor: Supervisor,
+  supervisor: SupervisedPodOptions,
   reconcile: Reconcile,
 ): NodeReport | undefined {
   const { rollout, node, work } = visit
@@ -96,7 +96,7 @@ function checkMachine(
 function handleCheck(
   visit: ClaimedNode,
   progress: JobProgress,
-  { image }: Supervisor,
+  { image }: SupervisedPodOptions,
   reconcile: Reconcile,
 ): NodeReport | undefined {
   if (progress.is === 'waiting') return progress.report
@@ -136,7 +136,7 @@ function handleCheck(
 
 function fallBack(
   visit: ClaimedNode,
-  obstacle: Obstacle,
+  obstacle: SupervisionObstacle,
   reconcile: Reconcile,
 ): NodeReport | undefined {
   const { rollout, node, work } = visit

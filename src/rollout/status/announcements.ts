@@ -11,7 +11,7 @@ import { REFUSALS } from '../guards/refusal.ts'
 import { planEvent } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { targetOf } from '../reconcile/rollout.ts'
-import { hasCome } from '../reconcile/stamps.ts'
+import { isReached } from '../reconcile/stamps.ts'
 import { type Occurrence, send } from './notifications.ts'
 import type { Progress } from './progress.ts'
 
@@ -102,7 +102,7 @@ function silentChannel({ rollout }: Progress, reconcile: Reconcile): readonly An
   // The stored stamp is outdated when the clock has just been set.
   const { silentSince: since, silenceID } = newState ?? state
   if (since === undefined || versionProblem?.failed !== true) return []
-  if (!hasCome(since + SILENCE_MS, reconcile)) return []
+  if (!isReached(since + SILENCE_MS, reconcile)) return []
   const { message } = versionProblem
   const text =
     `channel ${withoutPassword(plan.spec.channel ?? '')} has not returned a release since ` +

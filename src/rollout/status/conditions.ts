@@ -60,7 +60,7 @@ const MAX_NODE_STATUSES = 20
 /** SUC's text. */
 export const NOT_READY = 'plan is not valid and resolved'
 
-export interface Wanted {
+export interface WantedCondition {
   readonly type: string
   readonly status: 'True' | 'False' | 'Unknown'
   readonly reason: string
@@ -128,9 +128,9 @@ export function dated(
 }
 
 /** `reconcile` is undefined when the kstatus conditions are disabled. */
-function conditions(progress: Progress, reconcile: Reconcile | undefined): Wanted[] {
+function conditions(progress: Progress, reconcile: Reconcile | undefined): WantedCondition[] {
   const { rollout } = progress
-  const validated: Wanted =
+  const validated: WantedCondition =
     rollout.invalid === undefined
       ? { type: 'Validated', status: 'True', reason: 'PlanIsValid', message: '' }
       : { type: 'Validated', status: 'False', reason: 'Error', message: rollout.invalid }
@@ -144,10 +144,10 @@ function conditions(progress: Progress, reconcile: Reconcile | undefined): Wante
   ]
 }
 
-function resolvedCondition(rollout: Rollout): Wanted[] {
+function resolvedCondition(rollout: Rollout): WantedCondition[] {
   const { spec, status } = rollout.plan
   const by = spec.version !== undefined && spec.version !== '' ? 'Version' : 'Channel'
-  const resolved = (is: Wanted['status'], reason: string): Wanted[] => [
+  const resolved = (is: WantedCondition['status'], reason: string): WantedCondition[] => [
     { type: 'LatestResolved', status: is, reason, message: rollout.versionProblem?.message ?? '' },
   ]
   if (rollout.version !== '') return resolved('True', by)
@@ -159,9 +159,9 @@ function resolvedCondition(rollout: Rollout): Wanted[] {
     : []
 }
 
-function completeCondition(progress: Progress): Wanted {
+function completeCondition(progress: Progress): WantedCondition {
   const { rollout, applying, counts, awaitingLabel, failure, leading } = progress
-  const not = (reason: string, message: string): Wanted => ({
+  const not = (reason: string, message: string): WantedCondition => ({
     type: 'Complete',
     status: 'False',
     reason,
@@ -250,9 +250,9 @@ function waitsForOpening(first: Blocker | undefined, { rollouts }: Reconcile): b
 
 function kstatusConditions(
   { rollout, stalled, counts, failure, report, upcoming }: Progress,
-  complete: Wanted,
+  complete: WantedCondition,
   reconcile: Reconcile,
-): Wanted[] {
+): WantedCondition[] {
   const done = complete.status === 'True'
   const unready = done ? (heldWithoutPolicy(upcoming) ?? unreadyOf(rollout)) : undefined
   if (unready !== undefined) return unreadyConditions(unready, nodesDone(counts, rollout))
@@ -295,7 +295,10 @@ function heldWithoutPolicy(upcoming: Progress['upcoming']): Unready | undefined 
   return held && { reason: held.reason, message: held.message, isStuck: true }
 }
 
-const unreadyConditions = ({ reason, message, isStuck }: Unready, progress: string): Wanted[] => [
+const unreadyConditions = (
+  { reason, message, isStuck }: Unready,
+  progress: string,
+): WantedCondition[] => [
   { type: 'Ready', status: 'False', reason, message },
   { type: 'Reconciling', status: isStuck ? 'False' : 'True', reason, message: progress },
   { type: 'Stalled', status: isStuck ? 'True' : 'False', reason, message: isStuck ? message : '' },

@@ -4,18 +4,18 @@ import type { ClusterHealth, ComponentHealth } from '../../api/plan.ts'
 import { formatTime } from '../../base/clock.ts'
 import { clusterHealth, healthFor } from '../guards/health.ts'
 import { beginWatch } from '../health/begin-watch.ts'
-import { summaryOf } from '../health/cluster-health.ts'
+import { componentsSummary } from '../health/cluster-health.ts'
 import { isAddOn, NEW_CHARTS } from '../health/ids.ts'
-import { type AddOns, isPending, POLL_MS, readAddOns } from '../health/read-add-ons.ts'
+import { type AddOns, isPending, ADD_ON_POLL_MS, readAddOns } from '../health/read-add-ons.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import type { Component } from '../health/states.ts'
-import { advanceWatch, refusalOf, UNREADABLE_TEXT } from '../health/verdict.ts'
+import { advanceWatch, unreadableVerdict, UNREADABLE_TEXT } from '../health/verdict.ts'
 import { dependsOnHealth, kubernetesPlansOf, watchEnd, watchOf } from '../health/watch.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { retryOf, type Rollout, targetOf } from '../reconcile/rollout.ts'
-import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
+import { isReached, stampNow, correctedStamp } from '../reconcile/stamps.ts'
 import type { Progress } from './progress.ts'
 import { advanceSoak, isFinished, soakEnd } from './soak.ts'
 
@@ -48,15 +48,15 @@ export function assessHealth(progress: Progress, reconcile: Reconcile): Assessme
   const isDue = isActive || (soaks && isFinished(progress)) || followsOthers(rollout, reconcile)
   if (isDue && before?.target !== targetOf(rollout)) return begin(progress, reconcile)
   if (before === undefined) return { changed: {} }
-  hasCome(watchEnd(before), reconcile)
+  isReached(watchEnd(before), reconcile)
   const health = healthFor(rollout, reconcile)
-  const activeAt = steadied(before.activeAt, reconcile)
+  const activeAt = correctedStamp(before.activeAt, reconcile)
   const now = stampNow(reconcile)
   const watch = {
     ...advanceWatch(before, health, retryOf(rollout), now),
     activeAt: isActive && now - activeAt >= ACTIVE_MS ? now : activeAt,
   }
-  const refusal = refusalOf(health.addOns)
+  const refusal = unreadableVerdict(health.addOns)
   if (refusal !== undefined && !before.refused) warn(rollout, refusal.message, reconcile)
   const parts = Object.entries({
     health: watch,
@@ -96,7 +96,7 @@ const followsOthers = (rollout: Rollout, reconcile: Reconcile): boolean =>
 function begin({ rollout, counts }: Progress, reconcile: Reconcile): Assessment {
   const health = clusterHealth(reconcile)
   const addOns: AddOns = rollout.kubernetesUpgrade
-    ? readAddOns(POLL_MS.rollout, reconcile)
+    ? readAddOns(ADD_ON_POLL_MS.rollout, reconcile)
     : { is: 'NotNeeded' }
   if (
     addOns.is === 'Awaited' &&
@@ -123,7 +123,8 @@ export function healthStatus(rollout: Rollout, reconcile: Reconcile): ClusterHea
   if (watch === undefined) return undefined
   const all = shownComponents(rollout, reconcile)
   const settling = watch.state === 'Healthy' ? all.filter(({ state }) => state === 'Settling') : []
-  const message = settling.length > 0 ? `not settled yet: ${summaryOf(settling)}` : watch.message
+  const message =
+    settling.length > 0 ? `not settled yet: ${componentsSummary(settling)}` : watch.message
   const end = soakEnd(rollout)
   return {
     state: watch.state,

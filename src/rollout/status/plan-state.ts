@@ -21,7 +21,7 @@ const RECORDING_MS = 2_000
  * Returns true when the status has to wait for this write. Before the first claim, the state
  * records which nodes were in `applying`, because SUC may have been upgrading them.
  */
-export function writePlanState(
+export function persistPlanState(
   rollout: Rollout,
   slots: Slots,
   health: Assessment['changed'],

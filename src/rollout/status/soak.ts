@@ -13,7 +13,7 @@ import { unattributed } from '../health/verdict.ts'
 import { whyBlocked } from '../policy/rules.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
+import { isReached, stampNow, correctedStamp } from '../reconcile/stamps.ts'
 import type { Progress } from './progress.ts'
 import { MAX_QUALIFIED, rejectionOf, withRevocations } from './qualified.ts'
 
@@ -99,8 +99,8 @@ function withClock(
   reconcile: Reconcile,
 ): RunningSoak {
   const now = stampNow(reconcile)
-  const healthySince = steadied(soak.healthySince, reconcile)
-  const checkedAt = steadied(soak.checkedAt, reconcile)
+  const healthySince = correctedStamp(soak.healthySince, reconcile)
+  const checkedAt = correctedStamp(soak.checkedAt, reconcile)
   if (!isObserved) return { ...soak, healthySince, checkedAt }
   const watchedMs = reconcile.now.mono - reconcile.timers.since('watching', key).mono
   const gapMs = Math.floor(now - watchedMs - checkedAt)
@@ -108,7 +108,7 @@ function withClock(
     return { ...soak, healthySince: healthySince + gapMs, checkedAt: now }
   const end = healthySince + soakMs
   // A soak may be overdue for long, so it then records only gaps.
-  const isOverdue = hasCome(end, reconcile) && hasCome(end + OVERDUE_MS, reconcile)
+  const isOverdue = isReached(end, reconcile) && isReached(end + OVERDUE_MS, reconcile)
   const isDue = !isOverdue && now - checkedAt >= recordingMs(soakMs)
   return { ...soak, healthySince, checkedAt: isDue ? now : checkedAt }
 }

@@ -8,7 +8,13 @@ import { createReconcile, type Reconcile } from '../reconcile/reconcile.ts'
 import { isComplete } from '../reconcile/rollout.ts'
 import type { PlanView, ClusterState } from '../reconcile/cluster-state.ts'
 import { readPlans } from '../plans/read.ts'
-import { dated, isSameCondition, NOT_READY, leadingBlocker, type Wanted } from './conditions.ts'
+import {
+  dated,
+  isSameCondition,
+  NOT_READY,
+  leadingBlocker,
+  type WantedCondition,
+} from './conditions.ts'
 import { nextInLine } from './progress.ts'
 
 /** Reports on each incomplete Plan that the cluster cannot be read, so nothing is decided. */
@@ -49,7 +55,7 @@ export function reportUnreadable(reconcile: Reconcile): void {
   }
 }
 
-const not = (type: string, reason: string, message: string): Wanted => ({
+const not = (type: string, reason: string, message: string): WantedCondition => ({
   type,
   status: 'False',
   reason,
@@ -66,7 +72,7 @@ const writeStopped = (view: PlanView, why: Blocker, reconcile: Reconcile): boole
  */
 function writeConditions(
   view: PlanView,
-  own: readonly Wanted[],
+  own: readonly WantedCondition[],
   why: Blocker,
   reconcile: Reconcile,
 ): boolean {
@@ -110,8 +116,8 @@ function writeConditions(
  * The Plan is stalled if an operator has to act, and reconciling if the cluster or time unblocks
  * it.
  */
-function kstatusConditions({ reason, message, endedBy }: Blocker): Wanted[] {
-  const condition = (type: string, applies: boolean): Wanted =>
+function kstatusConditions({ reason, message, endedBy }: Blocker): WantedCondition[] {
+  const condition = (type: string, applies: boolean): WantedCondition =>
     applies ? { type, status: 'True', reason, message } : not(type, reason, '')
   return [
     not('Ready', reason, message),

@@ -6,7 +6,7 @@ import { toReleaseForm } from '../../api/version.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { REFUSALS, refusalOf } from '../guards/refusal.ts'
-import { isUnderWay } from '../guards/release.ts'
+import { hasStartedVersion } from '../guards/release.ts'
 import { leadOf, openingsFor } from '../guards/windows.ts'
 import { isLower } from '../plans/sightings.ts'
 import { firstLongEnoughOpening, type Open } from '../policy/openings.ts'
@@ -26,7 +26,8 @@ export function upcomingOf(rollout: Rollout, reconcile: Reconcile): readonly Upc
   if (channel === undefined || !(channel.lacksRules || hasReleaseRules(rules.release))) return []
   const target = targetOf(rollout)
   const position = channel.releases.findIndex(({ version }) => version === target)
-  const isToStart = rollout.hash !== '' && wouldInstall(rollout) && !isUnderWay(rollout, reconcile)
+  const isToStart =
+    rollout.hash !== '' && wouldInstall(rollout) && !hasStartedVersion(rollout, reconcile)
   const waiting = channel.releases
     .slice(Math.max(0, isToStart ? position : position + 1))
     .filter(({ withdrawnAt }) => withdrawnAt === undefined)

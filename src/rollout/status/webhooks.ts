@@ -1,9 +1,9 @@
 /** What notifications about Plans and test notifications have in common. */
 import type { NotifySpec } from '../../api/notify.ts'
-import type { Target } from '../reconcile/decision.ts'
+import type { WebhookTarget } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 
-export const webhookOf = ({ to, format }: NotifySpec, index: number): Target => ({
+export const webhookOf = ({ to, format }: NotifySpec, index: number): WebhookTarget => ({
   ...to,
   format,
   field: `spec.notify[${index}]`,

@@ -1,5 +1,5 @@
 /** Decides whether an upgrade is to be supervised, and whether it may do without. */
-import { type Obstacle, runsStockScript } from '../../api/supervision.ts'
+import { type SupervisionObstacle, runsStockScript } from '../../api/supervision.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -15,7 +15,10 @@ export const wantsSupervision = ({ plan, rules }: Intent): boolean =>
   rules.supervise !== 'Off' && runsStockScript(plan.spec.upgrade)
 
 /** An obstacle on all of the Plan's nodes. */
-export function planObstacle({ plan }: Intent, reconcile: Reconcile): Obstacle | undefined {
+export function planObstacle(
+  { plan }: Intent,
+  reconcile: Reconcile,
+): SupervisionObstacle | undefined {
   const { securityContext = { privileged: reconcile.cluster.settings.job.privileged } } =
     plan.spec.upgrade
   const { privileged, runAsUser = 0, runAsNonRoot } = securityContext
@@ -39,7 +42,7 @@ export function knownObstacle(
   intent: Intent,
   node: NodeView,
   reconcile: Reconcile,
-): Obstacle | undefined {
+): SupervisionObstacle | undefined {
   const architecture = node.labels['kubernetes.io/arch']
   if (architecture === undefined || ARCHITECTURES.has(architecture))
     return planObstacle(intent, reconcile)
@@ -75,6 +78,10 @@ export function fallbackBan(
   return harmed && `a supervised upgrade to this release has failed on node ${harmed.name}`
 }
 
-export const cannotSupervise = (node: NodeView, { message }: Obstacle, ban: string): string =>
+export const cannotSupervise = (
+  node: NodeView,
+  { message }: SupervisionObstacle,
+  ban: string,
+): string =>
   `cannot supervise the upgrade of node ${node.name}: ${message}; ` +
   `the stock script is not used, because ${ban}`

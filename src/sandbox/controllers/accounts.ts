@@ -1,5 +1,5 @@
 import type { ConfigMap, ServiceAccount } from 'kubernetes-types/core/v1.d.ts'
-import { CONFIG_MAPS, type Kind, type Meta, SERVICE_ACCOUNTS } from '../kinds.ts'
+import { CONFIG_MAPS, type ServedKind, type Meta, SERVICE_ACCOUNTS } from '../kinds.ts'
 import { watchCache } from '../watch-cache.ts'
 import type { ControllerContext } from './context.ts'
 
@@ -17,7 +17,7 @@ export function startAccounts(context: ControllerContext): void {
 
 function keepInEveryNamespace<T extends Meta>(
   context: ControllerContext,
-  kind: Kind,
+  kind: ServedKind,
   name: string,
   content: object,
 ): void {

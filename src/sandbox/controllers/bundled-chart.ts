@@ -7,7 +7,7 @@
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { JOBS } from '../kinds.ts'
-import type { BadRelease, Program } from '../machines/model.ts'
+import type { BadRelease, ImageProgram } from '../machines/model.ts'
 import type { ControllerContext } from './context.ts'
 
 export const HELM_IMAGE = 'rancher/klipper-helm'
@@ -72,7 +72,7 @@ function jobOf(release: string): Job {
 
 /** Takes the chart's release as its argument. */
 export const helmProgram =
-  (badReleases: ReadonlyMap<string, BadRelease>): Program =>
+  (badReleases: ReadonlyMap<string, BadRelease>): ImageProgram =>
   async (_pod, machine, { args: [release = ''], clock, killed }) => {
     await clock.sleep(HELM_MS, killed)
     const [required = '', running = ''] = [release, machine.running].map(

@@ -9,8 +9,8 @@ import {
   EVENTS,
   isTerminal,
   JOBS,
-  keyOf,
-  type Kind,
+  objectKey,
+  type ServedKind,
   LEASES,
   type Meta,
   NAMESPACES,
@@ -20,7 +20,7 @@ import {
   SERVICE_ACCOUNTS,
   type Stored,
 } from '../kinds.ts'
-import { ApiError } from '../client.ts'
+import { UnusableAnswer } from '../client.ts'
 import { watchCache } from '../watch-cache.ts'
 import { type ControllerContext } from './context.ts'
 
@@ -61,7 +61,7 @@ export function startPodGarbageCollector(context: ControllerContext): void {
  */
 export function startNamespaces(context: ControllerContext): void {
   const { client, namespaces } = context
-  const kinds: Kind[] = [
+  const kinds: ServedKind[] = [
     DEPLOYMENTS,
     DAEMON_SETS,
     REPLICA_SETS,
@@ -76,12 +76,12 @@ export function startNamespaces(context: ControllerContext): void {
   watchCustomKinds(context, (kind) => {
     if (kind.namespaced) kinds.unshift(kind)
   })
-  const itemsOf = async (kind: Kind, namespace: string): Promise<readonly Stored<Meta>[]> => {
+  const itemsOf = async (kind: ServedKind, namespace: string): Promise<readonly Stored<Meta>[]> => {
     try {
       return (await client.list(kind, namespace)).items
     } catch (error) {
       // The CustomResourceDefinition is gone, and all objects of its kind with it.
-      if (error instanceof ApiError && error.status === 404) return []
+      if (error instanceof UnusableAnswer && error.status === 404) return []
       throw error
     }
   }
@@ -110,12 +110,15 @@ export function startNamespaces(context: ControllerContext): void {
     return undefined
   })
   namespaces.onChange(({ after }) => {
-    if (after?.metadata.deletionTimestamp !== undefined) queue.add(keyOf(after))
+    if (after?.metadata.deletionTimestamp !== undefined) queue.add(objectKey(after))
   })
 }
 
 /** Calls `found` once for each custom resource kind, with its storage version. */
-export function watchCustomKinds(context: ControllerContext, found: (kind: Kind) => void): void {
+export function watchCustomKinds(
+  context: ControllerContext,
+  found: (kind: ServedKind) => void,
+): void {
   const seen = new Set<string>()
   const definitions = watchCache<CustomResourceDefinition>(
     context.client,

@@ -4,10 +4,10 @@ import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
 import type { Namespace, Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { Log } from '../../base/log.ts'
-import type { Client } from '../client.ts'
+import type { ComponentClient } from '../client.ts'
 import {
   BUDGETS,
-  controllerOf,
+  controllingOwner,
   DAEMON_SETS,
   DEPLOYMENTS,
   JOBS,
@@ -18,7 +18,7 @@ import {
   REPLICA_SETS,
   type Stored,
 } from '../kinds.ts'
-import { type Cache, watchCache } from '../watch-cache.ts'
+import { type WatchCache, watchCache } from '../watch-cache.ts'
 import { type WorkQueue, workQueue } from '../work-queue.ts'
 
 /**
@@ -26,32 +26,32 @@ import { type WorkQueue, workQueue } from '../work-queue.ts'
  * kube-controller-manager.
  */
 export interface ControllerContext {
-  readonly client: Client
+  readonly client: ComponentClient
   readonly log: Log
   /**
    * Indexes: `node` (name, '' for unbound pods), `owner` (UID of the controlling owner),
    * `namespace`.
    */
-  readonly pods: Cache<Pod>
+  readonly pods: WatchCache<Pod>
   /** Index: `hostname` (the label's value). */
-  readonly nodes: Cache<Node>
-  readonly jobs: Cache<Job>
-  readonly deployments: Cache<Deployment>
+  readonly nodes: WatchCache<Node>
+  readonly jobs: WatchCache<Job>
+  readonly deployments: WatchCache<Deployment>
   /** Index: `owner`. */
-  readonly replicaSets: Cache<ReplicaSet>
-  readonly daemonSets: Cache<DaemonSet>
+  readonly replicaSets: WatchCache<ReplicaSet>
+  readonly daemonSets: WatchCache<DaemonSet>
   /** Index: `namespace`. */
-  readonly budgets: Cache<PodDisruptionBudget>
+  readonly budgets: WatchCache<PodDisruptionBudget>
   /** Excludes node Leases, whose renewals are half of all changes in a cluster. */
-  readonly leases: Cache<Lease>
-  readonly namespaces: Cache<Namespace>
+  readonly leases: WatchCache<Lease>
+  readonly namespaces: WatchCache<Namespace>
   queue(name: string, reconcile: (key: string) => Promise<number | undefined>): WorkQueue
   start(): Promise<void>
 }
 
-export function createControllerContext(client: Client, log: Log): ControllerContext {
+export function createControllerContext(client: ComponentClient, log: Log): ControllerContext {
   const owner = (object: Stored<object>): readonly string[] => {
-    const uid = controllerOf(object)?.uid
+    const uid = controllingOwner(object)?.uid
     return uid === undefined ? [] : [uid]
   }
   const namespace = (object: Stored<object>): readonly string[] => [object.metadata.namespace ?? '']
@@ -110,7 +110,7 @@ export function createControllerContext(client: Client, log: Log): ControllerCon
  * earlier answer was lost: the existing pod is added to the cache instead, so that no second one is
  * created.
  */
-export async function createPod(context: ControllerContext, pod: Pod): Promise<void> {
+export async function createNamedPod(context: ControllerContext, pod: Pod): Promise<void> {
   const { client, pods } = context
   const answer = await client.create<Pod>(PODS, pod)
   if (answer.ok) return pods.learn(answer.object)

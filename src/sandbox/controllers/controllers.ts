@@ -1,12 +1,16 @@
 import type { Log } from '../../base/log.ts'
-import type { Client } from '../client.ts'
+import type { ComponentClient } from '../client.ts'
 import { startAccounts } from './accounts.ts'
 import { startBundledChart } from './bundled-chart.ts'
 import { startNamespaces, startPodGarbageCollector } from './cleanup.ts'
 import { startDisruption } from './disruption.ts'
 import { startJobController, startTtlController } from './job-controller.ts'
 import { startGarbageCollector } from './garbage-collector.ts'
-import { type Heartbeats, type NodeLifecycleOptions, startNodeLifecycle } from './node-lifecycle.ts'
+import {
+  type HeartbeatSource,
+  type NodeLifecycleOptions,
+  startNodeLifecycle,
+} from './node-lifecycle.ts'
 import { startScheduler } from './scheduler.ts'
 import { startDaemonSets, startDeployments, startReplicaSets } from './workloads.ts'
 import { createControllerContext, type ControllerContext } from './context.ts'
@@ -16,10 +20,10 @@ import { createControllerContext, type ControllerContext } from './context.ts'
  * the client's signal aborts.
  */
 export async function startControllers(
-  client: Client,
-  scheduler: Client,
+  client: ComponentClient,
+  scheduler: ComponentClient,
   log: Log,
-  heartbeats: Heartbeats,
+  heartbeats: HeartbeatSource,
   options: NodeLifecycleOptions = {},
 ): Promise<ControllerContext> {
   const context = createControllerContext(client, log)

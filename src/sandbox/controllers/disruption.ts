@@ -1,7 +1,7 @@
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
-import { BUDGETS, controllerOf, isTerminal, isTrue, keyOf, type Stored } from '../kinds.ts'
+import { BUDGETS, controllingOwner, isTerminal, isTrue, objectKey, type Stored } from '../kinds.ts'
 import { selects } from './matching.ts'
 import { type ControllerContext } from './context.ts'
 
@@ -20,7 +20,7 @@ export function startDisruption(context: ControllerContext): void {
   budgets.onChange(({ before, after }) => {
     if (after !== undefined && before?.spec === after.spec && before?.status === after.status)
       return
-    queue.add(keyOf(after ?? before ?? {}))
+    queue.add(objectKey(after ?? before ?? {}))
   })
   pods.onChange(({ before, after }) => {
     if (
@@ -37,13 +37,13 @@ export function startDisruption(context: ControllerContext): void {
         (after !== undefined && covers(selector, after)) ||
         (before !== undefined && covers(selector, before))
       )
-        queue.addAfter(keyOf(budget), GATHER_MS)
+        queue.addAfter(objectKey(budget), GATHER_MS)
     }
   })
   replicaSets.onChange(({ before, after }) => {
     if (before?.spec?.replicas === after?.spec?.replicas) return
     for (const budget of budgets.by('namespace', (after ?? before)?.metadata.namespace ?? ''))
-      queue.add(keyOf(budget))
+      queue.add(objectKey(budget))
   })
 }
 
@@ -178,7 +178,7 @@ function expectedCounts(
 function scaleOf(context: ControllerContext, covered: readonly Stored<Pod>[]): number | string {
   const owners = new Map<string, number>()
   for (const pod of covered) {
-    const owner = controllerOf(pod)
+    const owner = controllingOwner(pod)
     if (owner === undefined || owners.has(owner.uid)) continue
     const scaleless = SCALELESS.get(owner.kind)
     if (scaleless !== undefined) return `${scaleless} does not implement the scale subresource`
@@ -195,7 +195,7 @@ function replicasOf(
   const { pods, replicaSets, deployments } = context
   if (owner.kind !== 'ReplicaSet') return pods.by('owner', owner.uid).length
   const set = replicaSets.get(`${namespace}/${owner.name}`)
-  const above = set === undefined ? undefined : controllerOf(set)
+  const above = set === undefined ? undefined : controllingOwner(set)
   const deployment =
     above?.kind === 'Deployment' ? deployments.get(`${namespace}/${above.name}`) : undefined
   return deployment?.spec?.replicas ?? set?.spec?.replicas ?? 0

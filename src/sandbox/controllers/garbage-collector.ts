@@ -5,7 +5,7 @@ import {
   DAEMON_SETS,
   DEPLOYMENTS,
   JOBS,
-  type Kind,
+  type ServedKind,
   LEASES,
   type Meta,
   NODES,
@@ -15,12 +15,12 @@ import {
   SERVICE_ACCOUNTS,
   type Stored,
 } from '../kinds.ts'
-import { type Cache, watchCache } from '../watch-cache.ts'
+import { type WatchCache, watchCache } from '../watch-cache.ts'
 import { watchCustomKinds } from './cleanup.ts'
 import type { ControllerContext } from './context.ts'
 
 interface Known {
-  readonly kind: Kind
+  readonly kind: ServedKind
   readonly object: Stored<Meta>
 }
 
@@ -34,7 +34,7 @@ export function startGarbageCollector(context: ControllerContext): void {
   const known = new Map<string, Known>()
   /** UIDs of the dependents, by the owner's UID. */
   const dependents = new Map<string, Set<string>>()
-  const kinds = new Map<string, Kind>()
+  const kinds = new Map<string, ServedKind>()
   const queue = context.queue('garbage-collector', async (uid) => {
     const entry = known.get(uid)
     if (entry === undefined) return undefined
@@ -107,7 +107,7 @@ export function startGarbageCollector(context: ControllerContext): void {
     dependents.delete(uid)
   }
 
-  function learn(kind: Kind, object: Stored<Meta>, before: Stored<Meta> | undefined): void {
+  function learn(kind: ServedKind, object: Stored<Meta>, before: Stored<Meta> | undefined): void {
     const { uid, ownerReferences } = object.metadata
     known.set(uid, { kind, object })
     if (object.metadata.deletionTimestamp !== undefined && object.metadata.finalizers !== undefined)
@@ -124,7 +124,7 @@ export function startGarbageCollector(context: ControllerContext): void {
     }
   }
 
-  function follow(kind: Kind, cache: Cache<Meta>): void {
+  function follow(kind: ServedKind, cache: WatchCache<Meta>): void {
     kinds.set(`${kind.apiVersion}/${kind.kind}`, kind)
     cache.onChange(({ before, after }) => {
       if (before !== undefined && before.metadata.uid !== after?.metadata.uid) forget(before)
@@ -133,7 +133,7 @@ export function startGarbageCollector(context: ControllerContext): void {
   }
 
   const { pods, nodes, jobs, deployments, replicaSets, daemonSets, leases, budgets } = context
-  const shared: readonly (readonly [Kind, unknown])[] = [
+  const shared: readonly (readonly [ServedKind, unknown])[] = [
     [PODS, pods],
     [NODES, nodes],
     [JOBS, jobs],
@@ -143,7 +143,7 @@ export function startGarbageCollector(context: ControllerContext): void {
     [LEASES, leases],
     [BUDGETS, budgets],
   ]
-  for (const [kind, cache] of shared) follow(kind, cache as Cache<Meta>)
+  for (const [kind, cache] of shared) follow(kind, cache as WatchCache<Meta>)
   for (const kind of [CONFIG_MAPS, SECRETS, SERVICE_ACCOUNTS]) {
     const cache = watchCache<Meta>(client, kind)
     follow(kind, cache)

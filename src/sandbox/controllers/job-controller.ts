@@ -1,10 +1,10 @@
 import type { Job, JobCondition, JobStatus } from 'kubernetes-types/batch/v1.d.ts'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
-import { controllerOf, JOBS, keyOf, PODS, type Stored } from '../kinds.ts'
+import { controllingOwner, JOBS, objectKey, PODS, type Stored } from '../kinds.ts'
 import {
-  backoffMs,
-  deadlineOf,
+  podBackoffMs,
+  jobDeadlineOf,
   finished,
   type JobPods,
   groupPods,
@@ -12,7 +12,7 @@ import {
   wantedPods,
   withCondition,
 } from './job-status.ts'
-import { createPod, suffix, type ControllerContext } from './context.ts'
+import { createNamedPod, suffix, type ControllerContext } from './context.ts'
 
 /** Finalizer on a Job's pods until they are counted, so that none is missed. */
 const TRACKING = 'batch.kubernetes.io/job-tracking'
@@ -47,7 +47,7 @@ export function startJobController(context: ControllerContext): void {
    */
   const orphans = context.queue('job-orphans', async (key) => {
     const pod = pods.get(key)
-    const owner = pod === undefined ? undefined : controllerOf(pod)
+    const owner = pod === undefined ? undefined : controllingOwner(pod)
     if (pod === undefined || pod.metadata.finalizers?.includes(TRACKING) !== true) return undefined
     const job =
       owner?.kind === 'Job'
@@ -66,17 +66,17 @@ export function startJobController(context: ControllerContext): void {
     if (job === undefined) return
     if (after === undefined) tallies.delete(job.metadata.uid)
     if (after === undefined || after.metadata.deletionTimestamp !== undefined)
-      for (const pod of pods.by('owner', job.metadata.uid)) orphans.add(keyOf(pod))
-    queue.add(keyOf(job))
+      for (const pod of pods.by('owner', job.metadata.uid)) orphans.add(objectKey(pod))
+    queue.add(objectKey(job))
   })
   pods.onChange(({ before, after }) => {
     const pod = after ?? before
-    const owner = pod === undefined ? undefined : controllerOf(pod)
+    const owner = pod === undefined ? undefined : controllingOwner(pod)
     // A tally can outlive its Job, and a new Job may have taken the name.
     const job = jobs.get(`${pod?.metadata.namespace ?? ''}/${owner?.name ?? ''}`)
     const isCounted = tallies.has(owner?.uid ?? '') && job?.metadata.uid === owner?.uid
     if (after?.metadata.finalizers?.includes(TRACKING) === true && !isCounted)
-      orphans.add(keyOf(after))
+      orphans.add(objectKey(after))
     if (pod === undefined || owner?.kind !== 'Job') return
     const tally = tallies.get(owner.uid)
     if (tally !== undefined) count(context, tally, pod, after === undefined)
@@ -168,7 +168,7 @@ export function startJobController(context: ControllerContext): void {
       if (resumed || startTime === null) startTime = now
       waitMs = await scale(context, job, tally, own)
       after = groupPods(pods.by('owner', job.metadata.uid))
-      const deadline = deadlineOf({ ...job, status: { ...job.status, startTime } })
+      const deadline = jobDeadlineOf({ ...job, status: { ...job.status, startTime } })
       if (deadline !== undefined)
         waitMs = Math.min(waitMs ?? Number.POSITIVE_INFINITY, deadline - clock.wall())
     }
@@ -220,10 +220,10 @@ async function scale(
     return undefined
   }
   if (current === wanted) return undefined
-  const left = tally.lastFailureAt + backoffMs(tally.failuresInARow) - client.clock.mono()
+  const left = tally.lastFailureAt + podBackoffMs(tally.failuresInARow) - client.clock.mono()
   if (tally.failuresInARow > 0 && left > 0) return left
   for (let i = current; i < wanted; i++) {
-    await createPod(
+    await createNamedPod(
       context,
       podOf(job, `${job.metadata.name.slice(0, 57)}-${suffix(client.random)}`),
     )
@@ -362,6 +362,6 @@ export function startTtlController(context: ControllerContext): void {
     return undefined
   })
   jobs.onChange(({ after }) => {
-    if (after !== undefined && finished(after) !== undefined) queue.add(keyOf(after))
+    if (after !== undefined && finished(after) !== undefined) queue.add(objectKey(after))
   })
 }

@@ -3,7 +3,7 @@ import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { isTerminal, isTrue, type Stored } from '../kinds.ts'
 
 /** The result with which a Job is about to end. */
-export interface Verdict {
+export interface JobVerdict {
   readonly type: 'Failed' | 'Complete'
   readonly reason: string
   readonly message: string
@@ -46,7 +46,7 @@ export function wantedPods(job: Job, succeeded: number, active: number): number 
  * Returns the delay before the next pod after the n-th failure in a row (source: kube job
  * controller, 10 s doubling to 10 min).
  */
-export function backoffMs(failuresInARow: number): number {
+export function podBackoffMs(failuresInARow: number): number {
   return failuresInARow === 0 ? 0 : Math.min(10_000 * 2 ** (failuresInARow - 1), 600_000)
 }
 
@@ -59,7 +59,7 @@ export function verdictOf(
   counts: { readonly succeeded: number; readonly failed: number },
   pods: JobPods,
   nowMs: number,
-): Verdict | undefined {
+): JobVerdict | undefined {
   const known = job.status?.conditions?.find(
     ({ type, status }) =>
       status === 'True' && (type === 'FailureTarget' || type === 'SuccessCriteriaMet'),
@@ -76,7 +76,7 @@ export function verdictOf(
       reason: 'BackoffLimitExceeded',
       message: 'Job has reached the specified backoff limit',
     }
-  const deadlineMs = deadlineOf(job)
+  const deadlineMs = jobDeadlineOf(job)
   if (deadlineMs !== undefined && nowMs >= deadlineMs)
     return {
       type: 'Failed',
@@ -101,7 +101,7 @@ export function verdictOf(
  * Returns when the Job's deadline expires; undefined for suspended Jobs and those without a
  * deadline.
  */
-export function deadlineOf(job: Job): number | undefined {
+export function jobDeadlineOf(job: Job): number | undefined {
   const { activeDeadlineSeconds, suspend } = job.spec ?? {}
   const startTime = job.status?.startTime
   if (activeDeadlineSeconds === undefined || suspend === true || startTime === undefined)

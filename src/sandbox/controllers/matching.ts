@@ -32,7 +32,10 @@ export function wantsNode(pod: Pod, node: Node): boolean {
   return terms === undefined || terms.some((term) => termMatches(term, node))
 }
 
-export function tolerates(tolerations: readonly Toleration[] | undefined, taint: Taint): boolean {
+export function anyTolerates(
+  tolerations: readonly Toleration[] | undefined,
+  taint: Taint,
+): boolean {
   return tolerations?.some((toleration) => toleratesTaint(toleration, taint)) ?? false
 }
 
@@ -48,7 +51,7 @@ export const CORDON: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 
 /** Returns the first taint that keeps the pod off the node. A cordon counts without its taint. */
 export function keptOutBy(pod: Pod, { spec }: Node): Taint | undefined {
   return [...(spec?.taints ?? []), ...(spec?.unschedulable ? [CORDON] : [])].find(
-    (taint) => taint.effect !== 'PreferNoSchedule' && !tolerates(pod.spec?.tolerations, taint),
+    (taint) => taint.effect !== 'PreferNoSchedule' && !anyTolerates(pod.spec?.tolerations, taint),
   )
 }
 

@@ -10,7 +10,7 @@ const UNREACHABLE = 'node.kubernetes.io/unreachable'
 const MANAGED_TAINTS = [CORDON.key, NOT_READY, UNREACHABLE]
 
 /** Calls the listener with the name of a node whenever its kubelet has renewed its Lease. */
-export type Heartbeats = (listener: (node: string) => void) => void
+export type HeartbeatSource = (listener: (node: string) => void) => void
 
 export interface NodeLifecycleOptions {
   /** A node becomes Unknown when its Lease was not renewed for this long. Default 40 s. */
@@ -25,7 +25,7 @@ export interface NodeLifecycleOptions {
  */
 export function startNodeLifecycle(
   context: ControllerContext,
-  heartbeats: Heartbeats,
+  heartbeats: HeartbeatSource,
   options: NodeLifecycleOptions = {},
 ): void {
   const { client, nodes, pods } = context

@@ -1,7 +1,7 @@
 import type { Node, Pod, PodAffinityTerm } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
-import type { Client } from '../client.ts'
-import { isTerminal, keyOf, PODS, type Stored } from '../kinds.ts'
+import type { ComponentClient } from '../client.ts'
+import { isTerminal, objectKey, PODS, type Stored } from '../kinds.ts'
 import type { WorkQueue } from '../work-queue.ts'
 import { CORDON, keptOutBy, pinnedTo, selects, wantsNode } from './matching.ts'
 import { type ControllerContext } from './context.ts'
@@ -24,12 +24,12 @@ const UNCOUNTED = [
  * Binds pods by nodeSelector, required node affinity, taints and required anti-affinity by
  * hostname, to the node with the fewest pods. Ignores resource requests.
  */
-export function startScheduler(context: ControllerContext, client: Client): void {
+export function startScheduler(context: ControllerContext, client: ComponentClient): void {
   new Scheduler(context, client).watch()
 }
 
 class Scheduler {
-  private readonly client: Client
+  private readonly client: ComponentClient
   private readonly pods: ControllerContext['pods']
   private readonly nodes: ControllerContext['nodes']
   /**
@@ -44,7 +44,7 @@ class Scheduler {
   private readonly assumedOn = new Map<string, Set<string>>()
   private readonly queue: WorkQueue
 
-  constructor(context: ControllerContext, client: Client) {
+  constructor(context: ControllerContext, client: ComponentClient) {
     this.client = client
     this.pods = context.pods
     this.nodes = context.nodes
@@ -55,7 +55,7 @@ class Scheduler {
     this.pods.onChange(({ before, after }) => {
       if (after === undefined) {
         if (before === undefined) return
-        this.pending.delete(keyOf(before))
+        this.pending.delete(objectKey(before))
         if (before.spec?.nodeName !== undefined) this.retry(this.nodes.get(before.spec.nodeName))
         return
       }
@@ -67,8 +67,8 @@ class Scheduler {
       )
         this.retry(this.nodes.get(after.spec.nodeName))
       if (after.spec?.nodeName === undefined && !isTerminal(after)) {
-        if (before === undefined) this.queue.add(keyOf(after))
-      } else this.pending.delete(keyOf(after))
+        if (before === undefined) this.queue.add(objectKey(after))
+      } else this.pending.delete(objectKey(after))
     })
     this.nodes.onChange(({ before, after }) => {
       if (before === undefined && after !== undefined) this.order.push(after.metadata.name)
@@ -84,8 +84,8 @@ class Scheduler {
     this.pods.onChange(({ before, after }) => {
       if (this.assumed.size === 0) return
       if (after === undefined) {
-        if (before !== undefined) this.giveUp(keyOf(before))
-      } else if (after.spec?.nodeName !== undefined) this.forget(keyOf(after))
+        if (before !== undefined) this.giveUp(objectKey(before))
+      } else if (after.spec?.nodeName !== undefined) this.forget(objectKey(after))
     })
   }
 
@@ -150,10 +150,10 @@ class Scheduler {
       const existing = await this.client.get<Pod>(PODS, namespace, name)
       if (existing === undefined) return false
       if (existing.spec?.nodeName === undefined)
-        throw new Error(`cannot bind pod ${keyOf(pod)}: ${answer.message}`)
+        throw new Error(`cannot bind pod ${objectKey(pod)}: ${answer.message}`)
       this.pods.learn(existing)
     } else if (answer.status !== 404)
-      throw new Error(`cannot bind pod ${keyOf(pod)}: ${answer.message}`)
+      throw new Error(`cannot bind pod ${objectKey(pod)}: ${answer.message}`)
     return false
   }
 

@@ -2,19 +2,19 @@ import { createHash } from 'node:crypto'
 import type { DaemonSet, Deployment, ReplicaSet } from 'kubernetes-types/apps/v1.d.ts'
 import type { Node, Pod, PodTemplateSpec, Toleration } from 'kubernetes-types/core/v1.d.ts'
 import {
-  controllerOf,
+  controllingOwner,
   DAEMON_SETS,
   DEPLOYMENTS,
   isTerminal,
   isTrue,
-  keyOf,
-  type Kind,
+  objectKey,
+  type ServedKind,
   PODS,
   REPLICA_SETS,
   type Stored,
 } from '../kinds.ts'
-import { tolerates, wantsNode } from './matching.ts'
-import { createPod, suffix, type ControllerContext } from './context.ts'
+import { anyTolerates, wantsNode } from './matching.ts'
+import { createNamedPod, suffix, type ControllerContext } from './context.ts'
 
 /**
  * Manages the ReplicaSets of Deployments: the one of the newest template gets all replicas, the
@@ -23,10 +23,10 @@ import { createPod, suffix, type ControllerContext } from './context.ts'
 export function startDeployments(context: ControllerContext): void {
   const { client, deployments, replicaSets } = context
   const queue = context.queue('deployment', reconcile)
-  deployments.onChange(({ before, after }) => queue.add(keyOf(after ?? before ?? {})))
+  deployments.onChange(({ before, after }) => queue.add(objectKey(after ?? before ?? {})))
   replicaSets.onChange(({ before, after }) => {
     const set = after ?? before
-    const owner = set === undefined ? undefined : controllerOf(set)
+    const owner = set === undefined ? undefined : controllingOwner(set)
     if (owner?.kind === 'Deployment') queue.add(`${set?.metadata.namespace ?? ''}/${owner.name}`)
   })
 
@@ -84,10 +84,10 @@ export function startDeployments(context: ControllerContext): void {
 export function startReplicaSets(context: ControllerContext): void {
   const { client, pods, replicaSets } = context
   const queue = context.queue('replicaset', reconcile)
-  replicaSets.onChange(({ before, after }) => queue.add(keyOf(after ?? before ?? {})))
+  replicaSets.onChange(({ before, after }) => queue.add(objectKey(after ?? before ?? {})))
   pods.onChange(({ before, after }) => {
     const pod = after ?? before
-    const owner = pod === undefined ? undefined : controllerOf(pod)
+    const owner = pod === undefined ? undefined : controllingOwner(pod)
     if (owner?.kind !== 'ReplicaSet') return
     const key = `${pod?.metadata.namespace ?? ''}/${owner.name}`
     if (before === undefined || after === undefined || isAlive(before) !== isAlive(after))
@@ -102,7 +102,7 @@ export function startReplicaSets(context: ControllerContext): void {
     const wanted = set.spec?.replicas ?? 1
     const existing = alive(pods.by('owner', set.metadata.uid))
     for (let i = existing.length; i < wanted; i++)
-      await createPod(
+      await createNamedPod(
         context,
         podFrom(
           set.spec?.template ?? {},
@@ -143,7 +143,7 @@ export function startDaemonSets(context: ControllerContext): void {
   const { client, pods, nodes, daemonSets } = context
   const queue = context.queue('daemonset', reconcile)
   daemonSets.onChange(({ before, after }) => {
-    const key = keyOf(after ?? before ?? {})
+    const key = objectKey(after ?? before ?? {})
     queue.add(key)
     if (after !== undefined && before?.spec !== after.spec)
       for (const node of nodes.all()) queue.add(`${key} ${node.metadata.name}`)
@@ -158,11 +158,11 @@ export function startDaemonSets(context: ControllerContext): void {
         before.spec === after.spec)
     )
       return
-    for (const set of daemonSets.all()) queue.add(`${keyOf(set)} ${node.metadata.name}`)
+    for (const set of daemonSets.all()) queue.add(`${objectKey(set)} ${node.metadata.name}`)
   })
   pods.onChange(({ before, after }) => {
     const pod = after ?? before
-    const owner = pod === undefined ? undefined : controllerOf(pod)
+    const owner = pod === undefined ? undefined : controllingOwner(pod)
     if (pod === undefined || owner?.kind !== 'DaemonSet') return
     const key = `${pod.metadata.namespace ?? ''}/${owner.name}`
     // This only changes the status, so wait a moment and count many pods at once.
@@ -209,7 +209,7 @@ export function startDaemonSets(context: ControllerContext): void {
     }
     if (existing !== undefined || !wanted) return
     const pod = podFrom(set.spec?.template ?? {}, DAEMON_SETS, set, name)
-    await createPod(context, {
+    await createNamedPod(context, {
       ...pod,
       spec: {
         ...pod.spec,
@@ -234,7 +234,7 @@ function fits(set: DaemonSet, node: Node): boolean {
   if (!wantsNode({ spec: template.spec ?? { containers: [] } }, node)) return false
   const tolerations = [...(template.spec?.tolerations ?? []), ...DAEMON_TOLERATIONS]
   return (node.spec?.taints ?? []).every(
-    (taint) => taint.effect === 'PreferNoSchedule' || tolerates(tolerations, taint),
+    (taint) => taint.effect === 'PreferNoSchedule' || anyTolerates(tolerations, taint),
   )
 }
 
@@ -244,7 +244,7 @@ const isCounted = (set: DaemonSet, node: Node | undefined): boolean =>
     (taint) =>
       taint.effect !== 'NoSchedule' ||
       !/\/(not-ready|unreachable)$/.test(taint.key) ||
-      tolerates(set.spec?.template.spec?.tolerations, taint),
+      anyTolerates(set.spec?.template.spec?.tolerations, taint),
   )
 
 function pinnedNode(pod: Pod): string | undefined {
@@ -265,7 +265,7 @@ function isReady(pod: Pod | undefined): boolean {
 }
 
 function ownedBy(
-  kind: Kind,
+  kind: ServedKind,
   owner: Stored<object>,
 ): {
   apiVersion: string
@@ -292,7 +292,7 @@ function inNamespace(object: Stored<object>): { namespace?: string } {
 
 function podFrom(
   template: PodTemplateSpec,
-  kind: Kind,
+  kind: ServedKind,
   owner: Stored<ReplicaSet | DaemonSet | Deployment>,
   name: string,
 ): Pod {
@@ -310,7 +310,7 @@ function podFrom(
 
 async function writeStatus(
   context: ControllerContext,
-  kind: Kind,
+  kind: ServedKind,
   object: Stored<{ status?: object }>,
   status: Readonly<Record<string, number>>,
 ): Promise<void> {

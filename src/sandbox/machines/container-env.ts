@@ -6,7 +6,7 @@ import type {
   Volume,
   VolumeMount,
 } from 'kubernetes-types/core/v1.d.ts'
-import type { Client } from '../client.ts'
+import type { ComponentClient } from '../client.ts'
 import { CONFIG_MAPS, SECRETS, type Stored } from '../kinds.ts'
 
 /** The kubelet cannot resolve a part of the pod's spec. The container waits with this message. */
@@ -16,7 +16,7 @@ type Values = Readonly<Record<string, string>>
 
 /** Returns the container's environment: envFrom, then env. Later entries override earlier ones. */
 export async function resolveEnv(
-  client: Client,
+  client: ComponentClient,
   pod: Stored<Pod>,
   container: Container,
 ): Promise<Values> {
@@ -67,7 +67,7 @@ export function expand(text: string, env: Values): string {
  * Throws when a Secret or ConfigMap that a volume needs is missing. The pod then stays in
  * ContainerCreating.
  */
-export async function checkVolumes(client: Client, pod: Stored<Pod>): Promise<void> {
+export async function checkVolumes(client: ComponentClient, pod: Stored<Pod>): Promise<void> {
   for (const volume of pod.spec?.volumes ?? []) {
     const source = fileSource(volume)
     if (source !== undefined) await valuesOf(client, pod, source.kind, source.name, source.optional)
@@ -78,7 +78,7 @@ export async function checkVolumes(client: Client, pod: Stored<Pod>): Promise<vo
  * Returns the text of a file in a volume that the container mounts; undefined when there is none.
  */
 export async function readMounted(
-  client: Client,
+  client: ComponentClient,
   pod: Stored<Pod>,
   container: Container,
   path: string,
@@ -121,7 +121,7 @@ function fileSource(
 }
 
 async function valuesOf(
-  client: Client,
+  client: ComponentClient,
   pod: Stored<Pod>,
   kind: 'secret' | 'configmap',
   name: string,

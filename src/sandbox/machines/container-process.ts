@@ -6,7 +6,7 @@ import type { Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
 import { expand, readMounted } from './container-env.ts'
 import { splitImage } from './images.ts'
-import type { Fleet, Host, Program } from './model.ts'
+import type { MachineFleet, PodHost, ImageProgram } from './model.ts'
 
 /** Exit code after SIGKILL. */
 export const KILLED = 137
@@ -19,7 +19,7 @@ const WORKLOAD_READY_MS = [1000, 3000] as const
 
 /** One run of a container. */
 interface ContainerRun {
-  readonly host: Host
+  readonly host: PodHost
   readonly pod: Stored<Pod>
   readonly spec: Container
   readonly env: Readonly<Record<string, string>>
@@ -31,9 +31,9 @@ interface ContainerRun {
 }
 
 /** Resolves with the exit code. */
-export async function runProgram(
+export async function runContainerProgram(
   { host, pod, spec, env, sigterm, isDead, leaveMessage }: ContainerRun,
-  program: Program,
+  program: ImageProgram,
 ): Promise<number> {
   const { fleet, client } = host
   const image = splitImage(spec.image ?? '')
@@ -82,7 +82,7 @@ export function whenKilled({ sigkill }: ContainerRun): Promise<number> {
   })
 }
 
-export function readyDelay({ random }: Fleet, spec: Container, isProgram: boolean): number {
+export function readyDelay({ random }: MachineFleet, spec: Container, isProgram: boolean): number {
   const probe = spec.readinessProbe
   if (probe !== undefined) return (probe.initialDelaySeconds ?? 0) * 1000
   return isProgram ? 0 : between(random, WORKLOAD_READY_MS)

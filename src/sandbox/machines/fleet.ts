@@ -1,18 +1,18 @@
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { TransportError } from '../../base/errors.ts'
 import type { Transport } from '../../base/process.ts'
-import { createClient } from '../client.ts'
+import { createComponentClient } from '../client.ts'
 import { PODS } from '../kinds.ts'
 import { watchCache } from '../watch-cache.ts'
 import { createEtcd } from './etcd.ts'
 import { createImages } from './images.ts'
-import type { Fleet, FleetOptions, Kubelet } from './model.ts'
+import type { MachineFleet, FleetOptions, Kubelet } from './model.ts'
 
-export function createFleet(options: FleetOptions): Fleet {
+export function createFleet(options: FleetOptions): MachineFleet {
   const { clock, random, signal } = options
-  const client: Fleet['client'] = (user, reachable) => {
+  const client: MachineFleet['client'] = (user, reachable) => {
     const transport = options.as(user)
-    return createClient(
+    return createComponentClient(
       reachable === undefined ? transport : whileReachable(transport, reachable),
       clock,
       random,

@@ -3,19 +3,19 @@ import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { formatMicroTime } from '../../base/clock.ts'
 import { isTerminal, isTrue, LEASES, NODES, PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
-import type { Fleet, Host, Kubelet, Machine } from './model.ts'
+import type { MachineFleet, PodHost, Kubelet, Machine } from './model.ts'
 import { newNode, nodeStatus } from './node-object.ts'
 import { type PodRunner, runPod } from './pod-runner.ts'
 import type { StaticPods } from './static-pods.ts'
 
-export function createKubelet(host: Host, staticPods: StaticPods | undefined): Kubelet {
+export function createKubelet(host: PodHost, staticPods: StaticPods | undefined): Kubelet {
   return new SimulatedKubelet(host, staticPods)
 }
 
 class SimulatedKubelet implements Kubelet {
   nodeUID: string | undefined
-  private readonly host: Host
-  private readonly fleet: Fleet
+  private readonly host: PodHost
+  private readonly fleet: MachineFleet
   private readonly machine: Machine
   private readonly staticPods: StaticPods | undefined
   private readonly runners = new Map<string, PodRunner>()
@@ -25,7 +25,7 @@ class SimulatedKubelet implements Kubelet {
   private reported: { readonly ready: boolean; readonly at: number } | undefined
   private registered = false
 
-  constructor(host: Host, staticPods: StaticPods | undefined) {
+  constructor(host: PodHost, staticPods: StaticPods | undefined) {
     this.host = host
     this.fleet = host.fleet
     this.machine = host.machine

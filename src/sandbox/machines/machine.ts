@@ -3,9 +3,9 @@ import { NODES } from '../kinds.ts'
 import { after } from '../timers.ts'
 import { createKubelet } from './kubelet.ts'
 import type {
-  Fleet,
+  MachineFleet,
   FullSpec,
-  Host,
+  PodHost,
   Machine,
   MachineEvent,
   MachineEventKind,
@@ -41,7 +41,7 @@ const STATIC_PODS_KEPT_MS = 20_000
 const RESTART_SEC_MS = 5000
 
 /** Creates a machine and powers it on. Its kubelet registers the Node. */
-export function createMachine(shared: Fleet, given: MachineSpec): Machine {
+export function createMachine(shared: MachineFleet, given: MachineSpec): Machine {
   const { clockAheadMs: wallOffsetMs = 0 } = given
   const fleet =
     wallOffsetMs === 0 ? shared : { ...shared, clock: skewed(shared.clock, { wallOffsetMs }) }
@@ -182,7 +182,7 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
     },
   }
   const reachable = (): boolean => staticPods?.reachable ?? true
-  const host: Host = {
+  const host: PodHost = {
     fleet,
     machine,
     reachable,

@@ -1,12 +1,12 @@
 /** The mirror pod by which a kubelet shows a static pod in the API. */
 import type { ContainerStateTerminated, Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Stored } from '../kinds.ts'
-import type { LateComponent } from './model.ts'
+import type { LateStaticPod } from './model.ts'
 
-export type Component = 'etcd' | 'kube-apiserver' | LateComponent
+export type MirrorComponent = 'etcd' | 'kube-apiserver' | LateStaticPod
 
 /** A static pod as its kubelet knows it. */
-export interface Part {
+export interface KubeletStaticPod {
   readonly image: string
   /** Changes with the manifest. */
   readonly hash: string
@@ -20,14 +20,18 @@ export interface Part {
   readonly crashes?: { readonly count: number; readonly last: ContainerStateTerminated }
 }
 
-export const NAMESPACE = 'kube-system'
+export const MIRROR_NAMESPACE = 'kube-system'
 export const HASH = 'kubernetes.io/config.hash'
 
-export function mirrorPod(node: string, component: Component, { image, hash }: Part): Pod {
+export function mirrorPod(
+  node: string,
+  component: MirrorComponent,
+  { image, hash }: KubeletStaticPod,
+): Pod {
   return {
     metadata: {
       name: `${component}-${node}`,
-      namespace: NAMESPACE,
+      namespace: MIRROR_NAMESPACE,
       labels: { component, tier: 'control-plane' },
       annotations: {
         [HASH]: hash,
@@ -45,8 +49,8 @@ export function mirrorPod(node: string, component: Component, { image, hash }: P
 }
 
 export function statusOf(
-  component: Component,
-  { image, startTime, startedAt, running, ready, waiting, crashes }: Part,
+  component: MirrorComponent,
+  { image, startTime, startedAt, running, ready, waiting, crashes }: KubeletStaticPod,
   before: Pod,
   now: string,
 ): NonNullable<Pod['status']> {

@@ -3,10 +3,10 @@ import type { Pod, Taint } from 'kubernetes-types/core/v1.d.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Log } from '../../base/log.ts'
 import type { Transport } from '../../base/process.ts'
-import type { Client } from '../client.ts'
+import type { ComponentClient } from '../client.ts'
 import type { Stored } from '../kinds.ts'
 import type { ProgramIo } from '../programs/program.ts'
-import type { Cache } from '../watch-cache.ts'
+import type { WatchCache } from '../watch-cache.ts'
 import type { Etcd } from './etcd.ts'
 import type { ImageRegistry } from './images.ts'
 
@@ -16,10 +16,10 @@ import type { ImageRegistry } from './images.ts'
  * because it refuses a flag. The name of another static pod: that pod crash-loops. `chart`: the
  * nodes work, but the Job of RKE2's bundled chart keeps failing.
  */
-export type BadRelease = 'crash' | 'hang' | 'apiServer' | 'chart' | LateComponent
+export type BadRelease = 'crash' | 'hang' | 'apiServer' | 'chart' | LateStaticPod
 
 /** The static pods of RKE2 other than etcd and the API server. */
-export type LateComponent =
+export type LateStaticPod =
   | 'kube-controller-manager'
   | 'kube-scheduler'
   | 'cloud-controller-manager'
@@ -29,14 +29,14 @@ export type LateComponent =
  * What the machines of one cluster share: access to the API, one watch of all pods, images,
  * programs, etcd.
  */
-export interface Fleet {
+export interface MachineFleet {
   readonly clock: Clock
   readonly random: () => number
   readonly signal: AbortSignal
   readonly log: Log
   /** All pods, with the index `node`. */
-  readonly pods: Cache<Pod>
-  readonly programs: Map<string, Program>
+  readonly pods: WatchCache<Pod>
+  readonly programs: Map<string, ImageProgram>
   readonly images: ImageRegistry
   /** Releases that do not come up, by version. */
   readonly releases: Map<string, BadRelease>
@@ -48,7 +48,7 @@ export interface Fleet {
   /** Kubelets by node name, to pass on the changes of their pods. */
   readonly kubelets: Map<string, Kubelet>
   /** While `reachable` returns false, requests fail as with a refused connection. */
-  client(user: string, reachable?: () => boolean): Client
+  client(user: string, reachable?: () => boolean): ComponentClient
   podTransport(pod: Stored<Pod>): Transport
   appendLog(podUID: string, container: string, line: string): void
   readonly renewLease: FleetOptions['renewLease']
@@ -65,7 +65,7 @@ export interface FleetOptions {
   readonly random: () => number
   readonly signal: AbortSignal
   readonly log: Log
-  readonly programs: Map<string, Program>
+  readonly programs: Map<string, ImageProgram>
   as(user: string): Transport
   appendLog(podUID: string, container: string, line: string): void
   /**
@@ -101,10 +101,10 @@ export interface Kubelet {
 }
 
 /** What a pod needs from its machine. */
-export interface Host {
-  readonly fleet: Fleet
+export interface PodHost {
+  readonly fleet: MachineFleet
   readonly machine: Machine
-  readonly client: Client
+  readonly client: ComponentClient
   /** Returns false while the API server that the machine's components use is down. */
   reachable(): boolean
   readonly pulled: Map<string, number>
@@ -113,14 +113,14 @@ export interface Host {
   note(what: 'programStart' | 'programEnd', detail: string): void
 }
 
-export type Role = 'control-plane' | 'etcd' | 'worker'
+export type MachineRole = 'control-plane' | 'etcd' | 'worker'
 
 export interface MachineSpec {
   readonly name: string
   /** `server`: control plane and etcd. */
   readonly role: 'server' | 'agent'
   /** The node's roles, instead of those that `role` implies. */
-  readonly roles?: readonly Role[]
+  readonly roles?: readonly MachineRole[]
   /** Kubernetes version, e.g. `v1.33.3+rke2r1`. */
   readonly version: string
   readonly os?: 'linux' | 'windows'
@@ -268,4 +268,4 @@ export interface Machine {
  * What a container of an image does. Resolves with the exit code. A rejection means exit code 1 and
  * is logged as the last line.
  */
-export type Program = (pod: Stored<Pod>, machine: Machine, io: ProgramIo) => Promise<number>
+export type ImageProgram = (pod: Stored<Pod>, machine: Machine, io: ProgramIo) => Promise<number>

@@ -37,7 +37,7 @@ export function newNode(
   }
 }
 
-export interface Report {
+export interface KubeletReport {
   readonly ready: boolean
   /** True when the kubelet has just started after a boot. */
   readonly starting: boolean
@@ -53,7 +53,7 @@ export interface Report {
 export function nodeStatus(
   machine: Machine,
   before: NodeStatus | undefined,
-  { ready, starting, wallMs, endpoint }: Report,
+  { ready, starting, wallMs, endpoint }: KubeletReport,
 ): NodeStatus {
   const now = formatTime(wallMs)
   const condition = (

@@ -1,26 +1,26 @@
 import type { Container, Pod, PodStatus } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
 
-import { keyOf, PODS, type Stored } from '../kinds.ts'
+import { objectKey, PODS, type Stored } from '../kinds.ts'
 import { after, pause } from '../timers.ts'
 import { checkVolumes, ConfigError, resolveEnv } from './container-env.ts'
 import {
   hex,
   isMissing,
   readyDelay,
-  runProgram,
+  runContainerProgram,
   runWorkload,
   whenKilled,
   KILLED,
 } from './container-process.ts'
-import type { Fleet, Host } from './model.ts'
+import type { MachineFleet, PodHost } from './model.ts'
 import { splitImage } from './images.ts'
 
 import {
   type ContainerView,
   containerFrom,
   newContainer,
-  phaseOf,
+  podPhaseOf,
   podStatus,
 } from './pod-status.ts'
 
@@ -47,15 +47,15 @@ export interface PodRunner {
 }
 
 /** Starts a pod. `afterBoot`: the containers in the pod's status ended with the last boot. */
-export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRunner {
+export function runPod(host: PodHost, pod: Stored<Pod>, afterBoot: boolean): PodRunner {
   return new RunningPod(host, pod, afterBoot)
 }
 
 class RunningPod implements PodRunner {
   running = 0
-  private readonly host: Host
+  private readonly host: PodHost
   private readonly pod: Stored<Pod>
-  private readonly clock: Fleet['clock']
+  private readonly clock: MachineFleet['clock']
   private readonly policy: string
   private readonly stop = new AbortController()
   private readonly kill9 = new AbortController()
@@ -73,7 +73,7 @@ class RunningPod implements PodRunner {
   private writing = false
   private wakeUp: (() => void)[] = []
 
-  constructor(host: Host, pod: Stored<Pod>, afterBoot: boolean) {
+  constructor(host: PodHost, pod: Stored<Pod>, afterBoot: boolean) {
     this.host = host
     this.pod = pod
     this.clock = host.fleet.clock
@@ -93,7 +93,7 @@ class RunningPod implements PodRunner {
   }
 
   private logFailure(error: unknown): void {
-    this.host.fleet.log.error('pod runner failed', { pod: keyOf(this.pod), error })
+    this.host.fleet.log.error('pod runner failed', { pod: objectKey(this.pod), error })
   }
 
   private wake(): void {
@@ -274,7 +274,7 @@ class RunningPod implements PodRunner {
         ? Promise.resolve(0)
         : program === undefined
           ? runWorkload(run)
-          : runProgram(run, program)
+          : runContainerProgram(run, program)
     const code = await Promise.race([exited, whenKilled(run)])
     cancel?.()
     this.running--
@@ -329,7 +329,7 @@ class RunningPod implements PodRunner {
   private statusNow(): PodStatus {
     const ended = this.terminating && this.running === 0
     const phase = !ended
-      ? phaseOf(this.pod, this.init, this.main)
+      ? podPhaseOf(this.pod, this.init, this.main)
       : this.main.every(({ state }) => state.terminated?.exitCode === 0)
         ? 'Succeeded'
         : 'Failed'
@@ -345,7 +345,7 @@ class RunningPod implements PodRunner {
     const ours = new Set(status.conditions?.map(({ type }) => type))
     const others =
       this.host.fleet.pods
-        .get(keyOf(this.pod))
+        .get(objectKey(this.pod))
         ?.status?.conditions?.filter(({ type }) => !ours.has(type)) ?? []
     return others.length === 0
       ? status
@@ -415,7 +415,7 @@ class RunningPod implements PodRunner {
   }
 
   serviceUp(): void {
-    const shown = this.host.fleet.pods.get(keyOf(this.pod))?.status
+    const shown = this.host.fleet.pods.get(objectKey(this.pod))?.status
     const differs = shown?.phase !== this.written?.phase || isReady(shown) !== isReady(this.written)
     if (this.dirty || differs) this.queueStatus()
     this.wake()

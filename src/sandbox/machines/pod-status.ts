@@ -47,7 +47,7 @@ export function containerFrom(status: ContainerStatus): ContainerView {
 }
 
 /** Derives the pod's phase from its containers. */
-export function phaseOf(
+export function podPhaseOf(
   pod: Pod,
   init: readonly ContainerView[],
   main: readonly ContainerView[],

@@ -10,15 +10,15 @@ import { formatTime } from '../../base/clock.ts'
 import { PODS } from '../kinds.ts'
 import { pause } from '../timers.ts'
 import {
-  type Component,
+  type MirrorComponent,
   HASH,
   isSame,
   mirrorPod,
-  NAMESPACE,
-  type Part,
+  MIRROR_NAMESPACE,
+  type KubeletStaticPod,
   statusOf,
 } from './mirror-pod.ts'
-import type { Role, Host } from './model.ts'
+import type { MachineRole, PodHost } from './model.ts'
 import { between } from './container-process.ts'
 
 export interface StaticPods {
@@ -27,7 +27,7 @@ export interface StaticPods {
   /** Whether etcd and the API server are running. */
   readonly running: boolean
   /** See `Machine.unfinishedPods`. */
-  readonly unfinished: readonly Component[]
+  readonly unfinished: readonly MirrorComponent[]
   /**
    * The service runs this version: its kubelet replaces the containers whose image has changed, and
    * starts those that are gone.
@@ -39,7 +39,7 @@ export interface StaticPods {
   report(): Promise<void>
 }
 
-const OF_ROLES: readonly (readonly [Role, Component])[] = [
+const OF_ROLES: readonly (readonly [MachineRole, MirrorComponent])[] = [
   ['etcd', 'etcd'],
   ['control-plane', 'kube-apiserver'],
   ['control-plane', 'kube-controller-manager'],
@@ -47,7 +47,7 @@ const OF_ROLES: readonly (readonly [Role, Component])[] = [
   ['control-plane', 'cloud-controller-manager'],
 ]
 
-const CORE: readonly Component[] = ['etcd', 'kube-apiserver']
+const CORE: readonly MirrorComponent[] = ['etcd', 'kube-apiserver']
 
 /** Waits, and returns false if the service or the machine has restarted meanwhile. */
 type Wait = (ms: number) => Promise<boolean>
@@ -58,20 +58,20 @@ const FIRST_BACK_OFF_MS = 10_000
 const MAX_BACK_OFF_MS = 300_000
 const PULL_RETRY_MS = 10_000
 
-export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
+export function createStaticPods({ fleet, machine, client }: PodHost): StaticPods {
   const { clock, random, signal } = fleet
   const { name, spec, trouble } = machine
   const components = OF_ROLES.filter(([role]) => spec.roles.includes(role))
     .map(([, component]) => component)
     .concat('kube-proxy')
-  const crashLooping = new Set<Component>()
-  const parts = new Map<Component, Part>()
+  const crashLooping = new Set<MirrorComponent>()
+  const parts = new Map<MirrorComponent, KubeletStaticPod>()
   /** Counts restarts, so that the steps of an earlier one end. */
   let generation = 0
   let writing = false
   let changed = false
 
-  function set(component: Component, part: Part): void {
+  function set(component: MirrorComponent, part: KubeletStaticPod): void {
     parts.set(component, part)
     changed = true
     if (component === 'etcd') fleet.etcd.set(name, part.running)
@@ -79,11 +79,11 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
     void report().catch(() => {})
   }
 
-  const isUp = (component: Component): boolean =>
+  const isUp = (component: MirrorComponent): boolean =>
     parts.get(component)?.running ?? !components.includes(component)
 
-  function started(component: Component, version: string): Part {
-    const image = imageOf(component, version)
+  function started(component: MirrorComponent, version: string): KubeletStaticPod {
+    const image = componentImage(component, version)
     const now = formatTime(clock.wall())
     return {
       image,
@@ -96,8 +96,8 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
   }
 
   async function replaceCore(
-    component: Component,
-    before: Part,
+    component: MirrorComponent,
+    before: KubeletStaticPod,
     version: string,
     after: Wait,
   ): Promise<void> {
@@ -129,15 +129,15 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
   }
 
   async function replaceLate(
-    component: Component,
-    before: Part,
+    component: MirrorComponent,
+    before: KubeletStaticPod,
     version: string,
     after: Wait,
   ): Promise<void> {
     const [least] = spec.replaceMs
     const works = before.running && !crashLooping.has(component)
     if (works) set(component, { ...before, startTime: formatTime(clock.wall()) })
-    const isNewImage = before.image !== imageOf(component, version)
+    const isNewImage = before.image !== componentImage(component, version)
     if ((works && !isNewImage) || !(await after(least))) return
     if (isNewImage && component !== 'kube-proxy') {
       while (parts.get('kube-apiserver')?.ready !== true) if (!(await after(1000))) return
@@ -147,7 +147,11 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
   }
 
   /** Starts the container, and again after each crash. */
-  async function runContainer(component: Component, version: string, after: Wait): Promise<void> {
+  async function runContainer(
+    component: MirrorComponent,
+    version: string,
+    after: Wait,
+  ): Promise<void> {
     let part = started(component, version)
     for (let count = 1; fleet.releases.get(version) === component; count++) {
       crashLooping.add(component)
@@ -165,7 +169,7 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
     set(component, part)
   }
 
-  async function pulled(component: Component, image: string, after: Wait): Promise<boolean> {
+  async function pulled(component: MirrorComponent, image: string, after: Wait): Promise<boolean> {
     if (!(await after(trouble.controlPlanePullMs))) return false
     for (;;) {
       const refusal = fleet.images.refusal(image)
@@ -190,10 +194,10 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
     }
   }
 
-  async function write(component: Component): Promise<void> {
+  async function write(component: MirrorComponent): Promise<void> {
     const part = parts.get(component)
     if (part === undefined) return
-    let seen = fleet.pods.get(`${NAMESPACE}/${component}-${name}`)
+    let seen = fleet.pods.get(`${MIRROR_NAMESPACE}/${component}-${name}`)
     if (seen !== undefined && seen.metadata.annotations?.[HASH] !== part.hash) {
       await client.remove(PODS, seen, { graceSeconds: 0 })
       seen = undefined
@@ -220,7 +224,7 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
       return components.filter(
         (component) =>
           crashLooping.has(component) ||
-          parts.get(component)?.image !== imageOf(component, machine.running),
+          parts.get(component)?.image !== componentImage(component, machine.running),
       )
     },
     renew(version) {
@@ -246,7 +250,7 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
 }
 
 /** RKE2's releases of one patch version share the images of etcd and the cloud controller. */
-export function imageOf(component: Component, version: string): string {
+export function componentImage(component: MirrorComponent, version: string): string {
   const patch = version.replace(/\+.*$/, '')
   if (component === 'cloud-controller-manager')
     return `rancher/rke2-cloud-provider:${patch}-build20260101`

@@ -1,12 +1,12 @@
 import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
-import { type Client, createClient } from '../client.ts'
-import { controllerOf, DAEMON_SETS, NODES, PODS, type Stored } from '../kinds.ts'
+import { type ComponentClient, createComponentClient } from '../client.ts'
+import { controllingOwner, DAEMON_SETS, NODES, PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
-import type { Program } from '../machines/model.ts'
+import type { ImageProgram } from '../machines/model.ts'
 import type { ProgramIo } from './program.ts'
 
 /** `cordon`, `uncordon` and `drain`, with the API requests and exit codes of kubectl. */
-export const kubectlProgram: Program = async (_pod, _machine, io) => {
+export const kubectlProgram: ImageProgram = async (_pod, _machine, io) => {
   const words = io.args[0] === 'kubectl' ? io.args.slice(1) : io.args
   const { verb, names, flags } = parse(words)
   const name = names[0]
@@ -15,7 +15,7 @@ export const kubectlProgram: Program = async (_pod, _machine, io) => {
     io.log(`error: unknown command ${JSON.stringify(words.join(' '))}`)
     return 1
   }
-  const client = createClient(io.api, io.clock, io.random, io.killed)
+  const client = createComponentClient(io.api, io.clock, io.random, io.killed)
   const node = await client.get<Node>(NODES, undefined, name)
   if (node === undefined) {
     io.log(`Error from server (NotFound): nodes "${name}" not found`)
@@ -77,7 +77,7 @@ function parse(words: readonly string[]): Command {
 }
 
 async function drain(
-  client: Client,
+  client: ComponentClient,
   name: string,
   flags: ReadonlyMap<string, string>,
   io: ProgramIo,
@@ -118,7 +118,7 @@ async function drain(
 
 /** Applies kubectl's pod filters in its order. The first result other than `delete` decides. */
 async function filterPod(
-  client: Client,
+  client: ComponentClient,
   pod: Stored<Pod>,
   flags: ReadonlyMap<string, string>,
   io: ProgramIo,
@@ -126,7 +126,7 @@ async function filterPod(
   const on = (flag: string): boolean => flags.get(flag) === 'true'
   const over = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
   if (waitedLongEnough(pod, flags, io)) return 'skip'
-  const owner = controllerOf(pod)
+  const owner = controllingOwner(pod)
   if (owner?.kind === 'DaemonSet' && !over) {
     const exists = (await client.get(DAEMON_SETS, pod.metadata.namespace, owner.name)) !== undefined
     if (exists && on('ignore-daemonsets')) return 'skip'
@@ -158,7 +158,7 @@ function waitedLongEnough(
 
 /** Evicts or deletes the pod and waits until it is gone. Returns the error, if any. */
 async function evict(
-  client: Client,
+  client: ComponentClient,
   pod: Stored<Pod>,
   flags: ReadonlyMap<string, string>,
   deadline: number,
@@ -208,7 +208,7 @@ async function evict(
  * eviction.
  */
 async function sendEviction(
-  client: Client,
+  client: ComponentClient,
   pod: Stored<Pod>,
   deleteOptions: object,
 ): Promise<number> {

@@ -1,10 +1,10 @@
 /** A model of the two containers of a supervised upgrade. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { splitImage } from '../machines/images.ts'
-import type { Machine, Program } from '../machines/model.ts'
+import type { Machine, ImageProgram } from '../machines/model.ts'
 import { pause } from '../timers.ts'
 import type { ProgramIo } from './program.ts'
-import { isOlder, versionOf } from './upgrade.ts'
+import { isOlderByScript, versionOfTag } from './upgrade.ts'
 
 const WORK_MS = 2000
 const POLL_MS = 1000
@@ -13,7 +13,7 @@ const STABLE_MS = 10_000
 const TIMEOUT_MS = 240_000
 
 /** Behaves like `drover payload`, with the release of the init container's image. */
-export const payloadProgram: Program = async (pod, machine, io) => {
+export const payloadProgram: ImageProgram = async (pod, machine, io) => {
   if (!(await pause(io.clock, WORK_MS, io.killed))) return 143
   const { refusal, warning } = machine.trouble.payload
   if (refusal !== undefined) return report(io, 1, { result: refusal, message: 'refused' })
@@ -27,14 +27,14 @@ export const payloadProgram: Program = async (pod, machine, io) => {
 }
 
 const releaseOf = ({ spec }: Pod): string =>
-  versionOf(splitImage(spec?.initContainers?.[0]?.image ?? '').tag)
+  versionOfTag(splitImage(spec?.initContainers?.[0]?.image ?? '').tag)
 
 function isRefusedDowngrade(
   target: string,
   { onDisk }: Machine,
   { args, env }: ProgramIo,
 ): boolean {
-  if (!isOlder(target, onDisk)) return false
+  if (!isOlderByScript(target, onDisk)) return false
   const only = env['DROVER_PAYLOAD_ROLLBACK_FROM']
   if (only !== undefined) return only !== onDisk
   return !args.includes('--allow-downgrade') && env['DROVER_PAYLOAD_ALLOW_DOWNGRADE'] !== 'true'

@@ -1,5 +1,5 @@
 import { after, pause } from '../timers.ts'
-import type { Machine, Program } from '../machines/model.ts'
+import type { Machine, ImageProgram } from '../machines/model.ts'
 import type { ProgramIo } from './program.ts'
 
 /**
@@ -8,7 +8,7 @@ import type { ProgramIo } from './program.ts'
  * `[ -f /run/reboot-required ]` before `&&` or `||`. Every other command succeeds. The script is
  * the text after `-c` or a file in a mounted volume. `set -e` is always in effect.
  */
-export const scriptProgram: Program = async (_pod, machine, io) => {
+export const scriptProgram: ImageProgram = async (_pod, machine, io) => {
   const text = await scriptOf(io)
   for (const line of text.split(/[\n;]/)) {
     let skip = false

@@ -1,10 +1,10 @@
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
-import { createClient } from '../client.ts'
-import { NODES, type Kind, type Meta } from '../kinds.ts'
+import { createComponentClient } from '../client.ts'
+import { NODES, type ServedKind, type Meta } from '../kinds.ts'
 import type { Machine } from '../machines/model.ts'
 import { between } from '../machines/container-process.ts'
 import { pause } from '../timers.ts'
-import type { Program } from '../machines/model.ts'
+import type { ImageProgram } from '../machines/model.ts'
 import type { ProgramIo } from './program.ts'
 import { scriptProgram } from './script.ts'
 
@@ -12,7 +12,7 @@ import { scriptProgram } from './script.ts'
 const WORK_MS = [500, 2500] as const
 const POLL_MS = 5000
 const ENTRYPOINT = '/bin/upgrade.sh'
-const PLANS: Kind = {
+const PLANS: ServedKind = {
   apiVersion: 'upgrade.cattle.io/v1',
   kind: 'Plan',
   plural: 'plans',
@@ -28,7 +28,7 @@ type BuildDates = Readonly<Record<string, string>>
  * refuses an older version, and one from an earlier month; RKE2's does not check. Any other
  * `command` runs as a script.
  */
-export function upgradeProgram(distro: 'rke2' | 'k3s', buildDates: BuildDates = {}): Program {
+export function upgradeProgram(distro: 'rke2' | 'k3s', buildDates: BuildDates = {}): ImageProgram {
   return async (pod, machine, io) => {
     const [command] = io.container.command ?? []
     if (command !== undefined && command !== ENTRYPOINT) return scriptProgram(pod, machine, io)
@@ -51,7 +51,7 @@ async function upgrade(
   io: ProgramIo,
 ): Promise<number> {
   const { trouble } = machine
-  const target = versionOf(io.version)
+  const target = versionOfTag(io.version)
   if (!(await work(io))) return 143
   if (trouble.hangs) {
     io.log('waiting')
@@ -95,7 +95,7 @@ async function upgrade(
 
 /** The two checks of `replace_binary` (k3s-upgrade, scripts/upgrade.sh). */
 function k3sRefusal(current: string, target: string, buildDates: BuildDates): string | undefined {
-  if (isOlder(target, current))
+  if (isOlderByScript(target, current))
     return `Error: Current k3s version ${current} is higher than k3s version ${target}`
   const [from, to] = [buildDates[current], buildDates[target]]
   const monthOf = (date: string): string => date.slice(0, 'YYYY-MM'.length)
@@ -121,7 +121,7 @@ async function prepare(
     io.log('prepare: a plan name is required')
     return 1
   }
-  const client = createClient(io.api, io.clock, io.random, io.killed)
+  const client = createComponentClient(io.api, io.clock, io.random, io.killed)
   const wanted = comparable(io.env['SYSTEM_UPGRADE_PLAN_LATEST_VERSION'] ?? io.version, distro)
   const query = { labelSelector: 'node-role.kubernetes.io/control-plane=true' }
   const waitFor = async (what: string, isMet: () => Promise<boolean>): Promise<boolean> => {
@@ -156,7 +156,7 @@ async function prepare(
  * `v1.33.4-rke2r1-arm64` → `v1.33.4+rke2r1`: tags cannot contain a plus, and the binary does not
  * report its platform.
  */
-export function versionOf(tag: string): string {
+export function versionOfTag(tag: string): string {
   return tag.replace(/(?:-linux)?-(?:amd64|arm64|arm)$/, '').replace(/-(?=rke2|k3s)/, '+')
 }
 
@@ -170,7 +170,7 @@ function comparable(version: string, distro: 'rke2' | 'k3s'): string {
 }
 
 /** Compares major, minor and patch only, as the script does. */
-export function isOlder(a: string, b: string): boolean {
+export function isOlderByScript(a: string, b: string): boolean {
   const parts = (version: string): readonly number[] =>
     (/^v?(\d+)\.(\d+)\.(\d+)/.exec(version) ?? []).slice(1).map(Number)
   const [left, right] = [parts(a), parts(b)]

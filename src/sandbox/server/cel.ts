@@ -1,6 +1,6 @@
 import { parseDuration } from '../../kube/objects/duration.ts'
 import type { Json } from '../../base/json.ts'
-import { equal, isArray, isObject } from './json.ts'
+import { equal, isArray, isJsonObject } from './json.ts'
 
 // The subset of CEL that the validation rules of CustomResourceDefinitions use: logic, comparison,
 // addition, subtraction, `has`, `size`, `in`, fields, indexes, timestamps, durations, `matches`,
@@ -205,7 +205,7 @@ class Parser {
     const of = object
     return (scope) => {
       const value = of(scope) as Json
-      return isObject(value) && value[name] !== undefined
+      return isJsonObject(value) && value[name] !== undefined
     }
   }
 
@@ -254,7 +254,7 @@ function compare(sign: string, a: Value, b: Value): boolean {
   if (sign === 'in')
     return isList(b)
       ? b.some((item) => equal(item, a as Json))
-      : isObject(b as Json) && Object.hasOwn(b as object, String(a as string))
+      : isJsonObject(b as Json) && Object.hasOwn(b as object, String(a as string))
   if (sign === '==' || sign === '!=')
     return (
       (order(a) === undefined ? equal(a as Json, b as Json) : order(a) === order(b)) ===
@@ -286,7 +286,7 @@ function add(a: Value, b: Value, sign: 1 | -1): Value {
 function field(value: Value, key: Value): Value {
   const found = isList(value)
     ? value[Number(key)]
-    : isObject(value as Json)
+    : isJsonObject(value as Json)
       ? (value as Readonly<Record<string, Json>>)[String(key as string)]
       : undefined
   if (found === undefined) throw new CelError(`no such key: ${String(key as string)}`)

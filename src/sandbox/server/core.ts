@@ -8,9 +8,9 @@ import { createHistory } from './history.ts'
 import type { Registry } from './registry.ts'
 import type { Route } from './route.ts'
 import { type Denial, forbidden } from './status.ts'
-import type { Store } from './store.ts'
+import type { ServerStore } from './store.ts'
 import { createPodLogs } from './subresources.ts'
-import type { Answer, Who, Write } from './types.ts'
+import type { ServerAnswer, Who, Write } from './types.ts'
 import { createWatchHub } from './watch.ts'
 
 /** A parsed request that has not run yet. */
@@ -22,7 +22,7 @@ export interface ParsedRequest {
    * Runs the request synchronously. Returns errors as answers, too. `recorded` is the history entry
    * of a write.
    */
-  run(): { readonly answer: Answer; readonly recorded: Write | undefined }
+  run(): { readonly answer: ServerAnswer; readonly recorded: Write | undefined }
 }
 
 export type Handler = (who: Who, request: Request) => ParsedRequest
@@ -63,7 +63,7 @@ export interface Core {
   readonly clock: TimerClock
   readonly random: () => number
   readonly uidRandom: () => number
-  readonly store: Store
+  readonly store: ServerStore
   readonly registry: Registry
   readonly faults: Faults
   readonly hub: ReturnType<typeof createWatchHub>

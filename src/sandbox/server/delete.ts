@@ -1,14 +1,14 @@
 import type { Json, JsonObject } from '../../base/json.ts'
 import { formatTime } from '../../base/clock.ts'
-import { arrayOf, at, isObject, objectOf } from './json.ts'
+import { arrayOf, at, isJsonObject, objectOf } from './json.ts'
 import { notSupported } from './query.ts'
 import { badRequest, conflict, forbidden, invalid } from './status.ts'
 import type { ApiObject, Resource } from './types.ts'
 import { qualified } from './types.ts'
-import type { WriteContext } from './write.ts'
+import type { ServerWriteContext } from './write.ts'
 
 /** The options of a DELETE, from its body and its query. */
-export interface DeleteOptions {
+export interface DeleteRequest {
   readonly graceSeconds: number | undefined
   readonly propagation: 'Foreground' | 'Background' | 'Orphan' | undefined
   readonly uid: string | undefined
@@ -19,7 +19,7 @@ export interface DeleteOptions {
 export function deleteOptions(
   body: Json | undefined,
   query: Readonly<Record<string, string>>,
-): DeleteOptions {
+): DeleteRequest {
   const given: JsonObject = objectOf(body)
   const grace =
     given['gracePeriodSeconds'] ??
@@ -64,11 +64,11 @@ const permanent = new Set(['default', 'kube-system', 'kube-public'])
  * Removes an object, or sets its deletionTimestamp when it has finalizers or a kubelet must stop
  * its containers first.
  */
-export function remove(
-  context: WriteContext,
+export function deleteOrMark(
+  context: ServerWriteContext,
   resource: Resource,
   old: ApiObject,
-  options: DeleteOptions,
+  options: DeleteRequest,
 ): Deletion {
   const { name } = old.metadata
   if (options.uid !== undefined && options.uid !== old.metadata.uid)
@@ -125,7 +125,7 @@ function podGrace(pod: ApiObject, asked: number | undefined): number {
 
 function finalizersAfter(
   old: ApiObject,
-  propagation: DeleteOptions['propagation'],
+  propagation: DeleteRequest['propagation'],
 ): readonly string[] {
   const kept = (old.metadata.finalizers ?? []).filter(
     (each) => propagation === undefined || (each !== 'foregroundDeletion' && each !== 'orphan'),
@@ -135,7 +135,7 @@ function finalizersAfter(
 }
 
 function mark(
-  context: WriteContext,
+  context: ServerWriteContext,
   resource: Resource,
   old: ApiObject,
   grace: number,
@@ -162,7 +162,7 @@ function mark(
   return resource.kind === 'Namespace'
     ? {
         ...marked,
-        status: { ...(isObject(old['status']) ? old['status'] : {}), phase: 'Terminating' },
+        status: { ...(isJsonObject(old['status']) ? old['status'] : {}), phase: 'Terminating' },
       }
     : marked
 }

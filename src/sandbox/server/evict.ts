@@ -1,13 +1,13 @@
 import { formatTime } from '../../base/clock.ts'
 import type { Json, JsonObject } from '../../base/json.ts'
 import type { Deletion } from './delete.ts'
-import { deleteOptions, remove } from './delete.ts'
-import { arrayOf, at, isObject, objectOf, withPath } from './json.ts'
+import { deleteOptions, deleteOrMark } from './delete.ts'
+import { arrayOf, at, isJsonObject, objectOf, withPath } from './json.ts'
 import { matchesLabelSelector } from './selectors.ts'
 import { badRequest, forbidden, plainInternal, tooMany } from './status.ts'
 import type { ApiObject, Resource } from './types.ts'
 import { update } from './write.ts'
-import type { WriteContext } from './write.ts'
+import type { ServerWriteContext } from './write.ts'
 
 const budgets = 'poddisruptionbudgets.policy'
 
@@ -16,7 +16,7 @@ const budgets = 'poddisruptionbudgets.policy'
  * one of the allowed disruptions in the budget's status, which the disruption controller maintains.
  */
 export function evict(
-  context: WriteContext,
+  context: ServerWriteContext,
   pods: Resource,
   budgetResource: Resource,
   pod: ApiObject,
@@ -46,7 +46,7 @@ export function evict(
     if (budget !== undefined && !allowsUnhealthyEviction(budget, pod))
       consumeDisruption(checked, budgetResource, budget, pod)
   }
-  return remove(checked, pods, pod, options)
+  return deleteOrMark(checked, pods, pod, options)
 }
 
 function needsNoBudget(pod: ApiObject): boolean {
@@ -61,7 +61,10 @@ function needsNoBudget(pod: ApiObject): boolean {
 
 function covers(budget: ApiObject, pod: ApiObject): boolean {
   const selector = at(budget, 'spec', 'selector')
-  return matchesLabelSelector(isObject(selector) ? selector : undefined, pod.metadata.labels ?? {})
+  return matchesLabelSelector(
+    isJsonObject(selector) ? selector : undefined,
+    pod.metadata.labels ?? {},
+  )
 }
 
 /**
@@ -90,7 +93,7 @@ function healthOf(budget: ApiObject): { current: number; desired: number; allowe
 const largestMap = 2000
 
 function consumeDisruption(
-  context: WriteContext,
+  context: ServerWriteContext,
   resource: Resource,
   budget: ApiObject,
   pod: ApiObject,

@@ -2,15 +2,15 @@ import type { Json } from '../../base/json.ts'
 import type { Request } from '../../base/process.ts'
 import type { Core } from './core.ts'
 import { discover, serverVersion } from './discovery.ts'
-import { at, isObject, objectOf, stringOf } from './json.ts'
+import { at, isJsonObject, objectOf, stringOf } from './json.ts'
 import { openapi } from './openapi.ts'
 import { builtIn } from './resources.ts'
-import { invalidValue } from './rules/causes.ts'
-import { ApiError, invalid, methodNotAllowed, noSuchPath, pageNotFound } from './status.ts'
-import type { Answer, Who } from './types.ts'
+import { invalidValueCause } from './rules/causes.ts'
+import { StatusError, invalid, methodNotAllowed, noSuchPath, pageNotFound } from './status.ts'
+import type { ServerAnswer, Who } from './types.ts'
 
 /** Answers paths that are not resources: discovery, OpenAPI, version, health and access reviews. */
-export function handleNonResource(core: Core, who: Who, request: Request): Answer {
+export function handleNonResource(core: Core, who: Who, request: Request): ServerAnswer {
   const { path, method } = request
   if (path === '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews') {
     if (method !== 'POST') throw methodNotAllowed()
@@ -31,7 +31,7 @@ export function handleNonResource(core: Core, who: Who, request: Request): Answe
 }
 
 /** The 404 of an unknown path: a Status in built-in API groups, else a line of text. */
-function missing(path: string): ApiError {
+function missing(path: string): StatusError {
   const [, root, group, ...rest] = path.split('/')
   const own =
     root === 'api' ||
@@ -39,13 +39,13 @@ function missing(path: string): ApiError {
   return own ? noSuchPath() : pageNotFound()
 }
 
-function review(core: Core, who: Who, body: Json | undefined): Answer {
+function review(core: Core, who: Who, body: Json | undefined): ServerAnswer {
   const spec = objectOf(at(body, 'spec'))
   const asked = spec['resourceAttributes']
   const field = 'spec.resourceAttributes'
-  if (isObject(asked) === isObject(spec['nonResourceAttributes']))
+  if (isJsonObject(asked) === isJsonObject(spec['nonResourceAttributes']))
     throw invalid({ group: 'authorization.k8s.io', plural: '', kind: '' }, '', [
-      invalidValue(
+      invalidValueCause(
         field,
         asked ?? null,
         'exactly one of nonResourceAttributes or resourceAttributes must be specified',
@@ -53,7 +53,7 @@ function review(core: Core, who: Who, body: Json | undefined): Answer {
     ])
   const text = (key: string): string => stringOf(objectOf(asked)[key]) ?? ''
   const allowed =
-    !isObject(asked) ||
+    !isJsonObject(asked) ||
     core.allow(who.user, {
       verb: text('verb'),
       group: text('group'),

@@ -2,7 +2,7 @@
 import type { JsonObject } from '../../base/json.ts'
 import type { Request } from '../../base/process.ts'
 import type { Core, ObjectRoute } from './core.ts'
-import { deleteOptions, remove } from './delete.ts'
+import { deleteOptions, deleteOrMark } from './delete.ts'
 import { evict } from './evict.ts'
 import { at, objectOf, stringOf } from './json.ts'
 import { applyPatch, applyType, patched } from './patch/patch.ts'
@@ -11,24 +11,24 @@ import { checkWriteOptions } from './query.ts'
 import { selected } from './read.ts'
 import { parseSelection } from './selectors.ts'
 import {
-  ApiError,
+  StatusError,
   methodNotAllowed,
   noSuchPath,
-  notFound,
+  notFoundStatus,
   success,
   unsupportedMediaType,
 } from './status.ts'
 import { bind, finalize, rescale, scaleOf } from './subresources.ts'
 import { issueToken } from './tokens.ts'
-import { type Answer, type ApiObject, qualified, type Resource, type Who } from './types.ts'
+import { type ServerAnswer, type ApiObject, qualified, type Resource, type Who } from './types.ts'
 import {
   create,
   existing,
-  type Outcome,
-  readBody,
+  type WriteOutcome,
+  checkedBody,
   requireNamespace,
   update,
-  type WriteContext,
+  type ServerWriteContext,
 } from './write.ts'
 
 const optionsOf = {
@@ -42,7 +42,7 @@ const isApply = (request: Request): boolean =>
   request.method === 'PATCH' && request.contentType?.split(';')[0] === applyType
 
 export interface Done {
-  readonly answer: Answer
+  readonly answer: ServerAnswer
   readonly before: ApiObject | undefined
   readonly after: ApiObject | undefined
   readonly dryRun: boolean
@@ -51,7 +51,7 @@ export interface Done {
 export function handleWrite(core: Core, who: Who, request: Request, target: ObjectRoute): Done {
   const query = request.query ?? {}
   checkWriteOptions(optionsOf[request.method as keyof typeof optionsOf], query, isApply(request))
-  const context: WriteContext = {
+  const context: ServerWriteContext = {
     store: core.store,
     random: core.random,
     uidRandom: core.uidRandom,
@@ -87,8 +87,8 @@ export function handleWrite(core: Core, who: Who, request: Request, target: Obje
 }
 
 function finished(
-  context: WriteContext,
-  outcome: Outcome,
+  context: ServerWriteContext,
+  outcome: WriteOutcome,
   presenter: Presenter,
   status: number,
 ): Done {
@@ -103,7 +103,7 @@ function finished(
 
 function post(
   core: Core,
-  context: WriteContext,
+  context: ServerWriteContext,
   request: Request,
   target: ObjectRoute,
   presenter: Presenter,
@@ -114,7 +114,7 @@ function post(
     if (resource.namespaced && namespace === undefined) throw methodNotAllowed()
     return finished(
       context,
-      create(context, resource, readBody(resource, namespace, undefined, request.body)),
+      create(context, resource, checkedBody(resource, namespace, undefined, request.body)),
       presenter,
       201,
     )
@@ -176,7 +176,7 @@ function requireJson(request: Request): void {
 }
 
 function put(
-  context: WriteContext,
+  context: ServerWriteContext,
   request: Request,
   target: ObjectRoute,
   presenter: Presenter,
@@ -198,7 +198,7 @@ function put(
     return finished(context, finalize(context, resource, old, request.body), presenter, 200)
   }
   if (subresource !== undefined && subresource !== 'status') throw methodNotAllowed()
-  const body = readBody(resource, namespace, name, request.body)
+  const body = checkedBody(resource, namespace, name, request.body)
   const old = existing(context.store, resource, namespace, name)
   requireVersion(resource, name, body)
   return finished(context, update(context, resource, old, body, { subresource }), presenter, 200)
@@ -212,7 +212,7 @@ function requireVersion(resource: Resource, name: string, body: JsonObject): voi
   throw invalidVersion(resource, name, message)
 }
 
-function invalidVersion(resource: Resource, name: string, message: string): ApiError {
+function invalidVersion(resource: Resource, name: string, message: string): StatusError {
   const named = resource.group === '' ? resource.plural : `${resource.plural}.${resource.group}`
   const field = 'metadata.resourceVersion'
   const details = {
@@ -221,7 +221,7 @@ function invalidVersion(resource: Resource, name: string, message: string): ApiE
     kind: resource.plural,
     causes: [{ reason: 'FieldValueInvalid', message, field }],
   }
-  return new ApiError({
+  return new StatusError({
     status: 422,
     body: {
       kind: 'Status',
@@ -237,7 +237,7 @@ function invalidVersion(resource: Resource, name: string, message: string): ApiE
 }
 
 function scaled(
-  context: WriteContext,
+  context: ServerWriteContext,
   resource: Resource,
   old: ApiObject,
   scale: JsonObject,
@@ -247,7 +247,7 @@ function scaled(
 }
 
 function patch(
-  context: WriteContext,
+  context: ServerWriteContext,
   request: Request,
   target: ObjectRoute,
   presenter: Presenter,
@@ -259,7 +259,7 @@ function patch(
   const contentType = (request.contentType ?? 'application/json').split(';')[0] ?? ''
   if (contentType === applyType) {
     const old = context.store.get(qualified(resource), namespace, name)
-    if (old === undefined && subresource !== undefined) throw notFound(resource, name)
+    if (old === undefined && subresource !== undefined) throw notFoundStatus(resource, name)
     const outcome = applyPatch(
       context,
       {
@@ -293,7 +293,7 @@ function patch(
 }
 
 function destroy(
-  context: WriteContext,
+  context: ServerWriteContext,
   request: Request,
   target: ObjectRoute,
   presenter: Presenter,
@@ -306,7 +306,7 @@ function destroy(
   const dryRun = context.dryRun || options.dryRun
   if (name === undefined) {
     const objects = selected(context.store, resource, namespace, parseSelection(resource, query))
-    const gone = objects.map((object) => remove(context, resource, object, options).last)
+    const gone = objects.map((object) => deleteOrMark(context, resource, object, options).last)
     return {
       answer: {
         status: 200,
@@ -317,7 +317,7 @@ function destroy(
       dryRun,
     }
   }
-  const { before, after, last } = remove(
+  const { before, after, last } = deleteOrMark(
     context,
     resource,
     existing(context.store, resource, namespace, name),

@@ -2,11 +2,11 @@ import type { Request } from '../../base/process.ts'
 import type { Call } from '../faults.ts'
 import { attributesOf, authorize, type Core, type Handler, type ObjectRoute } from './core.ts'
 import { presenterFor } from './presenter.ts'
-import { list, requireRevisionReached, parseRevision } from './read.ts'
+import { listPage, requireRevisionReached, parseRevision } from './read.ts'
 import { route, type Route } from './route.ts'
-import { ApiError, denied, methodNotAllowed, noSuchPath } from './status.ts'
+import { StatusError, denied, methodNotAllowed, noSuchPath } from './status.ts'
 import { readLog, scaleOf } from './subresources.ts'
-import { type Answer, qualified, type Who, type Write, type WriteVerb } from './types.ts'
+import { type ServerAnswer, qualified, type Who, type Write, type WriteVerb } from './types.ts'
 import { existing } from './write.ts'
 import { handleNonResource } from './handle-non-resource.ts'
 import { type Done, handleWrite } from './handle-write.ts'
@@ -72,11 +72,11 @@ function callOf(who: Who, request: Request, target: Route): Call {
   }
 }
 
-function catchApiError(run: () => Answer): Answer {
+function catchApiError(run: () => ServerAnswer): ServerAnswer {
   try {
     return run()
   } catch (error) {
-    if (error instanceof ApiError) return error.answer
+    if (error instanceof StatusError) return error.answer
     throw error
   }
 }
@@ -86,7 +86,13 @@ function admit(core: Core, who: Who, target: ObjectRoute, call: Call, body: unkn
   if (denial !== undefined) throw denied(denial)
 }
 
-function read(core: Core, who: Who, request: Request, target: ObjectRoute, call: Call): Answer {
+function read(
+  core: Core,
+  who: Who,
+  request: Request,
+  target: ObjectRoute,
+  call: Call,
+): ServerAnswer {
   authorize(core, who, target, call)
   const { resource, namespace, name, subresource } = target
   const query = request.query ?? {}
@@ -97,7 +103,7 @@ function read(core: Core, who: Who, request: Request, target: ObjectRoute, call:
     query['includeObject'],
   )
   if (name === undefined)
-    return { status: 200, body: list(core.store, resource, namespace, query, presenter) }
+    return { status: 200, body: listPage(core.store, resource, namespace, query, presenter) }
   if (subresource !== undefined && !resource.subresources.includes(subresource)) throw noSuchPath()
   if (subresource !== undefined && !readable.has(subresource)) throw methodNotAllowed()
   const revision = query['resourceVersion'] ?? ''
@@ -114,7 +120,7 @@ function recordedWrite(
   request: Request,
   target: ObjectRoute,
   call: Call,
-): { answer: Answer; recorded: Write } {
+): { answer: ServerAnswer; recorded: Write } {
   const { resource, namespace, name, subresource } = target
   const query = request.query ?? {}
   let done: Done | undefined

@@ -6,7 +6,7 @@ import type { Json, JsonObject } from '../../base/json.ts'
  */
 const isList = Array.isArray
 
-export function isObject(value: Json | undefined): value is JsonObject {
+export function isJsonObject(value: Json | undefined): value is JsonObject {
   return typeof value === 'object' && value !== null && !isList(value)
 }
 
@@ -15,7 +15,7 @@ export function isArray(value: Json | undefined): value is readonly Json[] {
 }
 
 export function objectOf(value: Json | undefined): JsonObject {
-  return isObject(value) ? value : {}
+  return isJsonObject(value) ? value : {}
 }
 
 export function arrayOf(value: Json | undefined): readonly Json[] {
@@ -37,7 +37,7 @@ export function asText(value: Json | undefined): string {
 export function at(value: Json | undefined, ...path: readonly string[]): Json | undefined {
   let current = value
   for (const key of path) {
-    if (!isObject(current)) return undefined
+    if (!isJsonObject(current)) return undefined
     current = current[key]
   }
   return current
@@ -77,7 +77,7 @@ export function withPath(
   const [key, ...rest] = path
   if (key === undefined) return object
   if (rest.length === 0) return withKey(object, key, value)
-  if (value === undefined && !isObject(object[key])) return object
+  if (value === undefined && !isJsonObject(object[key])) return object
   return withKey(object, key, withPath(objectOf(object[key]), rest, value))
 }
 

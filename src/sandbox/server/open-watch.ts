@@ -7,8 +7,8 @@ import { parseRevision, selected } from './read.ts'
 import { parseSelection } from './selectors.ts'
 import type { Core } from './core.ts'
 import { checkWatchOptions } from './query.ts'
-import { ApiError, expired, methodNotAllowed } from './status.ts'
-import type { Answer, Who } from './types.ts'
+import { StatusError, expired, methodNotAllowed } from './status.ts'
+import type { ServerAnswer, Who } from './types.ts'
 import { qualified } from './types.ts'
 import type { Sink, WatchSpec } from './watch.ts'
 import { eventFor } from './watch.ts'
@@ -23,11 +23,11 @@ export function openWatch(
   parsed: ParsedRequest,
   request: Request,
   sink: Sink,
-): { close: () => void } | { answer: Answer } {
+): { close: () => void } | { answer: ServerAnswer } {
   try {
     return { close: start(core, who, parsed, request, sink) }
   } catch (error) {
-    if (error instanceof ApiError) return { answer: error.answer }
+    if (error instanceof StatusError) return { answer: error.answer }
     throw error
   }
 }

@@ -4,12 +4,12 @@
  * (`dispatchEvents` in k8s.io/apiserver, pkg/storage/cacher/cacher.go).
  */
 import type { Clock } from '../../base/clock.ts'
-import type { Store } from './store.ts'
+import type { ServerStore } from './store.ts'
 
 /** Returns a function that gives the revision of a resource's cache. */
 export function trackProgress(
   clock: Clock,
-  store: Store,
+  store: ServerStore,
   progressMs: number,
 ): (resource: string) => number {
   const changed = new Map<string, number>()

@@ -100,7 +100,7 @@ function deleteOptions(): Message {
 /**
  * Decodes the object in a Kubernetes protobuf envelope; undefined when its type is not supported.
  */
-export function decodeProtobuf(body: Buffer): Json | undefined {
+export function decodeEnvelope(body: Buffer): Json | undefined {
   if (body.subarray(0, 4).toString('latin1') !== 'k8s\0') return undefined
   let apiVersion = ''
   let kind = ''

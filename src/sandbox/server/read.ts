@@ -4,7 +4,7 @@ import type { Selection } from './selectors.ts'
 import { parseSelection } from './selectors.ts'
 import { checkListOptions } from './query.ts'
 import { badRequest, expired, tooLargeRevision } from './status.ts'
-import type { Store } from './store.ts'
+import type { ServerStore } from './store.ts'
 import type { ApiObject, Resource } from './types.ts'
 import { qualified } from './types.ts'
 
@@ -23,8 +23,8 @@ const expiredToken =
 const present = -1
 
 /** Returns one page of a list. All pages of a list show the same revision. */
-export function list(
-  store: Store,
+export function listPage(
+  store: ServerStore,
   resource: Resource,
   namespace: string | undefined,
   query: Query,
@@ -77,7 +77,7 @@ export function list(
 }
 
 export function selected(
-  store: Store,
+  store: ServerStore,
   resource: Resource,
   namespace: string | undefined,
   selection: Selection,
@@ -104,7 +104,7 @@ function inNamespace(object: ApiObject, namespace: string | undefined): boolean 
  * The revision that a list shows: the requested one with `Exact`, else the current one, which is
  * never older than requested. With a limit, `Exact` is the default.
  */
-function checkRevision(store: Store, query: Query): number {
+function checkRevision(store: ServerStore, query: Query): number {
   const asked = query['resourceVersion'] ?? ''
   const match =
     query['resourceVersionMatch'] ||
@@ -118,7 +118,7 @@ function checkRevision(store: Store, query: Query): number {
   return wanted
 }
 
-export function requireRevisionReached(store: Store, wanted: number): void {
+export function requireRevisionReached(store: ServerStore, wanted: number): void {
   if (wanted > store.revision) throw tooLargeRevision(wanted, store.revision)
 }
 

@@ -1,5 +1,5 @@
 import type { JsonObject } from '../../base/json.ts'
-import { arrayOf, at, isObject, objectOf, stringOf } from './json.ts'
+import { arrayOf, at, isJsonObject, objectOf, stringOf } from './json.ts'
 import { builtIn } from './resources.ts'
 import type { ApiObject, Column, Resource } from './types.ts'
 import { qualified } from './types.ts'
@@ -63,7 +63,7 @@ function namesOf(crd: ApiObject): { group: string; plural: string } {
 function resourcesOf(crd: ApiObject): readonly Resource[] {
   const names = objectOf(at(crd, 'spec', 'names'))
   const kind = stringOf(names['kind']) ?? ''
-  const versions = arrayOf(at(crd, 'spec', 'versions')).filter(isObject)
+  const versions = arrayOf(at(crd, 'spec', 'versions')).filter(isJsonObject)
   const storageVersion =
     stringOf(versions.find((version) => version['storage'] === true)?.['name']) ?? ''
   return versions
@@ -76,7 +76,7 @@ function resourcesOf(crd: ApiObject): readonly Resource[] {
       shortNames: arrayOf(names['shortNames']).map(String),
       categories: arrayOf(names['categories']).map(String),
       namespaced: at(crd, 'spec', 'scope') === 'Namespaced',
-      subresources: isObject(at(version, 'subresources', 'status')) ? ['status'] : [],
+      subresources: isJsonObject(at(version, 'subresources', 'status')) ? ['status'] : [],
       generation: true,
       custom: {
         schema: at(version, 'schema', 'openAPIV3Schema') as JsonObject | undefined,
@@ -88,7 +88,7 @@ function resourcesOf(crd: ApiObject): readonly Resource[] {
 
 function columnsOf(version: JsonObject): readonly Column[] {
   const declared = arrayOf(version['additionalPrinterColumns']).filter(
-    isObject,
+    isJsonObject,
   ) as readonly unknown[] as readonly Column[]
   return declared.length > 0
     ? declared

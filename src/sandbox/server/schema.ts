@@ -1,7 +1,7 @@
 import type { Json, JsonObject } from '../../base/json.ts'
-import { arrayOf, asText, equal, isArray, isObject, objectOf, stringOf } from './json.ts'
+import { arrayOf, asText, equal, isArray, isJsonObject, objectOf, stringOf } from './json.ts'
 import { CelError, compile } from './cel.ts'
-import { required, show, invalidValue } from './rules/causes.ts'
+import { required, show, invalidValueCause } from './rules/causes.ts'
 import type { Cause } from './status.ts'
 
 // Pruning, defaulting and validation of custom resources by their structural schema, in the order
@@ -35,13 +35,13 @@ function walkPrune(
 ): Json {
   if (isArray(value)) {
     const { items } = schema
-    if (!isObject(items)) return value
+    if (!isJsonObject(items)) return value
     const list = value.map((item, index) =>
       walkPrune(item, items, false, dropped, `${path}[${index}]`),
     )
     return list.every((item, index) => item === value[index]) ? value : list
   }
-  if (!isObject(value)) return value
+  if (!isJsonObject(value)) return value
   const keeps =
     schema['x-kubernetes-preserve-unknown-fields'] === true ||
     schema['x-kubernetes-embedded-resource'] === true
@@ -51,9 +51,9 @@ function walkPrune(
   for (const [key, child] of Object.entries(value)) {
     if (child === undefined || (root && rootFields.has(key))) continue
     const below =
-      properties[key] ?? (isObject(additionalProperties) ? additionalProperties : undefined)
+      properties[key] ?? (isJsonObject(additionalProperties) ? additionalProperties : undefined)
     const where = path === '' ? key : `${path}.${key}`
-    if (isObject(below)) {
+    if (isJsonObject(below)) {
       const kept = walkPrune(child, below, false, dropped, where)
       if (kept === child) continue
       result ??= { ...value }
@@ -78,11 +78,11 @@ export function schemaDefaulted(object: JsonObject, schema: JsonObject | undefin
 function walkDefaults(value: Json, schema: JsonObject): Json {
   if (isArray(value)) {
     const { items } = schema
-    if (!isObject(items)) return value
+    if (!isJsonObject(items)) return value
     const list = value.map((item) => walkDefaults(item, items))
     return list.every((item, index) => item === value[index]) ? value : list
   }
-  if (!isObject(value)) return value
+  if (!isJsonObject(value)) return value
   let result: Record<string, Json | undefined> | undefined
   const set = (key: string, child: Json | undefined): void => {
     result ??= { ...value }
@@ -90,7 +90,7 @@ function walkDefaults(value: Json, schema: JsonObject): Json {
     else result[key] = child
   }
   for (const [key, below] of Object.entries(objectOf(schema['properties']))) {
-    if (!isObject(below)) continue
+    if (!isJsonObject(below)) continue
     const current = value[key]
     const missing = current === undefined || (current === null && below['nullable'] !== true)
     const filled = missing ? (below['default'] ?? current) : current
@@ -101,7 +101,7 @@ function walkDefaults(value: Json, schema: JsonObject): Json {
     else if (child !== current) set(key, child)
   }
   const { additionalProperties } = schema
-  if (isObject(additionalProperties))
+  if (isJsonObject(additionalProperties))
     for (const [key, child] of Object.entries(value)) {
       if (child === undefined || objectOf(schema['properties'])[key] !== undefined) continue
       const filled = walkDefaults(child, additionalProperties)
@@ -126,7 +126,7 @@ export function validateSchema(
   check(rest, shape, '', causes, old)
   if (!hasRules(schema)) return causes
   if (causes.some(({ reason }) => blocking.has(reason)))
-    causes.push(invalidValue('<nil>', null, rulesNotChecked))
+    causes.push(invalidValueCause('<nil>', null, rulesNotChecked))
   else checkRules(rest, shape, '', causes, old)
   return causes
 }
@@ -152,7 +152,7 @@ function hasRules(schema: JsonObject): boolean {
     const below = [items, additionalProperties, ...Object.values(objectOf(properties))]
     known =
       isArray(schema['x-kubernetes-validations']) ||
-      below.some((each) => isObject(each) && hasRules(each))
+      below.some((each) => isJsonObject(each) && hasRules(each))
     ruled.set(schema, known)
   }
   return known
@@ -185,15 +185,15 @@ function checkRules(
     })
   }
   const { items, additionalProperties } = schema
-  if (isArray(value) && isObject(items)) {
+  if (isArray(value) && isJsonObject(items)) {
     const before = itemsBefore(schema, arrayOf(old))
     value.forEach((item, index) =>
       checkRules(item, items, `${field}[${index}]`, causes, before(item)),
     )
-  } else if (isObject(value)) {
+  } else if (isJsonObject(value)) {
     for (const [key, child] of Object.entries(value)) {
       const below = objectOf(schema['properties'])[key] ?? additionalProperties
-      if (child !== undefined && isObject(below))
+      if (child !== undefined && isJsonObject(below))
         checkRules(child, below, field === '' ? key : `${field}.${key}`, causes, objectOf(old)[key])
     }
   }
@@ -234,7 +234,7 @@ function check(
   if (value === null) {
     if (schema['nullable'] === true || schema['type'] === undefined) return
     causes.push(
-      invalidValue(
+      invalidValueCause(
         field,
         value,
         `${field} in body must be of type ${asText(schema['type'])}: "null"`,
@@ -250,7 +250,7 @@ function check(
     })
     if (schema['type'] === 'integer' && typeof value === 'number')
       causes.push(
-        invalidValue(
+        invalidValueCause(
           '<nil>',
           '',
           `Checked value must be of type integer (default format) in ${field}`,
@@ -268,7 +268,7 @@ function check(
   if (typeof value === 'string') checkString(value, schema, field, causes)
   else if (typeof value === 'number') checkNumber(value, schema, field, causes)
   else if (isArray(value)) checkList(value, schema, field, causes, arrayOf(old))
-  else if (isObject(value)) checkObject(value, schema, field, causes, objectOf(old))
+  else if (isJsonObject(value)) checkObject(value, schema, field, causes, objectOf(old))
   for (const each of arrayOf(schema['allOf']))
     check(value, objectOf(each), field, causes, undefined)
   checkChoices(value, schema, field, causes)
@@ -283,14 +283,20 @@ function checkChoices(value: Json, schema: JsonObject, field: string, causes: Ca
   const { anyOf, oneOf, not } = schema
   if (isArray(anyOf) && !anyOf.some(passes))
     causes.push(
-      invalidValue(field, value, `${field} in body must validate at least one schema (anyOf)`),
+      invalidValueCause(field, value, `${field} in body must validate at least one schema (anyOf)`),
     )
   if (isArray(oneOf) && oneOf.filter(passes).length !== 1)
     causes.push(
-      invalidValue(field, value, `${field} in body must validate one and only one schema (oneOf)`),
+      invalidValueCause(
+        field,
+        value,
+        `${field} in body must validate one and only one schema (oneOf)`,
+      ),
     )
-  if (isObject(not) && passes(not))
-    causes.push(invalidValue(field, value, `${field} in body must not validate the schema (not)`))
+  if (isJsonObject(not) && passes(not))
+    causes.push(
+      invalidValueCause(field, value, `${field} in body must not validate the schema (not)`),
+    )
 }
 
 function checkString(value: string, schema: JsonObject, field: string, causes: Cause[]): void {
@@ -303,16 +309,24 @@ function checkString(value: string, schema: JsonObject, field: string, causes: C
     })
   if (typeof minLength === 'number' && value.length < minLength)
     causes.push(
-      invalidValue(field, value, `${field} in body should be at least ${minLength} chars long`),
+      invalidValueCause(
+        field,
+        value,
+        `${field} in body should be at least ${minLength} chars long`,
+      ),
     )
   if (typeof pattern === 'string' && !new RegExp(pattern, 'u').test(value))
-    causes.push(invalidValue(field, value, `${field} in body should match '${pattern}'`))
+    causes.push(invalidValueCause(field, value, `${field} in body should match '${pattern}'`))
   if (
     format === 'date-time' &&
     !/^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)$/.test(value)
   )
     causes.push({
-      ...invalidValue(field, value, `${field} in body must be of type date-time: ${show(value)}`),
+      ...invalidValueCause(
+        field,
+        value,
+        `${field} in body must be of type date-time: ${show(value)}`,
+      ),
       reason: 'FieldValueTypeInvalid',
     })
 }
@@ -325,7 +339,7 @@ function checkNumber(value: number, schema: JsonObject, field: string, causes: C
     (value < minimum || (exclusiveMinimum === true && value === minimum))
   )
     causes.push(
-      invalidValue(
+      invalidValueCause(
         field,
         value,
         `${field} in body should be ${exclusiveMinimum === true ? 'greater than' : 'greater than or equal to'} ${minimum}`,
@@ -336,7 +350,7 @@ function checkNumber(value: number, schema: JsonObject, field: string, causes: C
     (value > maximum || (exclusiveMaximum === true && value === maximum))
   )
     causes.push(
-      invalidValue(
+      invalidValueCause(
         field,
         value,
         `${field} in body should be ${exclusiveMaximum === true ? 'less than' : 'less than or equal to'} ${maximum}`,
@@ -344,7 +358,7 @@ function checkNumber(value: number, schema: JsonObject, field: string, causes: C
     )
   if (typeof multipleOf === 'number' && value % multipleOf !== 0)
     causes.push(
-      invalidValue(field, value, `${field} in body should be a multiple of ${multipleOf}`),
+      invalidValueCause(field, value, `${field} in body should be a multiple of ${multipleOf}`),
     )
 }
 
@@ -364,14 +378,18 @@ function checkList(
     })
   if (typeof minItems === 'number' && value.length < minItems)
     causes.push(
-      invalidValue(field, value.length, `${field} in body should have at least ${minItems} items`),
+      invalidValueCause(
+        field,
+        value.length,
+        `${field} in body should have at least ${minItems} items`,
+      ),
     )
   const keys =
     schema['x-kubernetes-list-type'] === 'map'
       ? arrayOf(schema['x-kubernetes-list-map-keys']).map(String)
       : undefined
   const before = itemsBefore(schema, old)
-  if (isObject(items))
+  if (isJsonObject(items))
     value.forEach((item, index) => check(item, items, `${field}[${index}]`, causes, before(item)))
   if (keys === undefined && schema['x-kubernetes-list-type'] !== 'set') return
   const seen = new Set<string>()
@@ -410,7 +428,7 @@ function checkObject(
     })
   if (typeof minProperties === 'number' && count < minProperties)
     causes.push(
-      invalidValue(
+      invalidValueCause(
         field,
         count,
         `${field} in body should have at least ${minProperties} properties`,
@@ -418,7 +436,8 @@ function checkObject(
     )
   for (const [key, child] of Object.entries(value)) {
     const rules = properties[key] ?? additionalProperties
-    if (child !== undefined && isObject(rules)) check(child, rules, below(key), causes, old[key])
+    if (child !== undefined && isJsonObject(rules))
+      check(child, rules, below(key), causes, old[key])
   }
 }
 
@@ -443,7 +462,7 @@ function isOfType(value: Json, schema: JsonObject): boolean {
     case 'array':
       return isArray(value)
     case 'object':
-      return isObject(value)
+      return isJsonObject(value)
     default:
       return true
   }

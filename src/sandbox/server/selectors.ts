@@ -1,6 +1,6 @@
 import type { JsonObject } from '../../base/json.ts'
-import { meets, type Requirement } from '../requirement.ts'
-import { arrayOf, asText, at, isObject, objectOf, stringOf } from './json.ts'
+import { meets, type ValueRequirement } from '../requirement.ts'
+import { arrayOf, asText, at, isJsonObject, objectOf, stringOf } from './json.ts'
 import { badRequest } from './status.ts'
 import type { ApiObject, Resource } from './types.ts'
 import { qualified } from './types.ts'
@@ -17,7 +17,7 @@ export interface Selection {
 
 type Labels = Readonly<Record<string, string>>
 
-interface LabelRequirement extends Requirement {
+interface LabelRequirement extends ValueRequirement {
   readonly key: string
 }
 
@@ -56,7 +56,7 @@ export function matchesLabelSelector(selector: JsonObject | undefined, labels: L
   for (const [key, value] of Object.entries(objectOf(selector['matchLabels'])))
     if (labels[key] !== value) return false
   return arrayOf(selector['matchExpressions']).every((expression) => {
-    if (!isObject(expression)) return false
+    if (!isJsonObject(expression)) return false
     const requirement = {
       operator: stringOf(expression['operator']) ?? 'In',
       values: arrayOf(expression['values']).map(String),

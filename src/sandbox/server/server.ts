@@ -11,7 +11,7 @@ import { trackProgress } from './progress.ts'
 import { createRegistry } from './registry.ts'
 import { renewLease } from './renew-lease.ts'
 import type { Denial } from './status.ts'
-import { createStore } from './store.ts'
+import { createServerStore } from './store.ts'
 import { createPodLogs, type PodLogs } from './subresources.ts'
 import { createTransport } from './transport.ts'
 import { type ApiObject, qualified, type Who, type Write } from './types.ts'
@@ -102,7 +102,7 @@ const firstNamespaces = ['default', 'kube-node-lease', 'kube-public', 'kube-syst
 
 export function createApiServer(options: ApiServerOptions): ApiServer {
   const clock = withTimers(options.clock)
-  const store = createStore({
+  const store = createServerStore({
     window: options.watchWindow ?? 50_000,
     freeze: options.freeze ?? false,
   })

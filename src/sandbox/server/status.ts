@@ -1,6 +1,6 @@
 import type { JsonObject } from '../../base/json.ts'
 import { asText } from './json.ts'
-import type { Answer } from './types.ts'
+import type { ServerAnswer } from './types.ts'
 
 export interface Cause {
   readonly reason: string
@@ -18,9 +18,9 @@ interface Details {
 }
 
 /** An error answer, with the wording of the real server. */
-export class ApiError extends Error {
-  readonly answer: Answer
-  constructor(answer: Answer) {
+export class StatusError extends Error {
+  readonly answer: ServerAnswer
+  constructor(answer: ServerAnswer) {
     super(
       typeof answer.body === 'string'
         ? answer.body
@@ -41,7 +41,7 @@ function qualified(resource: Named): string {
   return resource.group === '' ? resource.plural : `${resource.plural}.${resource.group}`
 }
 
-function refuse(code: number, reason: string, message: string, details?: Details): ApiError {
+function refuse(code: number, reason: string, message: string, details?: Details): StatusError {
   const body = {
     kind: 'Status',
     apiVersion: 'v1',
@@ -53,7 +53,7 @@ function refuse(code: number, reason: string, message: string, details?: Details
     code,
   }
   const seconds = details?.retryAfterSeconds
-  return new ApiError({
+  return new StatusError({
     status: code,
     body: body as JsonObject,
     ...(seconds === undefined || seconds === 0 ? {} : { retryAfterSeconds: seconds }),
@@ -76,7 +76,7 @@ export function success(details: Details): JsonObject {
   }
 }
 
-export function notFound(resource: Named, name: string): ApiError {
+export function notFoundStatus(resource: Named, name: string): StatusError {
   return refuse(404, 'NotFound', `${qualified(resource)} "${name}" not found`, {
     name,
     group: resource.group,
@@ -85,16 +85,16 @@ export function notFound(resource: Named, name: string): ApiError {
 }
 
 /** 404 for an unknown path: the only error that is not JSON. */
-export function pageNotFound(): ApiError {
-  return new ApiError({ status: 404, body: '404 page not found\n' })
+export function pageNotFound(): StatusError {
+  return new StatusError({ status: 404, body: '404 page not found\n' })
 }
 
 /** 404 for an unknown resource in a built-in API group, or an unknown subresource. */
-export function noSuchPath(): ApiError {
+export function noSuchPath(): StatusError {
   return refuse(404, 'NotFound', 'the server could not find the requested resource', {})
 }
 
-export function alreadyExists(resource: Named, name: string): ApiError {
+export function alreadyExists(resource: Named, name: string): StatusError {
   return refuse(409, 'AlreadyExists', `${qualified(resource)} "${name}" already exists`, {
     name,
     group: resource.group,
@@ -106,7 +106,7 @@ export function conflict(
   resource: Named,
   name: string,
   why = 'the object has been modified; please apply your changes to the latest version and try again',
-): ApiError {
+): StatusError {
   return refuse(
     409,
     'Conflict',
@@ -119,7 +119,7 @@ export function conflict(
   )
 }
 
-export function applyConflict(causes: readonly Cause[]): ApiError {
+export function applyConflict(causes: readonly Cause[]): StatusError {
   const many = causes.length === 1 ? '1 conflict' : `${causes.length} conflicts`
   const first = causes[0]
   const text =
@@ -129,7 +129,7 @@ export function applyConflict(causes: readonly Cause[]): ApiError {
   return refuse(409, 'Conflict', text, { causes })
 }
 
-export function invalid(resource: Named, name: string, causes: readonly Cause[]): ApiError {
+export function invalid(resource: Named, name: string, causes: readonly Cause[]): StatusError {
   const texts = causes.map((cause) => `${cause.field}: ${cause.message}`)
   const text = texts.length === 1 ? texts[0] : `[${texts.join(', ')}]`
   const kind = resource.kind ?? resource.plural
@@ -145,7 +145,7 @@ export function invalid(resource: Named, name: string, causes: readonly Cause[])
 /**
  * A JSON patch that cannot be applied to the stored object. The server does not give the reason.
  */
-export function unprocessable(): ApiError {
+export function unprocessable(): StatusError {
   return refuse(
     422,
     'Invalid',
@@ -154,7 +154,7 @@ export function unprocessable(): ApiError {
   )
 }
 
-export function badRequest(message: string): ApiError {
+export function badRequest(message: string): StatusError {
   return refuse(400, 'BadRequest', message)
 }
 
@@ -163,7 +163,7 @@ export function forbidden(
   name: string,
   why: string,
   causes?: readonly Cause[],
-): ApiError {
+): StatusError {
   const what = name === '' ? qualified(resource) : `${qualified(resource)} "${name}"`
   return refuse(403, 'Forbidden', `${what} is forbidden: ${why}`, {
     name,
@@ -183,7 +183,7 @@ export interface Denial {
 }
 
 /** The error for a denial, as ToStatusErr in k8s.io/apiserver creates it. */
-export function denied({ webhook, message = '', reason = '', code = 400 }: Denial): ApiError {
+export function denied({ webhook, message = '', reason = '', code = 400 }: Denial): StatusError {
   const why = message || reason
   const by = `admission webhook "${webhook}" denied the request`
   return refuse(
@@ -193,7 +193,7 @@ export function denied({ webhook, message = '', reason = '', code = 400 }: Denia
   )
 }
 
-export function methodNotAllowed(): ApiError {
+export function methodNotAllowed(): StatusError {
   return refuse(
     405,
     'MethodNotAllowed',
@@ -202,11 +202,11 @@ export function methodNotAllowed(): ApiError {
   )
 }
 
-export function notAcceptable(message: string): ApiError {
+export function notAcceptable(message: string): StatusError {
   return refuse(406, 'NotAcceptable', message)
 }
 
-export function unsupportedMediaType(): ApiError {
+export function unsupportedMediaType(): StatusError {
   const accepted = 'application/json, application/yaml, application/vnd.kubernetes.protobuf'
   return refuse(
     415,
@@ -216,15 +216,15 @@ export function unsupportedMediaType(): ApiError {
 }
 
 /** The resource does not support this type of patch. */
-export function unsupportedPatch(): ApiError {
+export function unsupportedPatch(): StatusError {
   return refuse(415, 'UnsupportedMediaType', '415: Unsupported Media Type', {})
 }
 
 /** `token` continues the list at the current revision. */
-export function expired(message: string, token?: string): ApiError {
+export function expired(message: string, token?: string): StatusError {
   const { answer } = refuse(410, 'Expired', message)
-  if (token === undefined) return new ApiError(answer)
-  return new ApiError({
+  if (token === undefined) return new StatusError(answer)
+  return new StatusError({
     ...answer,
     body: { ...(answer.body as JsonObject), metadata: { continue: token } },
   })
@@ -234,7 +234,7 @@ export function expired(message: string, token?: string): ApiError {
  * The requested revision does not exist yet. A real server waits for it for a while before it
  * answers this.
  */
-export function tooLargeRevision(wanted: number, current: number): ApiError {
+export function tooLargeRevision(wanted: number, current: number): StatusError {
   const message = `Timeout: Too large resource version: ${wanted}, current: ${current}`
   return refuse(504, 'Timeout', message, {
     causes: [{ reason: 'ResourceVersionTooLarge', message: 'Too large resource version' }],
@@ -242,7 +242,7 @@ export function tooLargeRevision(wanted: number, current: number): ApiError {
   })
 }
 
-export function internal(message: string): ApiError {
+export function internal(message: string): StatusError {
   return refuse(500, 'InternalError', `Internal error occurred: ${message}`, {
     causes: [{ reason: '', message }],
   })
@@ -252,7 +252,7 @@ export function tooMany(
   message: string,
   retryAfterSeconds: number,
   causes?: readonly Cause[],
-): ApiError {
+): StatusError {
   return refuse(429, 'TooManyRequests', message, {
     ...(causes === undefined ? {} : { causes }),
     retryAfterSeconds,
@@ -260,6 +260,6 @@ export function tooMany(
 }
 
 /** A 500 with only a message, as the real server answers to some invalid requests. */
-export function plainInternal(message: string): ApiError {
+export function plainInternal(message: string): StatusError {
   return refuse(500, '', message)
 }

@@ -1,5 +1,5 @@
 import { deepFreeze } from './json.ts'
-import type { ApiObject, Change } from './types.ts'
+import type { ApiObject, StoreChange } from './types.ts'
 
 /** All objects of one resource (such as `jobs.batch`), in all versions and namespaces. */
 export interface Table {
@@ -7,7 +7,7 @@ export interface Table {
   /** Keys in list order. */
   keys(): readonly string[]
   /** The retained changes of this resource, oldest first. */
-  readonly log: readonly Change[]
+  readonly log: readonly StoreChange[]
   /**
    * The oldest revision that a watch can start from: for a custom resource, when it was defined; 0
    * for built-in resources.
@@ -15,7 +15,7 @@ export interface Table {
   readonly since: number
 }
 
-export interface Store {
+export interface ServerStore {
   readonly revision: number
   /** Changes up to and including this revision are discarded. */
   readonly compacted: number
@@ -30,7 +30,7 @@ export interface Store {
    * resourceVersion.
    */
   remove(resource: string, object: ApiObject): ApiObject
-  subscribe(listener: (resource: string, change: Change) => void): void
+  subscribe(listener: (resource: string, change: StoreChange) => void): void
   /** The objects as they were at `revision`; undefined when that revision is compacted. */
   snapshot(resource: string, revision: number): ReadonlyMap<string, ApiObject> | undefined
   compact(): void
@@ -47,14 +47,14 @@ function keyOf(namespace: string | undefined, name: string): string {
 interface MutableTable extends Table {
   readonly objects: Map<string, ApiObject>
   sorted: readonly string[] | undefined
-  log: Change[]
+  log: StoreChange[]
   since: number
 }
 
 /** Creates a store that retains at least the last `window` changes. */
-export function createStore(options: { window: number; freeze: boolean }): Store {
+export function createServerStore(options: { window: number; freeze: boolean }): ServerStore {
   const tables = new Map<string, MutableTable>()
-  const listeners: ((resource: string, change: Change) => void)[] = []
+  const listeners: ((resource: string, change: StoreChange) => void)[] = []
   let revision = 1000
   let compacted = 0
   let remembered = 0
@@ -76,7 +76,7 @@ export function createStore(options: { window: number; freeze: boolean }): Store
     return fresh
   }
 
-  function commit(resource: string, change: Change): void {
+  function commit(resource: string, change: StoreChange): void {
     if (options.freeze) deepFreeze(change.after)
     table(resource).log.push(change)
     remembered++

@@ -1,21 +1,21 @@
 import { formatTime } from '../../base/clock.ts'
 import type { Json, JsonObject } from '../../base/json.ts'
-import { arrayOf, asText, at, isObject, objectOf, stringOf, withPath } from './json.ts'
-import { invalidValue } from './rules/causes.ts'
+import { arrayOf, asText, at, isJsonObject, objectOf, stringOf, withPath } from './json.ts'
+import { invalidValueCause } from './rules/causes.ts'
 import { badRequest, conflict, invalid, noSuchPath } from './status.ts'
-import type { Answer, ApiObject, Resource } from './types.ts'
-import type { Outcome, WriteContext } from './write.ts'
+import type { ServerAnswer, ApiObject, Resource } from './types.ts'
+import type { WriteOutcome, ServerWriteContext } from './write.ts'
 import { update } from './write.ts'
 
 const binding = { group: '', plural: 'pods/binding' }
 
 /** POST pods/binding: the scheduler assigns a pod to a node. */
 export function bind(
-  context: WriteContext,
+  context: ServerWriteContext,
   pods: Resource,
   pod: ApiObject,
   body: Json | undefined,
-): Outcome {
+): WriteOutcome {
   const node = at(body, 'target', 'name')
   if (typeof node !== 'string' || node === '')
     throw badRequest('Binding is invalid: target.name: Required value')
@@ -69,11 +69,11 @@ export function scaleOf(object: ApiObject): JsonObject {
 
 /** Writes the replicas of a Scale to its workload. */
 export function rescale(
-  context: WriteContext,
+  context: ServerWriteContext,
   resource: Resource,
   object: ApiObject,
   scale: JsonObject,
-): Outcome {
+): WriteOutcome {
   const replicas = at(scale, 'spec', 'replicas') ?? 0
   if (typeof replicas !== 'number' || replicas < 0 || !Number.isInteger(replicas))
     throw badRequest('Scale is invalid: spec.replicas must be a number that is not negative')
@@ -93,11 +93,11 @@ export function rescale(
  * left.
  */
 export function finalize(
-  context: WriteContext,
+  context: ServerWriteContext,
   resource: Resource,
   old: ApiObject,
   body: Json | undefined,
-): Outcome {
+): WriteOutcome {
   const finalizers = arrayOf(at(body, 'spec', 'finalizers'))
   const wanted = withPath(
     old,
@@ -171,7 +171,7 @@ export function readLog(
   pod: ApiObject,
   query: Readonly<Record<string, string>>,
   now: number,
-): Answer {
+): ServerAnswer {
   checkLogOptions(pod, query)
   const container = containerOf(pod, query['container'])
   // A pod without a node has no kubelet to read the log from.
@@ -208,7 +208,7 @@ function checkLogOptions(pod: ApiObject, query: Readonly<Record<string, string>>
     const value = query[field]
     return value === undefined || Number(value) >= least
       ? []
-      : [invalidValue(field, Number(value), atLeast(least))]
+      : [invalidValueCause(field, Number(value), atLeast(least))]
   })
   if (causes.length > 0)
     throw invalid(
@@ -225,7 +225,7 @@ function statusesOf(pod: ApiObject): readonly JsonObject[] {
   return [
     ...arrayOf(at(pod, 'status', 'initContainerStatuses')),
     ...arrayOf(at(pod, 'status', 'containerStatuses')),
-  ].filter(isObject)
+  ].filter(isJsonObject)
 }
 
 function containerOf(pod: ApiObject, asked: string | undefined): string {

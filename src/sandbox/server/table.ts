@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '../../base/json.ts'
-import { arrayOf, asText, at, isObject, objectOf, stringOf } from './json.ts'
+import { arrayOf, asText, at, isJsonObject, objectOf, stringOf } from './json.ts'
 import type { ApiObject, Column, Resource } from './types.ts'
 import { qualified } from './types.ts'
 
@@ -302,7 +302,7 @@ function nodeRoles(node: ApiObject): string {
 function podStatus(pod: ApiObject): string {
   let status =
     stringOf(at(pod, 'status', 'reason')) ?? stringOf(at(pod, 'status', 'phase')) ?? 'Unknown'
-  for (const each of arrayOf(at(pod, 'status', 'containerStatuses')).filter(isObject)) {
+  for (const each of arrayOf(at(pod, 'status', 'containerStatuses')).filter(isJsonObject)) {
     const waiting = stringOf(at(each, 'state', 'waiting', 'reason'))
     const terminated: JsonObject = objectOf(at(each, 'state', 'terminated'))
     if (waiting !== undefined) status = waiting

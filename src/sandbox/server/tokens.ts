@@ -1,9 +1,9 @@
 import { formatTime } from '../../base/clock.ts'
 import type { Json, JsonObject } from '../../base/json.ts'
 import { arrayOf, asText, at, objectOf } from './json.ts'
-import { invalidValue } from './rules/causes.ts'
+import { invalidValueCause } from './rules/causes.ts'
 import { forbidden, invalid } from './status.ts'
-import type { Store } from './store.ts'
+import type { ServerStore } from './store.ts'
 import type { ApiObject, Resource } from './types.ts'
 
 const shortestSeconds = 600
@@ -21,7 +21,7 @@ export function issueToken(account: ApiObject, body: Json | undefined, now: numb
       { group: 'authentication.k8s.io', plural: 'tokenrequests', kind: 'TokenRequest' },
       '',
       [
-        invalidValue(
+        invalidValueCause(
           'spec.expirationSeconds',
           seconds,
           'may not specify a duration less than 10 minutes',
@@ -54,7 +54,7 @@ const tokenPath = '/var/run/secrets/kubernetes.io/serviceaccount'
  * automountServiceAccountToken.
  */
 export function withAccount(
-  store: Store,
+  store: ServerStore,
   pods: Resource,
   pod: JsonObject,
   suffix: () => string,

@@ -5,7 +5,7 @@ import type { Handler, ParsedRequest } from './core.ts'
 import type { Core } from './core.ts'
 import { conflict, expired, internal, tooMany } from './status.ts'
 import { createEventQueue } from './event-queue.ts'
-import type { Answer, Who } from './types.ts'
+import type { ServerAnswer, Who } from './types.ts'
 import { openWatch } from './open-watch.ts'
 
 const beforeEffect: readonly FaultKind[] = ['resetBefore', 'throttled', 'serverError', 'hang']
@@ -122,12 +122,12 @@ async function startWatch(
   await arrive(core, who, request, handle)
   const parsed = handle(who, { ...request, query: { ...request.query, watch: 'true' } })
   const queue = createEventQueue(signal)
-  const refuse = async (answer: Answer): Promise<WatchResponse> => {
+  const refuse = async (answer: ServerAnswer): Promise<WatchResponse> => {
     queue.close()
     return { ...(await delivered(core, answer)), events: queue.events }
   }
   // The watch cache of a real server opens the stream and reports the error as an event.
-  const reportAsEvent = async (answer: Answer): Promise<WatchResponse> => {
+  const reportAsEvent = async (answer: ServerAnswer): Promise<WatchResponse> => {
     queue.sink.push({ type: 'ERROR', object: answer.body })
     queue.close()
     await travel(core)
@@ -175,7 +175,7 @@ async function arrive(core: Core, who: Who, request: Request, handle: Handler): 
 /** The Date header has whole seconds. */
 const dateOf = ({ clock }: Core): number => Math.floor(clock.wall() / 1000) * 1000
 
-async function delivered(core: Core, answer: Answer): Promise<Response> {
+async function delivered(core: Core, answer: ServerAnswer): Promise<Response> {
   const dateMs = dateOf(core)
   await travel(core)
   return {
@@ -192,7 +192,10 @@ async function delivered(core: Core, answer: Answer): Promise<Response> {
  * Applies the faults that occur before the server processes a request: returns an error answer,
  * throws, or never settles.
  */
-async function refusedByFault(core: Core, parsed: ParsedRequest): Promise<Answer | undefined> {
+async function refusedByFault(
+  core: Core,
+  parsed: ParsedRequest,
+): Promise<ServerAnswer | undefined> {
   const { call } = parsed
   const editing = call.verb === 'update' || call.verb === 'patch'
   const kind = core.faults.strike(editing ? beforeWrite : beforeEffect, call)
@@ -211,7 +214,7 @@ async function refusedByFault(core: Core, parsed: ParsedRequest): Promise<Answer
   }
 }
 
-function faultAnswer(core: Core, kind: FaultKind, call: Call): Answer {
+function faultAnswer(core: Core, kind: FaultKind, call: Call): ServerAnswer {
   if (kind === 'throttled')
     return tooMany('Too many requests, please try again later.', core.faults.retryAfterSeconds())
       .answer

@@ -23,7 +23,7 @@ export type ApiObject = JsonObject & {
 
 export type WriteVerb = 'create' | 'update' | 'patch' | 'delete' | 'deletecollection'
 
-export interface Ref {
+export interface ResourceRef {
   readonly group: string
   /** Plural. */
   readonly resource: string
@@ -44,7 +44,7 @@ export interface Write {
   readonly mono: number
   readonly user: string
   readonly verb: WriteVerb
-  readonly ref: Ref
+  readonly ref: ResourceRef
   readonly status: number
   readonly before: ApiObject | undefined
   /**
@@ -60,7 +60,7 @@ export interface Write {
 }
 
 /** A change in the store. `before` is undefined for a new object. */
-export interface Change {
+export interface StoreChange {
   readonly rv: number
   readonly before: ApiObject | undefined
   /** For a deletion, the last state with the resource version of the deletion. */
@@ -107,7 +107,7 @@ export interface Who {
   readonly userAgent: string
 }
 
-export interface Answer {
+export interface ServerAnswer {
   readonly status: number
   readonly body: Json
   readonly retryAfterSeconds?: number

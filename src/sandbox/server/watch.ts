@@ -3,7 +3,7 @@ import type { TimerClock } from '../clock.ts'
 import type { Call, Faults } from '../faults.ts'
 import type { Selection } from './selectors.ts'
 import { fieldValue } from './selectors.ts'
-import type { ApiObject, Change } from './types.ts'
+import type { ApiObject, StoreChange } from './types.ts'
 
 /** Receives the events of a watch. `close` ends the stream normally, `fail` breaks it. */
 export interface Sink {
@@ -73,7 +73,7 @@ export function createWatchHub(options: {
   bookmarkMs: number
   revision: (resource: string) => number
 }): WatchHub & {
-  publish(resource: string, change: Change): void
+  publish(resource: string, change: StoreChange): void
 } {
   const { clock, faults } = options
   const indexes = new Map<string, WatcherIndex>()
@@ -151,7 +151,7 @@ export function createWatchHub(options: {
     watcher.sink.close()
   }
 
-  function deliver(watcher: Watcher, change: Change): void {
+  function deliver(watcher: Watcher, change: StoreChange): void {
     const event = eventFor(watcher.spec, change)
     if (event === undefined || watcher.frozenAt !== undefined) return
     const struck = faults.strike(['watchCut', 'watchSilent'], watcher.spec.call)
@@ -210,7 +210,7 @@ export function createWatchHub(options: {
  */
 export function eventFor(
   spec: Pick<WatchSpec, 'namespace' | 'selection' | 'present'>,
-  change: Change,
+  change: StoreChange,
 ): Json | undefined {
   if (spec.namespace !== undefined && change.after.metadata.namespace !== spec.namespace)
     return undefined
@@ -231,7 +231,7 @@ export function eventFor(
 interface WatcherIndex {
   add(watcher: Watcher): void
   delete(watcher: Watcher): void
-  concerned(change: Change): readonly Watcher[]
+  concerned(change: StoreChange): readonly Watcher[]
 }
 
 /**

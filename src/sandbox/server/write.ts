@@ -1,15 +1,15 @@
 import type { Json, JsonObject } from '../../base/json.ts'
 import { formatTime } from '../../base/clock.ts'
-import type { Schema } from './fields/managed-fields.ts'
+import type { MergeSchema } from './fields/managed-fields.ts'
 import { afterUpdate } from './fields/managed-fields.ts'
-import { asText, equal, isObject, objectOf, withKey, withPath } from './json.ts'
+import { asText, equal, isJsonObject, objectOf, withKey, withPath } from './json.ts'
 import { placeOf } from './patch/list-types.ts'
 import { createDefaults } from './rules/create.ts'
 import { defaulted } from './rules/defaults.ts'
 import { show } from './rules/causes.ts'
 import { validateIdentity } from './rules/metadata.ts'
 import { foreignFields, wronglyTyped } from './rules/types.ts'
-import { validate } from './rules/validate.ts'
+import { validateObject } from './rules/validate.ts'
 import { pruned, schemaDefaulted, unknownFields } from './schema.ts'
 import {
   alreadyExists,
@@ -17,17 +17,17 @@ import {
   conflict,
   forbidden,
   invalid,
-  notFound,
+  notFoundStatus,
   plainInternal,
 } from './status.ts'
-import type { Store } from './store.ts'
+import type { ServerStore } from './store.ts'
 import { withAccount } from './tokens.ts'
 import type { ApiObject, Metadata, Resource } from './types.ts'
 import { groupVersion, qualified } from './types.ts'
 
 /** What a write needs from its request and the server. */
-export interface WriteContext {
-  readonly store: Store
+export interface ServerWriteContext {
+  readonly store: ServerStore
   readonly random: () => number
   readonly uidRandom: () => number
   /** Wall clock in milliseconds. */
@@ -40,7 +40,7 @@ export interface WriteContext {
   readonly accounts: boolean
 }
 
-export interface Outcome {
+export interface WriteOutcome {
   readonly before: ApiObject | undefined
   /** The object to return to the client; when the write removed it, its last state. */
   readonly after: ApiObject
@@ -48,9 +48,9 @@ export interface Outcome {
   readonly released?: true
 }
 
-const schemas = new WeakMap<Resource, Schema>()
+const schemas = new WeakMap<Resource, MergeSchema>()
 
-export function mergeSchema(resource: Resource): Schema {
+export function mergeSchema(resource: Resource): MergeSchema {
   let schema = schemas.get(resource)
   if (schema === undefined)
     schemas.set(
@@ -64,13 +64,13 @@ export function mergeSchema(resource: Resource): Schema {
  * Checks that the type, namespace and name in a body match the path. Returns the body with omitted
  * ones filled in.
  */
-export function readBody(
+export function checkedBody(
   resource: Resource,
   namespace: string | undefined,
   name: string | undefined,
   body: Json | undefined,
 ): JsonObject {
-  if (!isObject(body))
+  if (!isJsonObject(body))
     throw badRequest(`the object provided is unrecognized (must be of type ${resource.kind})`)
   const expected = groupVersion(resource)
   if (resource.custom !== undefined && typeof body['kind'] !== 'string')
@@ -137,11 +137,11 @@ function suffix(random: () => number): string {
 }
 
 export function create(
-  context: WriteContext,
+  context: ServerWriteContext,
   resource: Resource,
   body: JsonObject,
   managedFields?: readonly Json[],
-): Outcome {
+): WriteOutcome {
   const { store, random } = context
   const given = objectOf(body['metadata'])
   if (given['resourceVersion'] !== undefined && given['resourceVersion'] !== '')
@@ -230,7 +230,7 @@ function identity(
 
 /** Fills in defaults, drops unknown fields, and throws when the object is invalid. */
 function admitted(
-  context: WriteContext,
+  context: ServerWriteContext,
   resource: Resource,
   object: JsonObject,
   old: ApiObject | undefined,
@@ -251,7 +251,7 @@ function admitted(
     custom === undefined
       ? defaulted(resource, withoutKeys(bare, foreign))
       : schemaDefaulted(pruned(bare, custom.schema), custom.schema)
-  const causes = validate(resource, shaped, old)
+  const causes = validateObject(resource, shaped, old)
   if (causes.length > 0)
     throw invalid(resource, asText(objectOf(shaped['metadata'])['name']), causes)
   return shaped as ApiObject
@@ -275,13 +275,13 @@ function withoutKeys(object: JsonObject, keys: readonly string[]): JsonObject {
 }
 
 export function requireNamespace(
-  store: Store,
+  store: ServerStore,
   resource: Resource,
   namespace: string,
   name: string,
 ): void {
   const found = store.get('namespaces', undefined, namespace)
-  if (found === undefined) throw notFound({ group: '', plural: 'namespaces' }, namespace)
+  if (found === undefined) throw notFoundStatus({ group: '', plural: 'namespaces' }, namespace)
   if (found.metadata.deletionTimestamp === undefined) return
   const message = `namespace ${namespace} is being terminated`
   throw forbidden(
@@ -293,13 +293,13 @@ export function requireNamespace(
 }
 
 export function existing(
-  store: Store,
+  store: ServerStore,
   resource: Resource,
   namespace: string | undefined,
   name: string,
 ): ApiObject {
   const found = store.get(qualified(resource), namespace, name)
-  if (found === undefined) throw notFound(resource, name)
+  if (found === undefined) throw notFoundStatus(resource, name)
   return found
 }
 
@@ -309,12 +309,12 @@ export function existing(
  * nothing changes.
  */
 export function update(
-  context: WriteContext,
+  context: ServerWriteContext,
   resource: Resource,
   old: ApiObject,
   wanted: JsonObject,
   options: { subresource: string | undefined; managedFields?: readonly Json[]; patch?: boolean },
-): Outcome {
+): WriteOutcome {
   const { name } = old.metadata
   const meta = objectOf(wanted['metadata'])
   const version = meta['resourceVersion']
@@ -472,7 +472,7 @@ function isReleased(object: ApiObject, old: ApiObject): boolean {
 }
 
 function managerOf(
-  context: WriteContext,
+  context: ServerWriteContext,
   resource: Resource,
   subresource: string | undefined,
 ): Parameters<typeof afterUpdate>[2] {

@@ -5,7 +5,7 @@
 import type { NotifyMessage } from '../../../src/api/notify.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import type { Sandbox } from '../../../src/sandbox/cluster.ts'
-import type { Program } from '../../../src/sandbox/machines/model.ts'
+import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
 import { upgradeProgram } from '../../../src/sandbox/programs/upgrade.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
 import { NEW, OLD } from '../../support/controller/harness.ts'
@@ -47,7 +47,7 @@ export function outsideFor(observed: Observed): Outside {
 
 export function installUpgradeImage(sandbox: Sandbox, { upgradeJobs }: Observed): void {
   const upgrade = upgradeProgram('rke2')
-  const slowUpgrade: Program = async (pod, machine, io) => {
+  const slowUpgrade: ImageProgram = async (pod, machine, io) => {
     const job = pod.metadata.ownerReferences?.[0]?.uid ?? pod.metadata.uid
     upgradeJobs[machine.name] = [...new Set([...(upgradeJobs[machine.name] ?? []), job])]
     return (await pause(io.clock, UPGRADE_MS, io.killed)) ? upgrade(pod, machine, io) : 143

@@ -9,7 +9,7 @@ import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, test } from '@jest/globals'
 import { createSandbox, type Sandbox } from '../../../src/sandbox/cluster.ts'
 import { kubeconfig } from '../../../src/sandbox/listen.ts'
-import type { Program } from '../../../src/sandbox/machines/model.ts'
+import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
 import { helm } from './helm.ts'
 
 const NAMESPACE = 'system-upgrade'
@@ -37,7 +37,7 @@ afterEach(async () => {
 })
 
 /** What the image runs, with the account of its pod. */
-const drover: Program = (pod, _machine, { args, env, killed }) =>
+const drover: ImageProgram = (pod, _machine, { args, env, killed }) =>
   new Promise((resolve) => {
     const config = join(folder, pod.metadata.name)
     writeFileSync(

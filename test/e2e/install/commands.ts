@@ -8,7 +8,7 @@ import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import { brotliDecompressSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import type { Manifest } from '../../../src/commands/install/manifest.ts'
+import type { InstallObject } from '../../../src/commands/install/manifest.ts'
 import { runIn } from './install.ts'
 
 export const { version: VERSION } = JSON.parse(readFileSync('package.json', 'utf8')) as {
@@ -93,7 +93,7 @@ export function testCommands(commands: () => string, programs: readonly string[]
 
   test('drover install has its manifests and its bundle', async () => {
     const { items } = JSON.parse(await run('drover', 'install', '--export', '-ojson')) as {
-      items: Manifest[]
+      items: InstallObject[]
     }
     const parts = items.flatMap(({ binaryData = {} }) => Object.values(binaryData as object))
     const bundle = Buffer.concat(parts.map((part) => Buffer.from(part, 'base64')))

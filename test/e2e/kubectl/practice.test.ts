@@ -16,7 +16,7 @@ import {
   practice,
 } from '../../../src/commands/demo/practice.ts'
 import { HEARTBEAT_MS, SEED, TARGET } from '../../../src/commands/demo/scenario.ts'
-import { buildCluster, upgrade } from '../../../src/commands/demo/upgrade.ts'
+import { buildCluster, demoUpgrade } from '../../../src/commands/demo/upgrade.ts'
 import { createSandbox } from '../../../src/sandbox/cluster.ts'
 import { createFaults } from '../../../src/sandbox/faults.ts'
 import { openToUser } from '../../../src/sandbox/interactive.ts'
@@ -55,7 +55,7 @@ test('every exercise has the effect that it promises', async () => {
     const options = { sandbox, outside, signal: stop.signal }
     await buildCluster(sandbox)
     const channel = 'http://channels/v1-release/channels/stable'
-    await sandbox.finish(upgrade({ ...options, channel, show() {}, print() {} }))
+    await sandbox.finish(demoUpgrade({ ...options, channel, show() {}, print() {} }))
     openToUser(sandbox, () => {})
     const practicing = practice(options)
     const pass = (ms: number) => sandbox.run(() => false, ms)

@@ -8,8 +8,8 @@ import { systemClock } from '../../../src/base/clock.ts'
 import { silentLog } from '../../../src/base/log.ts'
 import { connect } from '../../../src/kube/client/config.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
-import type { Program } from '../../../src/sandbox/machines/model.ts'
-import { versionOf } from '../../../src/sandbox/programs/upgrade.ts'
+import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
+import { versionOfTag } from '../../../src/sandbox/programs/upgrade.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
 import { startMachines } from './machines.ts'
 
@@ -119,9 +119,9 @@ const send = (message: Message): void => void process.send?.(message)
 
 /** An upgrade image that takes a fixed time. */
 const upgrade =
-  (ms: number): Program =>
+  (ms: number): ImageProgram =>
   async (_pod, machine, io) => {
-    const target = versionOf(io.version)
+    const target = versionOfTag(io.version)
     if (!(await pause(io.clock, ms, io.killed))) return 143
     // The first pod of an upgrade cannot report its success, so the Job starts a second one unless
     // it is suspended in time.

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
-import type { Program } from '../../../src/sandbox/machines/model.ts'
+import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
 import { buildRelease } from '../../compatibility/build-release.ts'
 import { exceptInPullPods } from '../../compatibility/pull-pods.ts'
 import { recordedReleases } from '../../compatibility/recordings.ts'
@@ -128,6 +128,6 @@ async function install(cluster: Cluster, folder: string): Promise<Controller> {
 function gatedImage(s: Scenario): Gate {
   const gate = s.gate()
   const { programs } = s.cluster.machines.fleet
-  programs.set(gate.image, exceptInPullPods(programs.get(gate.image) as Program))
+  programs.set(gate.image, exceptInPullPods(programs.get(gate.image) as ImageProgram))
   return gate
 }

@@ -10,7 +10,7 @@ import { systemClock } from '../../../src/base/clock.ts'
 import { silentLog } from '../../../src/base/log.ts'
 import type { Transport } from '../../../src/base/process.ts'
 import { createFleet } from '../../../src/sandbox/machines/fleet.ts'
-import type { Fleet } from '../../../src/sandbox/machines/model.ts'
+import type { MachineFleet } from '../../../src/sandbox/machines/model.ts'
 import { createMachine } from '../../../src/sandbox/machines/machine.ts'
 import type { Machine, MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import { standardPrograms } from '../../../src/sandbox/programs/standard.ts'
@@ -23,7 +23,7 @@ export interface MachinesOptions {
 }
 
 export interface Machines {
-  readonly fleet: Fleet
+  readonly fleet: MachineFleet
   readonly all: ReadonlyMap<string, Machine>
   /** Powers a machine on. It registers shortly after (see `Machine.ready`). */
   add(spec: MachineSpec): Machine
@@ -45,7 +45,7 @@ export async function startMachines(options: MachinesOptions): Promise<Machines>
   const kubelet = await serveLogs((pod, container) =>
     logs.get(`${fleet.pods.get(pod)?.metadata.uid}/${container}`),
   )
-  const fleet: Fleet = createFleet({
+  const fleet: MachineFleet = createFleet({
     clock: systemClock,
     random: Math.random,
     signal: life.signal,

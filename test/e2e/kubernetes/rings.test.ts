@@ -6,7 +6,7 @@
 import { expect } from '@jest/globals'
 import type { PlanStatus } from '../../../src/api/plan.ts'
 import { systemClock } from '../../../src/base/clock.ts'
-import { POLL_MS } from '../../../src/commands/fleet/members.ts'
+import { MEMBER_POLL_MS } from '../../../src/commands/fleet/members.ts'
 import { startChannel } from '../../support/fleet/channel-process.ts'
 import { startChannelServer } from '../../support/fleet/channel-server.ts'
 import { type Cluster, NAMESPACE, startCluster } from './cluster.ts'
@@ -152,7 +152,9 @@ testNeeding('api-server', 'all-nodes')(
       const isStopped = async () =>
         (await second.condition('all', 'Stalled')).startsWith('True ReleaseWithdrawn')
       await second.until('the second ring has stopped', isStopped)
-      expect(systemClock.mono() - failedAt).toBeLessThan(POLL_MS + CHANNEL_POLL_MS + SLACK_MS)
+      expect(systemClock.mono() - failedAt).toBeLessThan(
+        MEMBER_POLL_MS + CHANNEL_POLL_MS + SLACK_MS,
+      )
       const { status: code, headers } = await ask(urls[1])
       expect([code, headers.get('x-drover-withdrawn')]).toEqual([503, LATE])
       await second.kubectl('annotate', 'node', 'agent-1', 'drover.io/hold-')
@@ -161,7 +163,7 @@ testNeeding('api-server', 'all-nodes')(
       upstream.set('stable', BAD)
       const hasFailed = async () => (await status(first)).nodeCounts?.failed === 1
       await first.until('the next release has failed in the first ring', hasFailed, 400)
-      await systemClock.sleep(POLL_MS + CHANNEL_POLL_MS)
+      await systemClock.sleep(MEMBER_POLL_MS + CHANNEL_POLL_MS)
       expect((await ask(urls[1])).status).toBe(503)
       expect([installed(second), installed(third)]).toEqual([
         [[GOOD, LATE], [GOOD]],

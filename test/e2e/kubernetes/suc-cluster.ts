@@ -4,7 +4,7 @@
  */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Json, JsonObject } from '../../../src/base/json.ts'
-import type { Program } from '../../../src/sandbox/machines/model.ts'
+import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
 import { upgradeProgram } from '../../../src/sandbox/programs/upgrade.ts'
 import {
   type Cluster,
@@ -110,7 +110,7 @@ export function holdUpgrades({ machines }: Cluster): {
     open = resolve
   })
   const real = upgradeProgram('rke2')
-  const program: Program = async (pod, machine, io) => {
+  const program: ImageProgram = async (pod, machine, io) => {
     entered.set(machine.name, (entered.get(machine.name) ?? 0) + 1)
     await Promise.race([
       opened,

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import type { Field, Fields } from '../../../src/api/policy-fields.ts'
+import type { Field, PolicyFields } from '../../../src/api/policy-fields.ts'
 import { POLICY_SPEC } from '../../../src/api/policy.ts'
 import type { JsonObject } from '../../../src/base/json.ts'
 import { expectDocumentedTable } from '../../support/docs/generated.ts'
@@ -8,7 +8,7 @@ import { policyExamples } from '../../support/docs/snippets.ts'
 const spec = POLICY_SPEC.fields ?? {}
 
 /** All fields with their paths. The fields of a group or list follow it. */
-function all(fields: Fields, above = ''): readonly (readonly [path: string, field: Field])[] {
+function all(fields: PolicyFields, above = ''): readonly (readonly [path: string, field: Field])[] {
   return Object.entries(fields).flatMap(([name, field]) => {
     const path = `${above}${name}`
     return [

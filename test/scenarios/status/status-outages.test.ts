@@ -6,7 +6,7 @@ import { expect } from '@jest/globals'
 import { decideOnce } from '../../../src/controller/decide-once.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
-import { imageOf } from '../../../src/sandbox/machines/static-pods.ts'
+import { componentImage } from '../../../src/sandbox/machines/static-pods.ts'
 import { type Follower, follow } from '../../../src/commands/view/follow.ts'
 import { drawStatus } from '../../../src/commands/view/status-text.ts'
 import { HEADLINES, headlineOf } from '../../../src/commands/view/headline.ts'
@@ -165,7 +165,7 @@ const BROKEN_UPGRADES: Readonly<Record<string, (s: Story) => void>> = {
   'the new release crashes': (s) => s.sandbox.releases.set(NEW, 'crash'),
   'the new release hangs': (s) => s.sandbox.releases.set(NEW, 'hang'),
   'the new API server does not start': (s) => s.sandbox.releases.set(NEW, 'apiServer'),
-  'the image of etcd is missing': (s) => s.sandbox.images.missing.add(imageOf('etcd', NEW)),
+  'the image of etcd is missing': (s) => s.sandbox.images.missing.add(componentImage('etcd', NEW)),
 }
 
 for (const [name, sabotage] of Object.entries(BROKEN_UPGRADES))
@@ -212,7 +212,7 @@ const BYSTANDERS: Readonly<Record<string, (s: Story, server: Machine) => unknown
   },
   'The control plane of server-2 is not Ready': (s, server) => {
     const next = 'v1.33.5+rke2r1'
-    s.sandbox.images.missing.add(imageOf('etcd', next))
+    s.sandbox.images.missing.add(componentImage('etcd', next))
     server.replaceBinary(next)
     server.restartService()
   },

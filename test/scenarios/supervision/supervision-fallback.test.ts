@@ -1,6 +1,6 @@
 /** When a supervised upgrade falls back to the stock script, and when it must not. */
 import { expect } from '@jest/globals'
-import type { Program } from '../../../src/sandbox/machines/model.ts'
+import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
 import { agents, agentsOnly, MINUTE, NEW, OLD, story } from '../../support/controller/story.ts'
 import type { Story, StoryOptions } from '../../support/controller/story.ts'
 import {
@@ -30,7 +30,7 @@ const refusal = (reason: string): Case => ({
   arrange: (s) => AGENTS.map((name) => (machine(s, name).trouble.payload = { refusal: reason })),
 })
 
-const payloadIs = (program: Program) => (s: Story) => s.sandbox.programs.set('drover', program)
+const payloadIs = (program: ImageProgram) => (s: Story) => s.sandbox.programs.set('drover', program)
 
 const CASES: readonly Case[] = [
   {

@@ -1,6 +1,6 @@
 import { poll } from '../../../src/commands/fleet/members.ts'
-import { fleetViewOf, type Row, rowReader } from '../../../src/commands/fleet/rows.ts'
-import type { ClusterState } from '../../../src/commands/fleet/states.ts'
+import { fleetViewOf, type ClusterReading, rowReader } from '../../../src/commands/fleet/rows.ts'
+import type { FleetState } from '../../../src/commands/fleet/states.ts'
 import { virtualClock } from '../../../src/sandbox/clock.ts'
 import { settingsFor } from '../controller/harness.ts'
 import { blockedBy, fleetWith, planWith, type Served } from './kit.ts'
@@ -9,7 +9,7 @@ const AT = '2026-01-01T00:00:00Z'
 const health = (more: object) => [planWith({ status: { health: { since: AT, ...more } } })]
 
 /** A cluster in each state that its Plans can show. */
-export const IN_STATE: Record<Exclude<ClusterState, 'NoController'>, Served> = {
+export const IN_STATE: Record<Exclude<FleetState, 'NoController'>, Served> = {
   Failed: [
     planWith({
       ...blockedBy('PreviousFailure', 'person', { node: 'agent-2' }),
@@ -35,7 +35,7 @@ export async function followed(clusters: Record<string, Served>, plans: string[]
   const { fleet } = fleetWith(clusters, clock)
   const prefixes = (name: string) => ({ command: `drover --context ${name}`, kubectl: 'kubectl' })
   const read = rowReader({ ...fleet, plans }, settingsFor(), prefixes)
-  const polling = poll<Row>(fleet, read, new AbortController().signal)
+  const polling = poll<ClusterReading>(fleet, read, new AbortController().signal)
   let isTried = false
   void polling.tried.then(() => (isTried = true))
   await clock.run({ until: () => isTried, limitMs: 60_000 })

@@ -18,8 +18,12 @@ import { parseSettings } from '../../../src/controller/setup/settings.ts'
 import { latestHash } from '../../../src/suc/hash.ts'
 import { pullPodName } from '../../../src/rollout/stages/jobs/pull-pod.ts'
 import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
-import { type Answer, keyOf, type Kind } from '../../../src/rollout/reconcile/questions.ts'
-import type { Component } from '../../../src/kube/objects/node-config.ts'
+import {
+  type Answer,
+  questionKey,
+  type QuestionKind,
+} from '../../../src/rollout/reconcile/questions.ts'
+import type { ControlPlaneComponent } from '../../../src/kube/objects/node-config.ts'
 import type {
   JobView,
   NodeView,
@@ -319,11 +323,11 @@ export function aPulled(name: string, node: string, more: Partial<PodView> = {})
 }
 
 /** Answers to questions of one kind, by what the questions are about. */
-export const answers = <K extends Kind>(
+export const answers = <K extends QuestionKind>(
   kind: K,
   given: Iterable<readonly [about: string, answer: Answer<K>]>,
 ): ClusterState['answers'] =>
-  new Map([...given].map(([about, answer]) => [keyOf({ kind, about }), answer]))
+  new Map([...given].map(([about, answer]) => [questionKey({ kind, about }), answer]))
 
 /** Without a baseline to persist first, nodes are claimed in the first decision. */
 const NO_BASELINE = answers('addOns', [['', { at: NOW.mono, ok: false, error: 'not read' }]])
@@ -394,7 +398,7 @@ export function staticPodsOf({
   kubeletVersion,
 }: NodeView): readonly StaticPodView[] {
   if (!kubeletVersion.includes('+rke2')) return []
-  const pod = (component: Component): StaticPodView => ({
+  const pod = (component: ControlPlaneComponent): StaticPodView => ({
     name: `${component}-${name}`,
     node: name,
     component,

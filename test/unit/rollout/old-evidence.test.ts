@@ -9,7 +9,7 @@ import {
 } from '../../../src/controller/gather/leader-cache.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
-import { type GateSeen, keyOf } from '../../../src/rollout/reconcile/questions.ts'
+import { type GateSeen, questionKey } from '../../../src/rollout/reconcile/questions.ts'
 import type {
   Moment,
   NodeView,
@@ -127,7 +127,7 @@ test('WaveEnd with onTimeout Fail and webhooks: the failure is written once, and
       timers: since,
     })
     for (const question of asked(decision))
-      answers.set(keyOf(question), { at: now.mono + 10_000, ok: true, value: unmet })
+      answers.set(questionKey(question), { at: now.mono + 10_000, ok: true, value: unmet })
     since = new Map([...decision.timers].map((fact) => [fact, since.get(fact) ?? now]))
     now = { wall: now.wall + 10_000, mono: now.mono + 10_000 }
     const [write] = actions(decision, 'annotatePlan')
@@ -187,7 +187,7 @@ test('NodeEnd does not count a result from before the node was upgraded', () => 
     answers: new Map([
       ...world.answers,
       [
-        keyOf(question!),
+        questionKey(question!),
         { at: NOW.mono - 25_000, ok: true, value: { kind: 'verdict', met: true, message: '' } },
       ],
     ]),

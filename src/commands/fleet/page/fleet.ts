@@ -4,9 +4,9 @@
  */
 import {
   type ClusterRow,
-  type ClusterState,
+  type FleetState,
   type FleetView,
-  pathOf,
+  clusterPagePath,
   STATES,
   statesText,
   versionsText,
@@ -25,8 +25,8 @@ const FILLS: Readonly<Record<string, string>> = {
   done: '--done',
 }
 
-const toneOf = (state: ClusterState): string => STATES[state].tone
-const needsAttention = (state: ClusterState): boolean =>
+const toneOf = (state: FleetState): string => STATES[state].tone
+const needsAttention = (state: FleetState): boolean =>
   FILLS[toneOf(state)]?.endsWith('-fill') === true
 
 function h(tag: string, className: string, ...children: (Node | string)[]): HTMLElement {
@@ -78,8 +78,8 @@ function bar(parts: readonly (readonly [count: number, fill?: string | undefined
 
 const link = ({ cluster, text }: ClusterRow): HTMLElement =>
   Object.assign(h('a', 'name', cluster), {
-    href: pathOf(cluster),
-    id: pathOf(cluster),
+    href: clusterPagePath(cluster),
+    id: clusterPagePath(cluster),
     title: `${cluster}\n${local(text)}`.trim(),
   })
 
@@ -98,7 +98,7 @@ function row(one: ClusterRow): HTMLElement {
   )
 }
 
-function section(state: ClusterState, rows: readonly ClusterRow[]): HTMLElement[] {
+function section(state: FleetState, rows: readonly ClusterRow[]): HTMLElement[] {
   const { words, tone } = STATES[state]
   const title = h('h2', `who ${tone}`, icon(tone), ` ${words} `, h('small', '', `${rows.length}`))
   const isBrief = rows.length > MAX_ROWS && !needsAttention(state)
@@ -118,7 +118,7 @@ function headline({ clusters, versions }: FleetView): string {
 }
 
 function draw(view: FleetView, lostSince: number | undefined): void {
-  const states = Object.entries(view.states) as [ClusterState, number][]
+  const states = Object.entries(view.states) as [FleetState, number][]
   const tone = lostSince === undefined ? toneOf(states[0]?.[0] ?? 'NoPlans') : 'late'
   const title =
     lostSince === undefined
@@ -140,7 +140,7 @@ function draw(view: FleetView, lostSince: number | undefined): void {
   ])
   show(find('[role=status]'), [h('span', '', title)])
   find('#nodes')?.setAttribute('aria-label', 'Clusters')
-  const inState = (wanted: ClusterState) => view.clusters.filter(({ state }) => state === wanted)
+  const inState = (wanted: FleetState) => view.clusters.filter(({ state }) => state === wanted)
   show(
     find('#nodes'),
     states.flatMap(([state]) => section(state, inState(state))),

@@ -12,7 +12,7 @@ import type { Rollout } from '../../reconcile/rollout.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { podName } from './filters.ts'
-import { endedBy, findEvictionObstacles, isLasting, type Obstacle } from './obstacles.ts'
+import { endedBy, findEvictionObstacles, isLasting, type EvictionObstacle } from './obstacles.ts'
 import { askForPods, listDrainPods } from './list-pods.ts'
 import type { Completing } from './rules.ts'
 import { longGracePeriod, stuckPod } from './terminating.ts'
@@ -170,7 +170,7 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
 function evictPods(
   draining: Draining,
   pods: readonly DrainPod[],
-  obstacles: readonly Obstacle[],
+  obstacles: readonly EvictionObstacle[],
   reconcile: Reconcile,
 ): { blockers: Blocker[]; inDeletedNamespace: DrainPod | undefined } {
   const { rollout, node } = draining

@@ -29,7 +29,7 @@ export type ObstacleCause =
   | 'SyncFailed'
 
 /** A pod whose eviction the API server would refuse now. */
-export interface Obstacle {
+export interface EvictionObstacle {
   readonly pod: DrainPod
   readonly cause: ObstacleCause
   /** The PodDisruptionBudgets that block the eviction. */
@@ -40,7 +40,7 @@ export interface Obstacle {
 /** The policy's `drain.freedByOperator`. */
 export type FreedPods = Rules['drain']['freedByOperator']
 
-export const isLasting = ({ cause }: Obstacle): boolean =>
+export const isLasting = ({ cause }: EvictionObstacle): boolean =>
   cause !== 'Exhausted' && cause !== 'Managed'
 
 const isNamed = (pod: DrainPod, freed: FreedPods): boolean =>
@@ -80,7 +80,7 @@ export function findEvictionObstacles(
   pods: readonly DrainPod[],
   budgets: readonly PodDisruptionBudget[],
   freed: FreedPods,
-): Obstacle[] {
+): EvictionObstacle[] {
   return pods.flatMap((pod) => {
     const inForce = ignoresBudgets(pod) ? [] : budgetsFor(pod, budgets)
     const found = refusalBy(inForce, pod, freed)
@@ -92,7 +92,7 @@ function refusalBy(
   budgets: readonly PodDisruptionBudget[],
   pod: DrainPod,
   freed: FreedPods,
-): Pick<Obstacle, 'cause' | 'message'> | undefined {
+): Pick<EvictionObstacle, 'cause' | 'message'> | undefined {
   const [budget, another] = budgets
   if (budget === undefined) return undefined
   const subject = `pod ${podName(pod)}`
@@ -137,7 +137,7 @@ function refusalBy(
  */
 const LASTING_MS = 60_000
 
-export function endedBy(obstacle: Obstacle, { timers }: Reconcile): 'cluster' | 'person' {
+export function endedBy(obstacle: EvictionObstacle, { timers }: Reconcile): 'cluster' | 'person' {
   const uid = obstacle.pod.metadata?.uid ?? ''
   return isLasting(obstacle) && timers.elapsed('neverEvictable', uid, LASTING_MS)
     ? 'person'

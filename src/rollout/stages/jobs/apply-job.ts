@@ -13,7 +13,7 @@ import type { Rollout } from '../../reconcile/rollout.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { isAllowedStep } from '../../guards/versions.ts'
 import { payloadImageOf } from '../../supervision/payload-image.ts'
-import { type Supervisor, supervised } from './supervised-pod.ts'
+import { type SupervisedPodOptions, supervised } from './supervised-pod.ts'
 
 /** Returns the input for the node's current work, or for a first attempt when there is none. */
 export function jobInputOf(
@@ -62,7 +62,7 @@ export function supervisorOf(
   rollout: Rollout,
   node: NodeView,
   reconcile: Reconcile,
-): Supervisor | undefined {
+): SupervisedPodOptions | undefined {
   const image = payloadImageOf(reconcile)
   return image && { ...image, isExemptStep: isAllowedStep(rollout, node) }
 }
@@ -70,7 +70,7 @@ export function supervisorOf(
 export interface AttemptInput extends JobInput {
   readonly attempt: Attempt
   /** Set for a supervised upgrade. */
-  readonly supervisor?: Supervisor | undefined
+  readonly supervisor?: SupervisedPodOptions | undefined
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Reads the pods of a check Job: whether only the payload is unable to run on the node. */
-import type { Obstacle } from '../../../api/supervision.ts'
+import type { SupervisionObstacle } from '../../../api/supervision.ts'
 import { shortenLine } from '../../../base/log-excerpt.ts'
 import type { PodView } from '../../reconcile/cluster-state.ts'
 import { finalRefusal } from './payload-result.ts'
@@ -23,7 +23,10 @@ const RAN_CODES: ReadonlySet<number> = new Set([2, 137, 143])
 const MAX_DETAIL = 200
 
 /** @param hasFailed the Job has used up its attempts */
-export function obstacleIn(pods: readonly PodView[], hasFailed: boolean): Obstacle | undefined {
+export function obstacleIn(
+  pods: readonly PodView[],
+  hasFailed: boolean,
+): SupervisionObstacle | undefined {
   const refusal = finalRefusal(pods)
   if (refusal !== undefined)
     return ONLY_THE_PAYLOAD.has(refusal.result)

@@ -15,7 +15,7 @@ import { checkJobName, prepareJobName } from '../../../suc/names.ts'
 import { onNode, volumesOf } from '../../../suc/pod.ts'
 import { type AttemptInput, withAttempt, withTimeForPayload } from './apply-job.ts'
 import { roleLabels } from './labels.ts'
-import { type Supervisor, supervised } from './supervised-pod.ts'
+import { type SupervisedPodOptions, supervised } from './supervised-pod.ts'
 
 /** A Job that is deleted before its result was seen would be created again. */
 const MIN_TTL_SECONDS = 600
@@ -33,7 +33,7 @@ export function prepareJob(input: AttemptInput): Job | undefined {
 }
 
 /** Builds a Job that runs the payload's `prepare` in a pod like that of the supervised upgrade. */
-export function checkJob(input: AttemptInput & { readonly supervisor: Supervisor }): Job {
+export function checkJob(input: AttemptInput & { readonly supervisor: SupervisedPodOptions }): Job {
   const { plan, node, latestHash, supervisor } = input
   const { settings } = withTimeForPayload(input)
   const job = { ...settings.job, backoffLimit: CHECK_RETRIES }

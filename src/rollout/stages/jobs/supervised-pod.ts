@@ -10,7 +10,7 @@ import type { PayloadResult } from '../../../api/payload-result.ts'
 import { imageBasename } from '../../../kube/objects/image.ts'
 import type { PayloadImage } from '../../reconcile/cluster-state.ts'
 
-export interface Supervisor extends PayloadImage {
+export interface SupervisedPodOptions extends PayloadImage {
   /** The policy allows a downgrade or a skipped minor version (`versionPath.allow`). */
   readonly isExemptStep: boolean
 }
@@ -18,7 +18,7 @@ export interface Supervisor extends PayloadImage {
 const RELEASE: VolumeMount = { name: 'drover-release', mountPath: '/run/drover/release' }
 
 /** The image's entrypoint limits the heap for the controller. */
-const payloadCommand = ({ bundle }: Supervisor): string[] => [
+const payloadCommand = ({ bundle }: SupervisedPodOptions): string[] => [
   bundle === undefined ? '/nodejs/bin/node' : 'node',
   '/drover/dist/main.js',
   'payload',
@@ -54,7 +54,11 @@ const copyScript = (program: string): string =>
   ].join('\n')
 
 /** @param job a Job whose only container is the Plan's `upgrade` container */
-export function supervised(job: Job, command: 'prepare' | 'upgrade', supervisor: Supervisor): Job {
+export function supervised(
+  job: Job,
+  command: 'prepare' | 'upgrade',
+  supervisor: SupervisedPodOptions,
+): Job {
   const { spec } = job
   const pod = spec?.template.spec
   const [stock] = pod?.containers ?? []
@@ -78,7 +82,7 @@ export function supervised(job: Job, command: 'prepare' | 'upgrade', supervisor:
 
 function pullSecretsOf(
   { imagePullSecrets = [] }: PodSpec,
-  { pullSecrets }: Supervisor,
+  { pullSecrets }: SupervisedPodOptions,
 ): Pick<PodSpec, 'imagePullSecrets'> {
   const added = pullSecrets.filter((own) => !imagePullSecrets.some(({ name }) => name === own))
   if (added.length === 0) return {}
@@ -99,7 +103,11 @@ function copyContainer({ image = '', imagePullPolicy }: Container): Container {
   }
 }
 
-function payloadContainer(stock: Container, command: string, supervisor: Supervisor): Container {
+function payloadContainer(
+  stock: Container,
+  command: string,
+  supervisor: SupervisedPodOptions,
+): Container {
   const { imagePullPolicy: _ofPlan, env = [], ...rest } = stock
   const { image, pullPolicy, isExemptStep } = supervisor
   const exemptions = isExemptStep ? ['--allow-downgrade', '--allow-skip'] : []

@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '../../../base/json.ts'
-import { equal, isArray, isObject } from '../json.ts'
+import { equal, isArray, isJsonObject } from '../json.ts'
 import type { Place } from '../patch/list-types.ts'
 import { keyOfItem } from '../patch/list-types.ts'
 
@@ -27,7 +27,7 @@ interface Step {
 
 /** The steps from a value to its children; undefined when the value is owned as a whole. */
 function children(value: Json | undefined, place: Place): readonly Step[] | undefined {
-  if (isObject(value)) {
+  if (isJsonObject(value)) {
     if (place.atomic) return undefined
     const steps: Step[] = []
     for (const key of Object.keys(value)) {
@@ -92,7 +92,13 @@ export function difference(
   place: Place,
 ): Difference {
   if (before === after) return same
-  if (isObject(before) && isObject(after) && !place.atomic && hasKeys(before) && hasKeys(after))
+  if (
+    isJsonObject(before) &&
+    isJsonObject(after) &&
+    !place.atomic &&
+    hasKeys(before) &&
+    hasKeys(after)
+  )
     return differenceOfObjects(before, after, place)
   const was = children(before, place)
   const is = children(after, place)

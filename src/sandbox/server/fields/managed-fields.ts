@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '../../../base/json.ts'
-import { arrayOf, asText, equal, isArray, isObject, objectOf } from '../json.ts'
+import { arrayOf, asText, equal, isArray, isJsonObject, objectOf } from '../json.ts'
 import type { Place } from '../patch/list-types.ts'
 import { keyOfItem } from '../patch/list-types.ts'
 import type { Cause } from '../status.ts'
@@ -27,7 +27,7 @@ export interface Manager {
 }
 
 /** How the values of a resource merge, and whether its status is a subresource. */
-export interface Schema {
+export interface MergeSchema {
   readonly place: Place
   readonly hasStatus: boolean
 }
@@ -67,7 +67,7 @@ function partOf(manager: Manager, hasStatus: boolean): 'status' | 'main' | 'all'
 function entriesOf(object: JsonObject | undefined): readonly Entry[] {
   const managed = objectOf(object?.['metadata'])['managedFields']
   return arrayOf(managed)
-    .filter(isObject)
+    .filter(isJsonObject)
     .map((wire) => ({ wire, fields: objectOf(wire['fieldsV1']) as FieldSet }))
 }
 
@@ -113,7 +113,7 @@ export function afterUpdate(
   before: JsonObject | undefined,
   after: JsonObject,
   manager: Manager,
-  schema: Schema,
+  schema: MergeSchema,
 ): readonly Json[] {
   const part = partOf(manager, schema.hasStatus)
   const given = objectOf(after['metadata'])['managedFields']
@@ -158,11 +158,11 @@ export function afterUpdate(
  * owned and no longer applies. Throws a conflict when the merge changes fields of other managers,
  * unless `force` is set.
  */
-export function apply(
+export function serverSideApply(
   live: JsonObject,
   applied: JsonObject,
   manager: Manager,
-  schema: Schema,
+  schema: MergeSchema,
   force: boolean,
 ): JsonObject {
   const { place } = schema
@@ -230,8 +230,8 @@ function refuseConflicts(others: readonly Entry[], taken: FieldSet): void {
 }
 
 function mergeApplied(live: Json | undefined, applied: Json, place: Place): Json {
-  if (isObject(applied)) {
-    if (!isObject(live) || place.atomic) return applied
+  if (isJsonObject(applied)) {
+    if (!isJsonObject(live) || place.atomic) return applied
     const result: Record<string, Json | undefined> = { ...live }
     for (const [key, value] of Object.entries(applied))
       if (value !== undefined) result[key] = mergeApplied(live[key], value, place.child(key))
@@ -254,7 +254,7 @@ function mergeApplied(live: Json | undefined, applied: Json, place: Place): Json
 
 /** Removes the fields of a set from a value. */
 function prune(value: Json, set: FieldSet, place: Place): Json {
-  if (isObject(value)) {
+  if (isJsonObject(value)) {
     const result: Record<string, Json | undefined> = { ...value }
     for (const [step, inner] of Object.entries(set)) {
       if (!step.startsWith('f:')) continue
@@ -266,7 +266,7 @@ function prune(value: Json, set: FieldSet, place: Place): Json {
         const rest = prune(child, inner, place.child(key))
         // Remove a map or list together with its last member.
         if (
-          (isObject(rest) && Object.keys(rest).length === 0) ||
+          (isJsonObject(rest) && Object.keys(rest).length === 0) ||
           (isArray(rest) && rest.length === 0)
         )
           delete result[key]

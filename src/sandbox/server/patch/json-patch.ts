@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '../../../base/json.ts'
-import { equal, isArray, isObject, stringOf } from '../json.ts'
+import { equal, isArray, isJsonObject, stringOf } from '../json.ts'
 import { badRequest, unprocessable } from '../status.ts'
 
 /** Applies a JSON patch (RFC 6902). The result shares unchanged values with the target. */
@@ -7,7 +7,7 @@ export function jsonPatch(target: Json, patch: Json): Json {
   if (!isArray(patch))
     throw badRequest('json: cannot unmarshal object into Go value of type jsonpatch.Patch')
   return patch.reduce<Json>((document, operation) => {
-    if (!isObject(operation)) throw badRequest('a JSON patch must be a list of operations')
+    if (!isJsonObject(operation)) throw badRequest('a JSON patch must be a list of operations')
     return apply(document, operation)
   }, target)
 }
@@ -58,7 +58,7 @@ function pointer(path: Json | undefined): readonly string[] {
 function tryRead(document: Json | undefined, path: readonly string[]): Json | undefined {
   return path.reduce<Json | undefined>((value, key) => {
     if (isArray(value)) return value[indexOf(value, key)]
-    return isObject(value) && Object.hasOwn(value, key) ? value[key] : undefined
+    return isJsonObject(value) && Object.hasOwn(value, key) ? value[key] : undefined
   }, document)
 }
 
@@ -88,7 +88,7 @@ function set(
       ? document.toSpliced(index, 1)
       : document.toSpliced(index, how === 'insert' ? 0 : 1, value)
   }
-  if (!isObject(document)) throw unprocessable()
+  if (!isJsonObject(document)) throw unprocessable()
   if (rest.length > 0) {
     const child = document[key]
     if (child === undefined) throw unprocessable()

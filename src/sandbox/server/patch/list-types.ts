@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '../../../base/json.ts'
-import { arrayOf, isObject, objectOf } from '../json.ts'
+import { arrayOf, isJsonObject, objectOf } from '../json.ts'
 import type { Resource } from '../types.ts'
 
 /** How a list merges: as one value, as a set of scalars, or item by item, matched by these keys. */
@@ -127,7 +127,7 @@ function customPlace(schema: Json | undefined, root: boolean): Place {
       const properties = objectOf(node['properties'])
       if (properties[key] !== undefined) return customPlace(properties[key], false)
       return customPlace(
-        isObject(node['additionalProperties']) ? node['additionalProperties'] : undefined,
+        isJsonObject(node['additionalProperties']) ? node['additionalProperties'] : undefined,
         false,
       )
     },
@@ -137,7 +137,7 @@ function customPlace(schema: Json | undefined, root: boolean): Place {
     list: listTypeOf(node),
     member:
       node['type'] === 'array' ||
-      isObject(node['additionalProperties']) ||
+      isJsonObject(node['additionalProperties']) ||
       node['x-kubernetes-preserve-unknown-fields'] === true ||
       schema === undefined,
     atomic: node['x-kubernetes-map-type'] === 'atomic',
@@ -158,7 +158,7 @@ const keyDefaults: Readonly<Record<string, Json>> = { protocol: 'TCP' }
  * one is missing.
  */
 export function keyOfItem(item: Json, keys: readonly string[]): string | undefined {
-  if (!isObject(item)) return undefined
+  if (!isJsonObject(item)) return undefined
   const values: Record<string, Json> = {}
   for (const key of [...keys].sort()) {
     const value = item[key] ?? keyDefaults[key]

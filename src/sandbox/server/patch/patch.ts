@@ -1,14 +1,14 @@
 import type { Json, JsonObject } from '../../../base/json.ts'
 import { formatTime } from '../../../base/clock.ts'
-import { apply } from '../fields/managed-fields.ts'
-import { arrayOf, asText, isObject, objectOf } from '../json.ts'
-import { invalidValue } from '../rules/causes.ts'
+import { serverSideApply } from '../fields/managed-fields.ts'
+import { arrayOf, asText, isJsonObject, objectOf } from '../json.ts'
+import { invalidValueCause } from '../rules/causes.ts'
 import { wronglyTyped } from '../rules/types.ts'
 import { badRequest, invalid, unprocessable, unsupportedPatch } from '../status.ts'
 import type { ApiObject, Resource } from '../types.ts'
 import { groupVersion } from '../types.ts'
-import type { Outcome, WriteContext } from '../write.ts'
-import { create, mergeSchema, readBody, update } from '../write.ts'
+import type { WriteOutcome, ServerWriteContext } from '../write.ts'
+import { create, mergeSchema, checkedBody, update } from '../write.ts'
 import { jsonPatch } from './json-patch.ts'
 import { mergePatch } from './merge.ts'
 import { strategicMerge } from './strategic.ts'
@@ -36,19 +36,19 @@ export function patched(
   body: Json | undefined,
 ): JsonObject {
   const result = patchedJson(resource, target, contentType, body ?? null)
-  if (!isObject(result)) throw unprocessable()
+  if (!isJsonObject(result)) throw unprocessable()
   const { apiVersion, kind, metadata } = result
   if (apiVersion !== target['apiVersion'] || kind !== target['kind'])
     throw badRequest('a patch may not change apiVersion or kind')
   const identity = objectOf(target['metadata'])
-  if (!isObject(metadata) || metadata['name'] !== identity['name'])
+  if (!isJsonObject(metadata) || metadata['name'] !== identity['name'])
     throw badRequest('the name of the object does not match the name on the URL')
   if (metadata['namespace'] !== identity['namespace'])
     throw badRequest('the namespace of the object does not match the namespace on the URL')
   const mistake = wronglyTyped(resource, result)
   if (mistake !== undefined)
     throw invalid({ group: '', plural: '', kind: '' }, '', [
-      invalidValue('patch', body, `json: cannot unmarshal ${mistake}`),
+      invalidValueCause('patch', body, `json: cannot unmarshal ${mistake}`),
     ])
   return result
 }
@@ -63,11 +63,11 @@ function patchedJson(
     case jsonType:
       return jsonPatch(target, body)
     case mergeType:
-      if (!isObject(body)) throw badRequest('a merge patch must be an object')
+      if (!isJsonObject(body)) throw badRequest('a merge patch must be an object')
       return mergePatch(target, body)
     case strategicType:
       if (resource.custom !== undefined) throw unsupportedPatch()
-      if (!isObject(body)) throw badRequest('a strategic merge patch must be an object')
+      if (!isJsonObject(body)) throw badRequest('a strategic merge patch must be an object')
       return strategicMerge(target, body, mergeSchema(resource).place)
     default:
       throw unsupportedPatch()
@@ -76,15 +76,15 @@ function patchedJson(
 
 /** Server-side apply: creates the object or merges into the existing one. */
 export function applyPatch(
-  context: WriteContext,
+  context: ServerWriteContext,
   request: PatchRequest,
   old: ApiObject | undefined,
-): Outcome {
+): WriteOutcome {
   const { resource, namespace, name } = request
   const { kind, apiVersion } = objectOf(request.body)
   if (kind === undefined || apiVersion === undefined)
     throw badRequest(`invalid object type: ${asText(apiVersion)}/, Kind=${asText(kind)}`)
-  const body = readBody(resource, namespace, name, request.body)
+  const body = checkedBody(resource, namespace, name, request.body)
   if (arrayOf(objectOf(body['metadata'])['managedFields']).length > 0)
     throw badRequest('metadata.managedFields must be nil')
   const manager = {
@@ -97,7 +97,7 @@ export function applyPatch(
   const schema = mergeSchema(resource)
   if (old === undefined) {
     const { uid: _, ...metadata } = objectOf(body['metadata'])
-    const owned = apply(
+    const owned = serverSideApply(
       { apiVersion: body['apiVersion'], kind: body['kind'], metadata: {} },
       body,
       manager,
@@ -106,7 +106,7 @@ export function applyPatch(
     )
     return create(context, resource, { ...body, metadata }, managedOf(owned))
   }
-  const result = apply(old, body, manager, schema, request.force)
+  const result = serverSideApply(old, body, manager, schema, request.force)
   const preconditions = objectOf(body['metadata'])
   const wanted = {
     ...result,

@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '../../../base/json.ts'
-import { equal, isArray, isObject } from '../json.ts'
+import { equal, isArray, isJsonObject } from '../json.ts'
 import type { Place } from './list-types.ts'
 
 const directive = '$patch'
@@ -12,9 +12,9 @@ const retainKeys = '$retainKeys'
  * delete, replace or order values.
  */
 export function strategicMerge(target: Json | undefined, patch: Json, place: Place): Json {
-  if (!isObject(patch)) return patch
+  if (!isJsonObject(patch)) return patch
   if (patch[directive] === 'replace') return without(patch, directive)
-  const result: Record<string, Json | undefined> = isObject(target) ? { ...target } : {}
+  const result: Record<string, Json | undefined> = isJsonObject(target) ? { ...target } : {}
   const retained = patch[retainKeys]
   if (isArray(retained))
     for (const key of Object.keys(result)) if (!retained.includes(key)) delete result[key]
@@ -29,7 +29,7 @@ export function strategicMerge(target: Json | undefined, patch: Json, place: Pla
         result[field] = list.filter((item) => !value.some((gone) => equal(gone, item)))
       continue
     }
-    if (value === null || (isObject(value) && value[directive] === 'delete')) delete result[key]
+    if (value === null || (isJsonObject(value) && value[directive] === 'delete')) delete result[key]
     else if (isArray(value))
       result[key] = mergeList(result[key], value, place.child(key), patch[order + key])
     else result[key] = strategicMerge(result[key], value, place.child(key))
@@ -63,10 +63,10 @@ function mergeList(
     )
   const key = mergeKeyOf(place)
   if (key === undefined) return patch
-  const replaces = patch.some((item) => isObject(item) && item[directive] === 'replace')
+  const replaces = patch.some((item) => isJsonObject(item) && item[directive] === 'replace')
   const merged: Json[] = replaces ? [] : [...live]
   for (const item of patch) {
-    if (!isObject(item)) {
+    if (!isJsonObject(item)) {
       merged.push(item)
       continue
     }
@@ -74,7 +74,7 @@ function mergeList(
       if (item[key] !== undefined) merged.push(without(item, directive))
       continue
     }
-    const index = merged.findIndex((old) => isObject(old) && equal(old[key], item[key]))
+    const index = merged.findIndex((old) => isJsonObject(old) && equal(old[key], item[key]))
     if (item[directive] === 'delete') {
       if (index >= 0) merged.splice(index, 1)
     } else if (index >= 0) merged[index] = strategicMerge(merged[index], item, place.item)
@@ -91,7 +91,7 @@ function reorder(
 ): readonly Json[] {
   if (!isArray(wanted)) return list
   const keyOf = (item: Json): Json | undefined =>
-    key !== undefined && isObject(item) ? item[key] : item
+    key !== undefined && isJsonObject(item) ? item[key] : item
   const rank = (item: Json): number => wanted.findIndex((each) => equal(keyOf(each), keyOf(item)))
   const named = list.filter((item) => rank(item) >= 0).sort((a, b) => rank(a) - rank(b))
   return list.map((item) => (rank(item) < 0 ? item : (named.shift() as Json)))

@@ -1,7 +1,7 @@
 import type { Json } from '../../../base/json.ts'
 import type { Cause } from '../status.ts'
 
-export function invalidValue(field: string, value: Json | undefined, why: string): Cause {
+export function invalidValueCause(field: string, value: Json | undefined, why: string): Cause {
   return { reason: 'FieldValueInvalid', message: `Invalid value: ${show(value)}: ${why}`, field }
 }
 
@@ -14,7 +14,7 @@ export function required(field: string, why = ''): Cause {
 }
 
 export function immutable(field: string, value: Json | undefined): Cause {
-  return invalidValue(field, value, 'field is immutable')
+  return invalidValueCause(field, value, 'field is immutable')
 }
 
 export function show(value: Json | undefined): string {

@@ -1,8 +1,8 @@
 import type { JsonObject } from '../../../base/json.ts'
-import { arrayOf, asText, isObject, objectOf } from '../json.ts'
+import { arrayOf, asText, isJsonObject, objectOf } from '../json.ts'
 import { CelError, compile } from '../cel.ts'
 import type { Cause } from '../status.ts'
-import { immutable, required, invalidValue } from './causes.ts'
+import { immutable, required, invalidValueCause } from './causes.ts'
 
 /**
  * Validates a CustomResourceDefinition. Covers only mistakes that are likely in a hand-written one.
@@ -17,7 +17,9 @@ export function validateCrd(object: JsonObject, old: JsonObject | undefined): re
       causes.push(required(`spec.names.${field}`))
   if (typeof spec['group'] !== 'string' || spec['group'] === '') causes.push(required('spec.group'))
   if (causes.length === 0 && name !== `${asText(names['plural'])}.${asText(spec['group'])}`)
-    causes.push(invalidValue('metadata.name', name, 'must be spec.names.plural+"."+spec.group'))
+    causes.push(
+      invalidValueCause('metadata.name', name, 'must be spec.names.plural+"."+spec.group'),
+    )
   if (spec['scope'] !== 'Namespaced' && spec['scope'] !== 'Cluster')
     causes.push({
       reason: 'FieldValueNotSupported',
@@ -31,17 +33,17 @@ export function validateCrd(object: JsonObject, old: JsonObject | undefined): re
   const versions = arrayOf(spec['versions']).map(objectOf)
   if (versions.filter((version) => version['storage'] === true).length !== 1)
     causes.push(
-      invalidValue(
+      invalidValueCause(
         'spec.versions',
         spec['versions'],
         'must have exactly one version marked as storage version',
       ),
-      invalidValue('status.storedVersions', null, 'must have at least one stored version'),
+      invalidValueCause('status.storedVersions', null, 'must have at least one stored version'),
     )
   versions.forEach((version, index) => {
     const field = `spec.versions[${index}].schema.openAPIV3Schema`
     const schema = objectOf(version['schema'])['openAPIV3Schema']
-    if (!isObject(schema)) causes.push(required(field, 'schemas are required'))
+    if (!isJsonObject(schema)) causes.push(required(field, 'schemas are required'))
     // With a single version, the real server reports the path of the former field
     // `spec.validation`.
     else
@@ -66,7 +68,7 @@ function validateStructure(schema: JsonObject, field: string, root: boolean): re
     schema['x-kubernetes-int-or-string'] === true ||
     schema['x-kubernetes-preserve-unknown-fields'] === true
   if (root && schema['type'] !== 'object')
-    causes.push(invalidValue(`${field}.type`, schema['type'], 'must be object at the root'))
+    causes.push(invalidValueCause(`${field}.type`, schema['type'], 'must be object at the root'))
   if (schema['properties'] !== undefined && schema['additionalProperties'] !== undefined)
     causes.push({
       reason: 'FieldValueForbidden',
@@ -75,11 +77,11 @@ function validateStructure(schema: JsonObject, field: string, root: boolean): re
     })
   for (const [key, child] of Object.entries(objectOf(schema['properties'])))
     causes.push(...validateStructure(objectOf(child), `${field}.properties[${key}]`, false))
-  if (schema['type'] === 'array' && !isObject(schema['items']))
+  if (schema['type'] === 'array' && !isJsonObject(schema['items']))
     causes.push(required(`${field}.items`, 'must be specified'))
-  if (isObject(schema['items']))
+  if (isJsonObject(schema['items']))
     causes.push(...validateStructure(schema['items'], `${field}.items`, false))
-  if (isObject(schema['additionalProperties']))
+  if (isJsonObject(schema['additionalProperties']))
     causes.push(
       ...validateStructure(schema['additionalProperties'], `${field}.additionalProperties`, false),
     )
@@ -91,7 +93,7 @@ function validateStructure(schema: JsonObject, field: string, root: boolean): re
     } catch (error) {
       if (!(error instanceof CelError)) throw error
       causes.push(
-        invalidValue(
+        invalidValueCause(
           `${field}.x-kubernetes-validations[${index}].rule`,
           each,
           `compilation failed: ${error.message}`,

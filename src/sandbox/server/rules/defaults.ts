@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '../../../base/json.ts'
-import { arrayOf, asText, isObject, objectOf, stringOf, withKey, withPath } from '../json.ts'
+import { arrayOf, asText, isJsonObject, objectOf, stringOf, withKey, withPath } from '../json.ts'
 import type { Resource } from '../types.ts'
 import { qualified } from '../types.ts'
 
@@ -75,7 +75,7 @@ function mapAt(
   const [key, ...rest] = path
   if (key === undefined) return change(object)
   const child = object[key]
-  if (!isObject(child)) return object
+  if (!isJsonObject(child)) return object
   return withKey(object, key, mapAt(child, rest, change))
 }
 
@@ -101,7 +101,9 @@ function podSpec(given: JsonObject): JsonObject {
 function containers(spec: JsonObject, key: string): JsonObject {
   const list = spec[key]
   if (!Array.isArray(list)) return spec
-  const filled = (list as readonly Json[]).map((each) => (isObject(each) ? container(each) : each))
+  const filled = (list as readonly Json[]).map((each) =>
+    isJsonObject(each) ? container(each) : each,
+  )
   return filled.every((each, index) => each === list[index]) ? spec : { ...spec, [key]: filled }
 }
 
@@ -201,7 +203,7 @@ function deploymentSpec(spec: JsonObject): JsonObject {
 function secret(object: JsonObject): JsonObject {
   const plain = object['stringData']
   const typed = fill(object, { type: 'Opaque' })
-  if (!isObject(plain)) return typed
+  if (!isJsonObject(plain)) return typed
   const encoded = Object.fromEntries(
     Object.entries(plain).map(([key, value]) => [
       key,

@@ -1,8 +1,8 @@
 import type { Json, JsonObject } from '../../../base/json.ts'
-import { arrayOf, asText, isObject, objectOf } from '../json.ts'
+import { arrayOf, asText, isJsonObject, objectOf } from '../json.ts'
 import type { Cause } from '../status.ts'
 import type { ApiObject, Resource } from '../types.ts'
-import { immutable, invalidValue } from './causes.ts'
+import { immutable, invalidValueCause } from './causes.ts'
 
 const label = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/
 const subdomain = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/
@@ -36,26 +36,26 @@ function validateName(resource: Resource, name: string): readonly Cause[] {
   // Kubernetes requires only that these names are a segment of a path.
   if (resource.group === 'rbac.authorization.k8s.io' || resource.kind === 'PodDisruptionBudget')
     return /[/%]/.test(name) || name === '.' || name === '..'
-      ? [invalidValue(field, name, "may not contain '/' or '%'")]
+      ? [invalidValueCause(field, name, "may not contain '/' or '%'")]
       : []
   const isLabel = resource.kind === 'Namespace' || resource.kind === 'Service'
   const limit = isLabel ? 63 : 253
   if (name.length > limit)
-    return [invalidValue(field, name, `must be no more than ${limit} characters`)]
+    return [invalidValueCause(field, name, `must be no more than ${limit} characters`)]
   if (!(isLabel ? label : subdomain).test(name))
-    return [invalidValue(field, name, isLabel ? labelText : subdomainText)]
+    return [invalidValueCause(field, name, isLabel ? labelText : subdomainText)]
   return []
 }
 
 export function validateLabels(labels: Json | undefined, field: string): readonly Cause[] {
   if (labels === undefined || labels === null) return []
-  if (!isObject(labels)) return [invalidValue(field, labels, 'must be a map')]
+  if (!isJsonObject(labels)) return [invalidValueCause(field, labels, 'must be a map')]
   return Object.entries(labels).flatMap(([key, value]) => {
     const keyCause = validateKey(key, field)
     if (keyCause !== undefined) return [keyCause]
-    if (typeof value !== 'string') return [invalidValue(field, value, 'must be a string')]
-    if (value.length > 63) return [invalidValue(field, value, 'must be no more than 63 bytes')]
-    return labelValue.test(value) ? [] : [invalidValue(field, value, valueText)]
+    if (typeof value !== 'string') return [invalidValueCause(field, value, 'must be a string')]
+    if (value.length > 63) return [invalidValueCause(field, value, 'must be no more than 63 bytes')]
+    return labelValue.test(value) ? [] : [invalidValueCause(field, value, valueText)]
   })
 }
 
@@ -64,22 +64,23 @@ function validateKey(key: string, field: string): Cause | undefined {
   const prefix = slash < 0 ? undefined : key.slice(0, slash)
   const name = slash < 0 ? key : key.slice(slash + 1)
   if (prefix !== undefined && (prefix === '' || prefix.length > 253 || !subdomain.test(prefix)))
-    return invalidValue(field, key, `prefix part ${subdomainText}`)
-  if (name === '') return invalidValue(field, key, 'name part must be non-empty')
-  if (name.length > 63) return invalidValue(field, key, 'name part must be no more than 63 bytes')
-  return qualifiedName.test(name) ? undefined : invalidValue(field, key, nameText)
+    return invalidValueCause(field, key, `prefix part ${subdomainText}`)
+  if (name === '') return invalidValueCause(field, key, 'name part must be non-empty')
+  if (name.length > 63)
+    return invalidValueCause(field, key, 'name part must be no more than 63 bytes')
+  return qualifiedName.test(name) ? undefined : invalidValueCause(field, key, nameText)
 }
 
 function validateAnnotations(annotations: Json | undefined): readonly Cause[] {
   const field = 'metadata.annotations'
   if (annotations === undefined || annotations === null) return []
-  if (!isObject(annotations)) return [invalidValue(field, annotations, 'must be a map')]
+  if (!isJsonObject(annotations)) return [invalidValueCause(field, annotations, 'must be a map')]
   const causes: Cause[] = []
   let size = 0
   for (const [key, value] of Object.entries(annotations)) {
     const cause = validateKey(key.toLowerCase(), field)
     if (cause !== undefined) causes.push(cause)
-    if (typeof value !== 'string') causes.push(invalidValue(field, value, 'must be a string'))
+    if (typeof value !== 'string') causes.push(invalidValueCause(field, value, 'must be a string'))
     else size += key.length + value.length
   }
   if (size > annotationLimit)
@@ -100,7 +101,7 @@ function validateFinalizers(finalizers: Json | undefined): readonly Cause[] {
     return name.includes('/') || ownFinalizers.has(name)
       ? []
       : [
-          invalidValue(
+          invalidValueCause(
             `metadata.finalizers[${index}]`,
             name,
             'name is neither a standard finalizer name nor is it fully qualified',
@@ -116,7 +117,7 @@ function validateOwners(owners: Json | undefined): readonly Cause[] {
   const owning = (owners as readonly Json[]).map(objectOf)
   if (owning.filter((owner) => owner['controller'] === true).length > 1)
     return [
-      invalidValue(
+      invalidValueCause(
         'metadata.ownerReferences',
         owners,
         'Only one reference can have Controller set to true.',
@@ -127,7 +128,7 @@ function validateOwners(owners: Json | undefined): readonly Cause[] {
       const value = owner[key]
       return typeof value === 'string' && value !== ''
         ? []
-        : [invalidValue(`metadata.ownerReferences.${key}`, value ?? '', 'must not be empty')]
+        : [invalidValueCause(`metadata.ownerReferences.${key}`, value ?? '', 'must not be empty')]
     }),
   )
 }

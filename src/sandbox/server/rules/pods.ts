@@ -2,7 +2,7 @@ import type { Json, JsonObject } from '../../../base/json.ts'
 import { arrayOf, asText, equal, objectOf } from '../json.ts'
 import { forbiddenField, notSupported } from '../query.ts'
 import type { Cause } from '../status.ts'
-import { required, invalidValue } from './causes.ts'
+import { required, invalidValueCause } from './causes.ts'
 
 export function validatePodSpec(spec: JsonObject, field: string): readonly Cause[] {
   const causes: Cause[] = []
@@ -17,7 +17,7 @@ export function validatePodSpec(spec: JsonObject, field: string): readonly Cause
   const deadline = spec['activeDeadlineSeconds']
   if (typeof deadline === 'number' && (deadline < 1 || deadline > 2_147_483_647))
     causes.push(
-      invalidValue(
+      invalidValueCause(
         `${field}.activeDeadlineSeconds`,
         deadline,
         'must be between 1 and 2147483647, inclusive',
@@ -30,7 +30,7 @@ export function validatePodSpec(spec: JsonObject, field: string): readonly Cause
       if (typeof name !== 'string' || name === '') causes.push(required(`${where}.name`))
       else if (!label.test(name))
         causes.push(
-          invalidValue(
+          invalidValueCause(
             `${where}.name`,
             name,
             'a lowercase RFC 1123 label must be no more than 63 characters',
@@ -71,7 +71,7 @@ function validateVolumes(spec: JsonObject, field: string): readonly Cause[] {
     if (name === '') return [required(where)]
     if (!label.test(name))
       return [
-        invalidValue(
+        invalidValueCause(
           where,
           name,
           'a lowercase RFC 1123 label must consist of lower case alphanumeric characters',
@@ -93,7 +93,7 @@ function validateTolerations(tolerations: Json | undefined, field: string): read
     const causes: Cause[] = []
     if (key === '' && operator !== 'Exists')
       causes.push(
-        invalidValue(
+        invalidValueCause(
           `${where}.operator`,
           operator,
           'operator must be Exists when `key` is empty, which means "match all values and all keys"',
@@ -101,7 +101,11 @@ function validateTolerations(tolerations: Json | undefined, field: string): read
       )
     else if (operator === 'Exists' && value !== '')
       causes.push(
-        invalidValue(`${where}.operator`, value, "value must be empty when `operator` is 'Exists'"),
+        invalidValueCause(
+          `${where}.operator`,
+          value,
+          "value must be empty when `operator` is 'Exists'",
+        ),
       )
     else if (!['', 'Equal', 'Exists', 'Lt', 'Gt'].includes(asText(operator)))
       causes.push(notSupported(`${where}.operator`, operator, ['Equal', 'Exists']))

@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '../../../base/json.ts'
-import { asText, at, isArray, isObject, objectOf } from '../json.ts'
+import { asText, at, isArray, isJsonObject, objectOf } from '../json.ts'
 import type { Resource } from '../types.ts'
 import { qualified } from '../types.ts'
 
@@ -13,11 +13,11 @@ const bool: Check = (value) => typeof value === 'boolean'
 const text: Check = (value) => typeof value === 'string'
 const integer: Check = (value) =>
   typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value))
-const object: Check = isObject
-const list: Check = (value) => isArray(value) && value.every(isObject)
+const object: Check = isJsonObject
+const list: Check = (value) => isArray(value) && value.every(isJsonObject)
 const texts: Check = (value) => isArray(value) && value.every(text)
 const textMap: Check = (value) =>
-  isObject(value) &&
+  isJsonObject(value) &&
   Object.values(value).every((each) => each === null || each === undefined || text(each))
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/
 const bytes: Check = (value) =>

@@ -7,11 +7,11 @@ import type { ApiObject, Resource } from '../types.ts'
 import { qualified } from '../types.ts'
 import { validateCrd } from './crd.ts'
 import { validateLabels, validateMetadata } from './metadata.ts'
-import { immutable, required, invalidValue } from './causes.ts'
+import { immutable, required, invalidValueCause } from './causes.ts'
 import { validatePodSpec, validatePodUpdate } from './pods.ts'
 
 /** Returns all errors in an object that is about to be stored. */
-export function validate(
+export function validateObject(
   resource: Resource,
   object: JsonObject,
   old: ApiObject | undefined,
@@ -75,7 +75,7 @@ function validateJob(
   ] as const) {
     const value = spec[field]
     if (value !== undefined && (typeof value !== 'number' || !Number.isInteger(value) || value < 0))
-      causes.push(invalidValue(`spec.${field}`, value, 'must be greater than or equal to 0'))
+      causes.push(invalidValueCause(`spec.${field}`, value, 'must be greater than or equal to 0'))
   }
   const template = objectOf(spec['template'])
   const podSpec = objectOf(template['spec'])
@@ -92,7 +92,7 @@ function validateJob(
     })
   if (!['TerminatingOrFailed', 'Failed'].includes(asText(spec['podReplacementPolicy'])))
     causes.push(
-      invalidValue(
+      invalidValueCause(
         'spec.podReplacementPolicy',
         spec['podReplacementPolicy'],
         'supported values: "Failed", "TerminatingOrFailed"',
@@ -130,10 +130,10 @@ function validateJobSelector(
   const causes: Cause[] = []
   const own = { 'batch.kubernetes.io/controller-uid': objectOf(job['metadata'])['uid'] }
   if (spec['manualSelector'] !== true && !equal(selector, { matchLabels: own }))
-    causes.push(invalidValue('spec.selector', selector, '`selector` not auto-generated'))
+    causes.push(invalidValueCause('spec.selector', selector, '`selector` not auto-generated'))
   if (Object.entries(matchLabels).some(([key, value]) => labels[key] !== value))
     causes.push(
-      invalidValue(
+      invalidValueCause(
         'spec.template.metadata.labels',
         labels,
         '`selector` does not match template `labels`',
@@ -189,7 +189,7 @@ function validateNode(spec: JsonObject, old: ApiObject | undefined): readonly Ca
     })
   const { unschedulable } = spec
   if (unschedulable !== undefined && typeof unschedulable !== 'boolean')
-    causes.push(invalidValue('spec.unschedulable', unschedulable, 'must be a boolean'))
+    causes.push(invalidValueCause('spec.unschedulable', unschedulable, 'must be a boolean'))
   return causes
 }
 
@@ -201,7 +201,7 @@ function validateWorkload(spec: JsonObject, old: ApiObject | undefined): readonl
   for (const [key, value] of Object.entries(objectOf(selector['matchLabels'])))
     if (labels[key] !== value) {
       causes.push(
-        invalidValue(
+        invalidValueCause(
           'spec.template.metadata.labels',
           labels,
           '`selector` does not match template `labels`',
@@ -223,22 +223,24 @@ function validateEvent(event: JsonObject): readonly Cause[] {
   const about = asText(at(event, 'involvedObject', 'namespace'))
   const home = asText(at(event, 'metadata', 'namespace'))
   if (about === home || (about === '' && (home === 'default' || home === 'kube-system'))) return []
-  return [invalidValue('involvedObject.namespace', about, 'does not match event.namespace')]
+  return [invalidValueCause('involvedObject.namespace', about, 'does not match event.namespace')]
 }
 
 function validateBudget(spec: JsonObject): readonly Cause[] {
   if (spec['minAvailable'] !== undefined && spec['maxUnavailable'] !== undefined)
-    return [invalidValue('spec', spec, 'minAvailable and maxUnavailable cannot be both set')]
+    return [invalidValueCause('spec', spec, 'minAvailable and maxUnavailable cannot be both set')]
   return (['minAvailable', 'maxUnavailable'] as const).flatMap((field) => {
     const value = spec[field]
     if (value === undefined) return []
     const where = `spec.${field}`
     if (typeof value === 'number')
-      return value >= 0 ? [] : [invalidValue(where, value, 'must be greater than or equal to 0')]
+      return value >= 0
+        ? []
+        : [invalidValueCause(where, value, 'must be greater than or equal to 0')]
     const percent = /^(\d+)%$/.exec(asText(value))?.[1]
     if (percent === undefined)
       return [
-        invalidValue(
+        invalidValueCause(
           where,
           value,
           "a valid percent string must be a numeric string followed by an ending '%'",
@@ -246,7 +248,7 @@ function validateBudget(spec: JsonObject): readonly Cause[] {
       ]
     return Number(percent) <= 100
       ? []
-      : [invalidValue(where, value, 'must not be greater than 100%')]
+      : [invalidValueCause(where, value, 'must not be greater than 100%')]
   })
 }
 
@@ -257,7 +259,7 @@ function validateLease(spec: JsonObject): readonly Cause[] {
     const least = field === 'leaseDurationSeconds' ? 1 : 0
     if (value !== undefined && value !== null && (typeof value !== 'number' || value < least))
       causes.push(
-        invalidValue(
+        invalidValueCause(
           `spec.${field}`,
           value,
           least === 1 ? 'must be greater than 0' : 'must be greater than or equal to 0',

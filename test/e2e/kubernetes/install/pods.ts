@@ -9,7 +9,7 @@ import type { ConfigMap, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { bundleIn, UNPACK_CONTAINER } from '../../../../src/api/bundle.ts'
 import { whenAborted } from '../../../../src/base/abort.ts'
 import { unlessMissing } from '../../../../src/commands/install/manifest.ts'
-import type { Program } from '../../../../src/sandbox/machines/model.ts'
+import type { ImageProgram } from '../../../../src/sandbox/machines/model.ts'
 import { payloadProgram } from '../../../../src/sandbox/programs/payload.ts'
 import type { ProgramIo } from '../../../../src/sandbox/programs/program.ts'
 import { type Cluster, NAMESPACE } from '../cluster.ts'
@@ -52,7 +52,7 @@ export function runPodsForReal(cluster: Cluster, folder: string): Pods {
     return (await controller.stop()) ?? 1
   }
 
-  const program: Program = async (pod, machine, io) => {
+  const program: ImageProgram = async (pod, machine, io) => {
     if (io.container.name === UNPACK_CONTAINER) return unpack(pod, io)
     if (!io.args.includes('payload')) return control(pod, io)
     if (io.args.includes('upgrade')) await pods.upgrades

@@ -5,7 +5,7 @@ import type { Outside } from '../../../../src/base/process.ts'
 import { answerChannel } from '../../../../src/commands/fleet/protocol.ts'
 import { checkPromises } from '../../../../demo/promises.ts'
 import { HEARTBEAT_MS, SEED, TARGET } from '../../../../src/commands/demo/scenario.ts'
-import { buildCluster, upgrade } from '../../../../src/commands/demo/upgrade.ts'
+import { buildCluster, demoUpgrade } from '../../../../src/commands/demo/upgrade.ts'
 import { createSandbox, type Sandbox } from '../../../../src/sandbox/cluster.ts'
 import { noOutsideAccess } from '../../../../src/base/no-outside-access.ts'
 import { openScreen } from '../../../../src/commands/view/screen.ts'
@@ -42,7 +42,7 @@ async function play(trouble: (sandbox: Sandbox) => void, seed = SEED): Promise<P
   const showLines = openScreen({ write }, {})
   const frames: string[][] = []
   let code: number | undefined
-  void upgrade({
+  void demoUpgrade({
     sandbox,
     show(view, notes) {
       frames.push(drawStatus(view, LOOK))

@@ -6,7 +6,7 @@ import type { Outside } from '../../../../src/base/process.ts'
 import { rehearsalText } from '../../../../src/cli/rehearsal-text.ts'
 import { decideOnce } from '../../../../src/controller/decide-once.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
-import { readInventory } from '../../../../src/commands/operations/holds.ts'
+import { readHoldSources } from '../../../../src/commands/operations/holds.ts'
 import { reportOf } from '../../../../src/commands/operations/report.ts'
 import { reportMarkdown } from '../../../../src/commands/operations/report-markdown.ts'
 import {
@@ -120,7 +120,7 @@ scenario('all commands say when the waiting release starts, and it does', async 
     expect.stringContaining('Nodes cannot roll back'),
   ])
   const inventory = await s.sandbox.finish(
-    readInventory(createClient(operator(s)), 'system-upgrade'),
+    readHoldSources(createClient(operator(s)), 'system-upgrade'),
   )
   const report = reportOf(inventory, { settings, plans: [], cluster: undefined, now: startsAt })
   expect(report.outcome).toBe('Complete')

@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals'
 import type { PlanStatus } from '../../../../src/api/plan.ts'
 import { decideOnce } from '../../../../src/controller/decide-once.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
-import { readInventory } from '../../../../src/commands/operations/holds.ts'
+import { readHoldSources } from '../../../../src/commands/operations/holds.ts'
 import { reportOf } from '../../../../src/commands/operations/report.ts'
 import { reportMarkdown } from '../../../../src/commands/operations/report-markdown.ts'
 import { upgradeProgram } from '../../../../src/sandbox/programs/upgrade.ts'
@@ -84,7 +84,7 @@ test('every command shows a downgrade that the K3s script refuses', async () => 
   expect(explainNode('server-1', once.cluster, once.decision)?.join()).toContain(
     `PodsFailing: ${fourth}`,
   )
-  const inventory = await sandbox.finish(readInventory(clientOf(cluster), settings.namespace))
+  const inventory = await sandbox.finish(readHoldSources(clientOf(cluster), settings.namespace))
   const report = reportOf(inventory, { settings, plans: [], cluster: 'prod', now: 0 })
   expect(reportMarkdown(report).join('\n')).toContain(
     `### Nodes with failing pods\n\n- \`server-1\`: \`PodsFailing: ${fourth}`,

@@ -3,7 +3,7 @@ import { afterEach } from '@jest/globals'
 import { formatError } from '../../../../src/cli/errors.ts'
 import { outputFormat } from '../../../../src/cli/output.ts'
 import { rollback } from '../../../../src/cli/rollback.ts'
-import { upgrade } from '../../../../src/cli/upgrade.ts'
+import { upgradeCluster } from '../../../../src/cli/upgrade.ts'
 import { readRollbackFlags, readUpgradeFlags } from '../../../../src/cli/upgrade-flags.ts'
 import type { Outside, Request, Response, Transport } from '../../../../src/base/process.ts'
 import { planView } from '../../../../src/controller/watch/views.ts'
@@ -113,7 +113,7 @@ export async function createCluster({
     }
     const running = isRollback
       ? rollback(session, readRollbackFlags(line), terminal, stop.signal)
-      : upgrade(session, readUpgradeFlags(line, isInteractive), terminal, stop.signal)
+      : upgradeCluster(session, readUpgradeFlags(line, isInteractive), terminal, stop.signal)
     running.then(
       (code) => (run.code = code),
       (error: unknown) => {

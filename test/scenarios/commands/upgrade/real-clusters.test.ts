@@ -5,7 +5,7 @@ import { parseTarget } from '../../../../src/commands/check/target.ts'
 import type { MachineSpec } from '../../../../src/sandbox/machines/model.ts'
 import type { RequestAttributes } from '../../../../src/sandbox/server/core.ts'
 import { readInventory } from '../../../../src/commands/upgrade/inventory.ts'
-import { isUpToDate, propose } from '../../../../src/commands/upgrade/propose.ts'
+import { isUpToDate, proposeUpgrade } from '../../../../src/commands/upgrade/propose.ts'
 import {
   agentPlan,
   NEW,
@@ -232,7 +232,7 @@ test('a node that has the version but has failed is not up to date', async () =>
   const inventory = await cluster.sandbox.finish(
     readInventory(createClient(cluster.sandbox.process('laptop', 'admin')), 'system-upgrade'),
   )
-  const proposal = propose(inventory, { version: parseTarget(OLD) }, {}, settingsFor())
+  const proposal = proposeUpgrade(inventory, { version: parseTarget(OLD) }, {}, settingsFor())
   const changes = proposal.changes.map((change) => {
     const { status } = change.plan
     const nodeCounts = { ...status.nodeCounts!, failed: 1 }

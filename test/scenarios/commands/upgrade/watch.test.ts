@@ -1,7 +1,7 @@
 /** How `drover upgrade` follows the rollout, and how it ends. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { EXIT_CODES } from '../../../../src/cli/carry-out.ts'
+import { UPGRADE_EXIT_CODES } from '../../../../src/cli/carry-out.ts'
 import { agentPlan, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { documentedKeys, keysOf } from '../../../support/docs/json-keys.ts'
 import { type Cluster, channels, createCluster, PLANS, policy, type Run } from './harness.ts'
@@ -257,5 +257,5 @@ test('the manual has each outcome with its exit code', () => {
   const documented = [...text.matchAll(/^\| (\d) \|(.*?)\|/gm)].flatMap(([, code, cell = '']) =>
     [...cell.matchAll(/`(\w+)`/g)].map(([, outcome]) => [outcome, Number(code)]),
   )
-  expect(Object.fromEntries(documented)).toEqual(EXIT_CODES)
+  expect(Object.fromEntries(documented)).toEqual(UPGRADE_EXIT_CODES)
 })

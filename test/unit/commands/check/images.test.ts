@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals'
 import type { PlanSpec } from '../../../../src/api/plan.ts'
 import { checkSqliteBackup, hasDatastoreEndpoint } from '../../../../src/commands/check/sqlite.ts'
 import { parseTarget } from '../../../../src/commands/check/target.ts'
-import { plannedUpgrade, type Upgrade } from '../../../../src/commands/check/upgrade.ts'
+import { plannedUpgrade, type CheckedUpgrade } from '../../../../src/commands/check/upgrade.ts'
 import { checkVersionPath } from '../../../../src/commands/check/versions.ts'
 import { aPlan, aPolicy, aServer, aWorld } from '../../../support/rollout/build.ts'
 
@@ -16,7 +16,11 @@ const ALLOWING = { ...OWN, envs: [{ name: 'DROVER_PAYLOAD_ALLOW_DOWNGRADE', valu
 
 const server = (name: string, etcd = false) => aServer(name, { kubeletVersion: FROM, etcd })
 
-function upgradeTo(version: string, spec?: Partial<PlanSpec>, nodes = [server('s1')]): Upgrade {
+function upgradeTo(
+  version: string,
+  spec?: Partial<PlanSpec>,
+  nodes = [server('s1')],
+): CheckedUpgrade {
   const plans = spec === undefined ? [] : [aPlan('p', { ...spec, version })]
   const policies = [aPolicy({ versionPath: { allow: [`${FROM}>${version}`] } })]
   return plannedUpgrade(aWorld({ plans, policies, nodes }), { to: parseTarget(version) })

@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals'
 import { TransportError } from '../../../../src/base/errors.ts'
 import type { Request } from '../../../../src/base/process.ts'
 import { pollClusters } from '../../../../src/commands/fleet/identity.ts'
-import { type Member, readPlans } from '../../../../src/commands/fleet/members.ts'
+import { type Member, plansReader } from '../../../../src/commands/fleet/members.ts'
 import { ringOf } from '../../../../src/commands/fleet/ring.ts'
 import { virtualClock } from '../../../../src/sandbox/clock.ts'
 import { fleetWith, inCluster, planWith, v } from '../../../support/fleet/kit.ts'
@@ -51,7 +51,7 @@ async function follow(contexts: Record<string, Cluster | 'down'>, endpoints = {}
     return { name, connect, endpointOf: (endpoints as Record<string, string>)[name] }
   })
   const own = { ...fleet, members, namespace: 'system-upgrade' }
-  const polling = pollClusters(own, readPlans(own), new AbortController().signal)
+  const polling = pollClusters(own, plansReader(own), new AbortController().signal)
   /** Each cluster's contexts, with the one that is used first, or `!` if none works. */
   const clusters = async () => {
     await clock.run({ limitMs: 30_000 })

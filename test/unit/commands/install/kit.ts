@@ -1,7 +1,7 @@
 /** The manifests of this checkout with a small bundle, and clusters that hold some objects. */
 import { createHash } from 'node:crypto'
 import { readInstallFlags } from '../../../../src/cli/install-flags.ts'
-import { type Manifest, pathOf } from '../../../../src/commands/install/manifest.ts'
+import { type InstallObject, installObjectPath } from '../../../../src/commands/install/manifest.ts'
 import { exportedObjects } from '../../../../src/commands/install/propose.ts'
 import type { Shipped } from '../../../../src/commands/install/shipped.ts'
 import type { Controller, Survey } from '../../../../src/commands/install/survey.ts'
@@ -24,11 +24,16 @@ export const requestOf = (flags = '') =>
 export const exported = (flags = '', namespace = 'system-upgrade') =>
   exportedObjects(shipped, namespace, requestOf(flags))
 
-export const find = <T = Manifest>(objects: readonly Manifest[], kind: string, name = 'drover') =>
-  objects.find((object) => object.kind === kind && object.metadata.name === name) as T & Manifest
+export const find = <T = InstallObject>(
+  objects: readonly InstallObject[],
+  kind: string,
+  name = 'drover',
+) =>
+  objects.find((object) => object.kind === kind && object.metadata.name === name) as T &
+    InstallObject
 
 export const surveyOf = (
-  objects: readonly Manifest[],
+  objects: readonly InstallObject[],
   controllers: readonly Partial<Controller>[] = [],
 ): Survey => ({
   namespace: 'system-upgrade',
@@ -41,5 +46,6 @@ export const surveyOf = (
     ...controller,
   })),
   deployment: find(objects, 'Deployment'),
-  live: (wanted) => objects.find((object) => pathOf(object) === pathOf(wanted)),
+  live: (wanted) =>
+    objects.find((object) => installObjectPath(object) === installObjectPath(wanted)),
 })

@@ -3,9 +3,9 @@ import { readdirSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { buildAnnotation, buildOf, isOlderBuild } from '../../../../src/commands/install/build.ts'
-import { consequences } from '../../../../src/commands/install/describe.ts'
-import { type Manifest, nameOf } from '../../../../src/commands/install/manifest.ts'
-import { propose } from '../../../../src/commands/install/propose.ts'
+import { installConsequences } from '../../../../src/commands/install/describe.ts'
+import { type InstallObject, kindAndName } from '../../../../src/commands/install/manifest.ts'
+import { proposeInstallation } from '../../../../src/commands/install/propose.ts'
 import {
   requireNoDowngrade,
   requireNoOtherOwner,
@@ -19,32 +19,35 @@ import { exported, find, requestOf, shipped, surveyOf } from './kit.ts'
 
 const HELM = { tool: 'Helm', where: 'in the values of release x' }
 
-const podIn = (objects: readonly Manifest[], name?: string) =>
+const podIn = (objects: readonly InstallObject[], name?: string) =>
   find<Deployment>(objects, 'Deployment', name).spec!.template.spec!
 
-function update(live: readonly Manifest[], flags = '') {
-  const installation = propose(shipped, surveyOf(live), requestOf(flags))
-  const text = consequences(installation, surveyOf(live), requestOf(flags)).join(' ')
+function update(live: readonly InstallObject[], flags = '') {
+  const installation = proposeInstallation(shipped, surveyOf(live), requestOf(flags))
+  const text = installConsequences(installation, surveyOf(live), requestOf(flags)).join(' ')
   return { ...installation, text, objects: installation.changes.map(({ object }) => object) }
 }
 
 const changing = (
-  objects: readonly Manifest[],
+  objects: readonly InstallObject[],
   name: string,
-  change: (object: Manifest) => object,
-) => objects.map((object) => (nameOf(object) === name ? (change(object) as Manifest) : object))
+  change: (object: InstallObject) => object,
+) =>
+  objects.map((object) =>
+    kindAndName(object) === name ? (change(object) as InstallObject) : object,
+  )
 
-const setBy = (object: Manifest, fieldsV1: object, changes: object) => ({
+const setBy = (object: InstallObject, fieldsV1: object, changes: object) => ({
   ...object,
   ...changes,
   metadata: { ...object.metadata, managedFields: [{ manager: 'kubectl-edit', fieldsV1 }] },
 })
 
 test('with an image, the objects are those of manifests/, and supervision is on', () => {
-  const expected = ['crds', 'manifests'].flatMap(manifestsOf) as unknown as Manifest[]
+  const expected = ['crds', 'manifests'].flatMap(manifestsOf) as unknown as InstallObject[]
   const objects = exported('--image drover:0.1.0')
 
-  expect(objects.map(nameOf).toSorted()).toEqual(expected.map(nameOf).toSorted())
+  expect(objects.map(kindAndName).toSorted()).toEqual(expected.map(kindAndName).toSorted())
   expect(podIn(objects)).toEqual(podIn(expected))
   expect(find(objects, 'ConfigMap', 'default-controller-env')['data']).toMatchObject({
     DROVER_SUPERVISE: 'Auto',
@@ -132,7 +135,7 @@ test('an object of a GitOps tool is left alone', () => {
 
   const { objects, text } = update([namespace])
 
-  expect(objects.map(nameOf)).not.toContain('Namespace system-upgrade')
+  expect(objects.map(kindAndName)).not.toContain('Namespace system-upgrade')
   expect(text).toContain('Change it in the source of Kustomization flux/base')
 })
 
@@ -149,7 +152,7 @@ test("a removal leaves an object that only has the name of one of Drover's", () 
     metadata: { ...object.metadata, labels: {} },
   }))
 
-  const names = proposeRemoval(shipped, surveyOf(live), settings).objects.map(nameOf)
+  const names = proposeRemoval(shipped, surveyOf(live), settings).objects.map(kindAndName)
 
   expect(names[0]).toBe('Deployment drover')
   expect(names.filter((name) => /^(ConfigMap|Namespace|Custom)/.test(name))).toEqual([])

@@ -1,6 +1,6 @@
 /** Why `drover install` says that no leader has come. */
 import { expect, test } from '@jest/globals'
-import { progressOf } from '../../../../src/commands/install/progress.ts'
+import { installProgressOf } from '../../../../src/commands/install/progress.ts'
 import type { Replicas } from '../../../../src/commands/install/replicas.ts'
 import { waitForLeader } from '../../../../src/commands/install/wait.ts'
 import type { Client } from '../../../../src/kube/client/client.ts'
@@ -41,7 +41,7 @@ test.each<[string, Replicas, string, string]>([
   ['a pull in progress', replicasOf({ phase: 'Pending' }), 'Starting', 'pull'],
   ['a crash', replicasOf({ initContainerStatuses: [crashed] }), 'Blocked', 'error: no match'],
 ])('%s', (_what, replicas, state, text) => {
-  const progress = progressOf(replicas)
+  const progress = installProgressOf(replicas)
 
   expect([progress.state, JSON.stringify(progress)]).toEqual([state, expect.stringContaining(text)])
 })

@@ -1,7 +1,7 @@
 /** Reports and holds of rollouts that the controller has run. */
 import { expect } from '@jest/globals'
 import { createClient } from '../../../../src/kube/client/client.ts'
-import { readInventory } from '../../../../src/commands/operations/holds.ts'
+import { readHoldSources } from '../../../../src/commands/operations/holds.ts'
 import { reportOf } from '../../../../src/commands/operations/report.ts'
 import { reportMarkdown } from '../../../../src/commands/operations/report-markdown.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
@@ -18,7 +18,7 @@ import { documentedKeys, keysOf } from '../../../support/docs/json-keys.ts'
 
 async function report(s: Story, plans: readonly string[] = []) {
   const client = createClient(s.sandbox.process('cli', 'admin'))
-  const inventory = await s.sandbox.finish(readInventory(client, 'system-upgrade'))
+  const inventory = await s.sandbox.finish(readHoldSources(client, 'system-upgrade'))
   const now = s.sandbox.clock.wall()
   const data = reportOf(inventory, { settings: settingsFor(), plans, cluster: 'prod', now })
   return { data, plan: data.plans[0]!, text: reportMarkdown(data).join('\n') }

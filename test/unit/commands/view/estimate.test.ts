@@ -1,6 +1,6 @@
 /** What the view makes of a rehearsal. */
 import { expect, test } from '@jest/globals'
-import type { Halt, RunResult } from '../../../../src/commands/rehearsal/decision-loop.ts'
+import type { Halt, LoopResult } from '../../../../src/commands/rehearsal/decision-loop.ts'
 import { scheduleOf } from '../../../../src/commands/view/estimate.ts'
 import type { Notice } from '../../../../src/commands/view/view.ts'
 
@@ -10,7 +10,7 @@ const plan = 'system-upgrade/agents'
 const going: Notice = { text: '1 of 3 nodes upgraded, 1 in progress' }
 const paused: Notice = { reason: 'Paused', endedBy: 'person', text: 'Plan agents is paused' }
 
-const played = (halts: readonly Partial<Halt>[] = [], left = 1): RunResult => ({
+const played = (halts: readonly Partial<Halt>[] = [], left = 1): LoopResult => ({
   fromMs: from,
   endMs: from + 9 * MINUTE,
   upgrades: [{ plan, node: 'a', takenAt: from + MINUTE, endedAt: from + 9 * MINUTE }],
@@ -27,7 +27,7 @@ const played = (halts: readonly Partial<Halt>[] = [], left = 1): RunResult => ({
 })
 
 const end = (
-  forecast: RunResult,
+  forecast: LoopResult,
   cleared: boolean,
   say: readonly [Notice, ...Notice[]],
   later = 0,

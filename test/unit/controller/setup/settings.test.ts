@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../../../support/fast-check.ts'
 import { parseSettings } from '../../../../src/controller/setup/settings.ts'
-import { type Row, SETTINGS } from '../../../../src/controller/setup/settings-table.ts'
+import { type SettingRow, SETTINGS } from '../../../../src/controller/setup/settings-table.ts'
 import { expectDocumentedTable } from '../../../support/docs/generated.ts'
 
-const rows: readonly Row<unknown>[] = Object.values(SETTINGS)
+const rows: readonly SettingRow<unknown>[] = Object.values(SETTINGS)
 const NAMESPACE = 'SYSTEM_UPGRADE_CONTROLLER_NAMESPACE'
 
 const parse = (env: Record<string, string>, argv: readonly string[] = []) =>

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { type Clock, systemClock } from '../../../../src/base/clock.ts'
 import type { Json } from '../../../../src/base/json.ts'
 import {
-  type Call,
+  type FinishedCall,
   createHttpsTransport,
   type HttpsTransport,
   type HttpsTransportOptions,
@@ -23,9 +23,9 @@ async function rig(
   handler: Handler,
   options: Partial<HttpsTransportOptions> = {},
   secure = true,
-): Promise<{ server: TestServer; transport: HttpsTransport; calls: Call[] }> {
+): Promise<{ server: TestServer; transport: HttpsTransport; calls: FinishedCall[] }> {
   const server = await serve(handler, { secure })
-  const calls: Call[] = []
+  const calls: FinishedCall[] = []
   const trust = server.ca === undefined ? {} : { ca: server.ca }
   const transport = createHttpsTransport({
     server: server.url,

@@ -11,7 +11,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { systemClock } from '../../../../src/base/clock.ts'
 import { linuxHost } from '../../../../src/payload/machine/linux-host.ts'
-import { environmentOf, type Process, userOf } from '../../../../src/payload/machine/processes.ts'
+import {
+  environmentOf,
+  type MachineProcess,
+  userOf,
+} from '../../../../src/payload/machine/processes.ts'
 import { staticPodProcess } from '../../../../src/payload/find/static-pods.ts'
 
 const { machine } = linuxHost({ clock: systemClock, root: '/', terminationMessage: '' })
@@ -43,7 +47,7 @@ afterAll(() => {
 })
 
 test('an API server that became a zombie after it was listed does not count as running', () => {
-  const listed: Process = {
+  const listed: MachineProcess = {
     pid: zombie,
     parent: 1,
     startTicks: 1,

@@ -1,7 +1,7 @@
 /** RKE2 replaces most static pods a minute after the API server. Until then the old ones run. */
 import { describe, expect, test } from '@jest/globals'
 import { podResponds } from '../../../../src/payload/verify/pod-probes.ts'
-import { failureCauseOf, manifestOf } from '../../../../src/payload/find/static-pods.ts'
+import { failureCauseOf, staticPodManifestPath } from '../../../../src/payload/find/static-pods.ts'
 import {
   BINARY,
   carry,
@@ -230,7 +230,7 @@ test.each([
   [[], 'its log is empty'],
 ])('the cause in the log %j is "%s"', (lines, cause) => {
   const machine = createMachine()
-  machine.file(manifestOf('/data', 'kube-proxy'), 'metadata:\n  uid: ab12\n')
+  machine.file(staticPodManifestPath('/data', 'kube-proxy'), 'metadata:\n  uid: ab12\n')
   machine.file(
     '/var/log/pods/kube-system_kube-proxy-n1_ab12/kube-proxy/0.log',
     lines.map((line) => `2026-01-01T00:00:00Z stderr F ${line}\n`).join(''),
@@ -248,7 +248,7 @@ test.each([
   ['    livenessProbe:\n      httpGet:\n        path: /livez\n        port: 10256\n', false],
 ])('a silent pod with the probe %j passes: %s', async (probe, expected) => {
   const machine = createMachine()
-  machine.file(manifestOf('/data', 'kube-proxy'), probe)
+  machine.file(staticPodManifestPath('/data', 'kube-proxy'), probe)
   expect(await podResponds(machine.host, '/data', 'kube-proxy')).toBe(expected)
 })
 

@@ -11,7 +11,7 @@ import { decide } from '../../../../src/rollout/decide.ts'
 import { recheck } from '../../../../src/rollout/recheck.ts'
 import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
 import type {
-  EvictionResult,
+  EvictionAnswer,
   NodeView,
   ClusterState,
 } from '../../../../src/rollout/reconcile/cluster-state.ts'
@@ -74,7 +74,7 @@ interface Scene {
   readonly nodes?: readonly NodeView[]
   readonly pods?: readonly Pod[]
   readonly budgets?: readonly PodDisruptionBudget[]
-  readonly evictions?: Readonly<Record<string, Partial<EvictionResult>>>
+  readonly evictions?: Readonly<Record<string, Partial<EvictionAnswer>>>
   readonly more?: Parameters<typeof aWorld>[0]
   readonly policy?: object
 }
@@ -141,7 +141,7 @@ const blocked = (view: KnownPlan, name: string, more: Partial<DrainTimeoutRecord
   })
 
 test('an eviction that a budget has refused is tried again, and the status says so in plain words', () => {
-  const says = (budgets: readonly PodDisruptionBudget[], answer: Partial<EvictionResult>) => {
+  const says = (budgets: readonly PodDisruptionBudget[], answer: Partial<EvictionAnswer>) => {
     const decision = decide(
       world({}, { pods: [aPod('web', 'a')], budgets, evictions: { web: answer } }),
     )

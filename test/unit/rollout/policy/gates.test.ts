@@ -6,7 +6,7 @@ import { describe, expect, test } from '@jest/globals'
 import type { NodeRecord } from '../../../../src/api/record.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
-import { keyOf, type GateSeen } from '../../../../src/rollout/reconcile/questions.ts'
+import { questionKey, type GateSeen } from '../../../../src/rollout/reconcile/questions.ts'
 import type {
   Fresh,
   JobView,
@@ -89,7 +89,7 @@ function run(
         'error' in seen
           ? { at: now.mono, ok: false, ...seen }
           : { at: now.mono, ok: true, value: seen }
-      gates.set(keyOf(question), answer)
+      gates.set(questionKey(question), answer)
     }
     decision = decide({ ...world, now, timers: since, answers: new Map(gates) })
   }

@@ -8,7 +8,7 @@ import type { PlanState } from '../../../../src/api/memory.ts'
 import type { TimeWindowSpec } from '../../../../src/api/plan.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { type Calendar, opening, readCalendar } from '../../../../src/rollout/policy/calendar.ts'
-import { isTooLong } from '../../../../src/rollout/policy/openings.ts'
+import { fitsNoWindow } from '../../../../src/rollout/policy/openings.ts'
 import { lastOccurrence, nextOccurrence, parseCron } from '../../../../src/kube/objects/cron.ts'
 import {
   openingFrom,
@@ -311,7 +311,7 @@ describe('lead', () => {
       expect(faultsOf(view.policy)).toEqual(
         fault ? ['spec.lead: must not be longer than the longest window in spec.windows'] : [],
       )
-      expect(isTooLong(calendar(windows), view.policy.spec.leadMs ?? 0)).toBe(fault)
+      expect(fitsNoWindow(calendar(windows), view.policy.spec.leadMs ?? 0)).toBe(fault)
     },
   )
 

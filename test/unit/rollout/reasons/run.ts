@@ -6,7 +6,7 @@ import type { PlanState } from '../../../../src/api/memory.ts'
 import type { PlanStatus } from '../../../../src/api/plan.ts'
 import type { EndedBy, BlockerReason } from '../../../../src/api/reasons.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import { keyOf, type GateSeen } from '../../../../src/rollout/reconcile/questions.ts'
+import { questionKey, type GateSeen } from '../../../../src/rollout/reconcile/questions.ts'
 import type {
   Moment,
   NodeView,
@@ -104,7 +104,7 @@ export function watch({
     if (gates !== undefined)
       for (const question of decision.questions)
         if (question.kind === 'gate')
-          seen.set(keyOf(question), { at: now.mono, ok: true, value: gates })
+          seen.set(questionKey(question), { at: now.mono, ok: true, value: gates })
     const report = decision.reports.get(plan)
     const standing = [
       ...(report?.blockers ?? []).map(({ reason }) => stands(reason, undefined)),

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import type { Moment } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import type { Reconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
-import { hasCome, steadied } from '../../../../src/rollout/reconcile/stamps.ts'
+import { isReached, correctedStamp } from '../../../../src/rollout/reconcile/stamps.ts'
 
 const HOUR = 3_600_000
 const DAY = 24 * HOUR
@@ -23,7 +23,7 @@ test.each<[string, number, Omit<Moment, 'mono'>, Omit<Moment, 'mono'>, number]>(
     now: { ...now, mono: HOUR },
     timers: { since: () => ({ ...first, mono: 0 }) },
   }
-  expect(steadied(stamp, reconcile as unknown as Reconcile)).toBe(expected)
+  expect(correctedStamp(stamp, reconcile as unknown as Reconcile)).toBe(expected)
 })
 
 test("a time comes by the server's clock, and the wake-up goes by the local one", () => {
@@ -32,6 +32,6 @@ test("a time comes by the server's clock, and the wake-up goes by the local one"
     now: { wall: T + DAY, mono: 0, skew: -DAY },
     wakeAtWall: (wall: number) => wakes.push(wall),
   } as unknown as Reconcile
-  expect([hasCome(T, reconcile), hasCome(T + HOUR, reconcile)]).toEqual([true, false])
+  expect([isReached(T, reconcile), isReached(T + HOUR, reconcile)]).toEqual([true, false])
   expect(wakes).toEqual([T + DAY + HOUR + 1])
 })

@@ -2,7 +2,10 @@
 import { describe, expect, test } from '@jest/globals'
 import type { StaticPodsBefore } from '../../../../src/api/record.ts'
 import { staticPodView } from '../../../../src/controller/watch/static-pods.ts'
-import { type Component, staticPodConfig } from '../../../../src/kube/objects/node-config.ts'
+import {
+  type ControlPlaneComponent,
+  staticPodConfig,
+} from '../../../../src/kube/objects/node-config.ts'
 import type { NodeView, StaticPodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {
   componentNotRecovered,
@@ -32,7 +35,7 @@ const crash = { exitCode: 2, ranMs: 29_999 }
 
 const aPod = (
   more: Partial<StaticPodView> = {},
-  component: Component = 'kube-proxy',
+  component: ControlPlaneComponent = 'kube-proxy',
 ): StaticPodView => ({
   name: `${component}-a`,
   node: 'a',
@@ -190,8 +193,12 @@ describe('after the upgrade', () => {
     const off = {
       staticPodConfig: { disabled: ['kube-proxy', 'kube-scheduler'], pinned: [] },
     } as const
-    const state = (component: Component, of: NodeView, other: NodeView, ...pods: StaticPodView[]) =>
-      staticPodProblem(of, recorded({ [component]: OLD_POD }), seeing(pods, 0, [other]))?.state
+    const state = (
+      component: ControlPlaneComponent,
+      of: NodeView,
+      other: NodeView,
+      ...pods: StaticPodView[]
+    ) => staticPodProblem(of, recorded({ [component]: OLD_POD }), seeing(pods, 0, [other]))?.state
     const server = aServer('s', off)
     expect(state('kube-scheduler', { ...node, ...off }, aServer('s'))).toBeUndefined()
     expect(state('kube-scheduler', node, server)).toBe('Down')

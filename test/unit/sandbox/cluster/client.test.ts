@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals'
 import type { ConfigMap } from 'kubernetes-types/core/v1.d.ts'
-import { createClient } from '../../../../src/sandbox/client.ts'
+import { createComponentClient } from '../../../../src/sandbox/client.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
 import { createFaults, type FaultKind } from '../../../../src/sandbox/faults.ts'
 import { CONFIG_MAPS, DEPLOYMENTS } from '../../../../src/sandbox/kinds.ts'
@@ -12,7 +12,7 @@ const setUp = () => {
   const sandbox = createSandbox({ seed: 3 })
   const stop = new AbortController()
   const make = (user: string) =>
-    createClient(sandbox.as(user), sandbox.clock, seededRandom(5), stop.signal)
+    createComponentClient(sandbox.as(user), sandbox.clock, seededRandom(5), stop.signal)
   const writer = make('writer')
   const reader = make('reader')
   const cache = watchCache<ConfigMap>(reader, CONFIG_MAPS, {

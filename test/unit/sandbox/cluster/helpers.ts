@@ -1,6 +1,6 @@
 import type { Job, JobSpec } from 'kubernetes-types/batch/v1.d.ts'
 import type { Container, Node, Pod, PodSpec } from 'kubernetes-types/core/v1.d.ts'
-import { type Client, createClient } from '../../../../src/sandbox/client.ts'
+import { type ComponentClient, createComponentClient } from '../../../../src/sandbox/client.ts'
 import {
   createSandbox,
   type Sandbox,
@@ -14,7 +14,7 @@ import {
 
 export interface Bench {
   readonly sandbox: Sandbox
-  readonly client: Client
+  readonly client: ComponentClient
 }
 
 /**
@@ -29,7 +29,7 @@ export async function bench(
   await standardCluster(sandbox, cluster)
   return {
     sandbox,
-    client: createClient(
+    client: createComponentClient(
       sandbox.as('admin'),
       sandbox.clock,
       sandbox.random,

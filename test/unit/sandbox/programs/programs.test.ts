@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Container } from 'kubernetes-types/core/v1.d.ts'
-import type { Kind } from '../../../../src/sandbox/kinds.ts'
-import { versionOf } from '../../../../src/sandbox/programs/upgrade.ts'
+import type { ServedKind } from '../../../../src/sandbox/kinds.ts'
+import { versionOfTag } from '../../../../src/sandbox/programs/upgrade.ts'
 import { apply } from '../../../../src/sandbox/standard-cluster.ts'
 import {
   type Bench,
@@ -16,7 +16,7 @@ import {
 } from '../cluster/helpers.ts'
 
 const SPACE = 'system-upgrade'
-const PLANS: Kind = {
+const PLANS: ServedKind = {
   apiVersion: 'upgrade.cattle.io/v1',
   kind: 'Plan',
   plural: 'plans',
@@ -318,7 +318,7 @@ describe('upgrade scripts', () => {
 
   test('tags become versions', () => {
     expect(
-      ['v1.33.4-rke2r1', 'v1.33.4-k3s1', 'v1.33.4-rc1-rke2r1', 'latest'].map(versionOf),
+      ['v1.33.4-rke2r1', 'v1.33.4-k3s1', 'v1.33.4-rc1-rke2r1', 'latest'].map(versionOfTag),
     ).toEqual(['v1.33.4+rke2r1', 'v1.33.4+k3s1', 'v1.33.4-rc1+rke2r1', 'latest'])
   })
 })

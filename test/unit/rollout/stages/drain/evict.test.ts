@@ -6,7 +6,7 @@ import { adviceFor } from '../../../../../src/api/advice.ts'
 import { formatTime } from '../../../../../src/base/clock.ts'
 import { createReconcile } from '../../../../../src/rollout/reconcile/reconcile.ts'
 import type {
-  EvictionResult,
+  EvictionAnswer,
   NodeView,
 } from '../../../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../../../src/rollout/plans/read.ts'
@@ -26,7 +26,7 @@ interface Given {
   readonly pods: readonly Pod[]
   readonly drain?: object
   readonly policy?: object
-  readonly evictions?: Readonly<Record<string, Partial<EvictionResult>>>
+  readonly evictions?: Readonly<Record<string, Partial<EvictionAnswer>>>
   readonly budgets?: readonly PodDisruptionBudget[]
   /** How long the drain has lasted, in milliseconds. */
   readonly lasts?: number
@@ -353,7 +353,7 @@ describe('when the time of a drain is over', () => {
   })
 
   test('with Proceed the node goes on once a budget or a webhook has refused every pod that is left', () => {
-    const proceeds = (answer?: Partial<EvictionResult>) =>
+    const proceeds = (answer?: Partial<EvictionAnswer>) =>
       drains({
         ...over,
         policy: { onTimeout: 'Proceed' },
