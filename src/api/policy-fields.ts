@@ -257,7 +257,7 @@ export const listByName = <T extends { readonly name: string }>(
       'x-kubernetes-list-type': 'map',
       'x-kubernetes-list-map-keys': ['name'],
     }),
-    (items) => areUnique(items.map((one) => one.name)),
+    (items) => areUnique(items.map((entry) => entry.name)),
     `${noun} names must be unique`,
   )
 

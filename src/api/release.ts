@@ -65,12 +65,14 @@ export const isSameVersion = (a: string, b: string): boolean => comparable(a) ==
 
 export function isBlocked({ block }: Pick<ReleaseSpec, 'block'>, text: string): boolean {
   const withoutSuffix = text.replace(/[+-](?:rke2r|k3s)\d+$/, '')
-  return block.some((one) => isSameVersion(one, text) || isSameVersion(one, withoutSuffix))
+  return block.some(
+    (blocked) => isSameVersion(blocked, text) || isSameVersion(blocked, withoutSuffix),
+  )
 }
 
 export const hasWithdrawn = (channel: Track | undefined, text: string): boolean =>
   channel?.seen?.some(
-    (one) => one.withdrawnAt !== undefined && isSameVersion(one.version, text),
+    (sighting) => sighting.withdrawnAt !== undefined && isSameVersion(sighting.version, text),
   ) === true
 
 /** The value of the annotation drover.io/start. */

@@ -13,10 +13,10 @@ export function helpText({ usage, description, flags }: Omit<Command, 'load'>): 
     (form, index) =>
       `${index === 0 ? 'usage:' : '      '} drover ${form}${flags.length === 0 ? '' : ' [flags]'}`,
   )
-  const column = Math.max(0, ...flags.map((one) => spellingOf(one).length)) + 4
-  const rows = flags.flatMap((one) =>
-    wrapWords(one.description, WIDTH - column).map(
-      (line, index) => (index === 0 ? `  ${spellingOf(one)}` : '').padEnd(column) + line,
+  const column = Math.max(0, ...flags.map((flag) => spellingOf(flag).length)) + 4
+  const rows = flags.flatMap((flag) =>
+    wrapWords(flag.description, WIDTH - column).map(
+      (line, index) => (index === 0 ? `  ${spellingOf(flag)}` : '').padEnd(column) + line,
     ),
   )
   const blocks = [forms, ...description.map((paragraph) => wrapWords(paragraph, WIDTH))]

@@ -59,7 +59,7 @@ function normalize(argv: readonly string[], known: readonly Flag[]): string[] {
     }
     const words = flag.name === 'dry-run' ? 2 : 1
     if (inline === undefined || ON.slice(0, words).includes(inline)) result.push(long)
-    else if (OFF.slice(0, words).includes(inline)) result = result.filter((one) => one !== long)
+    else if (OFF.slice(0, words).includes(inline)) result = result.filter((given) => given !== long)
     else
       throw new UsageError(
         `invalid value ${JSON.stringify(inline)} for ${long}: must be true or false`,

@@ -159,14 +159,18 @@ function releaseLines(releases: readonly RehearsedRelease[]): string[] {
 
 /** One sentence for each reason why the Plan leaves nodes, with the first message for it. */
 function causesOf(plan: string, { left, blockers }: Rehearsal): string[] {
-  const names = left.find((one) => one.plan === plan)?.names ?? []
+  const names = left.find((entry) => entry.plan === plan)?.names ?? []
   const own = blockers.filter((halt) => halt.plan === plan)
   const wholePlan = own.filter(({ node }) => node === undefined)
   const byReason = new Map<string, Halt[]>()
   const blocked = new Set<string>()
   for (const halt of own) {
     const { node, reason } = halt
-    if (node === undefined || blocked.has(node) || wholePlan.some((one) => one.reason === reason))
+    if (
+      node === undefined ||
+      blocked.has(node) ||
+      wholePlan.some((other) => other.reason === reason)
+    )
       continue
     blocked.add(node)
     getOrSet(byReason, reason, () => []).push(halt)

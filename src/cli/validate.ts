@@ -23,7 +23,10 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
     .map(({ kind, name, file, line: at }) => ({ kind, name, file, line: at }))
   await printResult(format, { valid, objects, problems }, () => [
     ...objectsText(read.objects),
-    ...problems.map((one) => `${placeText(one)}: ${one.severity}: ${one.message} (${one.code})`),
+    ...problems.map(
+      (problem) =>
+        `${placeText(problem)}: ${problem.severity}: ${problem.message} (${problem.code})`,
+    ),
     `${plural(errors, 'error')}, ${plural(warnings, 'warning')}`,
   ])
   return valid ? 0 : 1

@@ -103,7 +103,8 @@ function failureReasons(
   cluster: ClusterState,
 ): readonly string[] {
   return [...report.nodes].flatMap(([name, { phase }]) => {
-    const node = phase === 'Failed' ? cluster.nodes.find((one) => one.name === name) : undefined
+    const node =
+      phase === 'Failed' ? cluster.nodes.find((candidate) => candidate.name === name) : undefined
     const reason = node === undefined ? undefined : recordOf(node).past?.[plan]?.reason
     return reason !== undefined && isFailureReason(reason) ? [reason] : []
   })

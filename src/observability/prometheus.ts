@@ -230,7 +230,7 @@ function releaseMetrics(registry: Registry): (figures: readonly ReleaseFigures[]
     'state',
   )
   return (figures) => {
-    for (const one of [silences, starts, withdrawals, healths, soaks]) one.reset()
+    for (const metric of [silences, starts, withdrawals, healths, soaks]) metric.reset()
     for (const { plan, silentSeconds, next, withdrawn, health, soak } of figures) {
       if (silentSeconds !== undefined) silences.set({ plan }, silentSeconds)
       if (next !== undefined) starts.set({ plan, version: next.version }, next.startsAt)

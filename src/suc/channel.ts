@@ -35,7 +35,7 @@ export const WITHDRAWN_HEADER = 'x-drover-withdrawn'
 export const withdrawnBy = ({ status, headers }: OutsideResponse): readonly string[] =>
   (status === 302 || status === 503 ? (headers[WITHDRAWN_HEADER] ?? '') : '')
     .split(',')
-    .map((one) => toTagForm(one.trim()))
+    .map((name) => toTagForm(name.trim()))
     .filter(isTagName)
 
 export type ChannelAnswer =

@@ -83,8 +83,8 @@ describe('import order inside src/rollout', () => {
     ['guards', '../stages/walk.ts', 'guards comes before stages'],
     ['stages/drain', '../../status/write.ts', 'stages comes before status'],
     ['status', '../decide.ts', 'status comes before the files at the root'],
-  ])('%s must not import %s', (room, specifier, reason) => {
-    const path = `src/rollout/${room}/a.ts`
+  ])('%s must not import %s', (folder, specifier, reason) => {
+    const path = `src/rollout/${folder}/a.ts`
     expect(violations(path, `import type { X } from '${specifier}'\nexport type Y = X\n`)).toEqual([
       `${path} imports ${specifier}: ${reason}; ${order}`,
     ])
@@ -101,46 +101,50 @@ describe('import order inside src/rollout', () => {
 
 describe('forbidden imports', () => {
   test.each([
-    ['src/base/a.ts', '../api/plan.ts', 'base may not know api'],
-    ['src/kube/objects/a.ts', '../client/client.ts', 'kube/objects may not know kube/client'],
-    ['src/kube/client/a.ts', '../../api/plan.ts', 'kube/client may not know api'],
-    ['src/api/a.ts', '../rollout/decide.ts', 'api may not know rollout'],
-    ['src/rollout/guards/a.ts', '../../kube/client/client.ts', 'rollout may not know kube/client'],
-    ['src/rollout/a.ts', '../controller/act.ts', 'rollout may not know controller'],
+    ['src/base/a.ts', '../api/plan.ts', 'base may not import api'],
+    ['src/kube/objects/a.ts', '../client/client.ts', 'kube/objects may not import kube/client'],
+    ['src/kube/client/a.ts', '../../api/plan.ts', 'kube/client may not import api'],
+    ['src/api/a.ts', '../rollout/decide.ts', 'api may not import rollout'],
+    [
+      'src/rollout/guards/a.ts',
+      '../../kube/client/client.ts',
+      'rollout may not import kube/client',
+    ],
+    ['src/rollout/a.ts', '../controller/act.ts', 'rollout may not import controller'],
     ['src/rollout/a.ts', 'node:fs', 'rollout does no I/O'],
-    ['src/observability/a.ts', '../api/plan.ts', 'observability may not know api'],
+    ['src/observability/a.ts', '../api/plan.ts', 'observability may not import api'],
     [
       'src/observability/a.ts',
       '../kube/client/client.ts',
-      'observability may not know kube/client',
+      'observability may not import kube/client',
     ],
-    ['src/controller/a.ts', '../sandbox/sandbox.ts', 'controller may not know sandbox'],
-    ['src/controller/a.ts', '../cli/demo.ts', 'controller may not know cli'],
-    ['src/controller/a.ts', 'node:http', 'time and sockets are given, not taken'],
-    ['src/sandbox/server/a.ts', '../../rollout/drain.ts', 'sandbox may not know rollout'],
-    ['src/sandbox/a.ts', '../api/plan.ts', 'sandbox may not know api'],
-    ['src/sandbox/a.ts', '../kube/client/client.ts', 'sandbox may not know kube/client'],
-    ['src/sandbox/a.ts', 'node:http', 'time and sockets are given, not taken'],
+    ['src/controller/a.ts', '../sandbox/sandbox.ts', 'controller may not import sandbox'],
+    ['src/controller/a.ts', '../cli/demo.ts', 'controller may not import cli'],
+    ['src/controller/a.ts', 'node:http', 'pass in a clock or a transport'],
+    ['src/sandbox/server/a.ts', '../../rollout/drain.ts', 'sandbox may not import rollout'],
+    ['src/sandbox/a.ts', '../api/plan.ts', 'sandbox may not import api'],
+    ['src/sandbox/a.ts', '../kube/client/client.ts', 'sandbox may not import kube/client'],
+    ['src/sandbox/a.ts', 'node:http', 'pass in a clock or a transport'],
     [
       'src/controller/a.ts',
       '../../test/simulation/run.ts',
-      'controller may not know what is outside src',
+      'controller may not import what is outside src',
     ],
-    ['src/suc/a.ts', '../rollout/decide.ts', 'suc may not know rollout'],
+    ['src/suc/a.ts', '../rollout/decide.ts', 'suc may not import rollout'],
     ['src/payload/a.ts', 'node:fs', 'payload does no I/O'],
     ['src/payload/a.ts', 'node:child_process', 'payload does no I/O'],
-    ['src/payload/a.ts', 'node:net', 'time and sockets are given, not taken'],
-    ['src/payload/machine/linux-host.ts', 'node:http2', 'time and sockets are given, not taken'],
-    ['src/payload/a.ts', '../kube/client/client.ts', 'payload may not know kube/client'],
-    ['src/payload/a.ts', '../rollout/decide.ts', 'payload may not know rollout'],
-    ['src/controller/a.ts', '../payload/upgrade.ts', 'controller may not know payload'],
-    ['src/main.ts', './controller/run.ts', 'main may not know controller'],
+    ['src/payload/a.ts', 'node:net', 'pass in a clock or a transport'],
+    ['src/payload/machine/linux-host.ts', 'node:http2', 'pass in a clock or a transport'],
+    ['src/payload/a.ts', '../kube/client/client.ts', 'payload may not import kube/client'],
+    ['src/payload/a.ts', '../rollout/decide.ts', 'payload may not import rollout'],
+    ['src/controller/a.ts', '../payload/upgrade.ts', 'controller may not import payload'],
+    ['src/main.ts', './controller/run.ts', 'main may not import controller'],
     ['src/controller/a.ts', '@kubernetes/client-node', 'only kube/client may'],
     ['src/controller/a.ts', 'prom-client', 'only observability may'],
     [
       'src/kube/client/a.ts',
       '../../../test/repository/layering.ts',
-      'kube/client may not know what is outside src',
+      'kube/client may not import what is outside src',
     ],
   ])('%s importing %s', (path, specifier, reason) => {
     const expected = [`${path} imports ${specifier}: ${reason}`]
@@ -157,7 +161,7 @@ describe('forbidden imports', () => {
 
   test('a file in an unknown folder is reported', () => {
     expect(violations('src/helpers/a.ts', '')).toEqual([
-      expect.stringContaining('stands in no room'),
+      expect.stringContaining('is in no known package'),
     ])
   })
 })
@@ -206,7 +210,7 @@ describe('clocks, random numbers and sockets', () => {
       'src/cli/a.ts',
     ]) {
       expect(violations(path, source)).toEqual([
-        `${path} uses ${use}; time, chance and sockets are given, not taken`,
+        `${path} uses ${use}; pass in a clock, random numbers or a transport`,
       ])
     }
     expect(violations('src/base/a.ts', source)).toEqual([])

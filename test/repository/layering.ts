@@ -2,13 +2,13 @@ import { dirname, join } from 'node:path/posix'
 import { parseSync } from '@swc/core'
 
 /** What the files in a folder of src/ may use. */
-interface Room {
+interface Rules {
   /** Other folders that they may import. */
-  readonly rooms: readonly string[]
+  readonly imports: readonly string[]
   /** Node modules: only those without I/O, or any. */
   readonly node: 'pure' | 'any'
   /** May read clocks, draw random numbers, start timers and open sockets. */
-  readonly world?: true
+  readonly hasSystemAccess?: true
 }
 
 /**
@@ -16,29 +16,29 @@ interface Room {
  * sandbox is used to test rollout and must not import it. kube/client and observability could serve
  * another controller. No source file imports a test.
  */
-const ROOMS: Readonly<Record<string, Room>> = {
-  base: { rooms: [], node: 'any', world: true },
-  'kube/objects': { rooms: ['base'], node: 'pure' },
-  'kube/client': { rooms: ['base', 'kube/objects'], node: 'any', world: true },
-  api: { rooms: ['base', 'kube/objects'], node: 'pure' },
-  suc: { rooms: ['api', 'base', 'kube/objects'], node: 'pure' },
-  rollout: { rooms: ['api', 'base', 'kube/objects', 'suc'], node: 'pure' },
+const PACKAGES: Readonly<Record<string, Rules>> = {
+  base: { imports: [], node: 'any', hasSystemAccess: true },
+  'kube/objects': { imports: ['base'], node: 'pure' },
+  'kube/client': { imports: ['base', 'kube/objects'], node: 'any', hasSystemAccess: true },
+  api: { imports: ['base', 'kube/objects'], node: 'pure' },
+  suc: { imports: ['api', 'base', 'kube/objects'], node: 'pure' },
+  rollout: { imports: ['api', 'base', 'kube/objects', 'suc'], node: 'pure' },
   'commands/cluster': {
-    rooms: ['api', 'base', 'controller', 'kube/client', 'rollout'],
+    imports: ['api', 'base', 'controller', 'kube/client', 'rollout'],
     node: 'pure',
   },
-  'commands/files': { rooms: ['api', 'base', 'kube/objects'], node: 'pure' },
+  'commands/files': { imports: ['api', 'base', 'kube/objects'], node: 'pure' },
   'commands/validate': {
-    rooms: ['api', 'base', 'kube/objects', 'commands/files', 'rollout', 'suc'],
+    imports: ['api', 'base', 'kube/objects', 'commands/files', 'rollout', 'suc'],
     node: 'pure',
   },
-  observability: { rooms: ['base'], node: 'pure' },
+  observability: { imports: ['base'], node: 'pure' },
   controller: {
-    rooms: ['api', 'base', 'kube/client', 'kube/objects', 'observability', 'rollout', 'suc'],
+    imports: ['api', 'base', 'kube/client', 'kube/objects', 'observability', 'rollout', 'suc'],
     node: 'pure',
   },
   'commands/view': {
-    rooms: [
+    imports: [
       'api',
       'base',
       'commands/cluster',
@@ -52,7 +52,7 @@ const ROOMS: Readonly<Record<string, Room>> = {
     node: 'pure',
   },
   'commands/rehearsal': {
-    rooms: [
+    imports: [
       'api',
       'base',
       'commands/cluster',
@@ -65,7 +65,7 @@ const ROOMS: Readonly<Record<string, Room>> = {
     node: 'pure',
   },
   'commands/check': {
-    rooms: [
+    imports: [
       'api',
       'base',
       'commands/cluster',
@@ -79,7 +79,7 @@ const ROOMS: Readonly<Record<string, Room>> = {
     node: 'pure',
   },
   'commands/operations': {
-    rooms: [
+    imports: [
       'api',
       'base',
       'commands/cluster',
@@ -93,14 +93,14 @@ const ROOMS: Readonly<Record<string, Room>> = {
     node: 'pure',
   },
   // Runs in a browser.
-  'commands/fleet/page': { rooms: ['commands/fleet'], node: 'pure', world: true },
+  'commands/fleet/page': { imports: ['commands/fleet'], node: 'pure', hasSystemAccess: true },
   'commands/fleet': {
-    rooms: ['api', 'base', 'controller', 'kube/client', 'rollout', 'suc', 'commands/view'],
+    imports: ['api', 'base', 'controller', 'kube/client', 'rollout', 'suc', 'commands/view'],
     node: 'pure',
   },
-  sandbox: { rooms: ['base', 'kube/objects'], node: 'pure' },
+  sandbox: { imports: ['base', 'kube/objects'], node: 'pure' },
   'commands/demo': {
-    rooms: [
+    imports: [
       'api',
       'base',
       'controller',
@@ -113,7 +113,7 @@ const ROOMS: Readonly<Record<string, Room>> = {
     node: 'pure',
   },
   'commands/upgrade': {
-    rooms: [
+    imports: [
       'api',
       'base',
       'commands/cluster',
@@ -129,7 +129,7 @@ const ROOMS: Readonly<Record<string, Room>> = {
     node: 'pure',
   },
   'commands/install': {
-    rooms: [
+    imports: [
       'api',
       'base',
       'controller',
@@ -141,9 +141,9 @@ const ROOMS: Readonly<Record<string, Room>> = {
     ],
     node: 'pure',
   },
-  payload: { rooms: ['api', 'base'], node: 'pure' },
-  cli: { rooms: ['*'], node: 'any' },
-  '': { rooms: ['base', 'cli'], node: 'any' }, // src/main.ts
+  payload: { imports: ['api', 'base'], node: 'pure' },
+  cli: { imports: ['*'], node: 'any' },
+  '': { imports: ['base', 'cli'], node: 'any' }, // src/main.ts
 }
 
 /**
@@ -188,15 +188,15 @@ const PURE_MODULES = [
   'node:zlib',
 ]
 
-/** Packages that only one folder may import. */
-const PACKAGE_ROOMS: Readonly<Record<string, string>> = {
+/** Libraries that only one folder may import. */
+const LIBRARY_OWNERS: Readonly<Record<string, string>> = {
   '@kubernetes/client-node': 'kube/client',
   pino: 'base',
   'prom-client': 'observability',
 }
 
 /** Exports that access the system. Their types may be imported anywhere. */
-const WORLDLY_NAMES = ['systemClock', 'pinoLog']
+const SYSTEM_NAMES = ['systemClock', 'pinoLog']
 /** Folders that pass these exports to the others. */
 const EDGES = ['base', 'cli', 'kube/client', '']
 
@@ -227,7 +227,7 @@ const RANDOM_IMPORTS = [
   'webcrypto',
 ]
 
-/** Files that connect a room to the real world, with what they may use for that. */
+/** Files that connect a package to the system, with what they may use for that. */
 const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   // Virtual time advances when nothing is left to run, which only the event loop can tell.
   'src/sandbox/clock.ts': ['setImmediate'],
@@ -255,10 +255,10 @@ type Node = { readonly type?: string } & Readonly<Record<string, unknown>>
 
 /** Returns one sentence for each violation in a source file. */
 export function violations(path: string, source: string): readonly string[] {
-  const name = roomOf(path)
-  const room = name === undefined ? undefined : ROOMS[name]
-  if (name === undefined || room === undefined)
-    return [`${path} stands in no room of the house; add the room to test/repository/layering.ts`]
+  const name = packageOf(path)
+  const rules = name === undefined ? undefined : PACKAGES[name]
+  if (name === undefined || rules === undefined)
+    return [`${path} is in no known package; add its folder to test/repository/layering.ts`]
   const wrong: string[] = []
   const lines = source.split('\n').length - (source.endsWith('\n') ? 1 : 0)
   if (lines > MAX_LINES) wrong.push(`${path} has ${lines} lines, ${MAX_LINES} are allowed`)
@@ -268,55 +268,53 @@ export function violations(path: string, source: string): readonly string[] {
   if (found.defaultExport) wrong.push(`${path} has a default export`)
   if (found.any) wrong.push(`${path} says any`)
   for (const { specifier, names } of found.imports) {
-    const reason = importViolation(path, name, room, specifier, names)
+    const reason = importViolation(path, name, rules, specifier, names)
     if (reason !== undefined) wrong.push(`${path} imports ${specifier}: ${reason}`)
   }
   const taken =
-    room.world === true
+    rules.hasSystemAccess === true
       ? []
       : [...found.uses].filter((use) => !(EDGE_FILES[path] ?? []).includes(use))
   for (const use of taken)
-    wrong.push(`${path} uses ${use}; time, chance and sockets are given, not taken`)
+    wrong.push(`${path} uses ${use}; pass in a clock, random numbers or a transport`)
   return wrong
 }
 
-function roomOf(path: string): string | undefined {
+function packageOf(path: string): string | undefined {
   const inside = path.replace(/^src\//, '')
   if (!inside.includes('/')) return ''
-  return Object.keys(ROOMS).find((room) => room !== '' && inside.startsWith(`${room}/`))
+  return Object.keys(PACKAGES).find((folder) => folder !== '' && inside.startsWith(`${folder}/`))
 }
 
 function importViolation(
   path: string,
   name: string,
-  room: Room,
+  rules: Rules,
   specifier: string,
   names: readonly string[],
 ): string | undefined {
   if (specifier.startsWith('.')) {
-    const target = roomOf(join(dirname(path), specifier))
-    const worldly = names.find(
-      (imported) =>
-        WORLDLY_NAMES.includes(imported) && !(EDGE_FILES[path] ?? []).includes(imported),
+    const target = packageOf(join(dirname(path), specifier))
+    const systemName = names.find(
+      (imported) => SYSTEM_NAMES.includes(imported) && !(EDGE_FILES[path] ?? []).includes(imported),
     )
-    if (worldly !== undefined && !EDGES.includes(name))
-      return `${worldly} is given by the edge, not imported`
+    if (systemName !== undefined && !EDGES.includes(name)) return `${systemName} must be passed in`
     const order = orderViolation(path, join(dirname(path), specifier))
     if (order !== undefined) return order
     if (
       target === name ||
-      room.rooms.includes('*') ||
-      (target !== undefined && room.rooms.includes(target))
+      rules.imports.includes('*') ||
+      (target !== undefined && rules.imports.includes(target))
     )
       return undefined
-    return `${name === '' ? 'main' : name} may not know ${target === '' ? 'main' : (target ?? 'what is outside src')}`
+    return `${name === '' ? 'main' : name} may not import ${target === '' ? 'main' : (target ?? 'what is outside src')}`
   }
   if (specifier.startsWith('node:')) {
-    if (room.world === true || EDGE_FILES[path]?.includes(specifier)) return undefined
+    if (rules.hasSystemAccess === true || EDGE_FILES[path]?.includes(specifier)) return undefined
     if (LISTENERS.some((listener) => listener.test(path)) && LISTENER_MODULES.includes(specifier))
       return undefined
     if ([...SOCKET_MODULES, ...TIMER_MODULES].includes(specifier))
-      return 'time and sockets are given, not taken'
+      return 'pass in a clock or a transport'
     if (
       specifier === 'node:crypto' &&
       names.some(
@@ -324,14 +322,14 @@ function importViolation(
           RANDOM_IMPORTS.includes(imported) && !(EDGE_FILES[path] ?? []).includes(imported),
       )
     )
-      return 'chance is given, not taken'
-    return room.node === 'any' || PURE_MODULES.includes(specifier)
+      return 'pass in random numbers'
+    return rules.node === 'any' || PURE_MODULES.includes(specifier)
       ? undefined
       : `${name} does no I/O`
   }
   // The named import adds half a megabyte of translations to every start of the controller.
   if (specifier === 'zod' && names.includes('z')) return 'take it as a namespace: import * as z'
-  const owner = Object.entries(PACKAGE_ROOMS).find(
+  const owner = Object.entries(LIBRARY_OWNERS).find(
     ([name]) => specifier === name || specifier.startsWith(`${name}/`),
   )?.[1]
   return owner === undefined || owner === name ? undefined : `only ${owner} may`
@@ -348,7 +346,7 @@ function placeOf(path: string): number | undefined {
   const inside = /^src\/rollout\/(.*)$/.exec(path)?.[1]
   if (inside === undefined) return undefined
   return inside.includes('/')
-    ? ROLLOUT.findIndex((room) => inside.startsWith(`${room}/`))
+    ? ROLLOUT.findIndex((folder) => inside.startsWith(`${folder}/`))
     : ROLLOUT.length
 }
 

@@ -47,7 +47,7 @@ export async function suggest(
   const namesFor =
     (line: CommandLine): Names =>
     async (what) =>
-      (await list(what, line)).filter((one) => PLAIN_NAME.test(one))
+      (await list(what, line)).filter((candidate) => PLAIN_NAME.test(candidate))
 
   const [, spelling, inline] = /^(-[^=]+)=(.*)$/s.exec(word) ?? []
   const flag = findFlag(spelling ?? rest.at(-1) ?? '', flags)
@@ -64,7 +64,7 @@ export async function suggest(
     ])
   const line = readCommandLine(rest, flags)
   const found = await argumentsOf(command, line.positionals, word, namesFor(line))
-  return matching(word, plain(found.filter((one) => !line.positionals.includes(one))))
+  return matching(word, plain(found.filter((candidate) => !line.positionals.includes(candidate))))
 }
 
 type Names = (what: Named) => Promise<readonly string[]>
@@ -127,13 +127,13 @@ async function argumentsOf(
     choices.push(...literals)
     // `node NAME` can also be written as `node/NAME`.
     if (literals.length > 0 && type === undefined) continue
-    for (const one of (slot === 'NAME' ? (given.at(-1) ?? '') : slot).split('|')) {
-      const kind = kindOf(one)
+    for (const choice of (slot === 'NAME' ? (given.at(-1) ?? '') : slot).split('|')) {
+      const kind = kindOf(choice)
       if (kind !== undefined && (type === undefined || kindOf(type) === kind)) kinds.add(kind)
     }
   }
   const found = (await Promise.all([...kinds].map(names))).flat()
-  return [...choices, ...found.map((one) => (type === undefined ? one : `${type}/${one}`))]
+  return [...choices, ...found.map((name) => (type === undefined ? name : `${type}/${name}`))]
 }
 
 /** Returns the arguments of a usage line: `logs [--tail N] NODE` has only `NODE`. */

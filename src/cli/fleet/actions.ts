@@ -40,9 +40,9 @@ async function proposeIn(
   const [changes, notes]: [ChangeResult[], string[]] = [[], []]
   const each =
     'names' in targets ? [...new Set(targets.names)].map((name) => ({ names: [name] })) : [targets]
-  for (const one of each)
+  for (const action of each)
     try {
-      changes.push(...(await propose(session, one)))
+      changes.push(...(await propose(session, action)))
     } catch (error) {
       if (codeOf(error) !== 'Usage') throw error
       notes.push(messageOf(error))
@@ -78,24 +78,29 @@ export async function actOnFleet(
   )
   let failed = outcomes.filter(({ error }) => error !== undefined)
   const sumUp = (words: string, outcome: ChangeResult['outcome']): number => {
-    const changed = outcomes.filter((one) => has(one, outcome) && !failed.includes(one)).length
+    const changed = outcomes.filter(
+      (result) => has(result, outcome) && !failed.includes(result),
+    ).length
     const rest = `${outcomes.length - changed - failed.length} unchanged, ${failed.length} failed`
     say(`${words} ${changed} of ${plural(outcomes.length, 'cluster')}; ${rest}.`)
     return changed
   }
-  for (const one of outcomes) tell(one)
+  for (const result of outcomes) tell(result)
   const isToApply = sumUp('This changes', 'Planned') > 0 && line.flags['dry-run'] !== true
   const isDeclined = isToApply && line.flags['yes'] !== true && !(await confirm(signal))
   if (isToApply && !isDeclined) {
-    outcomes = await pLimit(WORKERS).map(outcomes, async (one) => {
-      if (one.session === undefined || !has(one, 'Planned')) return one
+    outcomes = await pLimit(WORKERS).map(outcomes, async (proposed) => {
+      if (proposed.session === undefined || !has(proposed, 'Planned')) return proposed
       const changes: ChangeResult[] = []
-      const client = createClient(one.session.process, { signal })
-      for await (const result of applyChanges(client, one.changes, signal)) changes.push(result)
-      tell({ cluster: one.cluster, changes })
-      return { ...one, changes }
+      const client = createClient(proposed.session.process, { signal })
+      for await (const result of applyChanges(client, proposed.changes, signal))
+        changes.push(result)
+      tell({ cluster: proposed.cluster, changes })
+      return { ...proposed, changes }
     })
-    failed = outcomes.filter((one) => one.error || has(one, 'Planned', 'Failed', 'Unknown'))
+    failed = outcomes.filter(
+      (result) => result.error || has(result, 'Planned', 'Failed', 'Unknown'),
+    )
     sumUp('Changed', 'Changed')
     if (failed.length > 0) say(`Failed: ${failed.map(({ cluster }) => cluster).join(',')}`)
   }

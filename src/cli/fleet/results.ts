@@ -35,7 +35,7 @@ export async function checkFleet(
   const output = outputFormat(line)
   const rank = (verdict: string): number => Object.keys(VERDICTS).indexOf(verdict)
   const clusters = (await inEachCluster(openFleet(line, signal), check, signal))
-    .map((one) => ({ verdict: 'Unknown' as const, ...asData(one) }))
+    .map((cluster) => ({ verdict: 'Unknown' as const, ...asData(cluster) }))
     .toSorted((a, b) => rank(a.verdict) - rank(b.verdict))
   const rows = clusters.map(({ cluster, verdict, findings = [], notChecked = [], error }) => {
     const count = (wanted: string) => findings.filter(({ severity }) => severity === wanted).length

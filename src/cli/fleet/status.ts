@@ -86,7 +86,7 @@ export function openFleetScreen(): (view: FleetView, notes?: readonly string[]) 
       ])
     const rows = view.clusters.map((row) => stripControlCharacters(cellsOf(row).join('  ')).trim())
     const lines = [...notes.filter(Boolean), ...rows]
-    printLines(lines.filter((one) => !printed.has(one)).map((one) => `${view.now}  ${one}`))
+    printLines(lines.filter((row) => !printed.has(row)).map((row) => `${view.now}  ${row}`))
     printed = new Set(lines)
   }
 }

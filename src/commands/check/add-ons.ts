@@ -44,7 +44,7 @@ export async function checkCharts(client: Client, nowMs: number): Promise<Charts
   if (!charts.ok) return { notChecked: charts.why }
   const problems = charts.value.flatMap(({ name, status }) => {
     const job = valuesOf(jobs).find(
-      (one) => one.name === (status?.jobName ?? `helm-install-${name}`),
+      (candidate) => candidate.name === (status?.jobName ?? `helm-install-${name}`),
     )
     return chartProblem(name, status, job, nowMs) ?? []
   })
@@ -69,7 +69,7 @@ function chartProblem(
   const common = { severity: 'warning', object: `HelmChart/${NAMESPACE}/${name}` } as const
   const fix = `Read the log of the chart's helm-install Job in ${NAMESPACE}, and correct the HelmChart or its HelmChartConfig. By default, a failed release is uninstalled and installed again.`
   const condition = status?.conditions?.find(
-    (one) => one['type'] === 'Failed' && one['status'] === 'True',
+    (condition) => condition['type'] === 'Failed' && condition['status'] === 'True',
   )
   const failure = condition === undefined ? job?.failed?.message : (condition['message'] ?? '')
   if (failure !== undefined)

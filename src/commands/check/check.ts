@@ -96,7 +96,9 @@ export async function checkCluster(
     plans: await withNodes((of) => ({ ...checkPlans(cluster.plans, of), notChecked: unread })),
   })
   const findings = options.isRollback === true ? forRollback(found) : found
-  const [distribution, another] = new Set(versionsOf(cluster.nodes).map((one) => one.distribution))
+  const [distribution, another] = new Set(
+    versionsOf(cluster.nodes).map((running) => running.distribution),
+  )
   const hasErrors = findings.some(({ severity }) => severity === 'error')
   return {
     verdict: hasErrors ? 'NotReady' : upgrade === undefined ? 'Unknown' : 'Ready',

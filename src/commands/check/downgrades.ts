@@ -39,7 +39,9 @@ export function refusedDowngrade(
       container.image,
       "Set supervise: Auto in the RolloutPolicy, or use Drover's upgrade image and set",
     )
-  const payload = [container, spec.prepare].find((one) => one !== undefined && payloadRefuses(one))
+  const payload = [container, spec.prepare].find(
+    (candidate) => candidate !== undefined && payloadRefuses(candidate),
+  )
   return payload && problem(payload.image, 'Set')
 }
 

@@ -65,9 +65,9 @@ interface Drain {
 /** The budgets that count an evicted pod as missing until the node is back. */
 function budgetsOf({ stranded }: Drain): Map<PodDisruptionBudget, StrandedPod[]> {
   const groups = new Map<PodDisruptionBudget, StrandedPod[]>()
-  for (const one of stranded)
-    if (one.pod.isReady && one.pod.budget !== undefined)
-      getOrSet(groups, one.pod.budget, () => []).push(one)
+  for (const entry of stranded)
+    if (entry.pod.isReady && entry.pod.budget !== undefined)
+      getOrSet(groups, entry.pod.budget, () => []).push(entry)
   return groups
 }
 

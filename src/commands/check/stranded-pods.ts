@@ -51,7 +51,7 @@ export function strandedPodsIn(world: Surroundings): (node: NodeView) => Strande
       const bound = pod.claims.flatMap((claim) => [volumes.get(claim)]).filter((terms) => !!terms)
       if (bound.some((terms) => namesNode(terms, from))) return { pod, why: BOUND, isPinned: true }
       const rules: readonly Rule[] = [
-        [BOUND, (node) => bound.every((one) => matchesNode(one, node))],
+        [BOUND, (node) => bound.every((terms) => matchesNode(terms, node))],
         ['the other nodes already have its replicas', isApart(pod, from, arrivals, world)],
         ['no other node has room for its requests', (node) => fits(pod, node, arrivals, world)],
       ]
@@ -101,7 +101,7 @@ function isApart(
   const peers = [
     ...workload.nodes.flatMap((name) => (name !== from.name && nodes.get(name)) || []),
     ...[...arrivals].flatMap(([node, pods]) =>
-      pods.some((one) => one.workload === workload) ? node : [],
+      pods.some((pod) => pod.workload === workload) ? node : [],
     ),
   ]
   const taken = placement.exclusiveKeys.map((key) => ({

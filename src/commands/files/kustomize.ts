@@ -40,7 +40,7 @@ function chartHomeOf({ helmCharts, helmGlobals }: JsonObject): string[] {
 /** A file that some kustomization lists as a resource is a manifest in any case. */
 export function inputMatcher(kustomizations: readonly Manifest[]): (file: string) => boolean {
   const pathsOf = (fields: readonly string[]): Set<string> =>
-    new Set(kustomizations.flatMap((one) => pathsIn(one, fields)))
+    new Set(kustomizations.flatMap((kustomization) => pathsIn(kustomization, fields)))
   const [inputs, resources] = [pathsOf([...PATCHES, ...OTHER_INPUTS]), pathsOf(['resources'])]
   const chartHomes = kustomizations.flatMap(({ file, object }) =>
     chartHomeOf(object).map((home) => join(dirname(normalizedPath(file)), home, '/')),

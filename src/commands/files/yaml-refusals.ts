@@ -48,7 +48,7 @@ export function findCause(text: string, position: number): Refusal | undefined {
   const start = above - columnOf(text, above)
   const nearby = text.slice(start, text.indexOf('\n', position) + 1).slice(0, 1000)
   const find = (causes: typeof PASTED, within: string, offset: number) => {
-    const [pattern, why = ''] = causes.find(([one]) => one.test(within)) ?? []
+    const [pattern, why = ''] = causes.find(([candidate]) => candidate.test(within)) ?? []
     return pattern && refuse(offset + within.search(pattern), why)
   }
   return find(PASTED, text, 0) ?? find(NEARBY, nearby, start)

@@ -94,7 +94,11 @@ export function ringChannel(
       const isOurs = name !== undefined && /^(?:stable|latest|v\d+\.\d+)$/.test(name)
       const refusal = isOurs ? refusalOf(name, known) : undefined
       const offered = (name ? [name] : [...channels.keys()]).map(
-        (one) => [one, refusalOf(one, '') === undefined ? (channels.get(one) ?? '') : ''] as const,
+        (channel) =>
+          [
+            channel,
+            refusalOf(channel, '') === undefined ? (channels.get(channel) ?? '') : '',
+          ] as const,
       )
       const answer =
         refusal === undefined

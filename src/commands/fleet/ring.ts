@@ -33,7 +33,9 @@ export function ringOf(clusters: readonly Reading<Plans>[], tolerate: number): R
   const names = (some: readonly Reading<Plans>[]) => some.map(({ name }) => name)
   const away = clusters.filter(({ value, failure }) => value === undefined || failure !== undefined)
   // A cluster that the release has killed looks like one that is merely offline.
-  const voting = clusters.filter((one) => !away.includes(one) || evidenceIn(one).isTrying)
+  const voting = clusters.filter(
+    (cluster) => !away.includes(cluster) || evidenceIn(cluster).isTrying,
+  )
   const common = {
     size: clusters.length,
     withdrawn: newestFirst(clusters.flatMap((cluster) => evidenceIn(cluster).withdrawn)),
@@ -45,8 +47,12 @@ export function ringOf(clusters: readonly Reading<Plans>[], tolerate: number): R
   }
   const evidence = voting.map(evidenceIn)
   const known = newestFirst(evidence.flatMap((cluster) => cluster.known))
-  const qualified = known.filter((version) => evidence.every((one) => one.qualified.has(version)))
-  const waitsFor = names(voting.filter((one) => !evidenceIn(one).qualified.has(known[0] ?? '')))
+  const qualified = known.filter((version) =>
+    evidence.every((ofCluster) => ofCluster.qualified.has(version)),
+  )
+  const waitsFor = names(
+    voting.filter((cluster) => !evidenceIn(cluster).qualified.has(known[0] ?? '')),
+  )
   if (qualified.length > 0) return { ...common, qualified, waitsFor }
   const problem = `no version is qualified by all clusters; ${whatIsMissing(evidence)}`
   return { ...common, qualified, waitsFor, problem }

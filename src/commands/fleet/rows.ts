@@ -107,13 +107,15 @@ function detailsOf(
 function versionsOf(plans: readonly ReadPlan[], ofServer: string | undefined) {
   const sorted = (versions: readonly (string | undefined)[]): string[] =>
     versions
-      .flatMap((one) => (one !== undefined && isVersionName(one) ? toReleaseForm(one) : []))
+      .flatMap((version) =>
+        version !== undefined && isVersionName(version) ? toReleaseForm(version) : [],
+      )
       .toSorted((a, b) => (isOlder(a, b) ? -1 : 1))
   const target = sorted(plans.map(({ plan }) => plan.status.latestVersion)).at(-1)
   const isDone = plans.every(isComplete)
   const origins = plans.flatMap(({ plan: { status } }) =>
-    (status.history ?? []).map((one) =>
-      one.version === status.latestVersion ? one.from : undefined,
+    (status.history ?? []).map((upgrade) =>
+      upgrade.version === status.latestVersion ? upgrade.from : undefined,
     ),
   )
   const running = sorted([ofServer, ...(isDone ? [] : origins)])[0]
@@ -156,7 +158,7 @@ function stateOf(
   if (outcome === 'failed') return ['Failed', first]
   if (degraded) return ['Degraded', { ...degraded, text: degraded.more ?? degraded.text }]
   if (outcome === 'stalled')
-    return ['Stalled', notices.find((one) => !isIntended(one.reason ?? ''))]
+    return ['Stalled', notices.find((notice) => !isIntended(notice.reason ?? ''))]
   if (about(...WARNINGS)) return ['Warning', about(...WARNINGS)]
   if (pause) return [pause.reason === 'AwaitingApproval' ? 'AwaitingApproval' : 'Paused', pause]
   if (outcome !== 'complete')

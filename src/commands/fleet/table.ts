@@ -36,7 +36,7 @@ export function drawTable(
   const widths = heads
     .slice(0, -1)
     .map((_, i) => Math.max(...all.map((row) => width(row.cells[i]))))
-  const room = format.width - widths.reduce((sum, one) => sum + one + 2, 0)
+  const room = format.width - widths.reduce((sum, next) => sum + next + 2, 0)
   return all.flatMap(({ cells, style }, index) => {
     const pieces = widths.map((to, i) => {
       const padded = `${cells[i]}${' '.repeat(to + 2 - width(cells[i]))}`

@@ -260,7 +260,7 @@ function containersOf({ spec, status }: Pod) {
   const statuses = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])]
   return [...(spec?.initContainers ?? []), ...(spec?.containers ?? [])].map(({ name }) => ({
     name,
-    state: statuses.find((one) => one.name === name)?.state,
+    state: statuses.find((status) => status.name === name)?.state,
   }))
 }
 

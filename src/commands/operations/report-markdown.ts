@@ -90,7 +90,9 @@ function planBlocks(plan: ReportedPlan): Block[] {
       From: known === 0 ? 'not recorded' : `${plan.from.map(code).join(', ')}${share}`,
       To: plan.to === undefined ? 'not resolved' : code(plan.to),
       'Final target': plan.finalTarget && code(plan.finalTarget),
-      Nodes: results.map((one) => `${having(one).length} ${word(one).toLowerCase()}`).join(', '),
+      Nodes: results
+        .map((result) => `${having(result).length} ${word(result).toLowerCase()}`)
+        .join(', '),
       ...periodFields(plan),
       'Main blocker': plan.blocker && code(plan.blocker),
       'Automatic rollback': plan.rollback && rollbackText(plan.rollback),
@@ -143,7 +145,7 @@ function outlookFields({ health, lastQualified, withdrawn = [], silentSince }: R
     'Soak ends': health?.qualifiesAt && code(health.qualifiesAt),
     'Last qualified': lastQualified && at(lastQualified.version, lastQualified.qualifiedAt),
     'Withdrawn from the channel': withdrawn
-      .map((one) => at(one.version, one.withdrawnAt))
+      .map((release) => at(release.version, release.withdrawnAt))
       .join(', '),
     'Channel not responding since': silentSince,
   }

@@ -124,7 +124,7 @@ export function reportOf(inventory: HoldSources, options: ReportOptions): Report
     )
   const outcomes = new Set(plans.map(({ outcome }) => outcome))
   if (readable.length < views.length) outcomes.add('Unknown')
-  const outcome = OUTCOMES.find((one) => outcomes.has(one)) ?? 'NoNodes'
+  const outcome = OUTCOMES.find((candidate) => outcomes.has(candidate)) ?? 'NoNodes'
   const all = plans.flatMap((plan) => plan.nodes)
   const selected = new Set(all.map(({ name }) => name))
   return {

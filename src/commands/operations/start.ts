@@ -40,16 +40,16 @@ export async function planStart(
   const request = { version, inWindow: options.inWindow === true }
   const waiting = [...reconcile.rollouts.values()]
     .flatMap((rollout) => waitingReleasesOf(rollout, reconcile))
-    .filter((one) => isSameVersion(one.version, version))
-  const started = waiting.filter((one) => rollouts.includes(one.rollout) && !one.barred)
-  const left = waiting.filter((one) => !started.includes(one) && !isRequested(one))
+    .filter((release) => isSameVersion(release.version, version))
+  const started = waiting.filter((release) => rollouts.includes(release.rollout) && !release.barred)
+  const left = waiting.filter((release) => !started.includes(release) && !isRequested(release))
   requireEarlierPlans(started, left, options, reconcile)
 
   const { holds, notes: unchecked } = holdsOf(inventory)
   const changed = options.names.length === 0 ? started.map(({ rollout }) => rollout) : rollouts
   return {
     changes: changed.map((rollout) => {
-      const release = started.find((one) => one.rollout === rollout)
+      const release = started.find((candidate) => candidate.rollout === rollout)
       return changeOf(
         rollout,
         release === undefined
@@ -58,7 +58,7 @@ export async function planStart(
       )
     }),
     notes: [
-      ...left.map((one) => describeLeft(one, options)),
+      ...left.map((release) => describeLeft(release, options)),
       ...holds
         .filter(({ kind }) => kind === 'Namespace')
         .map(({ name }) => `Nothing will start while namespace ${name} is on hold.`),
@@ -100,17 +100,22 @@ function chooseVersion(
   reconcile: Reconcile,
 ): string {
   const all = rollouts.map((rollout) => waitingReleasesOf(rollout, reconcile))
-  const isWanted = (one: WaitingRelease) =>
-    version === undefined || isSameVersion(one.version, version)
-  const newest = all.flatMap((list) => list.findLast((one) => isWanted(one) && !one.barred) ?? [])
+  const isWanted = (release: WaitingRelease) =>
+    version === undefined || isSameVersion(release.version, version)
+  const newest = all.flatMap(
+    (list) => list.findLast((release) => isWanted(release) && !release.barred) ?? [],
+  )
   // A Plan for other software that waits for its window is not what the operator means.
-  const listed = newest.filter((one) => one.listed)
+  const listed = newest.filter((release) => release.listed)
   const choices = listed.length > 0 ? listed : newest
   const [first] = choices
-  if (first !== undefined && choices.every((one) => isSameVersion(one.version, first.version)))
+  if (
+    first !== undefined &&
+    choices.every((choice) => isSameVersion(choice.version, first.version))
+  )
     return first.version
   if (first !== undefined) {
-    const each = choices.map((one) => `${one.rollout.ref.name} for ${one.version}`)
+    const each = choices.map((choice) => `${choice.rollout.ref.name} for ${choice.version}`)
     throw notApplicable(
       `the Plans are waiting for different versions: ${each.join(', ')}`,
       `Choose one, such as: ${shellCommand(command, ['start'], { '--version': first.version })}`,
@@ -122,7 +127,7 @@ function chooseVersion(
       `cannot start ${barred.version}: ${barred.barred}`,
       describeChannels(rollouts),
     )
-  const others = new Set(all.flat().flatMap((one) => (one.barred ? [] : [one.version])))
+  const others = new Set(all.flat().flatMap((release) => (release.barred ? [] : [release.version])))
   throw notApplicable(
     `${version === undefined ? 'no release is' : `version ${version} is not`} waiting to start`,
     [
@@ -231,7 +236,7 @@ function cancel(rollouts: readonly Rollout[], reconcile: Reconcile): ActionPropo
   })
   const changes = rollouts.map((rollout) => {
     const { name } = rollout.ref
-    const { version } = requested.find((one) => one.rollout === rollout) ?? {}
+    const { version } = requested.find((request) => request.rollout === rollout) ?? {}
     if (version === undefined)
       return changeOf(rollout, unchanged(`Plan ${name} has no start request to cancel.`))
     const consequence = isSameVersion(startedVersion(rollout.plan, reconcile) ?? '', version)

@@ -49,10 +49,10 @@ export async function readSubjects(
       ? []
       : await list('all' in targets ? {} : { labelSelector: targets.selector })
   for (const name of new Set('names' in targets ? targets.names : [])) {
-    const [one] = await list(named(name))
-    if (one === undefined)
+    const [subject] = await list(named(name))
+    if (subject === undefined)
       throw notFound(kind, name, namespace, kind === 'plan' ? await list({}) : [])
-    found.push(one)
+    found.push(subject)
   }
   if (found.length === 0) {
     throw new CommandError(
@@ -64,13 +64,16 @@ export async function readSubjects(
   }
   if (action === 'approve' && wave !== undefined) {
     const policies = await unlessForbidden(listPolicies(client, namespace))
-    return found.map((one) => ({ ...one, waves: waveNames(one.view, policies) }))
+    return found.map((subject) => ({ ...subject, waves: waveNames(subject.view, policies) }))
   }
   const nodes = action === 'retry' && (await unlessForbidden(readNodes(client)))
   if (!nodes) return found
   const plans = found.flatMap(({ view }) => view ?? [])
   const reconcile = reconcileOf({ settings, plans, nodes, now })
-  return found.map((one) => ({ ...one, awaitsRetry: awaitsRetry(one.view?.key ?? '', reconcile) }))
+  return found.map((subject) => ({
+    ...subject,
+    awaitsRetry: awaitsRetry(subject.view?.key ?? '', reconcile),
+  }))
 }
 
 function subjectOf(raw: JsonObject, collection: string, kind: 'plan' | 'node') {

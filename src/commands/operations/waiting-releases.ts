@@ -59,7 +59,7 @@ export function waitingReleasesOf(rollout: Rollout, { cluster }: Reconcile): Wai
   }))
   const version = toReleaseForm(targetOf(rollout))
   if (version === '' || hasCompleteCondition(conditions)) return listed
-  if (listed.some((one) => isSameVersion(one.version, version))) return listed
+  if (listed.some((release) => isSameVersion(release.version, version))) return listed
   const barred = barredBy(version, leadingHold?.reason)
   const mayWait =
     plan.spec.window !== undefined ||
@@ -80,7 +80,8 @@ export function comesAfter(
   reconcile: Reconcile,
 ): boolean {
   if (earlierPlans(rollout, reconcile).includes(other.ref.name)) return true
-  const upgradesServers = (one: Rollout) => [...one.selected.values()].some(isLabeledServer)
+  const upgradesServers = (candidate: Rollout) =>
+    [...candidate.selected.values()].some(isLabeledServer)
   return (
     [rollout, other].every(({ plan, rules }) => isVerifiedByKubelet(plan, version, rules)) &&
     upgradesServers(other) &&

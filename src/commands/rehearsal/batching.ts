@@ -47,7 +47,7 @@ export function createBatcher() {
     const { key } = rollout
     const known = ends.get(key) ?? 0
     if (known > now) return known
-    const slots = nodes.filter((one) => workOn(one, key) !== undefined).length
+    const slots = nodes.filter((other) => workOn(other, key) !== undefined).length
     const openings = openingsFor(rollout)
     const closes = (openings && openingFrom(openings, now)?.until) ?? Infinity
     const left = closes - leadOf(rollout) - now
@@ -74,14 +74,14 @@ export function createBatcher() {
       const rollout = reconcile.rollouts.get(work.plan)
       if (rollout?.hash !== work.hash) return undefined
       const waiting = candidatesIn(waveIndex(rollout, node), rollout, reconcile).filter(
-        (one) => !batched.has(one),
+        (other) => !batched.has(other),
       )
       const ms = endOf(rollout, round, waiting.length, state) - state.now.wall
       const count = Math.round(ms / round)
       if (count < 1 || waiting.length === 0) return undefined
       // Take from the end, because the first nodes have pulled their images for the next round.
       const before = waiting.slice(-count)
-      for (const one of before) batched.add(one)
+      for (const other of before) batched.add(other)
       return { before, ms, labels: { [rollout.label]: work.hash } }
     },
   }

@@ -326,7 +326,10 @@ type EtcdSnapshots = Fresh<readonly SnapshotView[] | 'unknown'> | undefined
 /** Assumes that scheduled etcd snapshots continue, so that the newest one never gets older. */
 function withConstantAge(read: EtcdSnapshots, elapsedMs: number): EtcdSnapshots {
   if (read?.ok !== true || read.value === 'unknown') return read
-  const value = read.value.map((one) => ({ ...one, createdAt: one.createdAt + elapsedMs }))
+  const value = read.value.map((snapshot) => ({
+    ...snapshot,
+    createdAt: snapshot.createdAt + elapsedMs,
+  }))
   return { ...read, value }
 }
 

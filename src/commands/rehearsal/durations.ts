@@ -102,9 +102,9 @@ export function durationsFor(
       ([, upgrade]) => upgrade,
     )
     if (upgrades.length === 0) return undefined
-    const mean = upgrades.reduce((sum, one) => sum + one, 0) / upgrades.length
+    const mean = upgrades.reduce((sum, ms) => sum + ms, 0) / upgrades.length
     // Add a sample at 1.5 times the mean, because a few upgrades understate the variance.
-    const squares = upgrades.reduce((sum, one) => sum + (one - mean) ** 2, (mean / 2) ** 2)
+    const squares = upgrades.reduce((sum, ms) => sum + (ms - mean) ** 2, (mean / 2) ** 2)
     const deviation = Math.sqrt(squares / upgrades.length)
     return Math.max(
       1,

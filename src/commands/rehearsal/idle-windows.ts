@@ -13,7 +13,7 @@ export function withoutIdleWindows(
   const changed = new Map<Halt, Halt[]>()
   for (const plan of new Set(halts.map((halt) => halt.plan))) {
     const idleSince = upgrades.reduce(
-      (last, one) => (one.plan === plan ? Math.max(last, one.endedAt ?? last) : last),
+      (last, upgrade) => (upgrade.plan === plan ? Math.max(last, upgrade.endedAt ?? last) : last),
       startMs,
     )
     const own = halts.filter((halt) => halt.plan === plan)

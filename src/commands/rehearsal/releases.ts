@@ -98,8 +98,9 @@ export class ReleaseRecorder {
     const isKnown = (view: PlanView): boolean =>
       view.plan !== undefined &&
       view.state.ok &&
-      view.state.memory?.channel?.seen?.some((one) => toReleaseForm(one.version) === version) ===
-        true
+      view.state.memory?.channel?.seen?.some(
+        (sighting) => toReleaseForm(sighting.version) === version,
+      ) === true
     return firstSeen !== undefined && !this.start.plans.some(isKnown)
   }
 }
@@ -107,6 +108,6 @@ export class ReleaseRecorder {
 function newlyQualified({ key, plan }: PlanView, { plans }: ClusterState) {
   const before = plans.find((view) => view.key === key)?.plan?.status.qualified ?? []
   return (plan?.status.qualified ?? []).filter(
-    ({ qualifiedAt }) => !before.some((one) => one.qualifiedAt === qualifiedAt),
+    ({ qualifiedAt }) => !before.some((earlier) => earlier.qualifiedAt === qualifiedAt),
   )
 }

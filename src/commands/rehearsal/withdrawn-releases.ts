@@ -17,12 +17,18 @@ export function withdrawnReleases(view: PlanView): readonly WithdrawnRelease[] {
   const channel = view.state.memory?.channel
   if (channel === undefined || channel.url !== spec.channel || spec.version) return []
   const { seen = [], minors = {} } = channel
-  const newest = seen.slice(seen.findLastIndex((one) => one.withdrawnAt === undefined) + 1)
+  const newest = seen.slice(
+    seen.findLastIndex((sighting) => sighting.withdrawnAt === undefined) + 1,
+  )
   const steps = Object.values(minors).flatMap((track) => track.seen ?? [])
-  return [...steps, ...seen].flatMap((one) => {
-    const current = one.version === status.latestVersion
-    if (one.withdrawnAt === undefined || !(current || newest.includes(one))) return []
-    const withdrawnAt = formatTime(one.withdrawnAt)
-    return { version: toReleaseForm(one.version), withdrawnAt, ...(current ? { current } : {}) }
+  return [...steps, ...seen].flatMap((sighting) => {
+    const current = sighting.version === status.latestVersion
+    if (sighting.withdrawnAt === undefined || !(current || newest.includes(sighting))) return []
+    const withdrawnAt = formatTime(sighting.withdrawnAt)
+    return {
+      version: toReleaseForm(sighting.version),
+      withdrawnAt,
+      ...(current ? { current } : {}),
+    }
   })
 }

@@ -22,7 +22,9 @@ function imageFaults({ spec }: Plan): readonly Fault[] {
       .trim()
       .replace(/^\w+:\/\//, '')
       .replaceAll('+', '-')
-    const fix = useValue([guess, guess.toLowerCase()].find((one) => parseImage(one) !== undefined))
+    const fix = useValue(
+      [guess, guess.toLowerCase()].find((candidate) => parseImage(candidate) !== undefined),
+    )
     return [faultAt(['spec', container, 'image'], 'is not a valid image reference', fix)]
   })
 }

@@ -98,13 +98,13 @@ function otherVersions(
   serverPlans: readonly Plan[],
 ): readonly ValidationFinding[] {
   const other =
-    earlier.find((one) => targetsDiffer(plan, one.plan))?.plan ??
-    (serverPlans.every((one) => targetsDiffer(plan, one)) ? serverPlans[0] : undefined)
+    earlier.find((before) => targetsDiffer(plan, before.plan))?.plan ??
+    (serverPlans.every((server) => targetsDiffer(plan, server)) ? serverPlans[0] : undefined)
   if (other === undefined) return []
   const [own, theirs] = [plan, other].map(({ spec }) => parseCore(spec.version ?? ''))
   // Agents that catch up with the servers on a lower minor version may not have to wait.
   const mayCatchUp = own !== undefined && theirs !== undefined && minorsBetween(own, theirs) > 0
-  const blocks = !mayCatchUp && earlier.some((one) => one.plan === other)
+  const blocks = !mayCatchUp && earlier.some((before) => before.plan === other)
   return withCode('VersionsDiffer', [
     faultAt(
       ['spec', plan.spec.version === undefined ? 'channel' : 'version'],

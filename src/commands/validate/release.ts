@@ -198,7 +198,7 @@ function otherRules(own: Governed, all: readonly Governed[]): readonly Validatio
 
 const minorsBehindOf = ({ policy }: Governed): number => policy?.spec.release.minorsBehind ?? 0
 
-const blocksAll = (one: Governed, other: Governed): boolean =>
+const blocksAll = (governed: Governed, other: Governed): boolean =>
   (other.policy?.spec.release.block ?? []).every(
-    (entry) => one.policy !== undefined && isBlocked(one.policy.spec.release, entry),
+    (entry) => governed.policy !== undefined && isBlocked(governed.policy.spec.release, entry),
   )

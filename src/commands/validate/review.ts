@@ -63,20 +63,22 @@ function reviewNamespace(
     return { plan, selected, policy, rules, version: toTagForm(plan.spec.version ?? '') }
   })
   const all: Namespace = {
-    rollouts: new Map(rollouts.map((one) => [keyOf(one.plan), one])),
+    rollouts: new Map(rollouts.map((rollout) => [keyOf(rollout.plan), rollout])),
     names: new Set(named.map(({ name }) => name)),
     serverPlans: plans.filter((plan) => classify(plan).installs && roleOf(plan) === 'server'),
   }
   const inUse = new Set(
     rollouts.flatMap(({ selected }) =>
-      selected.ok ? [selected.policy] : selected.contenders.map((one) => one.ok && one.policy),
+      selected.ok
+        ? [selected.policy]
+        : selected.contenders.map((contender) => contender.ok && contender.policy),
     ),
   )
   // A Plan or policy that cannot be read may be the reason why a policy or a rule is not in use.
   const isKnown = plans.length === named.length && policies.every(({ ok }) => ok)
   const governed = isKnown ? rollouts.filter(({ selected }) => selected.ok) : []
   const plansOf = (policy: RolloutPolicy): readonly Plan[] =>
-    governed.flatMap((one) => (one.policy === policy ? one.plan : []))
+    governed.flatMap((entry) => (entry.policy === policy ? entry.plan : []))
   const usage = (view: ReadablePolicy): readonly ValidationFinding[] => {
     if (!canMatch(view)) return [SELECTS_NOTHING]
     if (!hasPlans) return [NO_PLANS]

@@ -124,7 +124,7 @@ function furtherErrors(
   const byField = new Map(
     errorsIn(manifest)
       .toReversed()
-      .map((one) => [quotedPathText(one.path), one]),
+      .map((finding) => [quotedPathText(finding.path), finding]),
   )
   const reported = found.flatMap((problem) => {
     const path = problem.field?.path ?? []

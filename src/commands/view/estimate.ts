@@ -145,7 +145,7 @@ function withoutLaterReleases(view: PlanView): PlanView {
   const { memory } = view.state
   if (memory?.channel === undefined) return view
   const { version, seen = [] } = memory.channel
-  const taken = seen.slice(0, seen.findIndex((one) => one.version === version) + 1)
+  const taken = seen.slice(0, seen.findIndex((sighting) => sighting.version === version) + 1)
   const channel = { ...memory.channel, answer: version, seen: taken }
   return { ...view, state: { ok: true, memory: { ...memory, channel } } }
 }

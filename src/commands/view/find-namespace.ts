@@ -30,7 +30,8 @@ export async function findNamespace(client: Client, name: string): Promise<strin
     managers?.some(
       ({ manager, fieldsV1 }) =>
         manager === FIELD_MANAGER && JSON.stringify(fieldsV1).includes('"f:renewTime"'),
-    ) ?? (await plans(RANCHER_NAMESPACE)).some((one) => one.annotations?.[ANNOTATION_MEMORY])
+    ) ??
+    (await plans(RANCHER_NAMESPACE)).some((metadata) => metadata.annotations?.[ANNOTATION_MEMORY])
   return isDrover ? RANCHER_NAMESPACE : DEFAULT_NAMESPACE
 }
 

@@ -167,7 +167,9 @@ export async function follow(
     viewOf({
       settings,
       plans:
-        names.length === 0 ? plans.list() : plans.list().filter((one) => names.includes(one.name)),
+        names.length === 0
+          ? plans.list()
+          : plans.list().filter((plan) => names.includes(plan.name)),
       allPlans: plans.list(),
       nodes: nodes.list(),
       staticPods: staticPods.synced ? staticPods.list() : undefined,

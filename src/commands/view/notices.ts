@@ -145,7 +145,8 @@ function blockersOf(plan: Plan, stops: Stops): StatusBlocker[] {
   const blockers = reported.filter((blocker) => !stops.hasEnded(blocker))
   const unreported = stops.current
     .filter(
-      ({ reason }) => !blockers.some((one) => one.reason === reason && one.node === undefined),
+      ({ reason }) =>
+        !blockers.some((blocker) => blocker.reason === reason && blocker.node === undefined),
     )
     .map(({ reason, message, blockedBy }) => ({ reason, message, ...(blockedBy && { blockedBy }) }))
   const stall = stallOf(plan)
@@ -156,7 +157,9 @@ function blockersOf(plan: Plan, stops: Stops): StatusBlocker[] {
 /** A wait that would normally end by itself, but has lasted so long that the Plan is stalled. */
 function stallOf({ status }: Plan): StatusBlocker | undefined {
   const { reason = '', message = '' } =
-    status.conditions.find((one) => one.type === 'Stalled' && one.status === 'True') ?? {}
+    status.conditions.find(
+      (condition) => condition.type === 'Stalled' && condition.status === 'True',
+    ) ?? {}
   const endedBy = defaultEndedBy(reason)
   return endedBy === undefined || endedBy === 'person' ? undefined : { reason, message }
 }

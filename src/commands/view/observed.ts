@@ -49,7 +49,7 @@ function unmet(
   conditions: readonly Condition[] | undefined,
   type: string,
 ): UnmetCondition | undefined {
-  const condition = conditions?.find((one) => one.type === type)
+  const condition = conditions?.find((candidate) => candidate.type === type)
   if (condition === undefined || condition.status === 'True') return undefined
   const since = Date.parse(condition.lastTransitionTime ?? '')
   return { since: Number.isNaN(since) ? undefined : since, message: condition.message }

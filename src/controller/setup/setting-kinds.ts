@@ -36,7 +36,7 @@ export function oneOf<T extends string>(words: readonly T[]): SettingKind<T> {
   return {
     name: expected,
     read(value) {
-      const word = words.find((one) => one.toLowerCase() === value.trim().toLowerCase())
+      const word = words.find((candidate) => candidate.toLowerCase() === value.trim().toLowerCase())
       return word === undefined ? { expected } : { ok: word }
     },
   }

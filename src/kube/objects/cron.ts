@@ -210,7 +210,7 @@ function parseField(
 ): Field | string {
   const values = new Set<number>()
   let any = false
-  for (const item of text.split(',').filter((one) => one !== '')) {
+  for (const item of text.split(',').filter((part) => part !== '')) {
     const [range = '', stepText, ...moreSteps] = item.split('/')
     const [firstText = '', lastText, ...moreEnds] = range.split('-')
     const star = firstText === '*' || firstText === '?'

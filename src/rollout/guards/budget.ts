@@ -81,14 +81,14 @@ function inFlightElsewhere(
 ): string | undefined {
   const all = nodesUnder(rollout, reconcile)
   for (const name of reconcile.unavailable()) {
-    const one = all.get(name)
+    const candidate = all.get(name)
     if (
-      one === undefined ||
-      one.labels[topologyKey] === node.labels[topologyKey] ||
-      !reconcile.disrupted(one)
+      candidate === undefined ||
+      candidate.labels[topologyKey] === node.labels[topologyKey] ||
+      !reconcile.disrupted(candidate)
     )
       continue
-    if (!overtakes(rollout, node, one, reconcile)) return name
+    if (!overtakes(rollout, node, candidate, reconcile)) return name
   }
   return undefined
 }
@@ -161,12 +161,12 @@ function countOutranked(
   // Fast path: thousands of unclaimed nodes may wait for the same budget.
   if (work === undefined && past === undefined) return 0
   return [...reconcile.unavailable()].filter((name) => {
-    const one = nodes.get(name)
+    const candidate = nodes.get(name)
     return (
-      one !== undefined &&
-      one !== node &&
-      isAvailable(one) &&
-      overtakes(rollout, node, one, reconcile)
+      candidate !== undefined &&
+      candidate !== node &&
+      isAvailable(candidate) &&
+      overtakes(rollout, node, candidate, reconcile)
     )
   }).length
 }
@@ -232,7 +232,7 @@ function hasBudget(
 ): boolean {
   const limits = [
     cluster.settings.clusterMaxUnavailable,
-    ...[budget, ...budget.spread, ...waves].map((one) => one.maxUnavailable),
+    ...[budget, ...budget.spread, ...waves].map((limit) => limit.maxUnavailable),
   ]
   return disruptive && limits.some((limit) => limit !== undefined)
 }

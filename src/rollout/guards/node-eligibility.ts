@@ -71,10 +71,10 @@ export const requireJobNameFree: NodeGuard = (rollout, node, reconcile) => {
   const other = reconcile
     .nodesInSlots(key)
     .find(
-      (one) =>
-        one.name !== node.name &&
-        nodePart(one.name) === nodePart(node.name) &&
-        !overtakes(rollout, node, one, reconcile),
+      (candidate) =>
+        candidate.name !== node.name &&
+        nodePart(candidate.name) === nodePart(node.name) &&
+        !overtakes(rollout, node, candidate, reconcile),
     )
   if (other === undefined) return conflict
   if (!reconcile.isFailed(other, key) || !needsManualRetry(other, key, reconcile))

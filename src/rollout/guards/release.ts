@@ -22,7 +22,7 @@ export const hasStartedVersion = (rollout: Rollout, reconcile: Reconcile): boole
   startedVersion(rollout.plan, reconcile) === rollout.version
 
 export const requireReleaseNotWithdrawn: PlanGuard = (rollout) => {
-  const version = chosenByChannel(rollout).find((one) => isWithdrawn(rollout, one))
+  const version = chosenByChannel(rollout).find((target) => isWithdrawn(rollout, target))
   if (version === undefined || !wouldInstall(rollout)) return undefined
   return blocker(
     'ReleaseWithdrawn',
@@ -34,7 +34,7 @@ export const requireReleaseNotWithdrawn: PlanGuard = (rollout) => {
 export const requireReleaseNotBlocked: PlanGuard = (rollout) => {
   const { rules, ref, key } = rollout
   const policy = `RolloutPolicy/${ref.namespace}/${rules.policy?.name}`
-  const version = versionsOf(rollout).find((one) => isBlocked(rules.release, one))
+  const version = versionsOf(rollout).find((target) => isBlocked(rules.release, target))
   if (version === undefined || !wouldInstall(rollout)) return undefined
   return blocker(
     'ReleaseBlocked',
@@ -49,8 +49,8 @@ export const requireReleaseNotBlocked: PlanGuard = (rollout) => {
  */
 export const requireReleaseOldEnough: PlanGuard = (rollout, reconcile) => {
   const waiting = chosenByChannel(rollout)
-    .map((one) => findRelease(rollout, one))
-    .findLast((one) => one?.dueAt !== undefined)
+    .map((target) => findRelease(rollout, target))
+    .findLast((release) => release?.dueAt !== undefined)
   if (waiting?.dueAt === undefined) return undefined
   const { version, firstSeen, dueAt } = waiting
   if (!wouldInstall(rollout) || hasStartedVersion(rollout, reconcile)) return undefined

@@ -177,7 +177,7 @@ function withReplacements(
     isReady(node) &&
     !isDone(rollout, node) &&
     !isQuarantined(rollout, node) &&
-    !of.some((one, place) => place <= index && membersOf(one).has(node.name))
+    !of.some((candidate, place) => place <= index && membersOf(candidate).has(node.name))
   const free = matching(
     spec,
     inSucOrder(rollout, [...rollout.selected.values()], reconcile.cluster),
@@ -188,7 +188,10 @@ function withReplacements(
     if (other !== undefined) places.set(name, other).set(other, name)
   }
   if (places.size === 0) return of
-  return of.map((one) => ({ ...one, members: one.members.map((name) => places.get(name) ?? name) }))
+  return of.map((candidate) => ({
+    ...candidate,
+    members: candidate.members.map((name) => places.get(name) ?? name),
+  }))
 }
 
 /** The wave of a node, with its current spec in the policy. */
@@ -196,7 +199,7 @@ export function waveOf(
   rollout: Rollout,
   node: NodeView,
 ): { readonly spec: WaveSpec; readonly members: ReadonlySet<string> } | undefined {
-  const wave = wavesOf(rollout)?.of.find((one) => membersOf(one).has(node.name))
+  const wave = wavesOf(rollout)?.of.find((candidate) => membersOf(candidate).has(node.name))
   const spec =
     wave === undefined ? undefined : rollout.rules.waves.find(({ name }) => name === wave.name)
   return wave === undefined || spec === undefined ? undefined : { spec, members: membersOf(wave) }

@@ -78,7 +78,7 @@ export function soakEndFor(
     const current = soakOf(state, soak.version)
     if (current.state === 'Qualified') continue
     if (current.state !== 'Soaking') return undefined
-    const soaked = releases.find((one) => one.version === soak.version)
+    const soaked = releases.find((release) => release.version === soak.version)
     const isWorthIt = soaked !== undefined && isUsable(soaked) && !isLower(version, soak.version)
     if (isWorthIt) ends.push(current.healthySince + soakMs)
   }
@@ -112,12 +112,13 @@ export function chooseRelease(choice: Choice, reconcile: Reconcile): string {
   }
   const isDue = ({ dueAt, soakEndsAt }: Release): boolean =>
     dueAt === undefined && soakEndsAt === undefined
-  const ready = releases.findLast((one, index) => isDue(one) && isPossible(one, index))
+  const ready = releases.findLast((release, index) => isDue(release) && isPossible(release, index))
   if (ready !== undefined) return ready.version
   const current = releases[position]
   const canReturn = floor !== undefined && !isBackward(floor, choice, reconcile)
   // The current release waits again. The floor needs no age, because the Plan has installed it.
-  if (canReturn && releases.some((one) => one.version === floor && isUsable(one))) return floor
+  if (canReturn && releases.some((release) => release.version === floor && isUsable(release)))
+    return floor
   if (current !== undefined && (isUsable(current) || hasPeerStarted(choice, reconcile)))
     return current.version
   if (canReturn) return floor
@@ -137,7 +138,7 @@ const hasPeerStarted = ({ peers, accepted }: Choice, reconcile: Reconcile): bool
 function isBackward(version: string, choice: Choice, reconcile: Reconcile): boolean {
   const { plan, peers, floor } = choice
   if (hasPeerStarted(choice, reconcile) || isLower(version, floor ?? '')) return true
-  const nodesOf = (one: Plan) => [...selectedBy(one, reconcile).selected.values()]
+  const nodesOf = (peer: Plan) => [...selectedBy(peer, reconcile).selected.values()]
   // Only the Plan knows which version of other software the nodes run.
   if (!isKubernetesVersion(version) && floor === undefined)
     return nodesOf(plan).some(({ labels }) => labels[planLabel(plan.metadata.name)] !== undefined)

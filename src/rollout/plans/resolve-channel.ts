@@ -73,10 +73,10 @@ export function resolveChannel(follower: ChannelFollower, reconcile: Reconcile):
   const stepTerms = { ...terms, spec: { ...terms.spec, staggerMs: 0 } }
   const steps = Object.values(minors ?? {})
     .flatMap(({ seen = [] }) => seen)
-    .map((one) =>
+    .map((sighting) =>
       releaseOf(
-        one,
-        isUrgent(version, terms) ? { ...stepTerms, urgent: one.version } : stepTerms,
+        sighting,
+        isUrgent(version, terms) ? { ...stepTerms, urgent: sighting.version } : stepTerms,
         reconcile,
       ),
     )
@@ -129,7 +129,7 @@ function remembered(
   const { version, answer = version, seen = [] } = channel
   if (version === undefined) return channel
   // Earlier releases of Drover stored only the version.
-  const all = seen.some((one) => one.version === version)
+  const all = seen.some((sighting) => sighting.version === version)
     ? seen
     : withSighting(seen, { version, at: stampNow(reconcile) })
   return correctedTrack({ ...channel, answer, seen: all }, reconcile)
@@ -137,7 +137,10 @@ function remembered(
 
 const correctedTrack = <T extends Track>(track: T, reconcile: Reconcile): T => ({
   ...track,
-  seen: track.seen?.map((one) => ({ ...one, at: correctedStamp(one.at, reconcile) })),
+  seen: track.seen?.map((sighting) => ({
+    ...sighting,
+    at: correctedStamp(sighting.at, reconcile),
+  })),
 })
 
 /**
@@ -164,7 +167,11 @@ function atDistance(
     const learned = peers
       .map(({ state }) => state.channel)
       .find((other) => other?.url === known.url && other.behind === behind)?.seen
-    return { ...known, behind, seen: learned?.filter((one) => one.withdrawnAt === undefined) }
+    return {
+      ...known,
+      behind,
+      seen: learned?.filter((sighting) => sighting.withdrawnAt === undefined),
+    }
   }
   if (known.behind === behind) return known
   const seen = known.seen?.filter(
@@ -212,12 +219,12 @@ function releasesOf(
   peers: readonly Peer[],
   reconcile: Reconcile,
 ): readonly Release[] {
-  const releases = seen.map((one) => releaseOf(one, terms, reconcile))
-  const position = releases.findIndex((one) => one.version === version)
-  return releases.map((one, index) =>
-    index <= position || isUrgent(one.version, terms)
-      ? one
-      : { ...one, soakEndsAt: soakEndFor(one, releases, peers, reconcile) },
+  const releases = seen.map((sighting) => releaseOf(sighting, terms, reconcile))
+  const position = releases.findIndex((release) => release.version === version)
+  return releases.map((release, index) =>
+    index <= position || isUrgent(release.version, terms)
+      ? release
+      : { ...release, soakEndsAt: soakEndFor(release, releases, peers, reconcile) },
   )
 }
 

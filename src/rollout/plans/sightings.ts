@@ -34,7 +34,9 @@ export function considerSighting(
 ): Track {
   const { candidate, candidateSince = 0, ...settled } = track
   const before = track.seen ?? []
-  const isWithdrawn = before.some((one) => one.version === version && one.withdrawnAt !== undefined)
+  const isWithdrawn = before.some(
+    (sighting) => sighting.version === version && sighting.withdrawnAt !== undefined,
+  )
   if (version === track.answer && !isWithdrawn) return settled
   if (track.answer !== undefined) {
     // Start again when the clock was set back; otherwise the wait would get longer, or never end.
@@ -42,10 +44,14 @@ export function considerSighting(
       return { ...track, candidate: version, candidateSince: atMs }
     if (oldestMs - candidateSince < agreementMs) return track
   }
-  const known = before.find((one) => one.version === version && one.withdrawnAt === undefined)
+  const known = before.find(
+    (sighting) => sighting.version === version && sighting.withdrawnAt === undefined,
+  )
   const others = before
-    .filter((one) => one.version !== version)
-    .map((one) => (isLower(version, one.version) ? { withdrawnAt: stamp, ...one } : one))
+    .filter((sighting) => sighting.version !== version)
+    .map((sighting) =>
+      isLower(version, sighting.version) ? { withdrawnAt: stamp, ...sighting } : sighting,
+    )
   return {
     ...settled,
     answer: version,
@@ -57,8 +63,8 @@ export function considerSighting(
 export function withWithdrawn(track: Track, block: readonly string[], stamp: number): Track {
   if (block.length === 0) return track
   const { candidate = '', candidateSince: _since, ...settled } = track
-  const seen = track.seen?.map((one) =>
-    isBlocked({ block }, one.version) ? { withdrawnAt: stamp, ...one } : one,
+  const seen = track.seen?.map((sighting) =>
+    isBlocked({ block }, sighting.version) ? { withdrawnAt: stamp, ...sighting } : sighting,
   )
   return { ...(isBlocked({ block }, candidate) ? settled : track), seen }
 }
@@ -77,10 +83,15 @@ export function trimmed(track: Track, inUse: string | undefined): Track {
   if (track.seen === undefined) return track
   const isNeeded = ({ version }: Sighting): boolean => version === inUse || version === track.answer
   const first = track.seen.findIndex(({ version }) => version === inUse) - KEPT_EARLIER
-  const seen = track.seen.filter((one, index) => index >= first || isNeeded(one))
+  const seen = track.seen.filter((sighting, index) => index >= first || isNeeded(sighting))
   while (seen.length > MAX_SIGHTINGS) {
-    const withdrawn = seen.findIndex((one) => one.withdrawnAt !== undefined && !isNeeded(one))
-    seen.splice(withdrawn === -1 ? seen.findLastIndex((one) => !isNeeded(one)) : withdrawn, 1)
+    const withdrawn = seen.findIndex(
+      (sighting) => sighting.withdrawnAt !== undefined && !isNeeded(sighting),
+    )
+    seen.splice(
+      withdrawn === -1 ? seen.findLastIndex((sighting) => !isNeeded(sighting)) : withdrawn,
+      1,
+    )
   }
   return { ...track, seen }
 }

@@ -77,7 +77,7 @@ function nodesBelow(
       const node = withoutOffline(
         [...selectedBy(plan, reconcile).selected.values()].filter(isBelowTarget),
         reconcile,
-      ).find((one) => isBelowMinor(one, low))
+      ).find((server) => isBelowMinor(server, low))
       return node === undefined ? [] : [{ plan, node }]
     }),
   )

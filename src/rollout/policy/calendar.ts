@@ -111,7 +111,9 @@ const CACHE_MS = 600_000
 const MAX_FOLLOWING = 100
 
 function closesAt(calendar: Calendar, fromMs: number): number | undefined {
-  const excluded = calendar.exclusions.map((one) => one.fromMs).filter((from) => from > fromMs)
+  const excluded = calendar.exclusions
+    .map((exclusion) => exclusion.fromMs)
+    .filter((from) => from > fromMs)
   const before = excluded.length === 0 ? Number.POSITIVE_INFINITY : Math.min(...excluded)
   let at = calendar.windows.length === 0 ? before : fromMs
   for (let step = 0; step < MAX_FOLLOWING && at < before; step++) {

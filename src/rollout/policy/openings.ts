@@ -50,10 +50,10 @@ export function openingsOf(
   return parts.length === 0 ? undefined : { parts, from: [spec, calendar] }
 }
 
-const ofWindow = (one: window.Window): Part => ({
-  isOpen: (at) => window.isInside(one, at),
-  opens: (from) => window.nextOpening(one, from),
-  closes: (from) => window.closing(one, from),
+const ofWindow = (planWindow: window.Window): Part => ({
+  isOpen: (at) => window.isInside(planWindow, at),
+  opens: (from) => window.nextOpening(planWindow, from),
+  closes: (from) => window.closing(planWindow, from),
 })
 
 const ofCalendar = (calendar: Calendar): Part => ({

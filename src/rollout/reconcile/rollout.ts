@@ -180,7 +180,9 @@ export const findRelease = (
   { channel }: Pick<Rollout, 'channel'>,
   version: string,
 ): Release | undefined =>
-  [...(channel?.releases ?? []), ...(channel?.steps ?? [])].find((one) => one.version === version)
+  [...(channel?.releases ?? []), ...(channel?.steps ?? [])].find(
+    (release) => release.version === version,
+  )
 
 export const isWithdrawn = (rollout: Pick<Rollout, 'channel'>, version: string): boolean =>
   findRelease(rollout, version)?.withdrawnAt !== undefined ||

@@ -148,7 +148,9 @@ export function createTimers(
   const subjects = new Set<string>()
   // Most of the thousands of nodes that a reconcile asks about have no timer at all.
   const hasTimer = new Set(Array.from(since.keys(), (key) => key.slice(key.indexOf(' ') + 1)))
-  const lastWords = new Set(Array.from(hasTimer, (one) => one.slice(one.lastIndexOf(' ') + 1)))
+  const lastWords = new Set(
+    Array.from(hasTimer, (subject) => subject.slice(subject.lastIndexOf(' ') + 1)),
+  )
   const timers: Timers = {
     mention: (word) => lastWords.has(word),
     peek(kind, subject) {

@@ -94,7 +94,7 @@ export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): S
   // uncordoned and wait in the queue.
   const left = rollout.plan.status.applying
     .flatMap((hostname) => reconcile.nodeAt(hostname) ?? [])
-    .filter((one) => hasCordonOfSuc(one, rollout))
+    .filter((candidate) => hasCordonOfSuc(candidate, rollout))
   if (!rollout.selected.has(node.name) || left.map(slotName).toSorted()[0] !== node.hostname)
     return { slot: 'release' }
   if (checkPlan(PLAN_GUARDS, rollout, reconcile).length > 0) return { slot: 'release' }

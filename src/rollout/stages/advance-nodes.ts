@@ -223,7 +223,10 @@ function advanceNode(
     ? advanceAfterStart(rollout, node, work, reconcile)
     : advanceBeforeStart(rollout, node, work, reconcile)
   const note = work.drainSkipped === true ? `; the node is ${DRAIN_SKIPPED}` : ''
-  return inPhase(phase, ...blockers.map((one) => ({ ...one, message: `${one.message}${note}` })))
+  return inPhase(
+    phase,
+    ...blockers.map((found) => ({ ...found, message: `${found.message}${note}` })),
+  )
 }
 
 function advanceBeforeStart(
@@ -267,7 +270,7 @@ function advanceAfterStart(
   return inPhase(
     phase,
     ...(blockers.length === 0 ? [] : heartbeatReadBlockers(node, reconcile)),
-    ...blockers.map((one) => ({ ...one, ...limit })),
+    ...blockers.map((found) => ({ ...found, ...limit })),
   )
 }
 

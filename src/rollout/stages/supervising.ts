@@ -78,12 +78,12 @@ function checkMachine(
   const dryRuns = Object.entries(jobs).map(([kind, build]) =>
     dryRunOf(rollout, `/${kind}/${supervisor.image}`, build, reconcile),
   )
-  const rejected = dryRuns.find((one) => one.is === 'rejected')
+  const rejected = dryRuns.find((dryRun) => dryRun.is === 'rejected')
   if (rejected !== undefined) {
     const message = `the API server rejects the supervised pod: ${rejected.error}`
     return fallBack(visit, { reason: 'PodRejected', message }, reconcile)
   }
-  const pending = dryRuns.find((one) => one.is === 'pending')
+  const pending = dryRuns.find((dryRun) => dryRun.is === 'pending')
   if (pending !== undefined) {
     const message = `checking the supervised pod with a dry run${pending.error ? `: ${pending.error}` : ''}`
     return inPhase('Preflight', blocker('DryRunPending', message))

@@ -38,17 +38,20 @@ export function announce(progress: Progress, reconcile: Reconcile): string[] | u
   if (stateError !== undefined || reconcile.cluster.policies === undefined) return undefined
   const before = state.announced ?? []
   const current = SOURCES.flatMap((source) => source(progress, reconcile))
-  const made = current.filter((one) => {
-    if (before.includes(one.key)) return false
-    if (reconcile.timers.isNew('warned', `${ref.uid} ${one.key}`))
-      reconcile.step(`announce ${plan} ${one.key}`, [planEvent(ref, one.type, one.event, one.text)])
+  const made = current.filter((announcement) => {
+    if (before.includes(announcement.key)) return false
+    if (reconcile.timers.isNew('warned', `${ref.uid} ${announcement.key}`))
+      reconcile.step(`announce ${plan} ${announcement.key}`, [
+        planEvent(ref, announcement.type, announcement.event, announcement.text),
+      ])
     const isWanted = rules.subscribers.some(({ notify }) =>
-      notify.some(({ events }) => events.includes(one.event)),
+      notify.some(({ events }) => events.includes(announcement.event)),
     )
-    return !isWanted || send({ ...one, scope: 'plan' }, progress, reconcile)
+    return !isWanted || send({ ...announcement, scope: 'plan' }, progress, reconcile)
   })
   if (made.length === 0) return undefined
-  const isCurrent = (key: string): boolean => current.some((one) => one.key === key)
+  const isCurrent = (key: string): boolean =>
+    current.some((announcement) => announcement.key === key)
   return [
     ...before.filter((key) => !isCurrent(key)).slice(-KEPT_KEYS),
     ...before.filter(isCurrent),

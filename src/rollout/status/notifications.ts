@@ -65,14 +65,15 @@ export function notify(progress: Progress, reconcile: Reconcile): Delivered | un
     ({ event }) => !contested || event === 'RolloutStalled',
   )
   const ended = notes.filter(
-    (one) => !delivered.keys.includes(one.key) && send(one, progress, reconcile),
+    (occurrence) =>
+      !delivered.keys.includes(occurrence.key) && send(occurrence, progress, reconcile),
   )
   const recovered = delivered.stall !== undefined && hasRecovered(progress, reconcile)
   if (ended.length === 0 && !recovered) return undefined
   return withDeliveries(
     delivered,
     ended,
-    (key) => contested || notes.some((one) => one.key === key),
+    (key) => contested || notes.some((occurrence) => occurrence.key === key),
     recovered,
   )
 }
@@ -81,15 +82,15 @@ export function notify(progress: Progress, reconcile: Reconcile): Delivered | un
  * Sends the notification to all webhooks that subscribe to its event. Returns true when every
  * delivery has succeeded or been abandoned.
  */
-export function send(one: Occurrence, progress: Progress, reconcile: Reconcile): boolean {
+export function send(occurrence: Occurrence, progress: Progress, reconcile: Reconcile): boolean {
   const { rules, ref } = progress.rollout
   const messages = rules.subscribers.flatMap(({ policy, notify }) => {
     const to = notify.flatMap((webhook, index) =>
-      webhook.events.includes(one.event) ? [webhookOf(webhook, index)] : [],
+      webhook.events.includes(occurrence.event) ? [webhookOf(webhook, index)] : [],
     )
     if (to.length === 0) return []
-    const key = rules.policy === undefined ? `${one.key}/${policy.name}` : one.key
-    const content = contentOf({ ...one, key }, progress, policy.name, reconcile)
+    const key = rules.policy === undefined ? `${occurrence.key}/${policy.name}` : occurrence.key
+    const content = contentOf({ ...occurrence, key }, progress, policy.name, reconcile)
     reconcile.notify({ ...content, policy: { namespace: ref.namespace, ...policy }, to })
     return [content.message]
   })
@@ -111,7 +112,7 @@ function withDeliveries(
   const stall = stalled?.about?.reason ?? (recovered ? undefined : before)
   return {
     ...rest,
-    keys: [...kept, ...ended.filter((one) => one !== stalled).map(({ key }) => key)],
+    keys: [...kept, ...ended.filter((occurrence) => occurrence !== stalled).map(({ key }) => key)],
     stalls: delivered.stalls + (stalled === undefined ? 0 : 1),
     ...(stall === undefined ? {} : { stall }),
   }

@@ -91,7 +91,7 @@ function outlookOf(
     return { reason: 'OutsideWindow', text: 'no future maintenance window was found' }
   if (earliest === 0 && opensAt <= wall) return undefined
   const startsAt = opensAt + skew
-  const instead = newer.findLast((one) => !one.blocked && notBefore(one) <= startsAt)
+  const instead = newer.findLast((other) => !other.blocked && notBefore(other) <= startsAt)
   if (instead !== undefined)
     return { reason: 'Superseded', text: `skipped in favor of ${toReleaseForm(instead.version)}` }
   const isSoak = earliest > 0 && earliest === release.soakEndsAt

@@ -156,7 +156,7 @@ function eventsOf(rollout: Rollout, status: PlanStatus): Action[] {
   if (overnight !== undefined && rollout.plan.status.observedGeneration !== generation)
     add('Warning', 'OvernightWindow', overnight)
   for (const type of ['Validated', 'LatestResolved', 'Complete']) {
-    const condition = status.conditions.find((one) => one.type === type)
+    const condition = status.conditions.find((candidate) => candidate.type === type)
     if (condition === undefined) continue
     const before = rollout.plan.status.conditions.find((other) => other.type === condition.type)
     const changed =

@@ -64,8 +64,8 @@ export function fallbackBan(
   if (rollout.rules.supervise === 'Required') return 'supervise is set to Required'
   if (goesBack(rollout, node) && rollout.rollingBack?.to.distribution === 'k3s')
     return 'it refuses older versions'
-  const evidenceOn = (one: NodeView): string | undefined => {
-    const failure = recordOf(one).past?.[rollout.key]
+  const evidenceOn = (candidate: NodeView): string | undefined => {
+    const failure = recordOf(candidate).past?.[rollout.key]
     return failure?.target === rollout.version ? failure.supervision : undefined
   }
   if (evidenceOn(node) === 'Refused')
@@ -73,7 +73,7 @@ export function fallbackBan(
   if (workOn(node, rollout.key)?.deletions !== undefined)
     return 'an earlier upgrade Job may have changed the machine'
   const harmed = reconcile.once(`harmed ${rollout.key}`, () =>
-    reconcile.recorded.find((one) => evidenceOn(one) === 'Failed'),
+    reconcile.recorded.find((candidate) => evidenceOn(candidate) === 'Failed'),
   )
   return harmed && `a supervised upgrade to this release has failed on node ${harmed.name}`
 }

@@ -84,7 +84,7 @@ export async function readMounted(
   path: string,
 ): Promise<string | undefined> {
   const mount = container.volumeMounts
-    ?.filter((one) => path.startsWith(`${one.mountPath}/`))
+    ?.filter((candidate) => path.startsWith(`${candidate.mountPath}/`))
     .sort(longestFirst)[0]
   const volume = pod.spec?.volumes?.find(({ name }) => name === mount?.name)
   if (mount === undefined || volume === undefined) return undefined

@@ -35,7 +35,7 @@ export function createEtcd(clock: Clock): Etcd {
 
   function note(member: string, up: boolean): void {
     let healthy = 0
-    for (const one of members.values()) if (one.up) healthy++
+    for (const member of members.values()) if (member.up) healthy++
     const had = quorum
     quorum = members.size === 0 || healthy > Math.floor(members.size / 2)
     if (had && !quorum) lost++

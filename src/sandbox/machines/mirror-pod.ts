@@ -83,11 +83,11 @@ export function statusOf(
 }
 
 export function isSame({ status }: Stored<Pod>, wanted: NonNullable<Pod['status']>): boolean {
-  const key = (one: Pod['status']): string => {
-    const [container] = one?.containerStatuses ?? []
+  const key = (podStatus: Pod['status']): string => {
+    const [container] = podStatus?.containerStatuses ?? []
     return JSON.stringify([
-      one?.startTime,
-      one?.conditions?.find(({ type }) => type === 'Ready')?.status,
+      podStatus?.startTime,
+      podStatus?.conditions?.find(({ type }) => type === 'Ready')?.status,
       container?.state,
     ])
   }

@@ -62,7 +62,7 @@ export function nodeStatus(
     reason: string,
     message: string,
   ): NodeCondition => {
-    const old = before?.conditions?.find((one) => one.type === type)
+    const old = before?.conditions?.find((candidate) => candidate.type === type)
     return {
       type,
       status,

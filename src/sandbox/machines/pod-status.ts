@@ -104,7 +104,7 @@ export function podStatus(
     : 'ContainersNotReady'
   const condition = (type: string, yes: boolean, reason: string): PodCondition => {
     const status = yes ? 'True' : 'False'
-    const old = before?.conditions?.find((one) => one.type === type)
+    const old = before?.conditions?.find((candidate) => candidate.type === type)
     return {
       type,
       status,

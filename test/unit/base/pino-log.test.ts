@@ -77,7 +77,7 @@ test('whatever was thrown is logged, however odd', () => {
   ])
 })
 
-test('a disk without room ends nobody', () => {
+test('a full disk does not end the process', () => {
   // Linux answers every write to this device with ENOSPC.
   const fd = openSync('/dev/full', 'w')
   const log = pinoLog({ fd })

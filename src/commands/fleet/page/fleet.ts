@@ -83,14 +83,14 @@ const link = ({ cluster, text }: ClusterRow): HTMLElement =>
     title: `${cluster}\n${local(text)}`.trim(),
   })
 
-function row(one: ClusterRow): HTMLElement {
-  const { version = 'unknown', target = version, nodes, text, since, state } = one
+function row(cluster: ClusterRow): HTMLElement {
+  const { version = 'unknown', target = version, nodes, text, since, state } = cluster
   const { selected = 0, done = 0, inFlight = 0, failed = 0 } = nodes ?? {}
   const rest = selected - done - inFlight - failed
   return h(
     'div',
     'member',
-    link(one),
+    link(cluster),
     h('span', '', target === version ? version : `${version} → ${target}`),
     bar([[done, '--past-work'], [inFlight, '--work'], [failed, '--failed-fill'], [rest]]),
     h('small', '', selected > 0 ? `${done} of ${selected} nodes` : ''),
