@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 
 /** `version` fails without a program, and for docker also without its daemon. */
 const works = (program) => spawnSync(program, ['version'], { stdio: 'ignore' }).status === 0
@@ -23,6 +23,18 @@ function builder(env) {
   }
 }
 
+/**
+ * Buildah 1.28, as in Debian 12, and the Podman of its time skip a stage as unused if only the default
+ * of an argument names it. So those defaults are passed. A later `--build-arg` overrides them.
+ */
+function stageDefaults(root, file, command) {
+  if (command === 'docker') return []
+  const text = readFileSync(resolve(root, file), 'utf8')
+  return [...text.matchAll(/^ARG (\w+=([\w-]+))$/gm)].flatMap(([, assignment, value]) =>
+    text.includes(` AS ${value}\n`) ? ['--build-arg', assignment] : [],
+  )
+}
+
 /** `args`: a Dockerfile (default: `Dockerfile`), then options for the builder. */
 export function imageCommand(root, args, environment = process.env) {
   const [file, ...options] = args[0]?.startsWith('-') === false ? args : ['Dockerfile', ...args]
@@ -38,6 +50,7 @@ export function imageCommand(root, args, environment = process.env) {
       '--file',
       file,
       ...(named ? [] : ['--tag', `drover:${version}`]),
+      ...stageDefaults(root, file, command),
       ...options,
       '.',
     ],
@@ -105,7 +118,7 @@ export function publishImage(root, name, { platforms, seconds, archive, options 
       '--build-arg',
       here,
     ]
-    run('build', ...what, ...options, '.')
+    run('build', ...what, ...stageDefaults(root, 'Dockerfile', command), ...options, '.')
     run('manifest', 'push', '--all', '--rm', '--digestfile', result, list, target)
     const digest = existsSync(result) ? readFileSync(result, 'utf8').trim() : ''
     // Some versions of buildah exit with 0 and say nothing when a push fails.

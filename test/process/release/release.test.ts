@@ -119,7 +119,7 @@ test.each([
     'buildah',
     '--digestfile',
     DIGEST,
-    /^version\nbuild --platform linux\/amd64,linux\/arm64 .* --layers=false .*--build-arg A=b \.\nmanifest push --all .* docker:\/\/IMAGE$/,
+    /^version\nbuild --platform linux\/amd64,linux\/arm64 .* --layers=false .*RUNTIME_IMAGE=runtime --build-arg A=b \.\nmanifest push --all .* docker:\/\/IMAGE$/,
   ],
   [
     'docker',

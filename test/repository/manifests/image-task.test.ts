@@ -30,10 +30,12 @@ function image(args: readonly string[] = [], env: Readonly<Record<string, string
 test('builds the controller with the first builder that works', () => {
   builder('docker', 'echo "no daemon" >&2; exit 1')
   builder('buildah')
-  expect(image().output).toBe(`buildah chroot build --file Dockerfile --tag drover:${version} .`)
+  expect(image().output).toBe(
+    `buildah chroot build --file Dockerfile --tag drover:${version} --build-arg RUNTIME_IMAGE=runtime .`,
+  )
   builder('podman')
   expect(image(['--build-arg', 'A=b']).output).toBe(
-    `podman build --file Dockerfile --tag drover:${version} --build-arg A=b .`,
+    `podman build --file Dockerfile --tag drover:${version} --build-arg RUNTIME_IMAGE=runtime --build-arg A=b .`,
   )
   expect(image([], { CONTAINER_TOOL: 'buildah', BUILDAH_ISOLATION: 'oci' }).output).toMatch(
     /^buildah oci build /,
@@ -56,6 +58,13 @@ test('says in one line what is missing', () => {
     status: 1,
     output: 'task: an image needs docker, podman or buildah, which does not work here',
   })
+})
+
+test('names the default stage of an upgrade image, which older versions of Buildah would skip', () => {
+  builder('buildah')
+  expect(image(['payload/Dockerfile', '-t', 'upgrade:1']).output).toContain(
+    '--build-arg SOURCE=release',
+  )
 })
 
 test('fails when the builder fails', () => {
