@@ -81,6 +81,8 @@ export interface NoticeContext {
   readonly stops: Stops
   /** If the Plan waits for another Plan, that one will not end the wait as it is. */
   readonly waitsInVain: boolean
+  /** The wave that needs approval, if one does. */
+  readonly wave?: string | undefined
 }
 
 /** What blocks the Plan or its nodes, the most urgent first. Routine waits are left out. */
@@ -176,7 +178,7 @@ const concernsItsNode = ({ reason, node, blockedBy }: StatusBlocker, plan: Plan)
 function noticeOf(
   blocker: StatusBlocker,
   plan: Plan,
-  { nodes, prefixes }: NoticeContext,
+  { nodes, prefixes, wave }: NoticeContext,
   stalled: boolean,
 ): Notice {
   const { namespace, name } = plan.metadata
@@ -190,7 +192,10 @@ function noticeOf(
   const advice = adviceFor({ ...details, reason, endedBy }, names, prefixes)
   const failed = reason === 'PreviousFailure'
   const past = failed && view ? recordOf(view).past?.[`${namespace}/${name}`] : undefined
-  const cause = causeOf(blocker, plan, view, past)
+  const cause =
+    reason === 'AwaitingApproval' && wave !== undefined
+      ? `wave "${wave}" is done`
+      : causeOf(blocker, plan, view, past)
   // A drain's message names the node, the pod and the budget, so it needs no heading.
   const heading = reason === 'DrainBlocked' && message !== '' ? undefined : advice.text
   const isLate = stalled && endedBy !== 'person'
@@ -225,7 +230,6 @@ function noticeOf(
 
 const SAID_BY_HEADING: ReadonlySet<string> = new Set<BlockerReason>([
   'Aborted',
-  'AwaitingApproval',
   'ConcurrencyZero',
   'OutsideWindow',
 ])

@@ -1,5 +1,6 @@
 /** Collects the notices of several Plans. */
 import type { Prefixes } from '../../api/advice.ts'
+import { waveToApprove } from '../../rollout/guards/waves.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
 import { isComplete } from '../../rollout/reconcile/rollout.ts'
@@ -47,10 +48,12 @@ export const outdatedNotices = (plans: readonly ReadPlan[]): Notice[] =>
 function noticesOfPlan(view: PlanView, { reconcile, nodes, prefixes }: Sources): Notice[] {
   if (view.plan === undefined) return [unreadableNotice(view, prefixes)]
   const other = awaitedBy(view, reconcile)?.plan
+  const rollout = reconcile.rollouts.get(view.key)
   return noticesOf(view.plan, {
     nodes,
     prefixes,
-    stops: stopsOf(reconcile.rollouts.get(view.key), reconcile),
+    stops: stopsOf(rollout, reconcile),
+    wave: rollout && waveToApprove(rollout, reconcile)?.wave,
     waitsInVain: other?.status.latestVersion !== view.plan.status.latestVersion,
   })
 }

@@ -366,7 +366,7 @@ describe('a PodDisruptionBudget that allows no eviction', () => {
       const node = await hangInDrain(s)
       expect(s.nodeStatus('agents', node)).toMatchObject({
         phase: 'Draining',
-        message: expect.stringMatching(/default\/web-.*PodDisruptionBudget default\/web/),
+        message: expect.stringMatching(/PodDisruptionBudget default\/web .*pod default\/web-/),
       })
       expect(s.events('DrainForecast').some((event) => /default\/web/.test(event.message))).toBe(
         true,

@@ -14,6 +14,7 @@ const notices = (status: Partial<PlanStatus>) =>
     prefixes: pluginPrefixes('system-upgrade'),
     stops: { current: [], hasEnded: () => false },
     waitsInVain: false,
+    wave: 'canary',
   })
 const leading = (reason: string, message: string, blockedBy?: string) => ({
   reason,
@@ -107,11 +108,9 @@ test.each(['cluster', 'person'])(
 )
 
 test.each([
-  ['AwaitingApproval', 'person', 'Plan p finished a wave of nodes and needs approval to continue'],
-  ['OutsideWindow', 'time', `The maintenance window is closed until ${since}`],
-])('the heading of %s is not repeated in the details', (reason, endedBy, text) => {
-  const leadingHold = { ...leading(reason, 'the same again'), endedBy, retryAt: since }
-  expect(notices({ leadingHold }).map((notice) => [notice.text, notice.more])).toEqual([
-    [text, undefined],
-  ])
+  ['AwaitingApproval', 'person', 'Wave "canary" is done.'],
+  ['OutsideWindow', 'time', undefined],
+])('the details of %s do not repeat its heading', (reason, endedBy, details) => {
+  const leadingHold = { ...leading(reason, 'the heading again'), endedBy, retryAt: since }
+  expect(notices({ leadingHold }).map(({ more }) => more)).toEqual([details])
 })

@@ -4,6 +4,7 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import type { PlanStatus } from '../../../../src/api/plan.ts'
+import { reasonInWords } from '../../../../src/commands/view/headline.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { candidateOrder } from '../../../../src/suc/order.ts'
@@ -108,7 +109,7 @@ describe('the view', () => {
     })
     expect(rowOf(shown, 'plain')?.skipped).toBeUndefined()
     expect(rowOf(shown, 'plain')?.message).not.toContain('odd')
-    expect(drawn(shown)).toMatch(new RegExp(`^[!…] odd .* ${reason}$`, 'm'))
+    expect(drawn(shown)).toMatch(new RegExp(`^[!…] odd .* ${reasonInWords(reason)}$`, 'm'))
     expect(drawn(shown)).toContain(`odd is skipped (${reason}): `)
   })
 

@@ -167,7 +167,7 @@ export const OF_TAKEN_NODES: Cases = {
   DrainBlocked: {
     node: 'a',
     world: onNode([web()], [aBudget('web')]),
-    says: /default\/web.*PodDisruptionBudget default\/web/,
+    says: /PodDisruptionBudget default\/web .*pod default\/web/,
   },
   VolumesAttached: {
     node: 'a',

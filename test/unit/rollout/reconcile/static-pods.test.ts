@@ -280,7 +280,7 @@ describe('a mirror pod', () => {
   test('shows its last failure, with a bounded message', () => {
     expect(view('kube-proxy-a', 1)).toMatchObject({
       lastFailure: { exitCode: 1, ranMs: 3000 },
-      waiting: { message: 'x'.repeat(256) },
+      waiting: { message: `${'x'.repeat(255)}…` },
     })
     expect(view('kube-proxy-a', 0)).toMatchObject({ lastFailure: undefined })
   })
