@@ -70,7 +70,7 @@ test('every named title is in its file, but for those that the file puts togethe
       for (const title of titles)
         if (
           !isIn(title.split(' > ').at(-1) ?? '', source) &&
-          !/\.each|\$\{|story\(name|\/suite\//.test(source)
+          !/\.each|\$\{|story\(name|\/contract\//.test(source)
         )
           missing.push(`${id}: ${title}`)
     }

@@ -14,13 +14,13 @@ const schemaOf = (part: 'spec' | 'status'): Tree =>
 
 test('the file in crds/ is the object that the controller installs', () => {
   const installed: JsonObject = planCRD
-  expect(parse(read('../../crds/upgrade.cattle.io_plans.yaml'))).toEqual(
+  expect(parse(read('../../../crds/upgrade.cattle.io_plans.yaml'))).toEqual(
     JSON.parse(JSON.stringify(installed)),
   )
 })
 
 test("without Drover's additions the schema is that of SUC", () => {
-  const suc = JSON.parse(read('../vectors/suc/suc-crd.json')) as Tree
+  const suc = JSON.parse(read('../../compatibility/vectors/suc/suc-crd.json')) as Tree
   const ours = withoutDescriptions(JSON.parse(JSON.stringify(planCRD)) as Tree) as Tree
   const ourVersion = ((ours['spec'] as Tree)['versions'] as Tree[])[0] as Tree
   const columns = ourVersion['additionalPrinterColumns'] as { name: string }[]

@@ -21,9 +21,9 @@ afterEach(() => rmSync(folder, { recursive: true }))
 /** Evaluates an expression in a process that can write one block per file. */
 function errorCodeOf(expression: string): string {
   const contents = `
-    import { ensureHome } from './src/payload/home.ts'
-    import { writeAtomically } from './src/payload/journal.ts'
-    import { machineFiles } from './src/payload/linux-files.ts'
+    import { ensureHome } from './src/payload/swap/home.ts'
+    import { writeAtomically } from './src/payload/journal/journal.ts'
+    import { machineFiles } from './src/payload/machine/linux-files.ts'
     const machine = machineFiles(undefined, process.cwd())
     const unit = { name: 'rke2.service', environmentFiles: ['/rke2.env'] }
     Promise.resolve().then(() => ${expression}).catch((error) => console.log(error.code))`
