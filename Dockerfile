@@ -2,7 +2,7 @@
 
 # The digest decides which image is used; the tag is for readers. For a mirror: --build-arg NODE_IMAGE=registry.example.com/node:26-trixie-slim
 ARG NODE_IMAGE=node:26-trixie-slim@sha256:5adad64f9a1fca2d51972caa65983634c8a774eb300d72b20f7f2a0f60368072
-# The stage below, or an image with /nodejs/bin/node. See docs/supply-chain.md.
+# The stage below, or an image with /nodejs/bin/node. See docs/reference/supply-chain.md.
 ARG RUNTIME_IMAGE=runtime
 
 # The bundle is plain JavaScript, so it is built once, on the builder's own platform, for all platforms.

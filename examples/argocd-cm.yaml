@@ -1,4 +1,4 @@
-# Argo CD's health check for Plans and RolloutPolicies. See docs/gitops.md.
+# Argo CD's health check for Plans and RolloutPolicies. See docs/reference/gitops.md.
 #
 #   kubectl -n argocd patch configmap argocd-cm --patch-file examples/argocd-cm.yaml
 apiVersion: v1

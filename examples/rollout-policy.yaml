@@ -1,5 +1,5 @@
 # Rollout limits for all Plans in the namespace that no other RolloutPolicy applies to.
-# All fields are optional; docs/policy-reference.md describes them.
+# All fields are optional; docs/reference/policy-fields.md describes them.
 apiVersion: drover.io/v1alpha1
 kind: RolloutPolicy
 metadata:

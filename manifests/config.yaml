@@ -1,4 +1,4 @@
-# Controller settings; docs/settings.md lists them all. The names and values are those of the
+# Controller settings; docs/reference/settings.md lists them all. The names and values are those of the
 # manifest of system-upgrade-controller (SUC), so an existing SUC ConfigMap works unchanged. Only
 # the pull policy differs: with SUC's Always, images that were preloaded on a node cannot be used
 # without a registry.

@@ -6,7 +6,7 @@
 #     -t registry.example.com/drover-rke2-upgrade:v1.33.5-rke2r1 --push .
 #
 # SOURCE selects where the binary comes from: `release` (the release page, verified against its
-# checksum file) or `image` (the upstream upgrade image UPGRADE_IMAGE). See docs/payload.md.
+# checksum file) or `image` (the upstream upgrade image UPGRADE_IMAGE). See docs/reference/payload.md.
 
 ARG SOURCE=release
 ARG UPGRADE_IMAGE=scratch

@@ -119,7 +119,7 @@ export function chartValues(settings, config) {
       default: config,
       description:
         'Controller settings, keyed by environment variable name. See ' +
-        '`docs/settings.md` for the full list.',
+        '`docs/reference/settings.md` for the full list.',
     },
     uninstall: group({
       enabled: flag(

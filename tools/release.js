@@ -1,4 +1,4 @@
-// Makes the files of a release page. docs/supply-chain.md says what they are.
+// Makes the files of a release page. docs/reference/supply-chain.md says what they are.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'

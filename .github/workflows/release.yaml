@@ -19,7 +19,7 @@ jobs:
     runs-on: [self-hosted, linux, cgroup-v1]
     timeout-minutes: 300
     env:
-      # A folder on the runner with published releases of RKE2 and K3s. See docs/testing.md.
+      # A folder on the runner with published releases of RKE2 and K3s. See docs/development/testing.md.
       DROVER_TEST_RELEASES: ${{ vars.DROVER_TEST_RELEASES }}
     permissions:
       contents: read

@@ -32,8 +32,8 @@ anyNode: false
 hostNetwork: false
 # Additional environment variables for the controller, such as `HTTPS_PROXY` and `NO_PROXY`.
 env: []
-# Controller settings, keyed by environment variable name. See `docs/settings.md` for the full
-# list.
+# Controller settings, keyed by environment variable name. See `docs/reference/settings.md` for
+# the full list.
 settings:
   SYSTEM_UPGRADE_CONTROLLER_DEBUG: "false"
   SYSTEM_UPGRADE_CONTROLLER_THREADS: "2"

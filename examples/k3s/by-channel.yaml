@@ -1,6 +1,6 @@
 # Upgrade K3s servers, then agents, to the newest release of a channel.
 #
-# All three Plans name the same channel, so they get the same version. See docs/channels.md.
+# All three Plans name the same channel, so they get the same version. See docs/reference/channels.md.
 # Apply with: kubectl apply -f examples/k3s/by-channel.yaml
 apiVersion: upgrade.cattle.io/v1
 kind: Plan

@@ -94,7 +94,7 @@ const RESTARTS_SERVICE =
 
 const withoutComments = (script: string): string => script.replaceAll(/^[ \t]*#.*$/gm, '')
 
-/** Names of the images with Drover's own payload (docs/payload.md). */
+/** Names of the images with Drover's own payload (docs/reference/payload.md). */
 const OWN_IMAGES: ReadonlySet<string> = new Set(['drover-rke2-upgrade', 'drover-k3s-upgrade'])
 
 const UPSTREAM_IMAGES: ReadonlySet<string> = new Set(['rke2-upgrade', 'k3s-upgrade'])

@@ -1,6 +1,6 @@
 /**
  * Notifications of a RolloutPolicy: the webhooks, the events, and the message. Messages are sent at
- * least once; see docs/notifications.md.
+ * least once; see docs/reference/notifications.md.
  */
 import type { Advice } from './advice.ts'
 import * as f from './policy-fields.ts'

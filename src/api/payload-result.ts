@@ -6,7 +6,7 @@ import * as z from 'zod'
 
 const schema = z.object({
   drover: z.literal(1),
-  /** `Upgraded`, `AlreadyThere`, `Prepared`, or a reason for a failure from docs/payload.md. */
+  /** `Upgraded`, `AlreadyThere`, `Prepared`, or a reason for a failure from docs/reference/payload.md. */
   result: z.string().max(64),
   message: z.string().max(2048),
   /** Another attempt with the same release, by another pod, would have the same result. */

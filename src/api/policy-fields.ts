@@ -2,7 +2,7 @@
  * Building blocks for the definition of a RolloutPolicy. A kind of value, such as `duration`, is a
  * function that creates a field from its description and options. That one definition yields the
  * field's decoder, its TypeScript type, its schema in the CRD and its row in
- * docs/policy-reference.md.
+ * docs/reference/policy-fields.md.
  */
 import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
 import * as z from 'zod'

@@ -2,7 +2,7 @@
  * RolloutPolicy (`drover.io/v1alpha1`): limits and checks for the rollout of Plans. Each field is
  * defined once, here or in a file that this one imports. After a change, run
  * `node tools/write-manifests.js` for the CRD and `UPDATE_DOCS=1 npm test -- test/repository/docs/policy` for
- * docs/policy-reference.md.
+ * docs/reference/policy-fields.md.
  */
 import * as f from './policy-fields.ts'
 import { gates, hooks } from './gates-and-hooks.ts'

@@ -29,7 +29,7 @@ export const SUPERVISION_OFF: Rollback = {
   fix: 'Set supervise: Auto in the RolloutPolicy, or DROVER_SUPERVISE=Auto for the controller.',
 }
 
-export const OBSTACLE_FIX = 'See "When a node falls back" in docs/supervision.md.'
+export const OBSTACLE_FIX = 'See "When a node falls back" in docs/reference/supervision.md.'
 
 /** Undefined for the stock script, where supervision decides. */
 export function rollbackOfContainer(upgrade: ContainerSpec): Rollback | undefined {

@@ -188,7 +188,7 @@ async function carryOut(prepared: Prepared, context: Context): Promise<Result> {
   say('Waiting for the controller to become the leader.')
   const advice = [
     `Kubernetes keeps trying. Check its pods with: ${listReplicasCommand(kubectl, settings.namespace)}`,
-    ...suc.map(() => 'To return to system-upgrade-controller, see docs/migration-from-suc.md'),
+    ...suc.map(() => 'To return to system-upgrade-controller, see docs/suc-and-rancher.md'),
   ].join('. ')
   const leader = await waitForLeader(
     process,
@@ -209,7 +209,7 @@ async function carryOut(prepared: Prepared, context: Context): Promise<Result> {
 }
 
 const SUC_PERMISSIONS =
-  "The upgrade pods still have system-upgrade-controller's broad permissions. When all Plans are complete, remove them as docs/migration-from-suc.md shows."
+  "The upgrade pods still have system-upgrade-controller's broad permissions. When all Plans are complete, remove them as docs/suc-and-rancher.md shows."
 
 async function deleteOldBundles(
   { runtime: { bundle } }: InstallProposal,

@@ -40,7 +40,7 @@ export function restoreSteps(
     ),
     ...byHand(
       unaided.length > 0,
-      `On ${unaided.map(({ name }) => name).join(', ')}, replace the binary with that of ${to.text}. The stock script has kept no copy; see "With the upstream images" in docs/manual-rollback.md.`,
+      `On ${unaided.map(({ name }) => name).join(', ')}, replace the binary with that of ${to.text}. The stock script has kept no copy; see "With the upstream images" in docs/reference/manual-rollback.md.`,
     ),
     ...datastoreSteps(restore, commands),
     ...onEach(
@@ -79,7 +79,7 @@ function datastoreSteps(
     External: 'Restore the external datastore from its own backup',
   }[datastore]
   return [
-    ...byHand(true, `${what}, as docs/manual-rollback.md shows.`),
+    ...byHand(true, `${what}, as docs/reference/manual-rollback.md shows.`),
     ...(datastore === 'Etcd'
       ? onEach([source], 'Start that server alone.', commands.restartServer)
       : onEach(servers, 'Start every server.', commands.restartServer)),

@@ -1,4 +1,4 @@
-/** The metrics of `drover channel`. docs/fleets.md lists them. */
+/** The metrics of `drover channel`. docs/reference/fleets.md lists them. */
 import { Counter, Gauge, Registry } from 'prom-client'
 import type { Exposition } from './server.ts'
 

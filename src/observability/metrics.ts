@@ -1,6 +1,6 @@
 /**
  * The interface for recording metrics, which keeps callers independent of how they are published.
- * The published names and their meanings are in prometheus.ts and docs/metrics.md. All labels have
+ * The published names and their meanings are in prometheus.ts and docs/reference/metrics.md. All labels have
  * a bounded set of values, except those that name a Plan or its version. A cluster has few Plans,
  * and each has one version per metric.
  */

@@ -1,6 +1,6 @@
 /**
  * Why the payload fails. The reasons are stable. A test compares the exit codes with
- * docs/payload.md.
+ * docs/reference/payload.md.
  */
 export const EXIT_CODES = {
   Failed: 1,

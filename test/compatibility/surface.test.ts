@@ -45,15 +45,10 @@ test.each(recordings)('everything that release $commit offered still exists', ({
   expect(missingFrom(current, recorded).filter((entry) => !EXCEPTIONS.includes(entry))).toEqual([])
 })
 
-test.each(EXCEPTIONS)(
-  'the exception for %s is needed, and docs/upgrading.md explains it',
-  (entry) => {
-    expect(missingFrom(current, released)).toContain(entry)
-    expect(readFileSync(join(root, 'docs/upgrading.md'), 'utf8')).toContain(
-      `\`${entry.split(': ')[1]}\``,
-    )
-  },
-)
+test.each(EXCEPTIONS)('the exception for %s is needed, and CHANGELOG.md explains it', (entry) => {
+  expect(missingFrom(current, released)).toContain(entry)
+  expect(readFileSync(join(root, 'CHANGELOG.md'), 'utf8')).toContain(`\`${entry.split(': ')[1]}\``)
+})
 
 test('an entry that the build does not have is reported as missing', () => {
   expect(missingFrom(current, invented)).toEqual(missingFrom(merge([]), invented))

@@ -19,11 +19,11 @@ test('the source files follow the rules in layering.ts', () => {
   ).toEqual([])
 })
 
-test('docs/architecture.md names every package of src, and the order of those in src/rollout', () => {
-  const text = readFileSync('docs/architecture.md', 'utf8')
-  const folders = readdirSync('src', { withFileTypes: true }).flatMap((entry) =>
-    entry.isDirectory() ? [entry.name] : [],
-  )
+test('docs/development/architecture.md names every package of src, and the order of those in src/rollout', () => {
+  const text = readFileSync('docs/development/architecture.md', 'utf8')
+  const folders = ['src', 'src/commands']
+    .flatMap((folder) => readdirSync(folder, { withFileTypes: true }))
+    .flatMap((entry) => (entry.isDirectory() ? [entry.name] : []))
   expect(folders.filter((name) => !text.includes(`| \`${name}/`))).toEqual([])
   expect(text).toContain(
     'policy < reconcile < supervision < health < plans < guards < stages < status < files at the root',

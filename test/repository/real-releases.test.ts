@@ -58,7 +58,7 @@ test('a missing file is named', () => {
 })
 
 test('the manual lists every scenario', () => {
-  const listed = readFileSync('docs/testing.md', 'utf8').matchAll(
+  const listed = readFileSync('docs/development/testing.md', 'utf8').matchAll(
     /^\| `((?:k3s|rke2)-[\w-]+)` \|/gm,
   )
   const files = readdirSync('test/e2e/distributions').filter((name) => name.endsWith('.test.ts'))

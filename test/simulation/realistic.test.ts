@@ -40,7 +40,7 @@ test('Plans and policies decode, and names stay unique and are valid as labels',
 })
 
 test('the policies of the manual and of the examples come up as people copy them', () => {
-  const starter = snippets('docs/plans.md', read('docs/plans.md')).find(({ text }) =>
+  const starter = snippets('docs/policies.md', read('docs/policies.md')).find(({ text }) =>
     text.includes('kind: RolloutPolicy'),
   )
   const specs = of('recommended').flatMap(({ policies }) => policies.map(({ spec }) => spec))

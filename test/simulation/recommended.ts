@@ -2,7 +2,7 @@
  * The Plans of examples/ and the RolloutPolicies of the documentation, read from the files: what
  * people copy.
  */
-import { objectsIn, policyExamples, read, snippets } from '../support/docs/snippets.ts'
+import { objectsIn, policiesIn, read } from '../support/docs/snippets.ts'
 import type { Dice } from './dice.ts'
 import type { Action, PlanObject, PolicyObject, Scenario, Surroundings } from './scenario.ts'
 
@@ -14,47 +14,44 @@ const SATURDAY = Date.UTC(2026, 0, 3, 20, 40)
 /** So many nodes are done in one such window. */
 const MOST_MACHINES = 10
 
-/**
- * The policies of the manual and of the examples are complete ones, those of the reference show a
- * few fields each.
- */
+const inPage = (page: string) => policiesIn(`docs/${page}`) as unknown as readonly PolicyObject[]
+
+/** The last policy with that name. */
+function named([page, name]: readonly [page: string, name: string]): PolicyObject {
+  const policy = inPage(page).findLast(({ metadata }) => metadata.name === name)
+  if (policy === undefined) throw new Error(`docs/${page} has no RolloutPolicy ${name}`)
+  return policy
+}
+
+/** Policies that show a few fields each. Their order decides what a seed generates. */
+const FEATURES = [
+  ['reference/windows.md', 'rancher'],
+  ['policies.md', 'patches'],
+  ['reference/drains.md', 'operators'],
+  ['policies.md', 'watched'],
+  ['policies.md', 'default'],
+  ['reference/cluster-health.md', 'default'],
+  ['policies.md', 'agents'],
+  ['policies.md', 'canary'],
+  ['policies.md', 'patient'],
+  ['policies.md', 'told'],
+  ['reference/drains.md', 'batch'],
+  ['reference/hooks.md', 'with-kured'],
+  ['policies.md', 'servers'],
+  ['reference/versions.md', 'step-back'],
+  ['reference/hooks.md', 'announced'],
+  ['plans.md', 'catch-up'],
+] as const
+
 const POLICIES = {
-  'docs/plans.md': () => inPage('docs/plans.md'),
-  'examples/rollout-policy.yaml': () =>
+  starter: () => inPage('policies.md').slice(0, 1),
+  example: () =>
     objectsIn(
       'examples',
       read('examples/rollout-policy.yaml'),
     ) as unknown as readonly PolicyObject[],
-  'docs/policy.md': () =>
-    (policyExamples() as unknown as readonly PolicyObject[]).toSorted((a, b) => rank(a) - rank(b)),
+  feature: () => FEATURES.map(named),
 } as const
-
-/**
- * A fixed order, so that moving an example to another page does not change what a seed generates.
- */
-const ORDER = [
-  'default',
-  'agents',
-  'canary',
-  'patient',
-  'told',
-  'batch',
-  'with-kured',
-  'servers',
-  'step-back',
-  'announced',
-  'catch-up',
-]
-const rank = ({ metadata }: PolicyObject): number => ORDER.indexOf(metadata.name)
-
-function inPage(page: string): readonly PolicyObject[] {
-  const yaml = snippets(page, read(page)).filter(
-    ({ language, text }) => language === 'yaml' && text.includes('kind: RolloutPolicy'),
-  )
-  return yaml.flatMap(
-    ({ where, text }) => objectsIn(where, text) as unknown as readonly PolicyObject[],
-  )
-}
 
 export function withRecommended(d: Dice, scenario: Scenario): Scenario {
   const distro = scenario.machines[0]?.version.includes('+k3s') === true ? 'k3s' : 'rke2'
@@ -65,13 +62,7 @@ export function withRecommended(d: Dice, scenario: Scenario): Scenario {
     const { drain, ...spec } = plan.spec
     return { ...plan, spec: d.chance(0.5) ? { ...spec, cordon: undefined, drain } : spec }
   })
-  const source = d.pick([
-    'docs/plans.md',
-    'docs/plans.md',
-    'examples/rollout-policy.yaml',
-    'docs/policy.md',
-    'docs/policy.md',
-  ] as const)
+  const source = d.pick(['starter', 'starter', 'example', 'feature', 'feature'] as const)
   const policy = d.pick(POLICIES[source]().filter((one) => fits(one, plans)))
   const surroundings = surroundingsOf(policy.spec)
   const inWindow = policy.spec['windows'] !== undefined

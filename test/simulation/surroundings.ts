@@ -188,7 +188,7 @@ export function hookAgent(stage: Stage, scenario: Scenario): (write: HistoryWrit
   }
 }
 
-/** As the commands in docs/plans.md create it. */
+/** As the commands in docs/policies.md create it. */
 function slackSecret(): ApplyObject {
   const object = {
     apiVersion: 'v1',

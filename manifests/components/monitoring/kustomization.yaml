@@ -1,5 +1,5 @@
 # Adds a PodMonitor, alerts and a Grafana dashboard. Requires the Prometheus Operator, for example
-# from Rancher Monitoring. docs/metrics.md explains what to adjust for your installation.
+# from Rancher Monitoring. docs/reference/metrics.md explains what to adjust for your installation.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

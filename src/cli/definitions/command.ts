@@ -1,4 +1,4 @@
-/** What defines a command. The parser, `--help`, completion and docs/cli.md all use it. */
+/** What defines a command. The parser, `--help`, completion and docs/reference/cli.md all use it. */
 import type { CommandLine } from '../command-line.ts'
 
 export interface Flag {

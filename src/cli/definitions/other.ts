@@ -9,7 +9,7 @@ export const OTHER = {
     about: "Send a test notification to a RolloutPolicy's webhooks",
     usage: ['test-notify [POLICY]'],
     description: [
-      'Has the controller send one notification to each webhook of a RolloutPolicy, and prints the results. Exits with code 3 unless every webhook accepts it. You can omit POLICY if only one has webhooks. Needs permission to list and patch RolloutPolicies. See docs/notifications.md.',
+      'Has the controller send one notification to each webhook of a RolloutPolicy, and prints the results. Exits with code 3 unless every webhook accepts it. You can omit POLICY if only one has webhooks. Needs permission to list and patch RolloutPolicies. See docs/reference/notifications.md.',
     ],
     flags: [
       flag('--timeout TIME', 'How long to wait for the results. Defaults to 30s.'),
@@ -49,7 +49,7 @@ export const OTHER = {
     about: 'Run the controller',
     usage: ['controller [flags]'],
     description: [
-      'Runs the controller, as "drover" without a command does in a pod or script. See docs/settings.md for its flags and environment variables.',
+      'Runs the controller, as "drover" without a command does in a pod or script. See docs/reference/settings.md for its flags and environment variables.',
     ],
     flags: [],
     arguments: 'unparsed',

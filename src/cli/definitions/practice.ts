@@ -9,7 +9,7 @@ export const PRACTICE = {
     flags: [
       flag(
         '--keep',
-        'After the upgrade, keep the cluster and a controller running until you press Ctrl-C, and print exercises. See docs/sandbox.md.',
+        'After the upgrade, keep the cluster and a controller running until you press Ctrl-C, and print exercises. See docs/quick-start.md.',
       ),
       flag(
         '--fleet',

@@ -4,7 +4,7 @@ export const SIMULATE = {
   about: 'Test the controller with faults in simulated clusters (needs the source code)',
   usage: ['simulate [flags]'],
   description: [
-    'Runs "npm run simulate" in a checkout of the source code. See docs/testing.md for its flags.',
+    'Runs "npm run simulate" in a checkout of the source code. See docs/development/testing.md for its flags.',
   ],
   flags: [],
   arguments: 'unparsed',

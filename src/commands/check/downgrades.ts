@@ -30,7 +30,7 @@ export function refusedDowngrade(
     severity: 'warning',
     object: nodeRef(node),
     message: `${image} refuses to downgrade ${node.name} from ${from.text} to ${to.text}, so its Job will fail`,
-    fix: `${fix} ${VARIABLE}=true in the envs of spec.prepare and spec.upgrade. See docs/minor-versions.md.`,
+    fix: `${fix} ${VARIABLE}=true in the envs of spec.prepare and spec.upgrade. See docs/reference/versions.md.`,
   })
   // The script ignores the revision (k3s-upgrade, `compare_versions` in scripts/upgrade.sh).
   const isSamePatch = from.minor === to.minor && from.patch === to.patch

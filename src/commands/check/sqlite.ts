@@ -42,7 +42,7 @@ export function checkSqliteBackup(
         severity: 'warning',
         object: nodeRef(server),
         message: `server ${server.name} keeps the cluster's data in SQLite, and Drover does not back it up in this upgrade`,
-        fix: 'Back it up as docs/manual-rollback.md shows, or set supervise: Auto in the RolloutPolicy. A backup is the only way back to an earlier minor version.',
+        fix: 'Back it up as docs/reference/manual-rollback.md shows, or set supervise: Auto in the RolloutPolicy. A backup is the only way back to an earlier minor version.',
       },
     ],
   }

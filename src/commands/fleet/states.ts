@@ -1,6 +1,6 @@
 /** What the terminal and the page show of many clusters. The page imports this file. */
 
-/** Trouble first. `tone` is a CSS class of page.html. docs/fleets.md describes each state. */
+/** Trouble first. `tone` is a CSS class of page.html. docs/reference/fleets.md describes each state. */
 export const STATES = {
   Failed: { words: 'Failed', tone: 'failed' },
   Degraded: { words: 'Degraded', tone: 'down' },

@@ -20,7 +20,7 @@ export function requireNoOtherOwner({ controllers, namespace }: Survey): void {
     if (its === RANCHER_NAMESPACE && owner !== undefined)
       throw cannotInstall(
         `Rancher runs its own upgrade controller in this cluster, in namespace ${its}`,
-        "To use Drover, override the image of Rancher's chart; see docs/fleets.md",
+        "To use Drover, override the image of Rancher's chart; see docs/suc-and-rancher.md",
       )
     if (program === 'Drover' && owner !== undefined)
       throw cannotInstall(
@@ -47,7 +47,7 @@ export function requireNoDowngrade(build: Build, { deployment }: Survey): void {
   if (installed !== undefined && isOlderBuild(build, installed))
     throw cannotInstall(
       `the cluster has Drover ${buildText(installed)}, which is newer than this command, ${buildText(build)}`,
-      'Use a newer command. To go back, read "Roll back" in docs/upgrading.md and add --allow-downgrade',
+      'Use a newer command. To go back, read "Go back to an earlier Drover" in docs/install.md and add --allow-downgrade',
     )
 }
 

@@ -129,7 +129,7 @@ function requireWebhooks(
   return view
 }
 
-const ADD_WEBHOOK = 'Add one to spec.notify; see docs/notifications.md'
+const ADD_WEBHOOK = 'Add one to spec.notify; see docs/policies.md'
 
 const cannotTest = (message: string, hint: string): DroverError =>
   new DroverError('NotTested', message, { retry: 'never', hint })

@@ -186,7 +186,7 @@ function aboutPlan(
     ],
     [
       isOwnImage(spec.upgrade.image) && !isOwnImage(spec.prepare?.image ?? ''),
-      `Plan ${name} checks each machine only after the cordon. To check before, use its upgrade image in spec.prepare, as docs/payload.md shows.`,
+      `Plan ${name} checks each machine only after the cordon. To check before, use its upgrade image in spec.prepare, as docs/reference/payload.md shows.`,
     ],
   ]
   return sentences.flatMap(([applies, text]) => (applies ? text : []))

@@ -1,4 +1,4 @@
-/** Sums up a view in one word, for exit codes. docs/cli.md lists the states that count. */
+/** Sums up a view in one word, for exit codes. docs/reference/cli.md lists the states that count. */
 import type { BlockerReason } from '../../api/reasons.ts'
 import { mainRolloutNotice } from './headline.ts'
 import type { Notice, PlanRow, View } from './view.ts'

@@ -53,7 +53,7 @@ export interface SkippedNode {
 
 /**
  * What the view has observed itself, as opposed to the reasons that the controller reports.
- * docs/rollouts.md describes each.
+ * docs/reference/status.md describes each.
  */
 export type Situation =
   | 'Unreachable'
@@ -65,7 +65,7 @@ export type Situation =
   | 'Overdue'
   | 'ServerUpgrading'
 
-/** What a notice is about, if that is neither a blocker nor a situation. docs/cli.md describes each. */
+/** What a notice is about, if that is neither a blocker nor a situation. docs/reference/cli.md describes each. */
 export type Topic =
   | 'Degraded'
   | 'Settling'

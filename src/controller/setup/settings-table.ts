@@ -17,7 +17,7 @@ const INT32 = 2 ** 31 - 1
 
 const MINUTE = 60_000
 
-/** One setting. docs/settings.md is generated from these rows. */
+/** One setting. docs/reference/settings.md is generated from these rows. */
 export interface SettingRow<T> {
   readonly env: string
   /** Command-line flag without dashes, named as in SUC. Flags override the environment. */

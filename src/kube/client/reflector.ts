@@ -100,7 +100,7 @@ export const reflectorCounters = (): ReflectorCounters => ({
  *
  * Each watch is short, and follows a quorum read on the same connection. The store is fresh when
  * such a watch ends on time. Bookmarks say nothing about that: see
- * docs/adr/0023-short-watches-after-a-quorum-read.md.
+ * docs/development/adr/0023-short-watches-after-a-quorum-read.md.
  */
 export async function runReflector<T>(options: ReflectorOptions<T>): Promise<void> {
   const { process, client, signal, path, store } = options

@@ -1,5 +1,5 @@
 /**
- * Recorded entries that no longer exist. Users must find each one in docs/upgrading.md, and a test
+ * Recorded entries that no longer exist. Users must find each one in CHANGELOG.md, and a test
  * checks that.
  */
 export const EXCEPTIONS: readonly string[] = [

@@ -37,7 +37,7 @@ export async function routesOf(
 }
 
 /**
- * A metric without samples shows no labels. Its labels come from docs/metrics.md, whose table is
+ * A metric without samples shows no labels. Its labels come from docs/reference/metrics.md, whose table is
  * generated from the code.
  */
 export function metricsIn(exposition: string, release: string): string[] {

@@ -1,13 +1,16 @@
 /** Extracts names from text and from JSON. */
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /** Returns the first group of each match. The pattern needs the `g` flag. */
 export const captures = (text: string, pattern: RegExp): string[] =>
   [...text.matchAll(pattern)].flatMap((match) => match[1] ?? [])
 
-export const readDoc = (release: string, page: string): string =>
-  readFileSync(join(release, 'docs', page), 'utf8')
+/** Releases up to cbab0bd6 have no folder `reference`, and the runbook is never in it. */
+export function readDoc(release: string, page: string): string {
+  const inReference = join(release, 'docs', 'reference', page)
+  return readFileSync(existsSync(inReference) ? inReference : join(release, 'docs', page), 'utf8')
+}
 
 /** Returns the cells of all rows of a page's Markdown tables, without backticks. */
 export const tableRows = (page: string): string[][] =>

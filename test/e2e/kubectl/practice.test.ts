@@ -144,8 +144,8 @@ test('every exercise has the effect that it promises', async () => {
   }
 }, 240_000)
 
-test('docs/sandbox.md has the same commands', () => {
-  const page = readFileSync(join(root, 'docs/sandbox.md'), 'utf8')
+test('docs/quick-start.md has the same commands', () => {
+  const page = readFileSync(join(root, 'docs/quick-start.md'), 'utf8')
   const commands = commandsIn(instructions('export KUBECONFIG'))
   expect(commands.filter((line) => !page.includes(line.replace(/ +#.*/, '')))).toEqual([])
 })

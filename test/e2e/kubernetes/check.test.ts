@@ -32,7 +32,9 @@ group('before Drover is installed', () => {
       apiServerFlags: [`--runtime-config=${DEPRECATED}=true`],
       machine: (spec) => ({ ...spec, labels: { scenario: 'check' } }),
     })
-    await cluster.apply(...granting(documentedRoles('drover-checker', 'docs/check.md'), CHECKER))
+    await cluster.apply(
+      ...granting(documentedRoles('drover-checker', 'docs/reference/permissions.md'), CHECKER),
+    )
   }, 180_000)
 
   afterAll(() => cluster?.stop(), 60_000)

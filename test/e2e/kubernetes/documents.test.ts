@@ -145,8 +145,8 @@ testNeeding('all-nodes')(
       promisify(execFile)('sh', ['-ec', `${tools}\n${script}`], { env })
     const tools = `kubectl() { '${c.plane.binary}' kubectl "$@"; }; drover() { '${process.execPath}' dist/main.js "$@"; }`
     // The manual's override, without its first line, which needs the chart's Deployment.
-    const [override] = snippets('docs/fleets.md', read('docs/fleets.md')).filter(({ text }) =>
-      text.includes('create configmap rancher-config'),
+    const [override] = snippets('docs/suc-and-rancher.md', read('docs/suc-and-rancher.md')).filter(
+      ({ text }) => text.includes('create configmap rancher-config'),
     )
     const { stdout } = await shell(override?.text.replace(/^.*\n/, '') ?? 'false')
     expect(stdout).toMatch(/^Leader: .*Plans: 2/m)

@@ -9,7 +9,9 @@ import { reach, type Said, STATES } from '../../support/gitops-states.ts'
 import { gitopsBinary } from './binary.ts'
 import { testNeeding } from './needs.ts'
 
-const blocks = snippets('docs/gitops.md', read('docs/gitops.md')).map(({ text }) => text)
+const blocks = snippets('docs/reference/gitops.md', read('docs/reference/gitops.md')).map(
+  ({ text }) => text,
+)
 const kustomization = blocks.find((text) => text.includes('kind: Kustomization'))
 const wholeUpgrade = blocks.find((text) => text.includes('healthCheckExprs:'))
 

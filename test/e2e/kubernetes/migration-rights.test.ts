@@ -1,6 +1,6 @@
 /**
  * What the account of the upgrade pods may still do after a migration from SUC, with the commands
- * of docs/migration-from-suc.md.
+ * of docs/suc-and-rancher.md.
  */
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect } from '@jest/globals'
@@ -35,7 +35,7 @@ afterAll(() => cluster?.stop(), 60_000)
  * programs.
  */
 const commands: readonly (readonly string[])[] = (
-  readFileSync(`${root}docs/migration-from-suc.md`, 'utf8').split(
+  readFileSync(`${root}docs/suc-and-rancher.md`, 'utf8').split(
     "\n## Remove SUC's permissions\n",
   )[1] ?? ''
 )

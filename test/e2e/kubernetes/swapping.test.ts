@@ -1,6 +1,6 @@
 /**
  * Replacing SUC with Drover in the middle of a rollout, and what a return to SUC depends on
- * (promise 10, docs/migration-from-suc.md).
+ * (promise 10, docs/suc-and-rancher.md).
  */
 import { readFileSync } from 'node:fs'
 import { afterEach, describe, expect } from '@jest/globals'

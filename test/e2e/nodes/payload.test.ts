@@ -32,7 +32,7 @@ afterAll(() => world?.stop(), LIMIT_MS)
 const plan = (group: string, release: Release, more: object = {}): Promise<void> =>
   world.plan(group, release, { upgrade: { image: PAYLOAD_IMAGE, args: ARGS }, ...more })
 
-/** As in docs/payload.md. */
+/** As in docs/reference/payload.md. */
 const PREPARE = {
   prepare: { image: PAYLOAD_IMAGE, args: ['prepare'], securityContext: { privileged: true } },
 }

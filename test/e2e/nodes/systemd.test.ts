@@ -213,7 +213,7 @@ test(
       await outage(server)
 
       const [snapshot] = readdirSync(machine.path(SNAPSHOTS))
-      // As in docs/manual-rollback.md.
+      // As in docs/reference/manual-rollback.md.
       await server.restore(`
         systemctl stop rke2-server
         /usr/local/bin/rke2-killall.sh

@@ -82,6 +82,12 @@ const drawn = (): Promise<string[]> =>
     return ['band: ' + look(document.querySelector('#now')), 'bar: ' + boxes(document.querySelector('.bar')), ...rows]
   })()`)
 
+async function writeReadmePicture(): Promise<void> {
+  const clip = { x: 0, y: 0, width: 1440, height: 900, scale: 0.8 }
+  const { data } = await tab.send<{ data: string }>('Page.captureScreenshot', { clip })
+  writeFileSync('docs/images/page.png', Buffer.from(data, 'base64'))
+}
+
 /** `UPDATE_DOCS=1 npm run test:page` writes the file, and a picture of each state for readers. */
 test('each state says and draws what is in page.txt', async () => {
   const write = process.env['UPDATE_DOCS'] === '1'
@@ -111,6 +117,7 @@ test('each state says and draws what is in page.txt', async () => {
       quality: 30,
       clip,
     })
+    if (name === 'blocked') await writeReadmePicture()
     mkdirSync(join(FOLDER, 'pictures'), { recursive: true })
     writeFileSync(join(FOLDER, 'pictures', `${name}.webp`), Buffer.from(data, 'base64'))
   }

@@ -1,5 +1,5 @@
 /**
- * Runs the commands of docs/supply-chain.md, with a folder in place of an image. They run where
+ * Runs the commands of docs/reference/supply-chain.md, with a folder in place of an image. They run where
  * only that is there which `Dockerfile` copies, so the test also shows that an image gets the same
  * bundle as dist/.
  */
@@ -12,9 +12,10 @@ import { bundle } from '../../support/bundle.ts'
 import { shippedPackages } from '../../support/shipped-packages.ts'
 import { read, snippets } from '../../support/docs/snippets.ts'
 
-const commands = snippets('docs/supply-chain.md', read('docs/supply-chain.md')).map(
-  ({ text }) => text,
-)
+const commands = snippets(
+  'docs/reference/supply-chain.md',
+  read('docs/reference/supply-chain.md'),
+).map(({ text }) => text)
 const check = commands.find((text) => text.includes('diff ')) ?? ''
 const folder = mkdtempSync(join(tmpdir(), 'drover-supply-chain-'))
 const sources = join(folder, 'sources')

@@ -1,6 +1,7 @@
-/** Checks docs/cli.md against the definitions of the commands and against their JSON output. */
+/** Checks docs/reference/cli.md against the definitions of the commands and against their JSON output. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
+import { dirname, relative } from 'node:path/posix'
 import type { Flag } from '../../../src/cli/definitions/command.ts'
 import { COMMON_FLAGS } from '../../../src/cli/definitions/shared-flags.ts'
 import { spellingOf } from '../../../src/cli/help.ts'
@@ -14,13 +15,13 @@ import { COMMANDS } from '../../support/cli/commands.ts'
 import { expectGeneratedText } from '../../support/docs/generated.ts'
 import { documentedKeys, keysOf } from '../../support/docs/json-keys.ts'
 
-const PAGE = 'docs/cli.md'
+const PAGE = 'docs/reference/cli.md'
 
 /** Help texts use quotes and plain flags where Markdown uses code spans. */
 const markdown = (text: string): string =>
   text
     .replaceAll(/"([^"]+)"|(?<= )(--[a-z-]+|DROVER_\w+=\w+)/g, '`$1$2`')
-    .replaceAll(/docs\/(\S+\.md)/g, '[$1]($1)')
+    .replaceAll(/docs\/(\S+\.md)/g, (path, name) => `[${name}](${relative(dirname(PAGE), path)})`)
 
 const item = (flag: Flag): string => `- \`${spellingOf(flag)}\`: ${markdown(flag.description)}`
 

@@ -19,7 +19,7 @@ test('there are pages and code blocks', () => {
     expect.arrayContaining([
       'README.md',
       'docs/plans.md',
-      'docs/migration-from-suc.md',
+      'docs/suc-and-rancher.md',
       'docs/runbook.md',
       'examples/README.md',
     ]),

@@ -31,8 +31,8 @@ const RETIRED = ['RemovedSetting']
 
 const codesIn = (text: string) => [...text.matchAll(/'([A-Z]\w+)'/g)].map((match) => match[1]!)
 
-test('docs/errors.md lists exactly the error codes, in order', () => {
-  const page = readFileSync(new URL('docs/errors.md', root), 'utf8')
+test('docs/reference/errors.md lists exactly the error codes, in order', () => {
+  const page = readFileSync(new URL('docs/reference/errors.md', root), 'utf8')
   const listed = [...page.matchAll(/^\| `(\w+)` \|/gm)].map((match) => match[1]!)
   const made = new Set(codeArguments().flatMap(({ text }) => codesIn(text)))
   expect(listed).toEqual([...made, ...RETIRED].toSorted())

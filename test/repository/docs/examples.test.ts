@@ -144,9 +144,9 @@ test.each(['rke2', 'k3s'])(
   },
 )
 
-test("the README's Plan is the first one of rke2/by-version.yaml", () => {
-  const yaml = snippets('README.md', read('README.md')).filter(
-    ({ language }) => language === 'yaml',
+test('the Plan in the guide is the first one of rke2/by-version.yaml', () => {
+  const yaml = snippets('docs/plans.md', read('docs/plans.md')).filter(
+    ({ language, text }) => language === 'yaml' && text.includes('kind: Plan'),
   )
   expect(yaml.flatMap(({ where, text }) => objectsIn(where, text))).toEqual(
     objectsOf('rke2/by-version.yaml').slice(0, 1),

@@ -1,5 +1,5 @@
 /**
- * Checks that docs/notifications.md shows the body of a notification as it is sent, and names every
+ * Checks that docs/reference/notifications.md shows the body of a notification as it is sent, and names every
  * event.
  */
 import { expect, test } from '@jest/globals'
@@ -10,8 +10,8 @@ import { decide } from '../../../src/rollout/decide.ts'
 import { aNode, aPlan, aRecord, aWorld, hashOf } from '../../support/rollout/build.ts'
 import { read, snippets } from '../../support/docs/snippets.ts'
 
-const page = read('docs/notifications.md')
-const [body, ...more] = snippets('docs/notifications.md', page).filter(
+const page = read('docs/reference/notifications.md')
+const [body, ...more] = snippets('docs/reference/notifications.md', page).filter(
   ({ language }) => language === 'json',
 )
 const documented = JSON.parse(body?.text ?? 'null') as Record<string, unknown>

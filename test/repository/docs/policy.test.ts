@@ -3,7 +3,7 @@ import type { Field, PolicyFields } from '../../../src/api/policy-fields.ts'
 import { POLICY_SPEC } from '../../../src/api/policy.ts'
 import type { JsonObject } from '../../../src/base/json.ts'
 import { expectDocumentedTable } from '../../support/docs/generated.ts'
-import { policyExamples } from '../../support/docs/snippets.ts'
+import { pages, policiesIn } from '../../support/docs/snippets.ts'
 
 const spec = POLICY_SPEC.fields ?? {}
 
@@ -22,7 +22,7 @@ function all(fields: PolicyFields, above = ''): readonly (readonly [path: string
 const defaultOf = ({ default: value }: Field): string =>
   typeof value === 'object' || value === undefined ? '' : String(value)
 
-test('docs/policy-reference.md lists exactly the fields', () => {
+test('docs/reference/policy-fields.md lists exactly the fields', () => {
   const code = (text: string) => (text === '' ? '' : `\`${text}\``)
   const rows = all(spec).map(([path, field]) => [
     code(path),
@@ -31,7 +31,11 @@ test('docs/policy-reference.md lists exactly the fields', () => {
     field.description,
   ])
   expect(rows.length).toBeGreaterThan(90)
-  expectDocumentedTable('docs/policy-reference.md', ['field', 'value', 'default', 'meaning'], rows)
+  expectDocumentedTable(
+    'docs/reference/policy-fields.md',
+    ['field', 'value', 'default', 'meaning'],
+    rows,
+  )
 })
 
 test('a default in a description is the default of the field', () => {
@@ -57,7 +61,7 @@ test('each top-level field is in an example, except two', () => {
         visit(child, below)
       }
   }
-  for (const policy of policyExamples()) visit(policy['spec'] as JsonObject, '')
+  for (const policy of pages().flatMap(policiesIn)) visit(policy['spec'] as JsonObject, '')
   // These two are described in the text.
   expect(
     Object.keys(spec)

@@ -25,7 +25,7 @@ test.each(all)('$name', async ({ state }) => {
 
 test('the documentation has this table', () => {
   expectDocumentedTable(
-    'docs/gitops.md',
+    'docs/reference/gitops.md',
     ['', 'Flux, kstatus', 'Fleet', 'Argo CD'],
     all.map(({ name, state: { said } }) => [name, said.kstatus, said.fleet, said.argo]),
   )

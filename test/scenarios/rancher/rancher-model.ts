@@ -2,7 +2,7 @@
  * A model of how Rancher upgrades an imported cluster, written from the behavior of rancher/rancher
  * at 59bd052: k3sbasedupgrade and systemagent in pkg/controllers/management, and the node label that
  * pkg/controllers/managementuser/nodesyncer sets. It was compared with a run of that commit
- * (docs/testing.md).
+ * (docs/development/testing.md).
  *
  * Rancher looks every five seconds. The model looks after every write, so it sees every state that
  * Rancher could see.

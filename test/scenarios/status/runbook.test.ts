@@ -18,10 +18,14 @@ import {
   type Story,
 } from '../../support/controller/story.ts'
 
+const ofGuide = readFileSync('docs/troubleshooting.md', 'utf8')
+  .split(/^(?=#+ )/m)
+  .filter((text) => /^## (Common commands|A node has failed)\n/.test(text))
+
 /** As `section: command`. */
 const printed = new Set<string>()
 let section = ''
-for (const line of readFileSync('docs/runbook.md', 'utf8').split('\n')) {
+for (const line of [readFileSync('docs/runbook.md', 'utf8'), ...ofGuide].join('\n').split('\n')) {
   section = /^#+ `?([^`]+)`?$/.exec(line)?.[1] ?? section
   const inline = [...line.matchAll(/`(drover [^`]+)`/g)].map(([, command = '']) => command)
   for (const command of line.startsWith('drover ') ? [line] : inline)
@@ -316,13 +320,13 @@ const CASES: readonly Case[] = [
       ),
   },
   {
-    in: ['Common commands', 'PreviousFailure', 'Failures'],
+    in: ['Common commands', 'PreviousFailure', 'A node has failed'],
     command: RETRY,
     before: fail,
     after: (s) => completes(s),
   },
   {
-    in: ['Failures', 'JobFailed'],
+    in: ['A node has failed', 'JobFailed'],
     command: 'drover logs agent-1',
     before: fail,
     after: (_, said) => expect(said).toContain('could not download runtime'),
@@ -436,7 +440,7 @@ const CASES: readonly Case[] = [
     after: (_s, said) => expect(said).toMatch(/^Only a restore[^]*1\. Stop every server/),
   },
   {
-    in: ['Failures'],
+    in: ['A node has failed'],
     command: 'drover retry --node agent-1',
     before: fail,
     after: (s) => completes(s),
@@ -533,7 +537,7 @@ story(
 )
 
 story(
-  'docs/cli.md has every key of the JSON output',
+  'docs/reference/cli.md has every key of the JSON output',
   { cluster: blocked, sandbox: { startWallMs: Date.now() } },
   async (s) => {
     await s.begin()

@@ -2,7 +2,7 @@ import { rollbackOf, type SeenRollback } from './rollback-seen.ts'
 import { type Meta, type SeenPlan, type Selector, selects } from './seen.ts'
 
 /**
- * RolloutPolicies as the judge reads them: written anew from docs/policy.md, with only the fields
+ * RolloutPolicies as the judge reads them: written anew from docs/policies.md, with only the fields
  * that these worlds use.
  */
 export interface SeenPolicy {

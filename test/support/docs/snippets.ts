@@ -56,17 +56,12 @@ export function objectsIn(where: string, text: string): JsonObject[] {
   })
 }
 
-/** The RolloutPolicies in docs/policy.md and in the pages that its table of topics lists. */
-export function policyExamples(): JsonObject[] {
-  const topics = [...read('docs/policy.md').matchAll(/^\| \[[^\]]+\]\(([\w-]+\.md)\)/gm)].map(
-    (match) => `docs/${match[1]}`,
-  )
-  return ['docs/policy.md', ...topics]
-    .flatMap((page) => snippets(page, read(page)))
+/** The RolloutPolicies that a page shows. */
+export const policiesIn = (page: string): JsonObject[] =>
+  snippets(page, read(page))
     .filter(({ language }) => language === 'yaml')
     .flatMap(({ where, text }) => objectsIn(where, text))
     .filter((object) => object['kind'] === 'RolloutPolicy')
-}
 
 /** Anchors of a page's headings, as GitHub generates them, and its explicit anchors. */
 export function anchorsOf(page: string): string[] {

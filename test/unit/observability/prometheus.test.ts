@@ -14,7 +14,7 @@ async function value(
   )?.value
 }
 
-test('docs/metrics.md lists exactly the metrics of the registry', async () => {
+test('docs/reference/metrics.md lists exactly the metrics of the registry', async () => {
   const { registry } = prometheusMetrics()
   const rows = await Promise.all(
     (await registry.getMetricsAsJSON()).map(async ({ name, type, help }) => {
@@ -28,7 +28,7 @@ test('docs/metrics.md lists exactly the metrics of the registry', async () => {
     }),
   )
 
-  expectDocumentedTable('docs/metrics.md', ['name', 'type', 'labels', 'meaning'], rows)
+  expectDocumentedTable('docs/reference/metrics.md', ['name', 'type', 'labels', 'meaning'], rows)
 })
 
 test.each([

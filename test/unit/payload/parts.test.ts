@@ -172,11 +172,11 @@ test('an error that nobody expected is said, and worth a retry', async () => {
   expect(machine.inodeAt(BINARY)?.data).toContain('v1.33.4')
 })
 
-test('exit codes are unique, and docs/payload.md lists them all', () => {
+test('exit codes are unique, and docs/reference/payload.md lists them all', () => {
   const codes = Object.entries(EXIT_CODES)
   expect(new Set(codes.map(([, code]) => code)).size).toBe(codes.length)
   const listed = [
-    ...readFileSync('docs/payload.md', 'utf8').matchAll(/^\| (\d+) \| `(\w+)` \|/gm),
+    ...readFileSync('docs/reference/payload.md', 'utf8').matchAll(/^\| (\d+) \| `(\w+)` \|/gm),
   ].map(([, code, reason]) => [reason, Number(code)])
   expect(listed).toEqual(codes)
 })

@@ -12,7 +12,7 @@ import { openScreen } from '../../../../src/commands/view/screen.ts'
 import { drawStatus } from '../../../../src/commands/view/status-text.ts'
 import { terminalSvg } from './terminal-svg.ts'
 
-const PICTURE = new URL('../../../../docs/demo.svg', import.meta.url)
+const PICTURE = new URL('../../../../docs/images/demo.svg', import.meta.url)
 const DESCRIPTION =
   'The progress of an upgrade: its status, what blocks it, and when each node was drained and upgraded.'
 
@@ -95,7 +95,7 @@ const withoutChance = (svg: string) =>
     .replace(/ +/g, ' ')
     .split('\n')
 
-test('the demo draws every line of docs/demo.svg; `UPDATE_DOCS=1 npm test -- test/scenarios/commands/demo/upgrade.test.ts` writes the picture', async () => {
+test('the demo draws every line of docs/images/demo.svg; `UPDATE_DOCS=1 npm test -- test/scenarios/commands/demo/upgrade.test.ts` writes the picture', async () => {
   const { frames } = await play(() => {})
   const telling = ['✓', 'Upgrading', 'Draining', '·', 'never allows']
   const draw = (lines: readonly string[]) => terminalSvg(lines, 'npm run demo', DESCRIPTION)

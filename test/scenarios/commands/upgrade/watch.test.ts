@@ -252,8 +252,7 @@ test('ends when someone changes the version', async () => {
 })
 
 test('the manual has each outcome with its exit code', () => {
-  const pages = ['docs/upgrade-a-cluster.md', 'docs/rollback.md']
-  const text = pages.map((page) => readFileSync(page, 'utf8')).join('')
+  const text = readFileSync('docs/reference/upgrade.md', 'utf8')
   const documented = [...text.matchAll(/^\| (\d) \|(.*?)\|/gm)].flatMap(([, code, cell = '']) =>
     [...cell.matchAll(/`(\w+)`/g)].map(([, outcome]) => [outcome, Number(code)]),
   )

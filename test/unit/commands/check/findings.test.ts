@@ -532,7 +532,7 @@ describe('--to', () => {
 })
 
 test('the manual lists every code and every JSON key', async () => {
-  const page = readFileSync('docs/check.md', 'utf8')
+  const page = readFileSync('docs/reference/check.md', 'utf8')
   expect([...page.matchAll(/\| `([A-Z]\w+)` \|/g)].map(([, code]) => code)).toEqual(FINDING_CODES)
   const result = await checkWith({
     '/nodes': [...servers(), agent('a1', down())],

@@ -235,8 +235,8 @@ test('text from a file cannot control the terminal', () => {
   expect(found).toMatchObject([{ message: expect.stringContaining('zone \\u001b[2J\\u000a') }])
 })
 
-test('docs/cli.md lists each code with its severity', () => {
-  const rows = readFileSync('docs/cli.md', 'utf8').matchAll(
+test('docs/reference/cli.md lists each code with its severity', () => {
+  const rows = readFileSync('docs/reference/cli.md', 'utf8').matchAll(
     /^\| `(\w+)` \| (error|warning|note) \|/gm,
   )
   expect(Object.fromEntries([...rows].map(([, code, severity]) => [code, severity]))).toEqual(

@@ -10,11 +10,11 @@ const NAMESPACE = 'SYSTEM_UPGRADE_CONTROLLER_NAMESPACE'
 const parse = (env: Record<string, string>, argv: readonly string[] = []) =>
   parseSettings({ [NAMESPACE]: 'ns', ...env }, argv)
 
-test('docs/settings.md lists exactly the settings', () => {
+test('docs/reference/settings.md lists exactly the settings', () => {
   const code = (value: string) => (value === '' ? '' : `\`${value}\``)
 
   expectDocumentedTable(
-    'docs/settings.md',
+    'docs/reference/settings.md',
     ['variable', 'flag', 'value', 'default', 'meaning'],
     rows.map((row) => [
       code(row.env),
