@@ -3,8 +3,9 @@ import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
 import { COMMANDS } from '../../support/cli/commands.ts'
+import { root } from '../../support/root.ts'
 import { problemsOf } from './plan-problems.ts'
-import { anchorsOf, objectsIn, pages, read, root, snippets } from '../../support/docs/snippets.ts'
+import { anchorsOf, objectsIn, pages, read, snippets } from '../../support/docs/snippets.ts'
 
 const all = pages().flatMap((page) => snippets(page, read(page)))
 const scripts = Object.keys(

@@ -4,8 +4,9 @@ import { decodePlan } from '../../../src/api/decode-plan.ts'
 import type { Plan } from '../../../src/api/plan.ts'
 import type { JsonObject } from '../../../src/base/json.ts'
 import { compileLabelSelector, matchesSelector } from '../../../src/kube/objects/selector.ts'
+import { root } from '../../support/root.ts'
 import { problemsOf } from './plan-problems.ts'
-import { objectsIn, read, root, snippets } from '../../support/docs/snippets.ts'
+import { objectsIn, read, snippets } from '../../support/docs/snippets.ts'
 
 const files = readdirSync(`${root}examples`, { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.yaml'))

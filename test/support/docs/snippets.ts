@@ -1,9 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { parseAllDocuments } from 'yaml'
 import type { JsonObject } from '../../../src/base/json.ts'
-
-export const root = fileURLToPath(new URL('../../../', import.meta.url))
+import { root } from '../root.ts'
 
 export interface Snippet {
   /** The file and the first line. */
