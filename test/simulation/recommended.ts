@@ -16,9 +16,8 @@ const MOST_MACHINES = 10
 
 const inPage = (page: string) => policiesIn(`docs/${page}`) as unknown as readonly PolicyObject[]
 
-/** The last policy with that name. */
 function named([page, name]: readonly [page: string, name: string]): PolicyObject {
-  const policy = inPage(page).findLast(({ metadata }) => metadata.name === name)
+  const policy = inPage(page).find(({ metadata }) => metadata.name === name)
   if (policy === undefined) throw new Error(`docs/${page} has no RolloutPolicy ${name}`)
   return policy
 }
@@ -29,7 +28,7 @@ const FEATURES = [
   ['policies.md', 'patches'],
   ['reference/drains.md', 'operators'],
   ['policies.md', 'watched'],
-  ['policies.md', 'default'],
+  ['reference/windows.md', 'default'],
   ['reference/cluster-health.md', 'default'],
   ['policies.md', 'agents'],
   ['policies.md', 'canary'],

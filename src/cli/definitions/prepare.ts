@@ -95,7 +95,7 @@ export const PREPARE = {
     about: 'Upgrade the cluster: check, rehearse, confirm, write the Plans and watch',
     usage: ['upgrade [--to VERSION]', 'upgrade --channel CHANNEL'],
     description: [
-      'Checks the cluster, rehearses the upgrade, shows the Plans that it will create or update, asks for confirmation, and watches the rollout. Exits with code 3 if the check finds an error or the rollout cannot finish. Does not edit Plans that Rancher or a GitOps tool manages. On a terminal, it lists the next versions if you name none, and offers to install a missing controller. See docs/quick-start.md for details.',
+      'Checks the cluster, rehearses the upgrade, shows the Plans that it will create or update, asks for confirmation, and watches the rollout. Exits with code 3 if the check finds an error or the rollout cannot finish. Does not edit Plans that Rancher or a GitOps tool manages. On a terminal, it lists the next versions if you name none, and offers to install a missing controller. See docs/reference/upgrade.md for details.',
     ],
     flags: [
       TO,

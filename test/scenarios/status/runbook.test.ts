@@ -18,9 +18,13 @@ import {
   type Story,
 } from '../../support/controller/story.ts'
 
+const CONTROLS = 'Pause, abort or resume a rollout'
+
 const ofGuide = readFileSync('docs/troubleshooting.md', 'utf8')
   .split(/^(?=#+ )/m)
-  .filter((text) => /^## (Common commands|A node has failed)\n/.test(text))
+  .filter((text) =>
+    [CONTROLS, 'A node has failed'].some((title) => text.startsWith(`## ${title}\n`)),
+  )
 
 /** As `section: command`. */
 const printed = new Set<string>()
@@ -96,7 +100,7 @@ const SERVER_PLAN = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/
 const RESUME = 'drover resume server-plan'
 const waves = { waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }
 const approval = (name: string): Case => ({
-  in: name === 'server-plan' ? ['AwaitingApproval'] : ['Common commands'],
+  in: name === 'server-plan' ? ['AwaitingApproval'] : [CONTROLS],
   command: `drover approve ${name}`,
   async before(s) {
     await s.apply(policy(waves))
@@ -164,13 +168,13 @@ async function goesBack(s: Story): Promise<void> {
 
 const CASES: readonly Case[] = [
   {
-    in: ['Common commands', 'ReleasePending'],
+    in: [CONTROLS, 'ReleasePending'],
     command: 'drover start',
     before: waitForAge,
     after: (s) => completes(s),
   },
   {
-    in: ['Common commands'],
+    in: [CONTROLS],
     command: 'drover start --cancel',
     async before(s) {
       await waitForAge(s, { paused: true })
@@ -212,7 +216,7 @@ const CASES: readonly Case[] = [
       expect(said).toBe(`node server-1: ${NEW}, Ready True\nno Plan selects this node\n`),
   },
   {
-    in: ['Common commands'],
+    in: [CONTROLS],
     command: 'drover pause server-plan --reason "freeze until Monday"',
     before: (s) => s.apply(plan()),
     after: (s) =>
@@ -221,7 +225,7 @@ const CASES: readonly Case[] = [
       ),
   },
   {
-    in: ['Common commands', 'Paused'],
+    in: [CONTROLS, 'Paused'],
     command: RESUME,
     async before(s) {
       await s.apply(agents({}, { 'drover.io/paused': 'freeze' }, 'server-plan'))
@@ -230,7 +234,7 @@ const CASES: readonly Case[] = [
     after: (s) => completes(s),
   },
   {
-    in: ['Common commands'],
+    in: [CONTROLS],
     command: 'drover abort server-plan',
     before: (s) =>
       s.apply(plan()).then(() => s.until('a version is known', () => s.hash('server-plan') !== '')),
@@ -260,7 +264,7 @@ const CASES: readonly Case[] = [
     after: (s) => completes(s),
   },
   {
-    in: ['Common commands'],
+    in: [CONTROLS],
     command: 'drover hold agent-1',
     before: async () => undefined,
     async after(s) {
@@ -270,7 +274,7 @@ const CASES: readonly Case[] = [
     },
   },
   {
-    in: ['Common commands', 'NodeHeld'],
+    in: [CONTROLS, 'NodeHeld'],
     command: 'drover release agent-1',
     async before(s) {
       await s.annotateNode('agent-1', { 'drover.io/hold': 'true' })
@@ -320,7 +324,7 @@ const CASES: readonly Case[] = [
       ),
   },
   {
-    in: ['Common commands', 'PreviousFailure', 'A node has failed'],
+    in: [CONTROLS, 'PreviousFailure', 'A node has failed'],
     command: RETRY,
     before: fail,
     after: (s) => completes(s),
