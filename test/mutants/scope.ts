@@ -13,6 +13,7 @@ export const FOLDERS: readonly string[] = ['rollout', 'payload', 'commands/fleet
 const EXCLUDED_PATHS: readonly string[] = [
   'src/commands/fleet/page/',
   'src/payload/machine/linux-',
+  'test/unit/commands/fleet/hostile-member.test.ts',
   'test/unit/payload/images/air-gap.test.ts',
   'test/unit/payload/dockerfile.test.ts',
   'test/unit/payload/machine/linux-grpc.test.ts',
