@@ -165,7 +165,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a withdrawal does not stop a rollout',
     file: 'src/rollout/guards/release.ts',
-    find: 'versionsOf(rollout).find((one) => isWithdrawn(rollout, one))',
+    find: 'chosenByChannel(rollout).find((target) => isWithdrawn(rollout, target))',
     replace: 'undefined',
     breaks: ['release withdrawn'],
     seeds: [16864],
@@ -173,8 +173,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a blocked release is installed',
     file: 'src/api/release.ts',
-    find: 'return block.some((one) => isSameVersion(one, text) || isSameVersion(one, withoutSuffix))',
-    replace: 'return false',
+    find: 'isSameVersion(blocked, text) || isSameVersion(blocked, withoutSuffix)',
+    replace: 'false',
     breaks: ['release blocked'],
     seeds: [1199],
   },
