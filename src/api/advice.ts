@@ -282,7 +282,7 @@ const SELF_RESOLVING: Partial<Readonly<Record<BlockerReason, Template>>> = {
     text: 'The Job on {node} is failing',
     run: ['Show the logs', drover(['logs', '{node}'], { '--plan': '{plan}' })],
   },
-  DrainBlocked: { text: 'The drain of {node} is blocked' },
+  DrainBlocked: { text: '{node} is waiting to be drained' },
   DrainPutOff: { text: '{node} could not be drained in time; waiting until {retryAt} to retry' },
 }
 

@@ -10,7 +10,7 @@ import { isOlder } from './plan-evidence.ts'
 import { answerChannel, channelNamedIn, failure } from './protocol.ts'
 import { channelsOf, evidenceIn, type Ring, ringOf, withdrawnForHeader } from './ring.ts'
 
-/** The ring is judged at this interval, so that a request costs the same for any size. */
+/** The ring is evaluated at this interval, so that a request costs the same for any size. */
 const JUDGE_MS = 1_000
 
 export interface RingChannel {

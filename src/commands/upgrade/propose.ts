@@ -197,7 +197,7 @@ function matching(selector: PlanSpec['nodeSelector'], nodes: readonly NodeView[]
   return nodes.filter(({ labels }) => compiled.ok && matchesSelector(compiled.selector, labels))
 }
 
-/** A Plan that matches no node at all is judged by what its selector says about roles. */
+/** A Plan that matches no node at all gets the roles that its selector names. */
 function isMeantFor(plan: Plan, ofRole: readonly NodeView[], all: readonly NodeView[]): boolean {
   const { nodeSelector } = plan.spec
   if (matching(nodeSelector, all).length > 0) return matching(nodeSelector, ofRole).length > 0

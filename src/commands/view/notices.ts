@@ -196,8 +196,6 @@ function noticeOf(
     reason === 'AwaitingApproval' && wave !== undefined
       ? `wave "${wave}" is done`
       : causeOf(blocker, plan, view, past)
-  // A drain's message names the node, the pod and the budget, so it needs no heading.
-  const heading = reason === 'DrainBlocked' && message !== '' ? undefined : advice.text
   const isLate = stalled && endedBy !== 'person'
   const run = [
     ...(failed && view !== undefined && view.ready !== 'True' ? machineCommands(view) : []),
@@ -221,8 +219,8 @@ function noticeOf(
     ...(node !== undefined && concernsItsNode(blocker, plan) ? { node } : {}),
     ...(failed ? { failed } : {}),
     ...(isLate ? { stalled: true } : {}),
-    text: heading ?? (node === undefined ? `Plan ${name}: ${message}` : capitalize(message)),
-    ...(heading === undefined || cause === '' ? {} : { more: endSentence(capitalize(cause)) }),
+    text: advice.text ?? (node === undefined ? `Plan ${name}: ${message}` : capitalize(message)),
+    ...(advice.text === undefined || cause === '' ? {} : { more: endSentence(capitalize(cause)) }),
     ...(past?.log === undefined ? {} : { log: past.log }),
     ...(run.length === 0 ? {} : { run }),
   }

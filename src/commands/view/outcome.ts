@@ -29,11 +29,11 @@ export const isTrouble = (outcome: Outcome): boolean =>
 /** This can be so whatever the outcome is, because by default the rollouts continue. */
 export const isDegraded = ({ say }: View): boolean => say.some(({ topic }) => topic === 'Degraded')
 
-interface Judged extends Pick<View, 'say' | 'skipped'> {
+interface OutcomeInput extends Pick<View, 'say' | 'skipped'> {
   readonly plans: readonly Pick<PlanRow, 'name' | 'complete' | 'outdated'>[]
 }
 
-export function outcomeOf({ say, plans, skipped = [] }: Judged): Outcome {
+export function outcomeOf({ say, plans, skipped = [] }: OutcomeInput): Outcome {
   if (say.some(({ situation }) => situation === 'Unreachable')) return 'waiting'
   // A Plan that cannot be parsed is not in `plans`.
   const unreadable = say.some(({ reason }) => reason === 'PlanUnreadable')

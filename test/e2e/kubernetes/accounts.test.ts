@@ -247,9 +247,7 @@ group('people', () => {
     }
     await cluster.apply(...granting([secrets], OPERATOR))
     const drains = await drover('explain', 'plan', 'drains')
-    expect(drains.text).toMatch(
-      /DrainBlocked: node agent-[14] (?:is waiting|cannot be drained): .*drains\/web/,
-    )
+    expect(drains.text).toMatch(/DrainBlocked: on node agent-[14], .*drains\/web/)
     expect(drains.code).toBe(0)
     const ends = await drover('explain', 'node', 'agent-3')
     expect(ends).toMatchObject({

@@ -83,7 +83,7 @@ const drawn = (): Promise<string[]> =>
   })()`)
 
 async function writeReadmePicture(): Promise<void> {
-  const clip = { x: 0, y: 0, width: 1440, height: 900, scale: 0.8 }
+  const clip = { x: 0, y: 0, width: 1440, height: 620, scale: 0.8 }
   const { data } = await tab.send<{ data: string }>('Page.captureScreenshot', { clip })
   writeFileSync('docs/images/page.png', Buffer.from(data, 'base64'))
 }

@@ -139,9 +139,7 @@ story(
     expect(say[0]).toMatchObject({
       reason: 'DrainBlocked',
       endedBy: 'person',
-      text: expect.stringContaining(
-        `${say[0].node} cannot be drained: PodDisruptionBudget default/ledger never allows`,
-      ),
+      text: `${say[0].node} cannot be drained`,
       run: [
         [
           'Add a replica, or relax the PodDisruptionBudget',

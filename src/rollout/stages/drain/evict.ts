@@ -205,16 +205,14 @@ function evictPods(
           ? `a PodDisruptionBudget refused the eviction of pod ${podName(pod)}; retrying`
           : `the eviction of pod ${podName(pod)} was refused (${refused?.message})`
       const why = (forbidden ? undefined : obstacle?.message) ?? answered
-      const isLastingObstacle = obstacle !== undefined && isLasting(obstacle)
-      const state = forbidden || isLastingObstacle ? 'cannot be drained' : 'is waiting'
-      const message = `node ${node.name} ${state}: ${why}`
+      const message = `on node ${node.name}, ${why}`
       blockers.push(
         blocker(forbidden ? 'Refused' : 'DrainBlocked', message, {
           ...(obstacle === undefined || forbidden
             ? {}
             : {
                 endedBy:
-                  isLastingObstacle && lastReported(rollout, node)?.endedBy === 'person'
+                  isLasting(obstacle) && lastReported(rollout, node)?.endedBy === 'person'
                     ? 'person'
                     : endedBy(obstacle, reconcile),
               }),

@@ -49,7 +49,7 @@ describe.each([
       ['a', ['b'], BUDGET],
       ['c', undefined, 'PodDisruptionBudget/shop/search'],
     ])
-    expect(found[0]).toMatchObject({ text: message, more: 'It also blocks b.' })
+    expect(found[0]?.more).toBe(`${message}. It also blocks b.`)
   })
 
   test('without blockedBy in nodeStatuses, each node has one notice', () => {
@@ -62,7 +62,7 @@ describe.each([
       ['b', undefined],
       ['c', undefined],
     ])
-    expect(found[1]?.text).toBe(message)
+    expect(found[1]?.more).toBe(`${message}.`)
   })
 
   test.each([
@@ -95,17 +95,14 @@ test.each([
   expect(notices({ leadingHold: leading('NodeNotReady', message) })[0]?.text).toBe(shown)
 })
 
-test.each(['cluster', 'person'])(
-  'a drain that the %s must unblock is described once',
-  (endedBy) => {
-    const message = 'node a is waiting: PodDisruptionBudget shop/cart allows no eviction'
-    const [notice] = notices({
-      leadingHold: { ...leading('DrainBlocked', message, BUDGET), endedBy },
-    })
-    expect(notice?.text).toBe('Node a is waiting: PodDisruptionBudget shop/cart allows no eviction')
-    expect(notice?.more).toBeUndefined()
-  },
-)
+test.each([
+  ['cluster', 'a is waiting to be drained'],
+  ['person', 'a cannot be drained'],
+])('only the details name the budget of a drain that the %s must unblock', (endedBy, text) => {
+  const message = 'PodDisruptionBudget shop/cart allows no eviction'
+  const leadingHold = { ...leading('DrainBlocked', message, BUDGET), endedBy }
+  expect(notices({ leadingHold })).toMatchObject([{ text, more: `${message}.` }])
+})
 
 test.each([
   ['AwaitingApproval', 'person', 'Wave "canary" is done.'],

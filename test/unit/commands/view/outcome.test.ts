@@ -215,7 +215,7 @@ test('a node is marked as failed only under the Plan that failed', () => {
 test('a budget that never allows an eviction is not called a wait for the cluster', () => {
   const about = { node: 'a', blockedBy: 'PodDisruptionBudget/shop/db' }
   expect(text(view([plan({ leadingHold: blocker('DrainBlocked', about) })]))).toMatch(
-    /… Drain blocked.*\n {2}Why$/,
+    /… Drain blocked.*\n {2}a is waiting to be drained\n/,
   )
 })
 

@@ -149,13 +149,13 @@ test('an eviction that a budget has refused is tried again, and the status says 
   }
   const refused = { byBudget: true, message: 'POST …/eviction: 429 Cannot evict pod' }
   expect(says([aBudget('web')], refused)).toMatch(
-    /^node a is waiting: PodDisruptionBudget default\/web \(.*\) does not allow the eviction of pod default\/web now$/,
+    /^on node a, PodDisruptionBudget default\/web \(.*\) does not allow the eviction of pod default\/web now$/,
   )
   expect(says([aBudget('web', 1)], refused)).toBe(
-    'node a is waiting: a PodDisruptionBudget refused the eviction of pod default/web; retrying',
+    'on node a, a PodDisruptionBudget refused the eviction of pod default/web; retrying',
   )
   expect(says([], { message: '400 denied' })).toBe(
-    'node a is waiting: the eviction of pod default/web was refused (400 denied)',
+    'on node a, the eviction of pod default/web was refused (400 denied)',
   )
 })
 

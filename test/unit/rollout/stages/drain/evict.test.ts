@@ -151,7 +151,7 @@ describe('a drain', () => {
     ])
     expect(drains({ pods: [web], evictions: { web: {} } })).toMatchObject({
       says: [
-        'node a is waiting: the eviction of pod default/web was refused (no)',
+        'on node a, the eviction of pod default/web was refused (no)',
         '1 pod left on node a: default/web',
       ],
       found: { blockers: [{ reason: 'DrainBlocked', retryAt: NOW.wall + 5000 }, {}] },
