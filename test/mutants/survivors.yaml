@@ -8,84 +8,164 @@
 #             folder: scenarios and simulations were not tried.
 
 - file: src/commands/fleet/channel.ts
-  name: "ringChannel: always true: name !== undefined"
-  kind: equivalent
-  reason: The pattern does not match the text "undefined".
-
-- file: src/commands/fleet/members.ts
-  name: "locatePlans: always true: !isForbidden(error)"
+  name: "ringChannel: bound moved: versions.length > 0"
   kind: gap
-  reason: No test is forbidden to list Plans in the likely namespace.
+  reason: No test checks that the header is absent when nothing is withdrawn.
 
 - file: src/commands/fleet/pages.ts
-  name: "fleetSite: never true: entry === undefined"
+  name: "fleetSite: always true: !isFollowing"
   kind: gap
   reason: No test opens a cluster's page.
 
 - file: src/commands/fleet/pages.ts
-  name: "fleetSite: left out: followed.delete(name)"
+  name: "fleetSite: left out: attempt.unlink()"
   kind: gap
-  reason: No test opens a cluster's page, so none lets it expire.
+  reason: No test opens the page of a cluster that cannot be read.
+
+- file: src/commands/fleet/pages.ts
+  name: "fleetSite: always true: path === '/fleet.json'"
+  kind: gap
+  reason: No test opens a cluster's page.
+
+- file: src/commands/fleet/pages.ts
+  name: "fleetSite: never true: name === undefined"
+  kind: gap
+  reason: No test opens the page of an unknown cluster.
+
+- file: src/commands/fleet/pages.ts
+  name: "standIn: never true: error === undefined"
+  kind: gap
+  reason: No test opens a cluster's page before the cluster has been read.
 
 - file: src/commands/fleet/rows.ts
-  name: "versionsOf: always true: one"
+  name: "rowOf: always true: upgrades.length > 0"
   kind: gap
-  reason: No test has a missing or empty version among those of a row.
+  reason: No test has a cluster whose only Plans are complete and do not upgrade Kubernetes.
 
-- file: src/payload/prechecks/cgroup-v1.ts
-  name: "checkCgroups: always true: verdict.cause === undefined"
-  kind: wording
-  reason: The refusal suggests a new drop-in instead of correcting the setting. Its reason is the same.
-
-- file: src/payload/find/elf.ts
-  name: "architectureOf: never true: head[3] !== 0x46"
+- file: src/payload/backup/sqlite-backup.ts
+  name: "saveCopy: left out: machine.makeDirectory(folder)"
   kind: gap
-  reason: No test has a file whose magic number is wrong only in its fourth byte.
+  reason: The machine in memory writes files into folders that do not exist.
 
-- file: src/payload/backup/etcd-snapshot.ts
-  name: "removeExpired: always true: problem === undefined"
-  kind: wording
-  reason: The log reports a failed removal as done. The result is the same.
+- file: src/payload/backup/sqlite-backup.ts
+  name: "saveCopy: never true: machine.stat(partial + suffix) === undefined"
+  kind: gap
+  reason: No test backs up a database without a -wal file on a machine that refuses to rename a missing file.
+
+- file: src/payload/etcd/etcd-leader.ts
+  name: "handOverLeadership: never true: datastoreOf(host.machine, installation).kind !== 'Etcd'"
+  kind: gap
+  reason: No test checks that a machine without etcd sends no request and logs no warning.
 
 - file: src/payload/find/find-service.ts
-  name: "dataDirSeen: always true: native"
-  kind: gap
-  reason: No test has a child of the service in a container whose path looks like RKE2's data directory.
+  name: "openRcCommand: bound moved: end < 1"
+  kind: equivalent
+  reason: The separator is never the second word, because supervise-daemon's name and options come first.
 
-- file: src/payload/swap/home.ts
-  name: "ensureHome: never true: unit === undefined"
-  kind: gap
-  reason: No test calls it for an RKE2 service without a unit.
+- file: src/payload/find/service-config.ts
+  name: "fromEnvironment: never true: value === undefined"
+  kind: equivalent
+  reason: An undefined value is returned as it is.
 
-- file: src/payload/journal/journal.ts
-  name: "lockMachine: bound moved: clock.mono() >= nextLogAt"
+- file: src/payload/find/static-pods.ts
+  name: "staticPodProcess: never true: manifest === undefined"
   kind: gap
-  reason: No test checks when the wait for the lock is logged. The mutant logs it one poll later.
+  reason: No test asks for the process of a static pod that has no manifest.
 
-- file: src/payload/prepare.ts
-  name: "prepare: never true: inPlace"
+- file: src/payload/find/target.ts
+  name: "findTarget: always true: clock.mono() >= deadline"
   kind: gap
-  reason: No test has a release in place for which checking its version against itself changes the result.
+  reason: No test has a service that appears only while the payload waits for it.
 
-- file: src/payload/machine/processes.ts
-  name: "userOf: never true: ids === null"
+- file: src/payload/images/images.ts
+  name: "placeImages: left out: machine.setMode(next, 0o644)"
   kind: gap
-  reason: No test has a process that ends before its user is read.
-
-- file: src/payload/run.ts
-  name: "failure: never true: log === ''"
-  kind: gap
-  reason: No test checks that a failure's result omits an empty log.
+  reason: No test reads the mode of a placed image archive.
 
 - file: src/payload/images/runtime-archive.ts
   name: "placeRuntimeArchive: left out: say(`exported ${name} to ${archive}`)"
   kind: wording
   reason: Only a log line about the export is missing.
 
-- file: src/payload/backup/sqlite-backup.ts
-  name: "discardDatabase: always true: machine.stat(path) === undefined"
+- file: src/payload/journal/current-journal.ts
+  name: "currentJournal: never true: restartAt === undefined"
   kind: gap
-  reason: No test checks that a backup which cannot be removed keeps its log.
+  reason: No test finds the old binary back in place before the restart was recorded.
+
+- file: src/payload/machine/yaml-file.ts
+  name: "readYamlEntries: never true: !isMap(document.contents)"
+  kind: gap
+  reason: No test has a configuration file whose document is not a mapping.
+
+- file: src/payload/prechecks/build-date.ts
+  name: "checkBuildDate: left out: checkOwners(host.machine, running)"
+  kind: gap
+  reason: No test lets another user's process take over the ID after the version was read.
+
+- file: src/payload/prechecks/cgroup-v1.ts
+  name: "fromDropIns: never true: kind !== HEADER.kind"
+  kind: gap
+  reason: No test has a drop-in with the right apiVersion and another kind.
+
+- file: src/payload/prechecks/rpm.ts
+  name: "ownershipOf: always true: code !== 0"
+  kind: equivalent
+  reason: rpm exits with an error whenever it says that no package owns the file.
+
+- file: src/payload/prechecks/trial.ts
+  name: "tryReplacement: left out: machine.makeDirectory(STATE_FOLDER)"
+  kind: gap
+  reason: The machine in memory writes files into folders that do not exist.
+
+- file: src/payload/prechecks/versions.ts
+  name: "printedVersion: always true: where === 'machine'"
+  kind: gap
+  reason: No test has a path that is writable by others on the machine and also exists in the image.
+
+- file: src/payload/prechecks/versions.ts
+  name: "printedVersion: never true: code !== 0"
+  kind: gap
+  reason: No test has a program that prints its version and then fails.
+
+- file: src/payload/prechecks/versions.ts
+  name: "checkVersionChange: always true: isOlder"
+  kind: gap
+  reason: No test installs a newer release while a rollback from another version is requested.
+
+- file: src/payload/prepare.ts
+  name: "prepare: never true: inPlace"
+  kind: gap
+  reason: No test has a release in place for which checking its version against itself changes the result.
+
+- file: src/payload/prepare.ts
+  name: "prepare: always true: !inPlace (2)"
+  kind: gap
+  reason: No test prepares a machine on which the new binary is in place but not running.
+
+- file: src/payload/rollback/undo-swap.ts
+  name: "undoSwap: never true: journal.phase === 'roll-back'"
+  kind: gap
+  reason: No test ends a payload during its rollback while the service still runs the new binary.
+
+- file: src/payload/run.ts
+  name: "failure: never true: log === ''"
+  kind: gap
+  reason: No test checks that a failure's result omits an empty log.
+
+- file: src/payload/swap/home.ts
+  name: "ensureHome: never true: path === undefined"
+  kind: gap
+  reason: No test has a unit without a writable environment file of its own.
+
+- file: src/payload/swap/restart.ts
+  name: "restartService: never true: service === undefined"
+  kind: gap
+  reason: No test restarts a service that is down at that moment under a supervisor other than systemd.
+
+- file: src/payload/swap/restart.ts
+  name: "terminate: never true: left.length === 0"
+  kind: gap
+  reason: No test checks that the wait ends as soon as the processes are gone.
 
 - file: src/payload/upgrade.ts
   name: "install: always true: from === ''"
@@ -107,10 +187,40 @@
   kind: gap
   reason: No test checks that no backup is taken when the old binary is in place and no service runs.
 
+- file: src/payload/verify/baseline.ts
+  name: "observeBaseline: always true: distribution === 'rke2'"
+  kind: equivalent
+  reason: K3s has no manifests of static pods, so the next line drops them all.
+
+- file: src/payload/verify/intervention.ts
+  name: "wasStopped: never true: unit === undefined"
+  kind: gap
+  reason: No test has a journal with systemd but without a unit.
+
+- file: src/payload/verify/progress.ts
+  name: "progressDetector: never true: sample !== undefined && clock.mono() - sample.at < SAMPLE_MS"
+  kind: gap
+  reason: No test checks how often the image store is sampled.
+
+- file: src/rollout/guards/etcd-snapshot.ts
+  name: "takesSnapshot: always true: runsOwnPayload(prepare)"
+  kind: gap
+  reason: No test requires a snapshot for a Plan whose prepare runs another program.
+
+- file: src/rollout/guards/etcd-snapshot.ts
+  name: "missingSnapshot: never true: needsSnapshot(rollout, node, reconcile)"
+  kind: gap
+  reason: No test has a claimed server whose own snapshot is missing.
+
 - file: src/rollout/guards/failures.ts
   name: "drainTimeoutOf: never true: work?.plan === rollout.key"
   kind: gap
   reason: No test has a record of a drain timeout on a node that the Plan has claimed again.
+
+- file: src/rollout/guards/failures.ts
+  name: "isNodeRetryRequested: always true: retry !== undefined"
+  kind: gap
+  reason: No test removes a node's retry annotation after it has been used.
 
 - file: src/rollout/guards/gates.ts
   name: "checkGate: bound moved: age > pollMs + LATE_MS"
@@ -127,10 +237,35 @@
   kind: gap
   reason: No test evaluates a PlanEnd gate with onTimeout Continue.
 
+- file: src/rollout/guards/known-risks.ts
+  name: "warnAboutRisks: bound moved: events.length > 0"
+  kind: equivalent
+  reason: A step without actions writes nothing.
+
 - file: src/rollout/guards/node-eligibility.ts
   name: "requireJobNameFree: always true: job !== undefined"
   kind: equivalent
   reason: Without a Job, `owner` is undefined, which the next operand checks.
+
+- file: src/rollout/guards/queue.ts
+  name: "precedes: always true: recordOf(node).work !== undefined && recordOf(other).work !== undefined"
+  kind: gap
+  reason: No test has a claimed node that waits for a disrupted node without a claim.
+
+- file: src/rollout/guards/refusal.ts
+  name: "refusalOf: never true: rollout.hash === ''"
+  kind: gap
+  reason: No test asks for the refusal of a Plan that has no hash yet.
+
+- file: src/rollout/guards/rollback.ts
+  name: "whyRestoreIsNeeded: always true: isRaised && includesEtcd36(from) && !includesEtcd36(to)"
+  kind: gap
+  reason: No test rolls a server back by a patch release with the same etcd.
+
+- file: src/rollout/guards/rollback.ts
+  name: "agentObstacle: always true: version !== undefined"
+  kind: gap
+  reason: No test rolls an agent back while a server reports no version.
 
 - file: src/rollout/guards/skew.ts
   name: "planThatCatchesUp: never true: to === undefined"
@@ -146,6 +281,21 @@
   name: "warnAboutOfflineNodes: never true: silent.length === 0"
   kind: equivalent
   reason: Without silent nodes `ignored` is empty, and the function returns there.
+
+- file: src/rollout/guards/supervision.ts
+  name: "requireSupervisable: never true: workOn(node, rollout.key) !== undefined"
+  kind: gap
+  reason: No test has a claimed node with an obstacle that was known in advance.
+
+- file: src/rollout/guards/supervision.ts
+  name: "requireSupervisable: never true: obstacle === undefined || ban === undefined"
+  kind: gap
+  reason: No test claims a node that is meant to be supervised.
+
+- file: src/rollout/guards/versions.ts
+  name: "requireVersionAllowed: always true: goesBack(rollout, node)"
+  kind: gap
+  reason: No test has a node below the target of its Plan's rollback.
 
 - file: src/rollout/guards/waves.ts
   name: "withReplacements: always true: !isDone(rollout, node)"
@@ -207,6 +357,11 @@
   kind: gap
   reason: No test starts from problems that cbab0bd6 stored in a watch that has ended.
 
+- file: src/rollout/health/verdict.ts
+  name: "unreadableVerdict: always true: gap.cause === 'Refused'"
+  kind: wording
+  reason: Both messages say which workloads were not checked.
+
 - file: src/rollout/plans/ask-channel.ts
   name: "askChannel: bound moved: minor >= named.minor"
   kind: gap
@@ -257,6 +412,21 @@
   kind: gap
   reason: No test checks that an intermediate version's track is kept while its channel does not answer.
 
+- file: src/rollout/plans/rollback.ts
+  name: "rolledBackGoal: never true: goal.problem?.failed === true"
+  kind: gap
+  reason: No test rolls back while the Plan's channel fails.
+
+- file: src/rollout/plans/rollback.ts
+  name: "withRollbackTracked: always true: hasLapsed"
+  kind: gap
+  reason: No test reads the stored phase of a rollback within its first day.
+
+- file: src/rollout/plans/rollback.ts
+  name: "isServed: never true: own === undefined || !isSameStep(step, own) || phaseIn(own, view) === 'Served'"
+  kind: gap
+  reason: No test rolls back beside a Plan that has no such request.
+
 - file: src/rollout/plans/sightings.ts
   name: "trimmed: never true: track.seen === undefined"
   kind: gap
@@ -271,6 +441,11 @@
   name: "nodesBelow: never true: version"
   kind: gap
   reason: No test has another stepping Plan whose own version is classified differently from the caller's target.
+
+- file: src/rollout/policy/openings.ts
+  name: "fitsNoWindow: never true: windows.some(({ durationMs }) => durationMs >= leadMs)"
+  kind: equivalent
+  reason: The search finds the same window, only more slowly.
 
 - file: src/rollout/policy/rules.ts
   name: "gateFaults: always true: check.kind === 'prometheus'"
@@ -287,6 +462,11 @@
   kind: equivalent
   reason: At equal times it assigns the value that `next` already has.
 
+- file: src/rollout/reconcile/rollout.ts
+  name: "mayHaveRelease: never true: node.record?.ok === true"
+  kind: gap
+  reason: No test rolls back a node whose upgrade has failed after it changed the machine.
+
 - file: src/rollout/reconcile/static-pods.ts
   name: "problemOf: always true: pod"
   kind: equivalent
@@ -296,6 +476,11 @@
   name: "adopt: always true: adoptsCordon"
   kind: gap
   reason: No test checks that adoption records no cordon when SUC has not cordoned the node.
+
+- file: src/rollout/stages/already-done.ts
+  name: "isSetBack: always true: failure.target !== version"
+  kind: gap
+  reason: No test has a failure with the Plan's own version and an intact machine.
 
 - file: src/rollout/stages/cordon.ts
   name: "withoutKubectlCordon: never true: work.kubectl === undefined"
@@ -316,6 +501,11 @@
   name: "listDrainPods: bound moved: limits.at < view.at - BUDGETS_MAX_LAG_MS"
   kind: gap
   reason: No test has budgets that lag behind the pods by exactly the limit.
+
+- file: src/rollout/stages/drain/obstacles.ts
+  name: "endedBy: never true: isLasting(obstacle) && timers.elapsed('neverEvictable', uid, LASTING_MS)"
+  kind: gap
+  reason: No test waits a minute for a budget that never allows an eviction.
 
 - file: src/rollout/stages/drain/skip.ts
   name: "onlyRestartsService: always true: kubernetesUpgrade && rebootSeconds === undefined"
@@ -347,6 +537,21 @@
   kind: gap
   reason: It adds an annotation with the value undefined, which no test tells from a missing one.
 
+- file: src/rollout/stages/jobs/apply-job.ts
+  name: "withRollbackAllowed: negated: added.name === name"
+  kind: gap
+  reason: No test rolls back with a Plan that sets variables of its own.
+
+- file: src/rollout/stages/jobs/supervised-pod.ts
+  name: "payloadCommand: always true: bundle === undefined"
+  kind: gap
+  reason: No test builds a supervised pod from a bundle.
+
+- file: src/rollout/stages/jobs/supervised-pod.ts
+  name: "pullSecretsOf: never true: added.length === 0"
+  kind: gap
+  reason: No test checks that a pod without pull secrets has no such field.
+
 - file: src/rollout/stages/outcomes.ts
   name: "fail: always true: job.uid === work.jobUID"
   kind: gap
@@ -363,19 +568,34 @@
   reason: No test depends on the count of free slots for retries in a Plan without a policy.
 
 - file: src/rollout/stages/preflight.ts
-  name: "requirePrepared: always true: (left.deleting || job.ending?.failed !== undefined)"
-  kind: gap
-  reason: No test has an ended prepare Job whose pod is neither finished nor being deleted.
-
-- file: src/rollout/stages/preflight.ts
-  name: "requirePrepared: negated: job.ending?.failed !== undefined"
-  kind: gap
-  reason: No test has an ended prepare Job whose pod is neither finished nor being deleted.
-
-- file: src/rollout/stages/preflight.ts
   name: "requireCordoned: always true: released === undefined"
   kind: gap
   reason: No test checks that the work is not recorded again after a blocked node is released.
+
+- file: src/rollout/stages/preflight.ts
+  name: "requireSnapshotTaken: always true: found === undefined"
+  kind: gap
+  reason: No test has a claimed server whose own snapshot is missing.
+
+- file: src/rollout/stages/preflight.ts
+  name: "requireSnapshotTaken: left out: visit.work = rest"
+  kind: gap
+  reason: No test checks that the mark is removed once the snapshot exists.
+
+- file: src/rollout/stages/supervising.ts
+  name: "requireSupervisionDecided: always true: isStillValid(work.supervision, visit, reconcile)"
+  kind: gap
+  reason: No test changes the policy or the image after the decision.
+
+- file: src/rollout/stages/supervising.ts
+  name: "isStillValid: always true: supervision.image === payloadImageOf(reconcile)?.image"
+  kind: gap
+  reason: No test changes the controller's image after the decision.
+
+- file: src/rollout/stages/supervising.ts
+  name: "handleCheck: never true: progress.is === 'running'"
+  kind: gap
+  reason: No test has a check Job that is still running.
 
 - file: src/rollout/stages/upgrading.ts
   name: "awaitJobInWatch: always true: read.value.pods.length === 0"
@@ -412,11 +632,6 @@
   kind: gap
   reason: No test checks the announcement of a withdrawn intermediate version.
 
-- file: src/rollout/status/announcements.ts
-  name: "silentChannel: never true: !isReached(since + SILENCE_MS, reconcile)"
-  kind: gap
-  reason: No test has a stored silence that is still too short to announce.
-
 - file: src/rollout/status/conditions.ts
   name: "planStatus: never true: health === undefined"
   kind: gap
@@ -447,15 +662,15 @@
   kind: gap
   reason: No test reconciles at that very millisecond.
 
+- file: src/rollout/status/notification-test.ts
+  name: "testWebhooks: always true: !view.ok || view.testRequest === undefined || view.testRequest === recorded?.request"
+  kind: gap
+  reason: No test requests a test notification.
+
 - file: src/rollout/status/notifications.ts
   name: "notificationsOf: always true: selected > 0"
   kind: gap
   reason: No test reaches RolloutComplete with a Plan that selects no node.
-
-- file: src/rollout/status/plan-state.ts
-  name: "writePlanState: always true: record.work?.plan !== rollout.key"
-  kind: gap
-  reason: No test has a node on the adoption list that has the Plan's work but no cordon of SUC.
 
 - file: src/rollout/status/policy.ts
   name: "warnOnce: never true: spec.drain.engine === undefined"
@@ -471,6 +686,21 @@
   name: "withClock: bound moved: now - checkedAt >= recordingMs(soakMs)"
   kind: gap
   reason: No test checks the record at that very millisecond.
+
+- file: src/rollout/status/supervision.ts
+  name: "rememberSupervision: always true: notes === before"
+  kind: gap
+  reason: No test has a node that falls back to the stock script.
+
+- file: src/rollout/status/supervision.ts
+  name: "withNode: never true: notes.length < MAX_NOTES"
+  kind: gap
+  reason: No test has a node that falls back to the stock script.
+
+- file: src/rollout/status/supervision.ts
+  name: "supervisedCondition: always true: obstacle !== undefined"
+  kind: gap
+  reason: No test has a Plan that can be supervised.
 
 - file: src/rollout/status/upcoming.ts
   name: "upcomingOf: never true: !(channel.lacksRules || hasReleaseRules(rules.release))"
@@ -511,3 +741,13 @@
   name: "eventsOf: always true: condition.reason === 'Complete'"
   kind: gap
   reason: No test checks that a new version does not repeat the event of an unchanged, incomplete Plan.
+
+- file: src/rollout/supervision/obstacles.ts
+  name: "fallbackBan: never true: evidenceOn(node) === 'Refused'"
+  kind: gap
+  reason: No test has a node whose checks have refused the release before.
+
+- file: src/rollout/supervision/obstacles.ts
+  name: "fallbackBan: always true: workOn(node, rollout.key)?.deletions !== undefined"
+  kind: gap
+  reason: No test has a node that falls back to the stock script.

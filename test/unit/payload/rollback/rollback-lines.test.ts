@@ -3,9 +3,12 @@ import { expect, test } from '@jest/globals'
 import { type Journal, readJournal } from '../../../../src/payload/journal/journal.ts'
 import {
   INSTRUCTIONS_FILE,
+  removeRollbackInstructions,
   writeRollbackInstructions,
 } from '../../../../src/payload/rollback/manual-rollback.ts'
+import { RESTORE_SCRIPT } from '../../../../src/payload/rollback/restore-script.ts'
 import {
+  resetEtcd,
   restoreServer,
   startOldServer,
   stopServer,
@@ -33,6 +36,24 @@ test.each<[Partial<Journal>, string]>([
 ])('a server without a known unit and with %j is stopped', async (settings, line) => {
   const { journal } = await instructions()
   expect(stopServer({ ...journal, unit: undefined, ...settings })).toBe(line)
+})
+
+test('a machine whose binary is unknown finds its programs in the usual places', async () => {
+  const { journal } = await instructions()
+  const service = { ...journal, binary: undefined }
+  const path = 'PATH="$PATH:/usr/local/bin:/opt/rke2/bin:/opt/bin"'
+  expect(stopServer(service)).toContain(`{ ${path} k3s-killall.sh || true; }`)
+  expect(resetEtcd(service, [], 'one')).toBe(
+    `${path} k3s server --cluster-reset --cluster-reset-restore-path=one`,
+  )
+})
+
+test('restore.sh is written and removed together with rollback.txt', async () => {
+  const { machine } = await instructions()
+  const files = () => [INSTRUCTIONS_FILE, RESTORE_SCRIPT].map((path) => machine.inodeAt(path)?.data)
+  expect(files()).toEqual([expect.any(String), expect.stringContaining('case $2 in')])
+  removeRollbackInstructions(machine.host.machine)
+  expect(files()).toEqual([undefined, undefined])
 })
 
 test('only K3s has links to restore', async () => {

@@ -29,10 +29,11 @@ import {
   type KnownPlan,
   NEW,
   NOW,
+  OBJECT_CHECK as object,
+  OLD,
   planHolds,
   pulledAndTried,
   remembering,
-  OBJECT_CHECK as object,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -533,6 +534,16 @@ describe('NodeEnd', () => {
       unschedulable: false,
       labels: { 'plan.upgrade.cattle.io/p': hashOf(view) },
     })
+  })
+
+  test('does not keep a node at a release that its Plan is rolling back', () => {
+    const annotations = { 'drover.io/rollback': `${NEW}>${OLD}` }
+    const back = remembering(
+      aPlan('p', { version: OLD }, { status: { applying: ['a'] }, annotations }),
+    )
+    const decision = run({ ...world(), plans: [back] }, [{ after: 1000, seen: unmet }])
+    expect(holdsOn(decision, PLAN, 'a')).not.toContain('GatePending')
+    expect(actions(decision, 'patchNode')).not.toEqual([])
   })
 
   test('is not evaluated before the node is Ready at the target', () => {
