@@ -7,7 +7,7 @@ script=$(basename "$0")
 cache=$PWD/.cache/ci
 results=$cache/results/$script
 
-# Ends a step that hangs. The steps that use spare time come closest, because their wait for the processor counts.
+# Ends a step that hangs.
 HANG_SECONDS=3600
 
 note() { printf '\n=== %s\n' "$*"; }
@@ -121,7 +121,11 @@ count_last_line() {
 }
 
 # Gives the rest of a background job only the processor time that other steps leave over.
-use_spare_time() { renice -n 19 -p "$BASHPID" >/dev/null; }
+# Its steps may wait for the processor for as long as those run, so they get that time on top of their own.
+use_spare_time() {
+  renice -n 19 -p "$BASHPID" >/dev/null
+  HANG_SECONDS=$((2 * HANG_SECONDS))
+}
 
 # Prints the time of each chosen step, the failures, and `N passed, N failed`. Fails if a step failed or left no result.
 summarize() {
