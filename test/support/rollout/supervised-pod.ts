@@ -3,7 +3,7 @@ import type { PlanSpec } from '../../../src/api/plan.ts'
 import { applyJob } from '../../../src/rollout/stages/jobs/apply-job.ts'
 import { aNode, aPlan, settings } from './build.ts'
 
-export const supervisor = { image: 'drover:1', pullSecrets: [], isExemptStep: false }
+const supervisor = { image: 'drover:1', pullSecrets: [], isExemptStep: false }
 
 export const inputOf = (spec: Partial<PlanSpec> = {}, job = {}) => ({
   plan: aPlan('p', spec).plan,

@@ -465,7 +465,7 @@ test("Drover's image without the command payload is the controller, and leaves t
   const it = await bench({ servers: 1, agents: 1 })
   await start(it, 'controller', { image: 'drover:0.1.0' }, 'agent-1')
   const before = nodeOf(it.sandbox, 'agent-1').status?.nodeInfo?.kubeletVersion
-  await it.sandbox.clock.advance(300_000)
+  await it.sandbox.run(() => false, 300_000)
   expect(outcome(it, 'controller')).toBe('')
   expect(nodeOf(it.sandbox, 'agent-1').status?.nodeInfo?.kubeletVersion).toBe(before)
 })

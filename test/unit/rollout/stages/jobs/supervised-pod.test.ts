@@ -4,7 +4,7 @@ import { podView } from '../../../../../src/controller/watch/views.ts'
 import { applyJob } from '../../../../../src/rollout/stages/jobs/apply-job.ts'
 import { obstacleIn } from '../../../../../src/rollout/stages/jobs/check-verdict.ts'
 import { checkJob } from '../../../../../src/rollout/stages/jobs/prepare-job.ts'
-import { inputOf, podOf, supervisor } from '../../../../support/rollout/supervised-pod.ts'
+import { inputOf, podOf } from '../../../../support/rollout/supervised-pod.ts'
 
 test('only the payload is privileged and sees the host, and nothing requests CPU', () => {
   const { initContainers: [copy] = [], containers } = podOf()
