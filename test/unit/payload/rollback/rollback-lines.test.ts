@@ -40,7 +40,7 @@ test.each<[Partial<Journal>, string]>([
 
 test('a machine whose binary is unknown finds its programs in the usual places', async () => {
   const { journal } = await instructions()
-  const service = { ...journal, binary: undefined }
+  const { binary: _unknown, ...service } = journal
   const path = 'PATH="$PATH:/usr/local/bin:/opt/rke2/bin:/opt/bin"'
   expect(stopServer(service)).toContain(`{ ${path} k3s-killall.sh || true; }`)
   expect(resetEtcd(service, [], 'one')).toBe(
