@@ -45,9 +45,11 @@ test.each(recordings)('everything that release $commit offered still exists', ({
   expect(missingFrom(current, recorded).filter((entry) => !EXCEPTIONS.includes(entry))).toEqual([])
 })
 
-test.each(EXCEPTIONS)('the exception for %s is needed, and CHANGELOG.md explains it', (entry) => {
+test.each(EXCEPTIONS)('the exception for %s is needed, and the manual explains it', (entry) => {
   expect(missingFrom(current, released)).toContain(entry)
-  expect(readFileSync(join(root, 'CHANGELOG.md'), 'utf8')).toContain(`\`${entry.split(': ')[1]}\``)
+  const pages = ['CHANGELOG.md', 'docs/reference/compatibility.md']
+  const text = pages.map((page) => readFileSync(join(root, page), 'utf8')).join('')
+  expect(text).toContain(`\`${entry.split(': ')[1]}\``)
 })
 
 test('an entry that the build does not have is reported as missing', () => {

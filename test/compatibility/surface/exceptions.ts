@@ -1,6 +1,6 @@
 /**
- * Recorded entries that no longer exist. Users must find each one in CHANGELOG.md, and a test
- * checks that.
+ * Recorded entries that no longer exist. Users must find each one in the changelog or among the
+ * deprecations, and a test checks that.
  */
 export const EXCEPTIONS: readonly string[] = [
   // Only DROVER_COMPATIBILITY=strict recorded these events. The setting is accepted, but no longer
