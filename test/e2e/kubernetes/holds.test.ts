@@ -187,7 +187,7 @@ scenario(
   async (s) => {
     const node = await hangInDrain(s)
     const pod = (await s.pods()).find(({ spec }) => spec?.nodeName === node)
-    expect(await s.status(node)).toContain(`pod ${s.id}/${pod?.metadata?.name} `)
+    expect(await s.status(node)).toContain(`pod ${s.id}/${pod?.metadata?.name}, `)
     expect(await s.status(node)).toContain(`PodDisruptionBudget ${s.id}/web `)
     await s.until('the forecast', async () => (await s.events('DrainForecast')).length > 0)
     expect(
