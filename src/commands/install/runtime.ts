@@ -29,6 +29,7 @@ export const CONTROLLER_COMMAND = [
   'node',
   '--max-semi-space-size=2',
   '--max-old-space-size=256',
+  '--max-inlined-bytecode-size-cumulative=150',
   '/drover/dist/main.js',
 ] as const
 export const CONTROLLER_ENV = [

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { expect, test } from '@jest/globals'
 import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
+import { CONTROLLER_COMMAND } from '../../../src/commands/install/runtime.ts'
 import { SETTINGS } from '../../../src/controller/setup/settings-table.ts'
 import { manifestsOf, only } from '../../support/manifests/objects.ts'
 
@@ -127,6 +128,11 @@ test('what runs is what package.json calls drover, copied with the package.json 
   expect(copies).toContainEqual([`${work}/dist`, `${work}/dist`])
   expect(copies.find((copy) => copy.includes(`${work}/package.json`))?.at(-1)).toBe(`${work}/`)
   expect(named(LAST, 'CMD')).toEqual([])
+})
+
+test('`drover install` gives Node.js the same arguments as the image does', () => {
+  const [entry = []] = named(LAST, 'ENTRYPOINT').map((rest) => JSON.parse(rest) as string[])
+  expect(CONTROLLER_COMMAND.slice(1)).toEqual(entry.slice(1))
 })
 
 test('the command for people is on the PATH, runs the same program with the same Node.js, and never a second controller', () => {
