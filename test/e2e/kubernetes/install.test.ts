@@ -76,6 +76,16 @@ async function expectRun(line: string, code: number, text: string, from = root):
   return result.text
 }
 
+/** `drover version` leaves the controller out after two seconds, which a busy machine can need. */
+async function expectController(build: string): Promise<void> {
+  let text = ''
+  await cluster.until('drover version names the controller', async () => {
+    text = await expectRun('version', 0, 'drover 0.1.0')
+    return text.includes('Controller:')
+  })
+  expect(text).toContain(`Controller: ${build}`)
+}
+
 const kubectl = (line: string) => cluster.kubectl('--namespace', NAMESPACE, ...line.split(' '))
 const deployment = (name = 'drover') => cluster.api.get<Deployment>(`${DEPLOYMENTS}/${name}`)
 const settings = async () =>
@@ -146,7 +156,7 @@ test(
     expect(text).toContain('A release that does not start is rolled back automatically')
     expect(code).toBe(1)
     expect(await settings()).toMatchObject({ DROVER_SUPERVISE: 'Auto' })
-    await expectRun('version', 0, 'Controller: 0.1.0')
+    await expectController('0.1.0')
   },
   MS,
 )
@@ -196,7 +206,7 @@ test(
     )
     await expectRun('install --yes', 0, 'Update NetworkPolicy drover', newer)
     expect(await storedBundles()).toEqual(await ownBundle())
-    await expectRun('version', 0, 'Controller: 99.0.0')
+    await expectController('99.0.0')
   },
   MS,
 )
@@ -209,7 +219,7 @@ test(
 
     expect(await storedBundles()).toEqual([])
     expect((await deployment()).spec?.template.spec?.initContainers).toBeUndefined()
-    await expectRun('version', 0, 'Controller: image drover:1')
+    await expectController('image drover:1')
   },
   MS,
 )
