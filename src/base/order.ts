@@ -17,14 +17,17 @@ export const firstIf =
   (a, b) =>
     Number(holds(b)) - Number(holds(a))
 
-export const lastIf = <T>(holds: (item: T) => boolean): Comparator<T> =>
-  firstIf((item) => !holds(item))
+export const lastIf =
+  <T>(holds: (item: T) => boolean): Comparator<T> =>
+  (a, b) =>
+    Number(holds(a)) - Number(holds(b))
 
 /** Texts are compared by their code units, whatever the locale. */
 export const ascending =
   <T>(keyOf: (item: T) => number | string): Comparator<T> =>
   (a, b) => {
-    const [first, second] = [keyOf(a), keyOf(b)]
+    const first = keyOf(a)
+    const second = keyOf(b)
     if (first === second) return 0
     return first < second ? -1 : 1
   }

@@ -1,5 +1,6 @@
 /** Whether a pod's tolerations allow it on a tainted node, by the rules of the scheduler. */
 import type { Taint, Toleration } from 'kubernetes-types/core/v1.d.ts'
+import { cachedByObject } from '../../base/cached.ts'
 
 /** The key of the taint that Kubernetes gives to a cordoned node. */
 export const CORDON_TAINT = 'node.kubernetes.io/unschedulable'
@@ -59,8 +60,13 @@ const LEAVING = [
   /^cloud\.google\.com\/impending-node-termination$/,
 ]
 
-/** @param temporary further keys, from a policy */
-export function taintOutlook({ key }: Taint, temporary: readonly string[] = []): TaintOutlook {
-  if (temporary.includes(key) || PASSING.some((pattern) => pattern.test(key))) return 'Passes'
+/** Cached, because each reconcile asks again for every tainted node. */
+const outlookByKey = cachedByObject(({ key }: Taint): TaintOutlook => {
+  if (PASSING.some((pattern) => pattern.test(key))) return 'Passes'
   return LEAVING.some((pattern) => pattern.test(key)) ? 'NodeLeaves' : 'Stays'
+})
+
+/** @param temporary further keys, from a policy */
+export function taintOutlook(taint: Taint, temporary: readonly string[] = []): TaintOutlook {
+  return temporary.includes(taint.key) ? 'Passes' : outlookByKey(taint)
 }

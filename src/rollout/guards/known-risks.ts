@@ -119,17 +119,19 @@ export function riskWarnings(
       (charts === undefined || ('name' in risk.condition && charts.includes(risk.condition.name))),
   ).map((risk) => ({ risk, message: `${to.text} ${risk.problem}`, remedy: risk.remedy }))
   const isUnknown = isNewerThanKnown(to) && versions.some(({ minor }) => minor < to.minor)
+  const members = nodes.filter(({ etcd }) => etcd)
+  const configured = nodes.filter(({ options }) => options !== undefined)
   return [
     // A stepping Plan adds the step that etcd needs.
-    ...(rules.stepThroughMinors ? [] : nodes.flatMap((node) => etcdWarning(node, to))),
-    ...nodes.flatMap((node) => (node.options ? optionRisks(node, to, 'Warns', reconcile) : [])),
+    ...(rules.stepThroughMinors ? [] : members.flatMap((node) => etcdWarning(node, to))),
+    ...configured.flatMap((node) => optionRisks(node, to, 'Warns', reconcile)),
     ...ofCharts,
     ...(isUnknown ? [unknownVersion(to)] : []),
   ]
 }
 
 function etcdWarning(node: NodeView, to: Version): RiskReport[] {
-  const member = node.etcd ? parseVersion(node.kubeletVersion) : undefined
+  const member = parseVersion(node.kubeletVersion)
   const risk = member && skippedEtcd(member, to)
   if (member === undefined || risk?.severity !== 'Warns') return []
   const message = etcdProblem(risk, to, node.name, member)

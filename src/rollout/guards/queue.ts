@@ -31,6 +31,22 @@ export interface Retries {
   readonly retry: readonly NodeView[]
 }
 
+/** What decides a node's place, worked out once instead of in each comparison. */
+interface Candidate {
+  readonly node: NodeView
+  readonly leadsAgents: boolean
+  readonly wave: number
+  readonly hasTimedOut: boolean
+  readonly isInUse: boolean
+}
+
+const QUEUE_ORDER = inOrder<Candidate>(
+  firstIf(({ leadsAgents }) => leadsAgents),
+  ascending(({ wave }) => wave),
+  lastIf(({ hasTimedOut }) => hasTimedOut),
+  lastIf(({ hasTimedOut, isInUse }) => isInUse && !hasTimedOut),
+)
+
 /** The nodes that the Plan has yet to claim, the next one first. Equal nodes keep SUC's order. */
 export function queueOf(
   rollout: Rollout,
@@ -42,17 +58,17 @@ export function queueOf(
     (node) => !reconcile.hasSlot(key, node) && workOn(node, key) === undefined,
   )
   const hasOldServer = kubernetes && outdatedServer(version, reconcile) !== undefined
-  const hasTimedOut = (node: NodeView): boolean => drainTimeoutOf(rollout, node) !== undefined
-  const order = inOrder<NodeView>(
-    firstIf((node) => hasOldServer && isServer(node)),
-    ascending((node) => waveIndex(rollout, node)),
-    lastIf(hasTimedOut),
-    lastIf(
-      (node) =>
-        !hasTimedOut(node) && isCordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include',
-    ),
+  const candidates = inSucOrder(rollout, waiting, reconcile.cluster).map(
+    (node): Candidate => ({
+      node,
+      leadsAgents: hasOldServer && isServer(node),
+      wave: waveIndex(rollout, node),
+      hasTimedOut: drainTimeoutOf(rollout, node) !== undefined,
+      isInUse: isCordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include',
+    }),
   )
-  return again.concat(inSucOrder(rollout, waiting, reconcile.cluster).toSorted(order), retry)
+  const ordered = candidates.toSorted(QUEUE_ORDER).map(({ node }) => node)
+  return again.concat(ordered, retry)
 }
 
 const hasJob = (node: NodeView): boolean => recordOf(node).work?.jobUID !== undefined
