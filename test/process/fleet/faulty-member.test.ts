@@ -2,10 +2,13 @@
 import type { ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
+import { CONTROLLER_COMMAND } from '../../../src/commands/install/runtime.ts'
 import { folderWith } from '../../support/cli/folder.ts'
 import { serve } from '../../support/kube/servers.ts'
 import { startChannel } from '../../support/fleet/channel-process.ts'
 import { inCluster, planWith, v } from '../../support/fleet/kit.ts'
+
+const NODE_FLAGS = CONTROLLER_COMMAND.filter((word) => word.startsWith('--'))
 
 const page = (items: readonly object[], metadata = {}) => {
   const text = JSON.stringify({ metadata, items })
@@ -43,7 +46,7 @@ test.each([
   // With this timeout, only the limits can end the read.
   const channel = await startChannel(
     [...flags, '-n', 'system-upgrade', '--timeout', '1h'],
-    ['--max-semi-space-size=2', '--max-old-space-size=256', 'dist/main.js'],
+    [...NODE_FLAGS, 'dist/main.js'],
   )
   try {
     const response = await fetch(`${channel.url}/v1-release/channels/stable`)
