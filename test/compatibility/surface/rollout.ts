@@ -46,6 +46,9 @@ const DURING_ROLLOUT = [
  */
 const FORECAST_KEYS = /^\.(?:end|nodes\[\]\.expected)\b/
 
+/** Exists only if the rollout took less than a minute, which depends on the machine's load. */
+const SHORT_ROLLOUT_KEY = '.end.seconds (number)'
+
 interface Context {
   readonly cli: Cli
   /** Points a command at the sandbox. */
@@ -134,8 +137,9 @@ async function observeComplete(
     hasCondition(scenario, 'patch', 'Complete', 'Complete'),
   )
   await waitForNotifications(scenario, controller, ['RolloutComplete'])
+  const status = await outputKeys(context, ['status', 'patch'])
   return {
-    'json key': (await outputKeys(context, ['status', 'patch'])).map((key) => `status ${key}`),
+    'json key': status.filter((key) => key !== SHORT_ROLLOUT_KEY).map((key) => `status ${key}`),
     'exit code': await exitCodesIn(
       'while a controller runs',
       context.cli,
