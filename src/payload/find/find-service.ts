@@ -197,7 +197,8 @@ function commandLineOf(
     ? machine.real(program) === machine.real(binary)
     : PROGRAM.test(program)
   return {
-    words: [...group.flatMap(({ words }) => words), ...command],
+    // What a process still shows comes last and so wins: the unit may have changed since the start.
+    words: [...command, ...group.flatMap(({ words }) => words)],
     complete: startsBinary && !command.some((word) => word.includes('$')),
   }
 }

@@ -2,6 +2,7 @@
  * Reads how RKE2 and K3s are installed on a machine: units, environment files, configuration, data
  * directory.
  */
+import { posix } from 'node:path'
 import type { Distribution } from '../../api/version.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { readYamlEntries } from '../machine/yaml-file.ts'
@@ -96,6 +97,16 @@ export interface Configuration {
    */
   readonly restoreFlags?: string[] | undefined
   readonly kubelet: KubeletSettings
+  readonly sources: SettingSources
+}
+
+/** Where the settings come from. Holds secrets, so it belongs in no journal and no message. */
+interface SettingSources extends ServiceCommandLine {
+  readonly environment: Readonly<Record<string, string>>
+  /** The configuration file, whether it exists or not, and then its drop-ins in order. */
+  readonly files: readonly string[]
+  /** The merged values of those files. */
+  readonly config: Readonly<Record<string, unknown>>
 }
 
 interface DatastoreSettings {
@@ -128,9 +139,9 @@ export interface ServiceCommandLine {
 }
 
 /**
- * Reads the settings in the programs' own order of precedence: command line, environment,
- * configuration files, defaults. When none of them sets the data directory, it is the one that is
- * seen in use.
+ * Reads the settings in the programs' own order of precedence: command line, configuration files
+ * (which become flags), environment, defaults. When none of them sets the data directory, it is the
+ * one that is seen in use.
  */
 export function readConfiguration(
   machine: MachineFiles,
@@ -141,24 +152,25 @@ export function readConfiguration(
 ): Configuration {
   const words = expandVariables(written, environment)
   const prefix = distribution.toUpperCase()
-  // Here the variable overrides the flag (`findConfigFileFlag` in K3s' pkg/configfilearg).
+  // Here the variable overrides the flag, and the first flag counts (`findConfigFileFlag` in K3s'
+  // pkg/configfilearg).
   const file =
     textOf(environment[`${prefix}_CONFIG_FILE`]) ??
-    flag(words, '--config', '-c') ??
+    flagValues(words, '--config', '-c')[0] ??
     `/etc/rancher/${distribution}/config.yaml`
-  const { config, invalid } = fromFiles(machine, file)
+  const { config, files, invalid } = fromFiles(machine, file)
   const dataDir =
     flag(words, '--data-dir', '-d') ??
-    fromEnvironment(environment[`${prefix}_DATA_DIR`]) ??
-    textOf(config['data-dir'])
+    textOf(config['data-dir']) ??
+    fromEnvironment(environment[`${prefix}_DATA_DIR`])
   const setting = (name: string) =>
     flag(words, `--${name}`) ??
-    environment[`${prefix}_${name.toUpperCase().replaceAll('-', '_')}`] ??
-    textOf(config[name])
+    textOf(config[name]) ??
+    environment[`${prefix}_${name.toUpperCase().replaceAll('-', '_')}`]
   const datastore = setting('datastore-endpoint') ?? ''
   const sqlitePath = SQLITE_ENDPOINT.exec(datastore)?.[1]
   const isOn = (name: string): boolean =>
-    words.includes(`--${name}`) || /^(?:1|t|true)$/i.test(String(setting(name) ?? config[name]))
+    /^(?:1|t|true)$/i.test(String(switchValue(words, name) ?? setting(name) ?? config[name]))
   // K3s, pkg/cli/server/server.go. RKE2 has neither setting.
   const supervisorPort = [
     setting('supervisor-port') ?? config['supervisor-port'],
@@ -185,6 +197,7 @@ export function readConfiguration(
   ].find((reason) => reason !== false)
   const unknown =
     hidden ?? (ownKubelet === undefined ? undefined : `${ownKubelet} selects another kubelet`)
+  const snapshots = flag(words, '--etcd-snapshot-dir') ?? textOf(config['etcd-snapshot-dir'])
   const data = dataDir ?? dataDirSeen ?? `/var/lib/rancher/${distribution}`
   return {
     ...(restoreFlags.length === 0 ? {} : { restoreFlags }),
@@ -200,10 +213,8 @@ export function readConfiguration(
       complete: hidden === undefined,
     },
     supervisorPort: distribution === 'k3s' ? supervisorPort : undefined,
-    snapshots:
-      flag(words, '--etcd-snapshot-dir') ??
-      textOf(config['etcd-snapshot-dir']) ??
-      `${data}/server/db/snapshots`,
+    // The server works in this folder (`setupDataDirAndChdir` in K3s' pkg/server/server.go).
+    snapshots: posix.resolve('/', data, 'server', snapshots || 'db/snapshots'),
     imageRegistry: ownImages
       ? undefined
       : (setting('system-default-registry') ?? 'index.docker.io'),
@@ -214,6 +225,7 @@ export function readConfiguration(
         .flatMap((arg) => textOf(arg)?.replace(/^--/, '') ?? []),
       unknown,
     },
+    sources: { words, complete, environment, files, config },
   }
 }
 
@@ -239,8 +251,17 @@ function fromEnvironment(value: string | undefined): string | undefined {
     : value
 }
 
+/** Go's flag package takes each name with one dash or two, and the last value wins. */
 function flag(words: readonly string[], ...names: readonly string[]): string | undefined {
-  return flagValues(words, ...names)[0]
+  const bare = names.map((name) => name.replace(/^-+/, ''))
+  return flagValues(words, ...bare.flatMap((name) => [`-${name}`, `--${name}`])).at(-1)
+}
+
+/** A boolean flag takes its value only after `=`. */
+function switchValue(words: readonly string[], name: string): string | undefined {
+  const isBare = (word: string) => word === `--${name}` || word === `-${name}`
+  const explicit = words.map((word) => (isBare(word) ? `${word}=true` : word))
+  return flag(explicit, name)
 }
 
 /** Returns the value of each `name value` and `name=value`, in order. */
@@ -263,14 +284,15 @@ export function flagValues(
 function fromFiles(
   machine: MachineFiles,
   file: string,
-): { readonly config: Readonly<Record<string, unknown>>; readonly invalid: string | undefined } {
+): Pick<SettingSources, 'config' | 'files'> & { readonly invalid: string | undefined } {
   const folder = `${file}.d`
   const more = (machine.list(folder) ?? [])
     .filter((name) => /\.ya?ml$/i.test(name))
     .map((name) => `${folder}/${name}`)
+  const files = [file, ...more]
   const config = new Map<string, unknown>()
   let invalid: string | undefined
-  for (const path of [file, ...more]) {
+  for (const path of files) {
     // The service runs, so it does not use an invalid file, the file was broken after the start, or
     // its parser is more lenient.
     const entries = readYamlEntries(machine, path)
@@ -280,7 +302,7 @@ function fromFiles(
       config.set(name, name !== key && config.has(name) ? [config.get(name), value].flat() : value)
     }
   }
-  return { config: Object.fromEntries(config), invalid }
+  return { config: Object.fromEntries(config), files, invalid }
 }
 
 const textOf = (value: unknown): string | undefined =>
