@@ -1,6 +1,7 @@
 /**
  * What Drover knows about particular releases. `drover check`, the controller, its announcements and
- * the payload all read this table, so a new minor version adds rows and no code.
+ * the payload all read this table, so a new minor version adds rows and no code. The rows about
+ * CRDs are in known-crds.ts.
  */
 import { NEWEST_KNOWN_MINOR, REJECTED_OPTIONS } from './rejected-options.ts'
 import type { CoreVersion, Distribution, Version } from './version.ts'

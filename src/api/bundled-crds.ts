@@ -1,0 +1,61 @@
+/** Answers questions about the CRD rows of the known risks. */
+import { CRD_CHARTS, type CrdChart, type CrdSet, type FirstReleases } from './known-crds.ts'
+import { parseCore, parseVersion, type Version } from './version.ts'
+
+/** The listed CRDs of a chart in one release, by name. */
+export type ChartCrds = ReadonlyMap<string, CrdSet>
+
+/** A chart whose CRDs differ between the two releases of a step, forward or back. */
+export interface ChartChange {
+  readonly chart: CrdChart
+  readonly before: ChartCrds
+  readonly after: ChartCrds
+}
+
+/** A release candidate counts as its release. */
+export function isAtLeast(version: Version, since: FirstReleases): boolean {
+  const releases = since.flatMap((text) => {
+    const core = parseCore(text)
+    return core === undefined ? [] : { ...core, revision: parseVersion(text)?.revision ?? 1 }
+  })
+  const first = releases.find(({ minor }) => minor === version.minor)
+  if (first === undefined) return releases.every(({ minor }) => minor < version.minor)
+  if (version.patch !== first.patch) return version.patch > first.patch
+  return (version.revision ?? 1) >= first.revision
+}
+
+function crdsAfter(rows: CrdChart['rows']): ChartCrds {
+  const crds = new Map<string, CrdSet>()
+  for (const { defines, removes = [] } of rows) {
+    for (const name of removes) crds.delete(name)
+    for (const set of defines) for (const name of set.names) crds.set(name, set)
+  }
+  return crds
+}
+
+export function chartChanges(from: Version, to: Version): ChartChange[] {
+  return CRD_CHARTS.flatMap((chart) => {
+    if (chart.distribution !== to.distribution) return []
+    const before = chart.rows.filter(({ since }) => isAtLeast(from, since))
+    const after = chart.rows.filter(({ since }) => isAtLeast(to, since))
+    if (before.length === 0 || after.length === 0 || before.length === after.length) return []
+    return { chart, before: crdsAfter(before), after: crdsAfter(after) }
+  })
+}
+
+export const hasVersion = ({ storage, otherVersions = [] }: CrdSet, version: string): boolean =>
+  version === storage || otherVersions.includes(version)
+
+/** Helm deletes these when it upgrades the chart. */
+export const removedCrds = ({ before, after }: ChartChange): string[] =>
+  [...before]
+    .filter(([name, { isKept }]) => isKept !== true && !after.has(name))
+    .map(([name]) => name)
+
+/** The API server rejects the next definition of these, which lacks their storage version. */
+export function rejectedCrds({ before, after }: ChartChange): string[] {
+  return [...before].flatMap(([name, { storage }]) => {
+    const next = after.get(name)
+    return next === undefined || hasVersion(next, storage) ? [] : name
+  })
+}
