@@ -23,7 +23,7 @@ import { isStarted, type StartedUpgrade } from '../../rollout/stages/stage.ts'
 import type { ObservedNode, ObservedStaticPod, UnmetCondition } from './observed.ts'
 import { endSentence } from './terminal-format.ts'
 import { formatSpan } from './time-format.ts'
-import { machineCommands } from './unreachable.ts'
+import { machineCommands, waitAdvice } from './repair-advice.ts'
 import type { Notice, ShownRole, Situation } from './view.ts'
 
 /**
@@ -98,9 +98,8 @@ function noticeOn(
   expectations: Expectations,
 ): NodeNotice | undefined {
   const { work } = recordOf(node)
-  const status = input.plans
-    .find(({ key }) => key === work?.plan)
-    ?.plan?.status.nodeStatuses?.find(({ name }) => name === node.name)
+  const plan = input.plans.find(({ key }) => key === work?.plan)?.plan
+  const status = plan?.status.nodeStatuses?.find(({ name }) => name === node.name)
   const outage = outageOf(node, input.staticPods)
   const upgrade =
     work === undefined || !isStarted(work) || work.provenAt !== undefined
@@ -128,6 +127,8 @@ function noticeOn(
   const known = [detail, rolesSentence(roles), outage?.detail]
   if (situation === 'ServerUpgrading') return { ...about, ...lasting, more: sentences(known) }
   const { command } = input.prefixes ?? pluginPrefixes(input.settings.namespace)
+  const isDown = situation === 'ServerDown' || node.ready !== 'True'
+  const wait = isDown ? waitAdvice(node, plan, input.now) : undefined
   const last = status?.message === undefined ? undefined : `Last status: ${status.message}`
   const next =
     failsAt === undefined
@@ -138,9 +139,9 @@ function noticeOn(
     ...lasting,
     ...(failsAt === undefined ? {} : { failsAt }),
     endedBy: 'cluster',
-    more: sentences([...known, last, next]),
+    more: sentences([wait, ...known, last, next]),
     run: [
-      ...(situation === 'ServerDown' ? machineCommands(node) : []),
+      ...(situation === 'ServerDown' ? machineCommands(node, plan) : []),
       ['Details', shellCommand(command, ['explain', 'node', node.name])],
       ...(situation === 'NotUpgraded' || situation === 'Overdue'
         ? [['Show the logs', shellCommand(command, ['logs', node.name])] as const]

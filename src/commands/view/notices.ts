@@ -18,7 +18,7 @@ import { hasRolledBack, recordOf } from '../../rollout/reconcile/node.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { isStop, type Stops } from './stops.ts'
 import { endSentence } from './terminal-format.ts'
-import { machineCommands } from './unreachable.ts'
+import { machineCommands } from './repair-advice.ts'
 import type { Notice } from './view.ts'
 
 /** A Plan with 1,000 nodes may have hundreds of blockers. */
@@ -198,7 +198,7 @@ function noticeOf(
       : causeOf(blocker, plan, view, past)
   const isLate = stalled && endedBy !== 'person'
   const run = [
-    ...(failed && view !== undefined && view.ready !== 'True' ? machineCommands(view) : []),
+    ...(failed && view !== undefined && view.ready !== 'True' ? machineCommands(view, plan) : []),
     ...[advice.run, advice.otherwise].filter((command) => command !== undefined),
     ...(node === undefined || past === undefined || past.reason === 'DrainTimeout'
       ? []

@@ -11,20 +11,6 @@ export function defaultUnitOf(node: NodeView | undefined): string {
   return role === 'server' ? 'k3s' : 'k3s-agent'
 }
 
-/** The cluster cannot show the logs of a node that is down. */
-export function machineCommands(node: NodeView): NonNullable<Notice['run']> {
-  const { work, past = {} } = recordOf(node)
-  const hasPayload =
-    work?.supervision?.state === 'Supervised' ||
-    Object.values(past).some(({ supervision }) => supervision === 'Failed')
-  return [
-    [`On ${node.name}, read the log`, `journalctl -u ${defaultUnitOf(node)} -n 100`],
-    ...(hasPayload && isServer(node)
-      ? [[`On ${node.name}, see the way back`, 'cat /var/lib/drover/rollback.txt'] as const]
-      : []),
-  ]
-}
-
 /** Explains an outage by the upgrade of a server. Undefined if no server is being upgraded. */
 export function restartText(nodes: readonly NodeView[]): string | undefined {
   const servers = nodes.filter(isServer)
@@ -39,7 +25,7 @@ export function restartText(nodes: readonly NodeView[]): string | undefined {
       : `Server ${server.name} is restarting, and the kubeconfig may point to it.`
   return (
     `${cause} If it lasts, run "journalctl -u ${defaultUnitOf(server)}" there. ` +
-    'If it exists, see also /var/lib/drover/rollback.txt.'
+    'If /var/lib/drover/rollback.txt exists, it says how long to wait.'
   )
 }
 
