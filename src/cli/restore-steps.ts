@@ -1,17 +1,15 @@
 /** The steps of a restore, with the command for each machine. */
 import type { RollbackStep } from '../api/rollback-request.ts'
-import type { Distribution } from '../api/version.ts'
 import { groupedBy } from '../base/cached.ts'
-import { shellCommand, shellQuote } from '../base/shell.ts'
-import { restoreScriptCall } from '../payload/rollback/restore-script.ts'
+import { shellCommand } from '../base/shell.ts'
 import {
-  type InstalledService,
-  joinServer,
-  removeRejoinSettings,
-  resetEtcd,
-  serviceCommand,
-  stopServer,
-} from '../payload/rollback/rollback-commands.ts'
+  PORTABLE_SCRIPT,
+  RESTORE_SCRIPT,
+  restoreScriptCall,
+  type ScriptStep,
+  setupCommands,
+} from '../payload/rollback/restore-script.ts'
+import { restartAgent } from '../payload/rollback/rollback-commands.ts'
 import type { Restore, RestoredMachine } from '../commands/upgrade/restore.ts'
 
 /** Printed as JSON, so its keys are released names. */
@@ -22,37 +20,26 @@ export interface RestoreStep {
 }
 
 /** @param drover how a command for this cluster begins */
-export function restoreSteps(
-  restore: Restore,
-  { to }: RollbackStep,
-  drover: string,
-): RestoreStep[] {
+export function restoreSteps(restore: Restore, step: RollbackStep, drover: string): RestoreStep[] {
   const { datastore, source, otherServers, agents } = restore
-  const servers = [source, ...otherServers]
-  const commands = commandsFor(restore, to.text, to.distribution)
-  const unaided = [...servers, ...agents].filter(({ upgradedBy }) => upgradedBy === 'Script')
+  const { to } = step
   const joining = datastore === 'Etcd' ? otherServers : []
+  const unaided = namesWithoutOldBinary(agents)
   return [
-    ...onEach(
-      datastore === 'SQLite' && source.upgradedBy === 'Payload' ? [] : servers,
-      'Stop every server and its pods. One that keeps running accepts changes that are then lost.',
-      commands.stop,
-    ),
-    ...byHand(
-      unaided.length > 0,
-      `On ${unaided.map(({ name }) => name).join(', ')}, replace the binary with that of ${to.text}. The stock script has kept no copy; see "With the upstream images" in docs/reference/manual-rollback.md.`,
-    ),
-    ...datastoreSteps(restore, commands),
+    ...serverSteps(restore, step),
     ...onEach(
       joining,
       `Join the other servers to ${source.name}, one at a time. Their data is moved aside.`,
-      commands.join,
+      calling(step, 'join', source.address),
     ),
-    ...onEach(agents, `Restart every agent with ${to.text}.`, commands.restartAgent),
+    ...byHand(unaided !== '', `On ${unaided}, replace the binary with that of ${to.text}.`),
+    ...onEach(agents, `Restart every agent with ${to.text}.`, (agent) =>
+      hasScript(agent) ? restoreScriptCall(to.text, 'restart') : restartAgent(to.distribution),
+    ),
     ...onEach(
       joining,
       'When all servers have joined, remove the settings for that.',
-      commands.joined,
+      calling(step, 'joined'),
     ),
     {
       text: 'Set the restored Plans back, so that they do not request the upgrade again.',
@@ -61,82 +48,112 @@ export function restoreSteps(
   ]
 }
 
-type Commands = ReturnType<typeof commandsFor>
+type CommandOn = (machine: RestoredMachine) => string
 
-function datastoreSteps(
-  { datastore, source, otherServers, backup }: Restore,
-  commands: Commands,
-): RestoreStep[] {
+const hasScript = ({ upgradedBy }: RestoredMachine): boolean => upgradedBy === 'Payload'
+
+const namesWithoutOldBinary = (machines: readonly RestoredMachine[]): string =>
+  machines.flatMap(({ name, upgradedBy }) => (upgradedBy === 'Script' ? name : [])).join(', ')
+
+const calling =
+  ({ to }: RollbackStep, verb: ScriptStep, argument?: string): CommandOn =>
+  (machine) =>
+    restoreScriptCall(
+      to.text,
+      verb,
+      argument,
+      hasScript(machine) ? RESTORE_SCRIPT : PORTABLE_SCRIPT,
+    )
+
+/** The payload's script knows a snapshot of its own. A shell rejects the placeholder. */
+function callingWithSnapshot(
+  { source, backup }: Restore,
+  step: RollbackStep,
+  verb: ScriptStep,
+): CommandOn {
+  const snapshot = backup.path ?? backup.name
+  const call = calling(step, verb, snapshot)
+  return snapshot !== undefined || hasScript(source)
+    ? call
+    : (machine) => `${call(machine)} <SNAPSHOT>`
+}
+
+function serverSteps(restore: Restore, step: RollbackStep): RestoreStep[] {
+  const { datastore, source, otherServers } = restore
+  if (datastore === 'SQLite' && hasScript(source))
+    return onEach(
+      [source],
+      'Check the server, and only then stop it, restore its database and start it.',
+      calling(step, 'restore'),
+    )
+  return [
+    checkStep(restore, step),
+    ...onEach(
+      [source, ...otherServers],
+      'Stop every server and its pods. One that keeps running accepts changes that are then lost.',
+      calling(step, 'stop'),
+    ),
+    ...datastoreSteps(restore, step),
+  ]
+}
+
+/** Every server gets the setup, because the cluster does not show which Drover wrote a script. */
+function checkStep(restore: Restore, step: RollbackStep): RestoreStep {
+  const { datastore, source, otherServers } = restore
+  const { from, to } = step
   const servers = [source, ...otherServers]
-  const isScripted = source.upgradedBy === 'Payload'
-  if (datastore === 'Etcd' && (isScripted || backup.path !== undefined))
-    return onEach([source], 'Restore the snapshot, and start that server alone.', commands.restore)
-  if (datastore === 'SQLite' && isScripted)
-    return onEach([source], 'Stop the server, restore its database and start it.', commands.restore)
+  const hasEtcd = datastore === 'Etcd'
+  const cluster = { distribution: to.distribution, version: to.text, upgraded: from.text, hasEtcd }
+  const setup = setupCommands(cluster, servers.some(hasScript))
+  const checks = hasEtcd
+    ? [
+        ...commandsOn([source], callingWithSnapshot(restore, step, 'check')),
+        ...commandsOn(otherServers, calling(step, 'check-join')),
+      ]
+    : commandsOn(servers, calling(step, 'check'))
+  const text =
+    "Check that every server has what the restore needs, including its service's arguments. Continue only when all are ready."
+  const unaided = namesWithoutOldBinary(servers)
+  const download = `The stock script has kept no binary of ${to.text} on ${unaided}, so the check says where to put one; see "With the upstream images" in docs/reference/manual-rollback.md.`
+  return {
+    text: unaided === '' ? text : `${text} ${download}`,
+    commands: [...commandsOn(servers, () => setup), ...checks],
+  }
+}
+
+function datastoreSteps(restore: Restore, step: RollbackStep): RestoreStep[] {
+  const { datastore, source, otherServers } = restore
+  if (datastore === 'Etcd')
+    return onEach(
+      [source],
+      'Restore the snapshot, and start that server alone.',
+      callingWithSnapshot(restore, step, 'restore'),
+    )
   const what = {
-    Etcd: `On ${source.name}, restore an etcd snapshot from before the upgrade with --cluster-reset`,
     SQLite: `On ${source.name}, restore your backup of the SQLite database`,
     External: 'Restore the external datastore from its own backup',
   }[datastore]
   return [
     ...byHand(true, `${what}, as docs/reference/manual-rollback.md shows.`),
-    ...(datastore === 'Etcd'
-      ? onEach([source], 'Start that server alone.', commands.restartServer)
-      : onEach(servers, 'Start every server.', commands.restartServer)),
+    ...onEach([source, ...otherServers], 'Start every server.', calling(step, 'restart')),
   ]
 }
 
 const byHand = (applies: boolean, text: string): RestoreStep[] =>
   applies ? [{ text, commands: [] }] : []
 
-function onEach(
+const onEach = (
   machines: readonly RestoredMachine[],
   text: string,
-  commandOn: (machine: RestoredMachine) => string,
-): RestoreStep[] {
-  const commands = [...groupedBy(machines, commandOn)].map(([command, group]) => ({
+  commandOn: CommandOn,
+): RestoreStep[] =>
+  machines.length === 0 ? [] : [{ text, commands: commandsOn(machines, commandOn) }]
+
+const commandsOn = (
+  machines: readonly RestoredMachine[],
+  commandOn: CommandOn,
+): RestoreStep['commands'] =>
+  [...groupedBy(machines, commandOn)].map(([command, group]) => ({
     machines: group.map(({ name }) => name),
     command,
   }))
-  return commands.length === 0 ? [] : [{ text, commands }]
-}
-
-/** A machine without the payload's script gets commands for the settings that its Node shows. */
-function commandsFor({ source, backup }: Restore, version: string, distribution: Distribution) {
-  const either =
-    (call: string, otherwise: (installation: InstalledService) => string) =>
-    (machine: RestoredMachine): string =>
-      machine.upgradedBy === 'Payload' ? call : otherwise(installationOf(machine, distribution))
-  const restart = restoreScriptCall(version, 'restart')
-  return {
-    stop: either(restoreScriptCall(version, 'stop'), stopServer),
-    restore: either(restoreScriptCall(version, 'restore', backup.name), (installation) => {
-      const flags = ['--server=', '--etcd-s3=false']
-      const reset = resetEtcd(installation, flags, shellQuote(backup.path ?? ''))
-      return `${reset} && ${serviceCommand(installation, 'start')}`
-    }),
-    join: either(restoreScriptCall(version, 'join', source.address), (installation) =>
-      joinServer(installation, shellQuote(source.address)),
-    ),
-    joined: either(restoreScriptCall(version, 'joined'), removeRejoinSettings),
-    restartServer: either(restart, (installation) => serviceCommand(installation, 'restart')),
-    restartAgent: either(restart, (installation) =>
-      serviceCommand({ ...installation, unit: `${distribution}-agent` }, 'restart'),
-    ),
-  }
-}
-
-function installationOf({ args }: RestoredMachine, distribution: Distribution): InstalledService {
-  const setting = (...flags: readonly string[]): string | undefined => {
-    const value = args[args.findLastIndex((arg) => flags.includes(String(arg))) + 1]
-    return args.some((arg) => flags.includes(String(arg))) ? String(value) : undefined
-  }
-  const port = Number(setting('--supervisor-port') ?? setting('--https-listen-port'))
-  return {
-    distribution,
-    supervisor: 'systemd',
-    dataDir: setting('--data-dir', '-d') ?? `/var/lib/rancher/${distribution}`,
-    configFile: setting('--config', '-c'),
-    supervisorPort: distribution === 'k3s' && Number.isInteger(port) ? port : undefined,
-  }
-}

@@ -1,8 +1,7 @@
-/** The text of a guided restore. Commands stay on one line. */
+/** The text of a guided restore. Commands are not wrapped. */
 import type { RollbackStep } from '../api/rollback-request.ts'
 import { formatTime } from '../base/clock.ts'
 import { INSTRUCTIONS_FILE } from '../payload/rollback/manual-rollback.ts'
-import { RESTORE_SCRIPT } from '../payload/rollback/restore-script.ts'
 import type { Restore } from '../commands/upgrade/restore.ts'
 import { wrap } from '../commands/view/terminal-format.ts'
 import { formatSpan } from '../commands/view/time-format.ts'
@@ -28,6 +27,7 @@ const paragraph = (text: string, width = WIDTH): readonly string[] =>
 export function restoreText({ cluster, reason, step, restore, steps, now }: Guide): string[] {
   const way = `from ${step.from.text} to ${step.to.text}`
   return [
+    ...setupText(steps),
     ...paragraph(
       reason === undefined
         ? `Restore of ${cluster} ${way}.`
@@ -36,6 +36,20 @@ export function restoreText({ cluster, reason, step, restore, steps, now }: Guid
     '',
     ...bullets([...backupSentences(restore, now), ...cautions(restore)]),
     ...steps.flatMap(stepText),
+  ]
+}
+
+const isSetup = (command: string): boolean => command.includes('\n')
+
+/** The setup is long. It comes first, so that the warnings and the steps stay on the screen. */
+function setupText(steps: readonly RestoreStep[]): string[] {
+  const setup = steps.flatMap(({ commands }) => commands).find(({ command }) => isSetup(command))
+  if (setup === undefined) return []
+  return [
+    '# ----- Setup for the restore below. It only saves a script. -----',
+    ...setup.command.split('\n'),
+    '# ----- End of the setup -----',
+    '',
   ]
 }
 
@@ -61,7 +75,7 @@ const cautions = ({ source }: Restore): string[] => [
   'All pods on the servers stop. Run each command as root, and finish each step before the next one.',
   ...(source.upgradedBy === 'Payload'
     ? [
-        `If a machine lacks ${RESTORE_SCRIPT}, take its commands from ${INSTRUCTIONS_FILE} on ${source.name}.`,
+        `If only one server is down, first try the steps at the top of its ${INSTRUCTIONS_FILE}, which lose no data.`,
       ]
     : []),
 ]
@@ -76,7 +90,7 @@ function stepText({ text, commands }: RestoreStep, index: number): string[] {
     ...rest,
     ...commands.flatMap(({ machines, command }) => [
       ...indented(machines === undefined ? 'On your computer:' : `On ${machines.join(', ')}:`),
-      `${INDENT}  ${command}`,
+      `${INDENT}  ${isSetup(command) ? '<paste the setup from above>' : command}`,
     ]),
   ]
 }

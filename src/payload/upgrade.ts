@@ -167,6 +167,7 @@ function journalFieldsOf({
   role,
   supervisor,
   unit,
+  openRcService,
   binary,
   dataDir,
   externalDatastore,
@@ -180,6 +181,7 @@ function journalFieldsOf({
     role,
     supervisor,
     ...(unit === undefined ? {} : { unit }),
+    openRcService,
     binary,
     dataDir,
     externalDatastore,
@@ -306,7 +308,8 @@ async function install(
   await placeImages(host, journal.dataDir, release.images, plan.to)
   if (plan.stale && target.service !== undefined)
     await placeRuntimeArchive(host, target.service, release, say)
-  if (journal.from.version !== '') writeRollbackInstructions(machine, journal)
+  if (journal.from.version !== '')
+    writeRollbackInstructions(machine, journal, target.service, run.options)
   if (!plan.inPlace) {
     say(`replacing ${journal.from.version} with ${plan.to}`)
     await replaceBinary(host, journal.binary, release.path, {

@@ -10,6 +10,7 @@ import {
   type Configuration,
   readConfiguration,
   readUnit,
+  resolveUnitWords,
   type Unit,
 } from './service-config.ts'
 import {
@@ -43,7 +44,10 @@ export interface Service {
    */
   readonly direct: boolean
   readonly unit: Unit | undefined
+  readonly openRcService: string | undefined
   readonly supervisor: Supervisor
+  /** Exactly what follows the program's name, with secrets. Undefined when that cannot be seen. */
+  readonly args: readonly string[] | undefined
   readonly configuration: Configuration
   readonly environment: Readonly<Record<string, string>>
 }
@@ -164,7 +168,9 @@ function serviceOf(
   const binary = direct ? main.exe : launcherOf(machine, group, unit, environment)
   if (binary === undefined)
     return `cannot find the installed binary from which the running program ${main.exe} was extracted`
-  const command = unit?.command ?? openRcCommand(byPid.get(main.parent))
+  const parent = byPid.get(main.parent)
+  const command = unit?.command ?? openRcCommand(machine, parent)
+  const resolved = unit === undefined ? command : resolveUnitWords(command, environment)
   return {
     distribution,
     role,
@@ -173,7 +179,9 @@ function serviceOf(
     binary: machine.real(binary),
     direct,
     unit,
+    openRcService: isOpenRc(parent) ? parent?.words[1] : undefined,
     supervisor: supervisorOf(main, unit, byPid),
+    args: startsBinary(machine, command, binary) ? resolved?.slice(1) : undefined,
     configuration: readConfiguration(
       machine,
       distribution,
@@ -192,20 +200,28 @@ function commandLineOf(
   command: readonly string[],
   binary: string,
 ): ServiceCommandLine {
-  const [program = ''] = command
-  const startsBinary = program.startsWith('/')
-    ? machine.real(program) === machine.real(binary)
-    : PROGRAM.test(program)
   return {
     // What a process still shows comes last and so wins: the unit may have changed since the start.
     words: [...command, ...group.flatMap(({ words }) => words)],
-    complete: startsBinary && !command.some((word) => word.includes('$')),
+    complete: startsBinary(machine, command, binary) && !command.some((word) => word.includes('$')),
   }
 }
 
+function startsBinary(machine: MachineFiles, command: readonly string[], binary: string): boolean {
+  const [program = ''] = command
+  return program.startsWith('/')
+    ? machine.real(program) === machine.real(binary)
+    : PROGRAM.test(program)
+}
+
 /** `supervise-daemon NAME --start OPTIONS PROGRAM -- ARGUMENTS` */
-function openRcCommand(parent: MachineProcess | undefined): readonly string[] {
-  const words = isOpenRc(parent) ? (parent?.words ?? []) : []
+function openRcCommand(
+  machine: MachineFiles,
+  parent: MachineProcess | undefined,
+): readonly string[] {
+  if (parent === undefined || !isOpenRc(parent)) return []
+  // Unlike `parent.words`, this keeps an empty argument.
+  const words = (machine.text(`/proc/${parent.pid}/cmdline`) ?? '').replace(/\0$/, '').split('\0')
   const end = words.indexOf('--')
   return end < 1 ? [] : words.slice(end - 1).toSpliced(1, 1)
 }

@@ -70,9 +70,9 @@ function dropIns(machine: MachineFiles, unit: string): readonly string[] {
 
 /** K3s' installer writes one quoted argument per line. Operators also quote only the value. */
 function unquoted(command: string): readonly string[] {
-  return (command.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? [])
-    .map((word) => word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'))
-    .filter((word) => word !== '')
+  return (command.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? []).map((word) =>
+    word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'),
+  )
 }
 
 export interface Configuration {
@@ -92,8 +92,8 @@ export interface Configuration {
    */
   readonly imageRegistry?: string | undefined
   /**
-   * What `server --cluster-reset` needs in an operator's shell to restore a local snapshot.
-   * Undefined when it needs nothing.
+   * What an earlier payload, if it continues from the journal, adds to `server --cluster-reset`.
+   * Undefined when that is nothing.
    */
   readonly restoreFlags?: string[] | undefined
   readonly kubelet: KubeletSettings
@@ -227,6 +227,19 @@ export function readConfiguration(
     },
     sources: { words, complete, environment, files, config },
   }
+}
+
+/** Returns what systemd passes on. Undefined with an escape, a specifier or an unknown variable. */
+export function resolveUnitWords(
+  words: readonly string[],
+  environment: Readonly<Record<string, string>>,
+): readonly string[] | undefined {
+  if (words.some((word) => /\\|%[a-z]|\$\$/i.test(word.replaceAll('%%', '')))) return undefined
+  const expanded = expandVariables(
+    words.map((word) => word.replaceAll('%%', '%')),
+    environment,
+  )
+  return expanded.some((word) => /^\$|\$\{/.test(word)) ? undefined : expanded
 }
 
 /** systemd splits `$NAME` into words, and inserts a name in braces as it is (systemd.service(5)). */

@@ -19,6 +19,7 @@ export interface TargetService
     | 'role'
     | 'supervisor'
     | 'unit'
+    | 'openRcService'
     | 'binary'
     | 'dataDir'
     | 'externalDatastore'
@@ -56,13 +57,14 @@ export async function findTarget(
 }
 
 function targetOf({ machine }: Host, service: Service): TargetService {
-  const { distribution, role, supervisor, unit, binary, configuration } = service
+  const { distribution, role, supervisor, unit, openRcService, binary, configuration } = service
   return {
     service,
     distribution,
     role,
     supervisor,
     unit: unit?.name,
+    openRcService,
     binary,
     ...configuration,
     storage: findDatastore(machine, service),

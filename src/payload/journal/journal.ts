@@ -15,7 +15,7 @@ import { FIRST_STATIC_PODS } from '../find/static-pods.ts'
 
 export const STATE_FOLDER = '/var/lib/drover'
 const JOURNAL = `${STATE_FOLDER}/journal.json`
-const LOCK = `${STATE_FOLDER}/lock`
+export const LOCK = `${STATE_FOLDER}/lock`
 /** How many failed attempts the journal keeps. */
 const MAX_TRIED = 20
 
@@ -36,6 +36,7 @@ const schema = z.object({
   role: z.enum(['server', 'agent']),
   supervisor: z.enum(['systemd', 'openrc', 'other', 'none']),
   unit: z.string().optional(),
+  openRcService: z.string().optional(),
   binary: z.string(),
   dataDir: z.string(),
   externalDatastore: z.boolean(),

@@ -25,6 +25,10 @@ export interface ClusterSpec {
   readonly supervise?: Supervise | 'NotInstalled'
   /** RKE2's setting of that name. */
   readonly profile?: 'cis'
+  /** The setting `data-dir` of every machine. */
+  readonly dataDir?: string
+  /** Runs on each installed machine before any service starts, for example to write files. */
+  readonly beforeStart?: (machine: RealMachine) => void | Promise<void>
   /** Jest's limit for the scenario, if it is not SCENARIO_MS. */
   readonly limitMs?: number
 }
@@ -61,8 +65,9 @@ export async function withCluster<T>(
   const life = new AbortController()
   const play = async (): Promise<T> => {
     for (const [index, part] of spec.parts.entries())
-      machines.push(await installMachine(paths, spec.release, part, index + 1))
+      machines.push(await installMachine(paths, spec.release, part, index + 1, spec.dataDir))
     if (spec.profile === 'cis') machines.forEach(harden)
+    for (const machine of machines) await spec.beforeStart?.(machine)
     const cluster = clusterOf(paths, machines, life.signal)
     await start(paths, cluster, spec)
     return scenario(cluster)

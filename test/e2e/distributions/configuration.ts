@@ -64,15 +64,21 @@ function settingsOf(distribution: Distribution, part: Part): object {
 export function configurationFiles(
   distribution: Distribution,
   part: Part,
+  dataDir?: string,
 ): Readonly<Record<string, string>> {
   const folder = `/etc/rancher/${distribution}`
+  const data = dataDir ?? `/var/lib/rancher/${distribution}`
   const mirror = { endpoint: [`http://${BRIDGE_ADDRESS}:${REGISTRY_PORT}`] }
   return {
-    [`${folder}/config.yaml`]: stringify({ ...COMMON, ...settingsOf(distribution, part) }),
+    [`${folder}/config.yaml`]: stringify({
+      ...COMMON,
+      ...settingsOf(distribution, part),
+      'data-dir': dataDir,
+    }),
     [`${folder}/registries.yaml`]: stringify({ mirrors: { '*': mirror } }),
     // The host may not allow a score below its own.
     [`${folder}/containerd.toml`]: `version = 3\n[plugins.'io.containerd.cri.v1.runtime']\nrestrict_oom_score_adj = true\n`,
-    [`/var/lib/rancher/${distribution}/agent/etc/containerd/config-v3.toml.tmpl`]: `imports = ["${folder}/containerd.toml"]\n{{ template "base" . }}\n`,
+    [`${data}/agent/etc/containerd/config-v3.toml.tmpl`]: `imports = ["${folder}/containerd.toml"]\n{{ template "base" . }}\n`,
     // In a container with cgroup v1, systemd is not told when a scope is empty, and would wait 90 s.
     '/etc/systemd/system/scope.d/stop.conf': '[Scope]\nTimeoutStopSec=2\n',
     // runc 1.4 stops a hostPID pod by the processes in its devices cgroup, which systemd would omit.

@@ -44,6 +44,7 @@ export async function installMachine(
   release: RealRelease,
   part: Part,
   number: number,
+  dataDir?: string,
 ): Promise<RealMachine> {
   const { distribution } = release
   const role = part === 'agent' ? 'agent' : 'server'
@@ -64,7 +65,7 @@ export async function installMachine(
     role,
     unit,
     binary: `/usr/local/bin/${distribution}`,
-    dataDir: `/var/lib/rancher/${distribution}`,
+    dataDir: dataDir ?? `/var/lib/rancher/${distribution}`,
     read: (file) => readFileSync(path(file), 'utf8'),
     write(file, text) {
       mkdirSync(dirname(path(file)), { recursive: true })
@@ -80,14 +81,20 @@ export async function installMachine(
     },
     invocation: () => on('systemctl', 'show', '--value', '--property=InvocationID', unit),
   }
-  for (const [file, text] of Object.entries(configurationFiles(distribution, part)))
+  for (const [file, text] of Object.entries(configurationFiles(distribution, part, dataDir)))
     machine.write(file, text)
   await until(`${name} has booted`, () => on('systemctl', 'is-active', 'multi-user.target'), 60)
-  if (distribution === 'k3s') {
-    const settings = ['INSTALL_K3S_SKIP_DOWNLOAD=true', 'INSTALL_K3S_SKIP_START=true']
-    await on('env', ...settings, 'sh', '/root/install.sh', role)
-  }
+  if (distribution === 'k3s') await installK3s(machine)
   return machine
+}
+
+/** Runs K3s' installer, which writes the unit with these flags. */
+export async function installK3s(
+  { on, role }: RealMachine,
+  flags: readonly string[] = [],
+): Promise<void> {
+  const settings = ['INSTALL_K3S_SKIP_DOWNLOAD=true', 'INSTALL_K3S_SKIP_START=true']
+  await on('env', ...settings, 'sh', '/root/install.sh', role, ...flags)
 }
 
 /** Turns on RKE2's CIS profile. The machine already shows the kernel parameters that it needs. */

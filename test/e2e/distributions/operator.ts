@@ -6,6 +6,8 @@ import { payloadImage } from './prepared.ts'
 import type { RealRelease } from './releases.ts'
 import { note } from './until.ts'
 
+const SETUP_FILE = '/var/lib/drover/restore-setup.sh'
+
 /** Arguments of `drover` for an upgrade with upstream's image. */
 export const upgradeTo = ({ version }: RealRelease): readonly string[] => [
   'upgrade',
@@ -37,22 +39,24 @@ export async function printedPlan(
   return plan
 }
 
-/** Pastes each command of a server's rollback.txt on the machines that its step names. */
+/** Pastes each command of the restore in a server's rollback.txt on the machines that its step names. */
 export async function followRollbackInstructions(
   cluster: RealCluster,
   server: RealMachine,
 ): Promise<void> {
   const places: Readonly<Record<string, readonly RealMachine[]>> = {
     'this server': [server],
+    'every server': cluster.servers,
     'every other server': cluster.servers.filter((other) => other !== server),
     'every agent': cluster.machines.filter(({ role }) => role === 'agent'),
   }
   const text = server.read('/var/lib/drover/rollback.txt')
   const steps = [...text.matchAll(/^\d+\. On ([^:]+):.*?^ {2}([^\n]+)/gms)]
   expect(steps.map(([, place]) => place)).toContain('this server')
-  for (const [, place = '', command = ''] of steps) {
+  for (const [step, place = '', command = ''] of steps) {
     expect(Object.keys(places)).toContain(place)
     for (const machine of places[place] ?? []) {
+      if (step.includes(SETUP_FILE)) await machine.on('sh', '-c', server.read(SETUP_FILE))
       note(`${machine.name}$ ${command}`)
       await machine.on('sh', '-c', command.replace('<ADDRESS>', server.address))
     }

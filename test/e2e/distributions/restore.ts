@@ -41,6 +41,7 @@ export async function restoreAsPrinted(
 ): Promise<string> {
   await cluster.kubectl('create', 'namespace', 'after-the-backup')
   const text = await cluster.drover('rollback', ...flags).exitsWith(3)
+  const [setup = ''] = /^# -+ Setup.*^# -+ End of the setup/ms.exec(text) ?? []
   for (const [, place = '', command = ''] of text.matchAll(/^ {3}On ([^:]+):\n {5}(.+)$/gm)) {
     if (place === 'your computer') {
       const [program, ...args] = command.split(' ')
@@ -49,7 +50,7 @@ export async function restoreAsPrinted(
     } else
       for (const name of place.split(', ')) {
         note(`${name}$ ${command}`)
-        await cluster.machine(name).on('sh', '-c', command)
+        await cluster.machine(name).on('sh', '-c', command.startsWith('<paste') ? setup : command)
       }
   }
   await cluster.kubectl('create', 'namespace', 'after-the-restore')
@@ -68,6 +69,7 @@ export async function restoreAsPrinted(
     '--namespace=system-upgrade',
     '--output=jsonpath={.items[*].spec.version}',
   ]
-  expect(await cluster.kubectl('get', ...plans)).toBe(`${release.version} ${release.version}`)
+  const versions = (await cluster.kubectl('get', ...plans)).split(' ')
+  expect(new Set(versions)).toEqual(new Set([release.version]))
   return text
 }

@@ -321,10 +321,7 @@ describe('the payload on a server, prepared before its cordon', () => {
         readonly tried: readonly { readonly reason: string }[]
       }
       expect(journal).toMatchObject({ phase: 'failed', tried: [{ reason: 'DatastoreTouched' }] })
-      expect(journal.wayBack).toContain(
-        'then mv /usr/local/bin/rke2.drover-previous /usr/local/bin/rke2; fi &&',
-      )
-      const restored = /--cluster-reset-restore-path=(\S+)/.exec(journal.wayBack ?? '')?.[1] ?? ''
+      const restored = /restore\.sh \S+ restore (\S+)/.exec(journal.wayBack ?? '')?.[1] ?? ''
       expect(restored).toBe(`${DATASTORE}/snapshots/${snapshots(machine)[0]}`)
       expect(existsSync(machine.path(restored))).toBe(true)
 

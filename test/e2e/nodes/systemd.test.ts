@@ -174,10 +174,11 @@ test(
 
       const [snapshot] = readdirSync(machine.path(SNAPSHOTS))
       const commands =
-        /^ +(systemctl stop .* --cluster-reset .*)$/m.exec(
-          textOf(machine, '/var/lib/drover/rollback.txt'),
-        )?.[1] ?? ''
-      expect(commands).toContain(`--cluster-reset-restore-path=${SNAPSHOTS}/${snapshot} `)
+        /^ +(sh \S+ \S+ restore .*)$/m.exec(textOf(machine, '/var/lib/drover/rollback.txt'))?.[1] ??
+        ''
+      expect(commands).toContain(` restore ${SNAPSHOTS}/${snapshot}`)
+      // The stand-in for RKE2 writes no token.
+      await machine.on('/bin/sh', '-c', 'echo token > /var/lib/rancher/rke2/server/token')
       await server.restore(commands)
       const restored = await invocationOf(machine)
       expect(await planFailure(server)).toContain('AlreadyTried')

@@ -52,7 +52,7 @@ describe('a new minor version that does not stay', () => {
       message: expect.stringContaining("has already written to the cluster's datastore"),
     })
     expect(result.log).toContain(
-      `to roll back manually: db=/var/lib/rancher/k3s/server/db/state.db && backup=/var/lib/rancher/k3s/server/db/drover-backups/drover-${OLD}-1700000002.db && `,
+      `to roll back manually: sh /var/lib/drover/restore.sh v1.33.4+k3s1 restore /var/lib/rancher/k3s/server/db/drover-backups/drover-${OLD}-1700000002.db`,
     )
   })
 
@@ -61,13 +61,8 @@ describe('a new minor version that does not stay', () => {
     machine.file('/var/lib/rancher/k3s/server/db/snapshots/drover-one', '')
     carry(machine, next('touch'), 'k3s')
     const { log } = (await run(machine)).result
-    expect(log).toContain(
-      'to roll back manually: <stop every other server> && rc-service k3s stop && { /usr/local/bin/k3s-killall.sh || true; } && ',
-    )
-    expect(log).toContain(
-      '/usr/local/bin/k3s server --cluster-reset --cluster-reset-restore-path=/var/lib/rancher/k3s/server/db/snapshots/drover-one && ' +
-        'rc-service k3s start',
-    )
+    expect(log).toContain(' restore /var/lib/rancher/k3s/server/db/snapshots/drover-one && ')
+    expect(machine.inodeAt('/var/lib/drover/restore.sh')?.data).toContain('rc-service k3s start')
   })
 
   test('and has, before a payload that died: its successor knows', async () => {
@@ -113,7 +108,7 @@ describe('a new minor version that does not stay', () => {
       result: 'DatastoreTouched',
       message: expect.stringContaining('may already have written to the external datastore'),
       log: expect.stringContaining(
-        '<restore the backup of the external datastore> && systemctl start k3s',
+        '<restore the backup of the external datastore> && sh /var/lib/drover/restore.sh',
       ),
     })
   })

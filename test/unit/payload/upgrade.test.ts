@@ -357,11 +357,9 @@ describe('servers', () => {
     expect(result).toMatchObject({ result: 'DatastoreTouched', final: true })
     expect(code).toBe(22)
     const wayBack =
-      '<stop every other server> && systemctl stop rke2-server && /usr/local/bin/rke2-killall.sh && ' +
-      '/usr/local/bin/rke2 --version >/dev/null && ' +
-      'if /usr/local/bin/rke2 --version | grep -qwF v1.34.1+rke2r1; then mv /usr/local/bin/rke2.drover-previous /usr/local/bin/rke2; fi && ' +
-      '/usr/local/bin/rke2 server --cluster-reset --cluster-reset-restore-path=/backup/drover-one && ' +
-      'systemctl start rke2-server && <continue with step 3 of /var/lib/drover/rollback.txt>'
+      '<check and stop every server for the --cluster-reset> && ' +
+      `sh /var/lib/drover/restore.sh ${OLD} restore /backup/drover-one && ` +
+      '<continue with step 5 of /var/lib/drover/rollback.txt>'
     expect(result.message).toContain('To roll back manually, follow /var/lib/drover/rollback.txt')
     expect(result.log).toContain(`to roll back manually: ${wayBack}`)
     // The journal also keeps it, because the message cannot be read from the pod while the kubelet

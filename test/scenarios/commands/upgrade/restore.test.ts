@@ -15,6 +15,9 @@ import {
 
 const [OLD, NEW] = ['v1.32.9+rke2r1', 'v1.33.4+rke2r1']
 const script = (...words: string[]) => ['sh /var/lib/drover/restore.sh', OLD, ...words].join(' ')
+const PORTABLE = '/var/lib/drover/restore-portable.sh'
+const portable = (...words: string[]) => ['sh', PORTABLE, OLD, ...words].join(' ')
+const SNAPSHOT = '/var/lib/rancher/rke2/server/db/snapshots/drover-0123abcd-server-2-1'
 
 const hold = (cluster: Cluster, node: string, value: string | null) =>
   cluster.patch(`/api/v1/nodes/${node}`, { metadata: { annotations: { 'drover.io/hold': value } } })
@@ -57,32 +60,34 @@ test('three servers: all stop, the first upgraded one restores, and the founder 
     'server-2',
     'drover-0123abcd-server-2-1',
   ])
+  const onOthers = (verb: string) => [
+    { machines: ['server-1'], command: portable(verb) },
+    { machines: ['server-3'], command: script(verb) },
+  ]
   const address = expect.stringMatching(/join \d+\.\d+\.\d+\.\d+$/)
   expect(restore.steps.map(({ commands }: { commands: object[] }) => commands)).toEqual([
     [
-      { machines: ['server-2', 'server-3'], command: script('stop') },
       {
-        machines: ['server-1'],
-        command: expect.stringMatching(/^systemctl stop rke2-server && .*rke2-killall.sh$/),
+        machines: ['server-2', 'server-1', 'server-3'],
+        command: expect.stringContaining(`cat > ${PORTABLE}`),
       },
+      { machines: ['server-2'], command: script('check', SNAPSHOT) },
+      ...onOthers('check-join'),
     ],
-    [{ machines: ['server-2'], command: script('restore', 'drover-0123abcd-server-2-1') }],
     [
-      {
-        machines: ['server-1'],
-        command: expect.stringMatching(
-          /server: https.*mv \S+\/db \S+\/db.replaced.*systemctl start/,
-        ),
-      },
+      { machines: ['server-2', 'server-3'], command: script('stop') },
+      { machines: ['server-1'], command: portable('stop') },
+    ],
+    [{ machines: ['server-2'], command: script('restore', SNAPSHOT) }],
+    [
+      { machines: ['server-1'], command: address },
       { machines: ['server-3'], command: address },
     ],
     [{ machines: ['agent-1', 'agent-2'], command: 'systemctl restart rke2-agent' }],
-    [
-      { machines: ['server-1'], command: expect.stringMatching(/^rm \S+zz-drover-rejoin.yaml$/) },
-      { machines: ['server-3'], command: script('joined') },
-    ],
+    onOthers('joined'),
     [{ command: `drover --context prod rollback --to ${OLD}` }],
   ])
+  expect(err).toContain(restore.steps[0].commands[0].command)
   expect(flat(err)).toContain('because Kubernetes v1.32 may not read what v1.33 has stored')
   expect(flat(err)).toContain(`Every change to the cluster since ${restore.takenAt}`)
 })
@@ -100,10 +105,8 @@ test('the controller refuses that step too, before the cordon', async () => {
 test('after the stock script, the operator has to fetch the old binary', async () => {
   const cluster = await halfUpgraded(await createCluster(three(OLD)))
   const { out } = await cluster.run('rollback')
-  expect(flat(out)).toContain(`2. On server-2, server-3, replace the binary with that of ${OLD}`)
-  expect(out).toContain(
-    '--cluster-reset-restore-path=/var/lib/rancher/rke2/server/db/snapshots/drover-0123abcd-server-2-1 ',
-  )
+  expect(flat(out)).toContain(`has kept no binary of ${OLD} on server-2, server-3`)
+  expect(out).toContain(portable('restore', SNAPSHOT))
   expect(out).not.toContain('restore.sh')
 })
 

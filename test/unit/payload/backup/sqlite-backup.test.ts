@@ -68,7 +68,7 @@ test('upgrade repeats the copy until it is consistent, and names it in rollback.
 
   expect(contentOf(machine, FIRST)).toEqual(['all rows', wal(2, '')])
   const text = machine.inodeAt('/var/lib/drover/rollback.txt')?.data
-  expect(text).toContain(`backup=${FIRST} && `)
+  expect(text).toContain(` restore ${FIRST}\n`)
   expect(text).toContain('since 2023-11-14T22:13:22Z.')
 })
 
@@ -148,7 +148,7 @@ test('a pod that continues the upgrade keeps the backup from before the swap', a
 
   expect((await run(machine)).result.result).toBe('DatastoreTouched')
 
-  expect(readJournal(machine.host.machine)?.wayBack).toContain(`backup=${FIRST} && `)
+  expect(readJournal(machine.host.machine)?.wayBack).toContain(` restore ${FIRST}`)
   expect(contentOf(machine, FIRST)).toEqual(ORIGINAL)
   expect(machine.names(FOLDER)).toHaveLength(2)
 })

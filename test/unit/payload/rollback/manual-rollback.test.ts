@@ -223,9 +223,7 @@ describe('the way back', () => {
     await expect(run(machine, 'upgrade', QUICK)).rejects.toThrow()
 
     expect(installed(machine)).toBe(OLD_FILE)
-    expect(wayBack(machine)).toContain(
-      `${BINARY} server --cluster-reset --cluster-reset-restore-path=${SNAPSHOTS}/drover-0a1b2c3d-server-1 &&`,
-    )
+    expect(wayBack(machine)).toContain(` restore ${SNAPSHOTS}/drover-0a1b2c3d-server-1\n`)
     expect(wayBack(machine)).toContain('all changes to the cluster since 2023-11-14T22:14:32Z.')
   })
 
@@ -246,7 +244,7 @@ describe('the way back', () => {
     machine.file(`${SNAPSHOTS}/scheduled`, '')
 
     expect(await resultOf(machine)).toBe('DatastoreTouched')
-    expect(wayBack(machine)).toContain(`${SNAPSHOTS}/before &&`)
+    expect(wayBack(machine)).toContain(`${SNAPSHOTS}/before\n`)
   })
 
   test('quotes names for the shell', async () => {
@@ -254,9 +252,7 @@ describe('the way back', () => {
     machine.file(`${SNAPSHOTS}/it's $(here)`, '')
     await resultOf(machine)
 
-    expect(wayBack(machine)).toContain(
-      `--cluster-reset-restore-path='${SNAPSHOTS}/it'\\''s $(here)' &&`,
-    )
+    expect(wayBack(machine)).toContain(` restore '${SNAPSHOTS}/it'\\''s $(here)'\n`)
   })
 
   test('has the flags that the configuration makes necessary', async () => {
@@ -268,8 +264,8 @@ describe('the way back', () => {
     machine.folder('/data/server/db/etcd/member/wal')
     await resultOf(machine)
 
-    expect(wayBack(machine)).toContain(
-      `${BINARY} server --server= --etcd-s3=false --data-dir=/data --cluster-reset `,
+    expect(machine.inodeAt('/var/lib/drover/restore.sh')?.data).toContain(
+      `${BINARY} server --data-dir=/data --server= --etcd-s3=false --cluster-reset `,
     )
   })
 
@@ -278,9 +274,9 @@ describe('the way back', () => {
       'has no etcd',
       ['kube-apiserver'],
       'disable-etcd: true\nserver: https://etcd-1:9345',
-      '=<SNAPSHOT>',
+      'restore <BACKUP>',
     ],
-    ['has no snapshot', ['etcd'], '', '=<SNAPSHOT>'],
+    ['has no snapshot', ['etcd'], '', 'restore <BACKUP>'],
     [
       'has an external datastore',
       [],
@@ -294,7 +290,7 @@ describe('the way back', () => {
       machine.file('/etc/rancher/rke2/config.yaml', config)
       carry(machine, { version: NEW })
       await resultOf(machine)
-      const commands = /systemctl stop .* start .*/.exec(wayBack(machine) ?? '')?.[0] ?? ''
+      const commands = /^4\. .*?^ {2}([^\n]+)/ms.exec(wayBack(machine) ?? '')?.[1] ?? ''
 
       expect(commands).toContain(step)
       // With -n, the shell only parses the line.

@@ -4,16 +4,13 @@ import { type Journal, readJournal } from '../../../../src/payload/journal/journ
 import {
   INSTRUCTIONS_FILE,
   removeRollbackInstructions,
+  restoreCommand,
   writeRollbackInstructions,
 } from '../../../../src/payload/rollback/manual-rollback.ts'
+import { DEFAULTS } from '../../../../src/payload/options.ts'
 import { RESTORE_SCRIPT } from '../../../../src/payload/rollback/restore-script.ts'
-import {
-  resetEtcd,
-  restoreServer,
-  startOldServer,
-  stopServer,
-} from '../../../../src/payload/rollback/rollback-commands.ts'
-import { B, DB, type K3sSetup, k3sMachine, STATE } from '../k3s-machine.ts'
+import { restoreBinary } from '../../../../src/payload/rollback/rollback-commands.ts'
+import { B, DB, type K3sSetup, k3sMachine } from '../k3s-machine.ts'
 import { carry, run } from '../../../support/payload/kit.ts'
 
 async function instructions(setup: K3sSetup = {}) {
@@ -27,25 +24,47 @@ async function instructions(setup: K3sSetup = {}) {
   }
 }
 
-test.each<[Partial<Journal>, string]>([
-  [{}, 'systemctl stop k3s && { /usr/local/bin/k3s-killall.sh || true; }'],
-  [
-    { distribution: 'rke2', dataDir: '/srv/data' },
-    'systemctl stop rke2-server && RKE2_DATA_DIR=/srv/data /usr/local/bin/rke2-killall.sh',
-  ],
-])('a server without a known unit and with %j is stopped', async (settings, line) => {
-  const { journal } = await instructions()
-  expect(stopServer({ ...journal, unit: undefined, ...settings })).toBe(line)
+test.each([
+  ['v1.33.5+k3s1', 'No data is lost.'],
+  ['v1.33.11+k3s1', 'only while another member still runs etcd 3.5'],
+  ['v1.34.1+k3s1', 'only if no API server of v1.34.1+k3s1 has ever served'],
+])('after %s, the old binary comes before the restore: %s', async (version, condition) => {
+  const { machine, journal } = await instructions({ datastore: 'etcd' })
+  writeRollbackInstructions(machine.host.machine, { ...journal, to: { version, sha256: '' } })
+  const [before] = machine.inodeAt(INSTRUCTIONS_FILE)?.data.split('drover-previous') ?? []
+  expect(before).toContain(condition)
+  expect(before).not.toContain(RESTORE_SCRIPT)
 })
 
-test('a machine whose binary is unknown finds its programs in the usual places', async () => {
-  const { journal } = await instructions()
-  const { binary: _unknown, ...service } = journal
-  const path = 'PATH="$PATH:/usr/local/bin:/opt/rke2/bin:/opt/bin"'
-  expect(stopServer(service)).toContain(`{ ${path} k3s-killall.sh || true; }`)
-  expect(resetEtcd(service, [], 'one')).toBe(
-    `${path} k3s server --cluster-reset --cluster-reset-restore-path=one`,
-  )
+test("the time to wait is the payload's own limit", async () => {
+  const { machine, journal } = await instructions()
+  const options = { ...DEFAULTS, maxWaitMs: 3_600_000 }
+  const started = { ...journal, updatedAt: '2026-01-01T10:00:00Z' }
+  writeRollbackInstructions(machine.host.machine, started, undefined, options)
+  expect(machine.inodeAt(INSTRUCTIONS_FILE)?.data).toContain('by about 2026-01-01T11:00:00Z')
+})
+
+test('secrets are only in the script', async () => {
+  const { machine } = await instructions({
+    datastore: 'etcd',
+    args: '--token hush',
+    environ: 'AWS_SECRET_ACCESS_KEY=hush\0',
+  })
+  const files = machine.names('/var/lib/drover').map((name) => `/var/lib/drover/${name}`)
+  expect(files.filter((path) => machine.inodeAt(path)?.data.includes('hush'))).toEqual([
+    RESTORE_SCRIPT,
+  ])
+})
+
+test('an agent under OpenRC is restarted by the name of its service', async () => {
+  const { machine, journal } = await instructions({ openrc: true })
+  expect(journal.openRcService).toBe('k3s')
+  writeRollbackInstructions(machine.host.machine, {
+    ...journal,
+    role: 'agent',
+    openRcService: 'k3s-edge',
+  })
+  expect(machine.inodeAt(RESTORE_SCRIPT)?.data).toContain('rc-service k3s-edge restart')
 })
 
 test('restore.sh is written and removed together with rollback.txt', async () => {
@@ -58,22 +77,22 @@ test('restore.sh is written and removed together with rollback.txt', async () =>
 
 test('only K3s has links to restore', async () => {
   const { journal } = await instructions()
-  expect(startOldServer(journal)).toContain('ln -sfn "$d" "$data/current"')
-  expect(startOldServer({ ...journal, distribution: 'rke2' })).not.toContain('ln -sfn')
+  expect(restoreBinary(journal)).toContain('ln -sfn "$d" "$data"/current')
+  expect(restoreBinary({ ...journal, distribution: 'rke2' })).not.toContain('ln -sfn')
 })
 
 test('a missing backup of SQLite becomes a placeholder', async () => {
-  const { journal } = await instructions()
-  expect(restoreServer(journal, { kind: 'SQLite', file: STATE }, undefined)).toContain(
-    'backup=<BACKUP> && ',
+  const { machine, journal } = await instructions()
+  expect(restoreCommand(machine.host.machine, { ...journal, backup: undefined })).toMatch(
+    / restore <BACKUP>$/,
   )
 })
 
 test.each<[K3sSetup, string, string | undefined]>([
-  [{}, '123', undefined],
-  [{ datastore: 'etcd' }, '123456', 'snapshots of later ones'],
-  [{ datastore: 'elsewhere', args: '--disable-etcd' }, '123456', 'snapshots of later ones'],
-  [{ datastore: 'elsewhere' }, '12345', 'assumes an external one'],
+  [{}, '1234', undefined],
+  [{ datastore: 'etcd' }, '12345678', 'snapshots of later ones'],
+  [{ datastore: 'elsewhere', args: '--disable-etcd' }, '12345678', 'snapshots of later ones'],
+  [{ datastore: 'elsewhere' }, '1234567', 'assumes an external one'],
 ])('with %j, the steps are %s and the caution is: %s', async (setup, numbers, caution) => {
   const { text } = await instructions(setup)
   expect(text.match(/^\d/gm)?.join('')).toBe(numbers)
@@ -86,9 +105,4 @@ test('before the swap, a snapshot counts even if it is later than an earlier swa
   machine.file(`${DB}/snapshots/later`, '')
   writeRollbackInstructions(machine.host.machine, { ...journal, phase: 'replace' })
   expect(machine.inodeAt(INSTRUCTIONS_FILE)?.data).toContain(`=${DB}/snapshots/later `)
-})
-
-test("the restore reads the service's own configuration file", async () => {
-  const { text } = await instructions({ datastore: 'etcd', args: '--config /etc/own.yaml' })
-  expect(text).toContain(' server --config=/etc/own.yaml --cluster-reset ')
 })

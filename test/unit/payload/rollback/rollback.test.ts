@@ -3,7 +3,10 @@ import { describe, expect, test } from '@jest/globals'
 import { formatTime } from '../../../../src/base/clock.ts'
 import { interventionIn } from '../../../../src/payload/verify/intervention.ts'
 import { readJournal } from '../../../../src/payload/journal/journal.ts'
-import { restoreCommand } from '../../../../src/payload/rollback/manual-rollback.ts'
+import {
+  restoreCommand,
+  writeRollbackInstructions,
+} from '../../../../src/payload/rollback/manual-rollback.ts'
 import { DEFAULTS } from '../../../../src/payload/options.ts'
 import { readPrevious, restorePrevious } from '../../../../src/payload/swap/replace.ts'
 import { restoreOldRelease, rollBack } from '../../../../src/payload/rollback/rollback.ts'
@@ -120,9 +123,8 @@ describe('the commands for a manual rollback', () => {
 
   test("name RKE2's default service when the unit is unknown", async () => {
     const { files, journal } = await upgraded('server')
-    expect(restoreCommand(files, { ...journal, unit: undefined })).toMatch(
-      /^<stop every other server> && systemctl stop rke2-server /,
-    )
+    writeRollbackInstructions(files, { ...journal, unit: undefined })
+    expect(files.text('/var/lib/drover/restore.sh')).toContain('systemctl stop rke2-server\n')
   })
 
   test('restore the last snapshot up to the second in which this release was installed', async () => {
@@ -131,15 +133,15 @@ describe('the commands for a manual rollback', () => {
     machine.file(`${journal.snapshots}/before`, '').modifiedAt = swappedAt + 999
     machine.file(`${journal.snapshots}/after`, '').modifiedAt = swappedAt + 1000
     const later = { ...journal, updatedAt: formatTime(swappedAt + 60_000) }
-    expect(restoreCommand(files, later)).toContain(`=${journal.snapshots}/before `)
+    expect(restoreCommand(files, later)).toContain(` ${journal.snapshots}/before `)
 
     const ofNextRelease = { ...later, to: { version: 'v1.33.6+rke2r1', sha256: 'other' } }
-    expect(restoreCommand(files, ofNextRelease)).toContain(`=${journal.snapshots}/after `)
+    expect(restoreCommand(files, ofNextRelease)).toContain(` ${journal.snapshots}/after `)
   })
 
   test('do not take a folder for a snapshot', async () => {
     const { machine, files, journal } = await upgraded('server')
     machine.folder(`${journal.snapshots}/archive`)
-    expect(restoreCommand(files, journal)).toContain('=<SNAPSHOT> ')
+    expect(restoreCommand(files, journal)).toContain(' <BACKUP> ')
   })
 })

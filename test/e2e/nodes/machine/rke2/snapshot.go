@@ -44,7 +44,7 @@ func save(file string) error {
 // restore is `server --cluster-reset --cluster-reset-restore-path=FILE`. As the real program does, it moves the datastore aside and creates
 // one from the snapshot, whose only member is this server (Restore in k3s, pkg/etcd/etcd.go).
 func restore(flags []string) error {
-	file, known := strings.CutPrefix(strings.Join(flags, " "), "--cluster-reset --cluster-reset-restore-path=")
+	_, file, known := strings.Cut(strings.Join(flags, " "), "--cluster-reset --cluster-reset-restore-path=")
 	if !known {
 		return fmt.Errorf("only `--cluster-reset --cluster-reset-restore-path=FILE` is known here, not %q", flags)
 	}

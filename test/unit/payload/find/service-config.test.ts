@@ -1,0 +1,15 @@
+/** Settings are read in the order of precedence of RKE2 and K3s. */
+import { expect, test } from '@jest/globals'
+import { findServices, onlyService } from '../../../../src/payload/find/find-service.ts'
+import { type K3sSetup, k3sMachine } from '../k3s-machine.ts'
+
+test.each<[K3sSetup, object]>([
+  [{ args: '--data-dir /one -data-dir=/two' }, { dataDir: '/two' }],
+  [{ args: '--config /one --config /two' }, { configFile: '/one' }],
+  [{ config: 'data-dir: /file', environ: 'K3S_DATA_DIR=/variable\0' }, { dataDir: '/file' }],
+  [{ args: '-d /data --etcd-snapshot-dir kept/' }, { snapshots: '/data/server/kept' }],
+  [{ args: '--disable-agent -disable-agent=false' }, { kubelet: { disabled: false } }],
+])('%j gives %j', (setup, expected) => {
+  const { configuration } = onlyService(findServices(k3sMachine(setup).host), undefined)
+  expect(configuration).toMatchObject({ ...expected })
+})
