@@ -206,11 +206,12 @@ export function podView(raw: JsonObject): PodView | undefined {
     ...(status?.initContainerStatuses ?? []),
     ...(status?.containerStatuses ?? []),
   ]
-  const waiting = containers.find(
+  const waitingContainer = containers.find(
     (container) =>
       container.state?.waiting?.reason !== undefined &&
       container.state.waiting.reason !== 'PodInitializing',
-  )?.state?.waiting
+  )
+  const waiting = waitingContainer?.state?.waiting
   const unscheduled = status?.conditions?.find(
     (entry) => entry.type === 'PodScheduled' && entry.status === 'False',
   )
@@ -243,6 +244,7 @@ export function podView(raw: JsonObject): PodView | undefined {
         : unscheduled === undefined
           ? undefined
           : waitingFor(unscheduled.reason ?? 'Unscheduled', unscheduled.message),
+    ...(waitingContainer?.name === COPY_CONTAINER ? { waitsForRelease: true } : {}),
     prepares:
       (spec?.initContainers ?? []).some(({ name }) => name === 'prepare') &&
       !containers.some(({ name, state }) => name === 'prepare' && state?.terminated !== undefined),

@@ -9,10 +9,12 @@ import {
 } from '../supervision/obstacles.ts'
 import type { NodeGuard } from './guard.ts'
 
-/** After the claim, `requireSupervisionDecided` takes over. */
+/** Between the claim and the decision to fall back, `requireSupervisionDecided` takes over. */
 export const requireSupervisable: NodeGuard = (rollout, node, reconcile) => {
-  if (!wantsSupervision(rollout) || workOn(node, rollout.key) !== undefined) return undefined
-  const obstacle = knownObstacle(rollout, node, reconcile)
+  if (!wantsSupervision(rollout)) return undefined
+  const work = workOn(node, rollout.key)
+  const recorded = work?.supervision?.state === 'Unsupervised' ? work.supervision : undefined
+  const obstacle = work === undefined ? knownObstacle(rollout, node, reconcile) : recorded
   const ban = obstacle && fallbackBan(rollout, node, reconcile)
   if (obstacle === undefined || ban === undefined) return undefined
   return blocker('CannotSupervise', cannotSupervise(node, obstacle, ban))

@@ -143,6 +143,8 @@ export interface PodView extends Ref {
    * Reason and message of a waiting container, e.g. ImagePullBackOff, or of the unscheduled pod.
    */
   readonly waiting: { readonly reason: string; readonly message: string } | undefined
+  /** That container is the one of a supervised pod that has the Plan's image. */
+  readonly waitsForRelease?: true
   /**
    * The payload's result when its container ended; undefined while it runs, and for other images.
    */

@@ -2,12 +2,14 @@
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { LABEL_OUR_NODE } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
+import type { SupervisionObstacle } from '../../api/supervision.ts'
 import { safeName } from '../../suc/names.ts'
 import { sharedJobName } from '../guards/node-eligibility.ts'
 import type { JobView, PodView } from '../reconcile/cluster-state.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
 import { hasEnded, jobRef, livePod, resultText } from '../reconcile/job.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
+import { obstacleIn, pullErrorIn } from './jobs/check-verdict.ts'
 import { AFTER_DEADLINE_MS, withPodFailures } from './jobs/failing-pods.ts'
 import { finalRefusal, refusalText } from './jobs/payload-result.ts'
 import type { Failure } from './outcomes.ts'
@@ -66,6 +68,23 @@ export function runPreflightJob(
       `waiting for ${kind} Job ${name} of an earlier attempt to be deleted`,
     ),
   )
+}
+
+/** The kubelet tries a pull four times in this time, so one hiccup of a registry is no obstacle. */
+const PULL_ERRORS_MS = 90_000
+
+/** For a Job of the payload: what keeps only the payload from running on its machine. */
+export function obstacleOf(
+  progress: JobProgress,
+  { timers }: Reconcile,
+): SupervisionObstacle | undefined {
+  if (progress.is === 'waiting' || progress.is === 'complete') return undefined
+  const { job, pods } = progress
+  if (progress.is === 'failed') return obstacleIn(pods, (job.ending ?? job).failed !== undefined)
+  const error = pullErrorIn(pods)
+  if (error === undefined || !timers.elapsed('pullErrors', job.uid, PULL_ERRORS_MS))
+    return undefined
+  return { reason: 'ImageUnavailable', message: `the node cannot pull Drover's image: ${error}` }
 }
 
 function createJob(

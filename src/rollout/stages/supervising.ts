@@ -21,17 +21,13 @@ import {
 import { payloadImageOf } from '../supervision/payload-image.ts'
 import { recordWork } from './claim.ts'
 import { applyJob, jobInputOf, supervisorOf } from './jobs/apply-job.ts'
-import { obstacleIn, pullErrorIn } from './jobs/check-verdict.ts'
 import { dryRunOf } from './jobs/dry-run.ts'
 import { finalRefusal, snapshotOf } from './jobs/payload-result.ts'
 import { checkJob } from './jobs/prepare-job.ts'
 import type { SupervisedPodOptions } from './jobs/supervised-pod.ts'
 import { fail } from './outcomes.ts'
-import { type JobProgress, runPreflightJob } from './preflight-job.ts'
+import { type JobProgress, obstacleOf, runPreflightJob } from './preflight-job.ts'
 import { type ClaimedNode, hasJobOfClaim, inPhase, type Stage } from './stage.ts'
-
-/** The kubelet tries a pull four times in this time, so one hiccup of a registry is no obstacle. */
-const PULL_ERRORS_MS = 90_000
 
 const MAX_MESSAGE = 400
 
@@ -53,14 +49,21 @@ export const requireSupervisionDecided: Stage<ClaimedNode> = (visit, reconcile) 
   return supervisor && checkMachine(visit, supervisor, reconcile)
 }
 
-/** The Plan, its policy or Drover's image may have changed while the node was drained. */
+/**
+ * While the node was drained, the Plan, its policy or Drover's image may have changed, or the
+ * release may have failed on another node.
+ */
 function isStillValid(
   supervision: Supervision,
   { rollout, node }: ClaimedNode,
   reconcile: Reconcile,
 ): boolean {
   if (!wantsSupervision(rollout)) return false
-  if (supervision.state === 'Unsupervised') return rollout.rules.supervise !== 'Required'
+  // Earlier releases of Drover fall back after a failed backup.
+  if (supervision.state === 'Unsupervised')
+    return (
+      supervision.reason !== 'SnapshotFailed' && fallbackBan(rollout, node, reconcile) === undefined
+    )
   return (
     supervision.image === payloadImageOf(reconcile)?.image &&
     knownObstacle(rollout, node, reconcile) === undefined
@@ -99,18 +102,11 @@ function handleCheck(
   { image }: SupervisedPodOptions,
   reconcile: Reconcile,
 ): NodeReport | undefined {
-  if (progress.is === 'waiting') return progress.report
+  const obstacle = obstacleOf(progress, reconcile)
+  if (obstacle !== undefined) return fallBack(visit, obstacle, reconcile)
+  if (progress.is === 'waiting' || progress.is === 'running') return progress.report
   const { job, pods } = progress
-  if (progress.is === 'running') {
-    const error = pullErrorIn(pods)
-    if (error === undefined || !reconcile.timers.elapsed('pullErrors', job.uid, PULL_ERRORS_MS))
-      return progress.report
-    const message = `the node cannot pull an image of the supervised pod: ${error}`
-    return fallBack(visit, { reason: 'ImageUnavailable', message }, reconcile)
-  }
   if (progress.is === 'failed') {
-    const obstacle = obstacleIn(pods, (job.ending ?? job).failed !== undefined)
-    if (obstacle !== undefined) return fallBack(visit, obstacle, reconcile)
     const evidence = finalRefusal(pods) === undefined ? {} : { supervision: 'Refused' as const }
     return fail({ ...visit, job }, { ...progress.failure, ...evidence }, reconcile)
   }

@@ -70,7 +70,9 @@ export function fallbackBan(
   }
   if (evidenceOn(node) === 'Refused')
     return "Drover's checks have refused this release on the node before"
-  if (workOn(node, rollout.key)?.deletions !== undefined)
+  const work = workOn(node, rollout.key)
+  // If that Job ran the stock script, running it again adds no risk.
+  if (work?.deletions !== undefined && work.supervision?.state !== 'Unsupervised')
     return 'an earlier upgrade Job may have changed the machine'
   const harmed = reconcile.once(`harmed ${rollout.key}`, () =>
     reconcile.recorded.find((candidate) => evidenceOn(candidate) === 'Failed'),

@@ -6,6 +6,7 @@ import type { Story, StoryOptions } from '../../support/controller/story.ts'
 import {
   AGENTS,
   AUTO,
+  createdJobs,
   failureOf,
   IMAGE,
   machine,
@@ -67,9 +68,7 @@ const CASES: readonly Case[] = [
     plan: { upgrade: { image: STOCK, securityContext: { capabilities: { add: ['SYS_PTRACE'] } } } },
   },
   { reason: 'CannotRun', says: 'exit code 132', arrange: payloadIs(async () => 132) },
-  ...['WritableByOthers', 'SnapshotFailed', 'CannotReplace', 'NoPrivilege', 'NotSupervised'].map(
-    refusal,
-  ),
+  ...['WritableByOthers', 'CannotReplace', 'NoPrivilege', 'NotSupervised'].map(refusal),
 ]
 
 for (const { reason, says, options = {}, env, plan, arrange } of CASES) {
@@ -125,7 +124,14 @@ async function failFirstNode(s: Story): Promise<string> {
   return failedNode(s)!
 }
 
-for (const reason of ['CgroupV1', 'BadPayload', 'ImageMissing', 'NoSpace', 'WrongVersion'])
+for (const reason of [
+  'CgroupV1',
+  'BadPayload',
+  'ImageMissing',
+  'NoSpace',
+  'WrongVersion',
+  'SnapshotFailed',
+])
   story(`${reason} fails the node before its cordon`, {}, async (s) => {
     refusal(reason).arrange?.(s)
     const node = await failFirstNode(s)
@@ -149,6 +155,60 @@ story('a short outage of the registry is no reason to fall back', {}, async (s) 
   await s.apply(agents())
   await s.until('complete', () => s.complete('agents'))
   expect([stockRuns(s), s.condition('agents', 'Supervised')]).toEqual([[], 'True Supervised: '])
+})
+
+story("a pull error of the Plan's own image is no reason to fall back", {}, async (s) => {
+  await s.begin(undefined, { ...AUTO, SYSTEM_UPGRADE_JOB_IMAGE_PULL_POLICY: 'Always' })
+  await s.apply(agents())
+  await s.until('a check Job', () => createdJobs(s).length > 0)
+  const image = `${STOCK}:${NEW.replace('+', '-')}`
+  s.sandbox.images.missingUntil(image, s.sandbox.clock.wall() + 3 * MINUTE)
+  await s.until('complete', () => s.complete('agents'))
+  expect([stockRuns(s), s.condition('agents', 'Supervised')]).toEqual([[], 'True Supervised: '])
+})
+
+/** Returns a function that lets the drain of agent-2 end. */
+async function fallBackAndDrain(s: Story): Promise<() => Promise<unknown>> {
+  machine(s, 'agent-2').trouble.payload = { refusal: 'WritableByOthers' }
+  await s.begin(undefined, AUTO)
+  await s.apply({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'slow', namespace: 'default', finalizers: ['example.com/slow'] },
+    spec: {
+      nodeName: 'agent-2',
+      terminationGracePeriodSeconds: 600,
+      containers: [{ name: 'app', image: 'app:1' }],
+    },
+  })
+  await s.apply(agents({ concurrency: 3, drain: { force: true } }))
+  await s.until('agent-2 is cordoned', () => s.cordoned('agent-2'))
+  return () => s.patch('/api/v1/namespaces/default/pods/slow', { metadata: { finalizers: null } })
+}
+
+story('a node that has fallen back does not start after another has rolled back', {}, async (s) => {
+  s.sandbox.releases.set(NEW, 'crash')
+  const endDrain = await fallBackAndDrain(s)
+  await s.until('agent-1 has rolled back', () => failureOf(s, 'agent-1') !== undefined)
+  await endDrain()
+  await s.wait(15 * MINUTE)
+  expect([stockRuns(s), machine(s, 'agent-2').running]).toEqual([[], OLD])
+  expect(failureOf(s, 'agent-2')?.message).toContain('this release has failed on node agent-')
+  expect(s.cordoned('agent-2')).toBe(false)
+})
+
+story("an earlier release's fallback after a failed backup is decided again", {}, async (s) => {
+  const endDrain = await fallBackAndDrain(s)
+  machine(s, 'agent-2').trouble.payload = { refusal: 'SnapshotFailed' }
+  await s.wait(MINUTE)
+  const record = JSON.stringify(s.record('agent-2')).replace('WritableByOthers', 'SnapshotFailed')
+  await s.patch('/api/v1/nodes/agent-2', {
+    metadata: { annotations: { 'drover.io/node-upgrade': record } },
+  })
+  await endDrain()
+  await s.wait(15 * MINUTE)
+  expect(stockRuns(s)).toEqual([])
+  expect(failureOf(s, 'agent-2')?.message).toContain('SnapshotFailed')
 })
 
 story('a retry after a refusal does not fall back', {}, async (s) => {

@@ -185,8 +185,8 @@ story('etcdSnapshot Require accepts the snapshot that Drover takes', servers, as
   expect(s.events('UpgradeStarted')[0]?.message).toMatch(/etcd snapshot drover-server-\d/)
 })
 
-story('etcdSnapshot Require stops a server whose snapshot has failed', servers, async (s) => {
-  for (const name of SERVERS) machine(s, name).trouble.payload = { refusal: 'SnapshotFailed' }
+story('etcdSnapshot Require stops a server that has fallen back', servers, async (s) => {
+  for (const name of SERVERS) machine(s, name).trouble.payload = { refusal: 'WritableByOthers' }
   await requireSnapshot(s)
   await s.until('it fails', () => s.condition('server-plan', 'Complete').includes('JobFailed'))
   expect(s.condition('server-plan', 'Complete')).toContain('Drover took no etcd snapshot')

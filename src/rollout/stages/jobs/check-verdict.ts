@@ -11,7 +11,6 @@ import { NOT_EXECUTABLE, NOT_FOUND } from './supervised-pod.ts'
  */
 const ONLY_THE_PAYLOAD: ReadonlySet<string> = new Set([
   'WritableByOthers',
-  'SnapshotFailed',
   'CannotReplace',
   'NoPrivilege',
   'NotSupervised',
@@ -50,9 +49,12 @@ function whyNotRun({ exit, payloadResult, ranContainer }: PodView): string | und
   return `the payload cannot run on the node (exit code ${exit.code})${detail}`
 }
 
-/** Why an image of the Job cannot be pulled at the moment. */
+/** Why Drover's image cannot be pulled at the moment. The stock script needs the Plan's too. */
 export function pullErrorIn(pods: readonly PodView[]): string | undefined {
-  const waiting = pods.flatMap((pod) => pod.waiting ?? []).find(isPullError)
+  const waiting = pods
+    .filter((pod) => pod.waitsForRelease !== true)
+    .flatMap((pod) => pod.waiting ?? [])
+    .find(isPullError)
   return waiting && shortenLine(`${waiting.reason}: ${waiting.message}`, MAX_DETAIL)
 }
 
