@@ -15,6 +15,8 @@ const schema = z.object({
   to: z.string().max(256).optional(),
   /** Name of the etcd snapshot that `prepare` took. */
   snapshot: z.string().max(256).optional(),
+  /** What the backup lacks, such as its copy in S3. */
+  backupWarning: z.string().max(512).optional(),
   /** What an operator should do although the command succeeded. */
   warning: z.string().max(512).optional(),
   seconds: z.number().optional(),

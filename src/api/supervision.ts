@@ -30,3 +30,11 @@ export const runsOwnPayload = (container: ContainerSpec): boolean =>
 export const skipsBackup = ({ args = [], envs = [] }: ContainerSpec): boolean =>
   /--snapshot[= ]off\b/.test(args.join(' ')) ||
   envs.some(({ name, value }) => name === 'DROVER_PAYLOAD_SNAPSHOT' && value === 'off')
+
+export const BACKUP_OVERRIDE =
+  "to upgrade without a backup, set DROVER_PAYLOAD_SNAPSHOT=off in the envs of the Plan's spec.upgrade and spec.prepare"
+
+/** The reason of each warning's event, and its field in the payload's result. */
+export const PAYLOAD_WARNINGS = [{ reason: 'BackupIncomplete', field: 'backupWarning' }] as const
+
+export type WarningReason = (typeof PAYLOAD_WARNINGS)[number]['reason']

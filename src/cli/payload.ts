@@ -93,6 +93,9 @@ export function payloadOptions(
     rpm: oneOf('rpm', text('rpm') ?? DEFAULTS.rpm, ['refuse', 'replace'] as const),
     force: flag('force'),
     rollback: !flag('no-rollback'),
+    imageCheck: !flag('no-image-check'),
+    backupOnly: flag('backup-only'),
+    keepBackups: backupCount(text('keep-backups') ?? String(DEFAULTS.keepBackups)),
     standby: !flag('no-standby'),
     snapshot: oneOf('snapshot', text('snapshot') ?? 'on', ['on', 'off'] as const) === 'on',
     quorumCheck: !flag('no-quorum-check'),
@@ -105,6 +108,12 @@ export function payloadOptions(
     downMs: time('down', DEFAULTS.downMs),
   }
   return { options, host: text('host') ?? '/host' }
+}
+
+function backupCount(value: string): number {
+  if (value === 'all') return Number.POSITIVE_INFINITY
+  if (/^[1-9]\d{0,2}$/.test(value)) return Number(value)
+  throw invalidValue('keep-backups', value, 'a number from 1 to 999, or all')
 }
 
 function oneOf<T extends string>(name: string, value: string, allowed: readonly T[]): T {

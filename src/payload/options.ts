@@ -19,6 +19,12 @@ export interface PayloadOptions {
   /** Retry a release that failed on this machine before. */
   readonly force: boolean
   readonly rollback: boolean
+  /** Before a step that may need a restore, require the images of RKE2's control plane. */
+  readonly imageCheck: boolean
+  /** `prepare` only takes an etcd snapshot. */
+  readonly backupOnly: boolean
+  /** At least 1, and infinite if none is to be removed; see retention.ts. Default 3. */
+  readonly keepBackups: number
   /** Start a standby before the binary is replaced. */
   readonly standby: boolean
   /** `prepare` takes an etcd snapshot, and `upgrade` backs up SQLite. */
@@ -66,6 +72,9 @@ export const DEFAULTS: PayloadOptions = {
   rpm: 'refuse',
   force: false,
   rollback: true,
+  imageCheck: true,
+  backupOnly: false,
+  keepBackups: 3,
   standby: true,
   snapshot: true,
   quorumCheck: true,
@@ -95,6 +104,8 @@ export interface Success {
   readonly from?: string
   readonly to?: string
   readonly snapshot?: string
+  /** What the backup lacks. At most 512 characters. */
+  readonly backupWarning?: string | undefined
   /** What an operator should do although the command succeeded. At most 512 characters. */
   readonly warning?: string
 }

@@ -6,8 +6,6 @@ import { checkArchitecture, checkTarget } from './prechecks/prechecks.ts'
 import { checkBuildDate } from './prechecks/build-date.ts'
 import { requireSupportedCgroups } from './prechecks/cgroup-v1.ts'
 import { currentJournal } from './journal/current-journal.ts'
-import { takeEtcdSnapshot } from './backup/etcd-snapshot.ts'
-import { findDatastore } from './find/find-datastore.ts'
 import { onlyService, findServices } from './find/find-service.ts'
 import type { Host } from './machine/host.ts'
 import type { Run, Success } from './options.ts'
@@ -18,7 +16,8 @@ import { readRelease } from './find/release.ts'
 import { Refusal } from './refusal.ts'
 import { warnAboutPackage } from './prechecks/rpm.ts'
 import { runsInstalledBinary } from './find/running-binary.ts'
-import { backUpSqliteEarly } from './backup/sqlite-backup.ts'
+import { backUpBeforeCordon } from './backup/back-up.ts'
+import { requireControlPlaneImages } from './images/control-plane-images.ts'
 import { refuseIfAlreadyTried } from './find/target.ts'
 import { tryReplacement } from './prechecks/trial.ts'
 import {
@@ -29,10 +28,23 @@ import {
 } from './prechecks/versions.ts'
 import { checkWayBack, isRollback } from './prechecks/way-back.ts'
 
+/** On an etcd member, before the upgrade of a server that has no etcd. */
+async function backUpOnly(host: Host, run: Run): Promise<Success> {
+  const { unit, planVersion = '' } = run.options
+  const service = onlyService(findServices(host), unit)
+  checkPrograms(host.machine, service)
+  const exe = `/proc/${service.main.pid}/exe`
+  const running = await printedVersion(host, 'machine', exe, programName(service.binary))
+  const change = { from: running?.text ?? '', to: planVersion }
+  const backup = await backUpBeforeCordon(host, run, service, change, 0)
+  return { result: 'Prepared', message: 'ready for the upgrade of another server', ...backup }
+}
+
 /** @throws Refusal */
 export async function prepare(host: Host, run: Run): Promise<Success> {
   const { options, say } = run
   const { machine } = host
+  if (options.backupOnly) return await backUpOnly(host, run)
   const release = await readRelease(host, options.folder)
   if (!options.force)
     refuseIfAlreadyTried(
@@ -92,18 +104,14 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
     await tryReplacement(host, run, service.binary)
   }
   await pullImages(host, service, release, say, isRollback(options, running, to))
-  const datastore = options.snapshot ? findDatastore(machine, service) : undefined
-  if (datastore?.kind === 'SQLite') {
-    const { dataDir } = service.configuration
-    await backUpSqliteEarly(host, run, { file: datastore.file, dataDir }, release.size)
-  }
-  const snapshot =
-    datastore?.kind === 'Etcd' ? await takeEtcdSnapshot(host, run, service) : undefined
+  const change = { from: from ?? '', to: to.text }
+  await requireControlPlaneImages(host, run, service, release, change)
+  const backup = await backUpBeforeCordon(host, run, service, change, release.size)
   return {
     result: 'Prepared',
     message: `ready for ${to.text}`,
     ...versions,
     ...warning,
-    ...(snapshot === undefined ? {} : { snapshot }),
+    ...backup,
   }
 }

@@ -6,6 +6,8 @@ import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { requiredOfNewRelease } from './verify/baseline.ts'
 import { currentJournal } from './journal/current-journal.ts'
+import { type ApiServerWatch, watchApiServer } from './rollback/api-server-starts.ts'
+import { releaseCharts } from './rollback/held-charts.ts'
 import { datastoreChange } from './rollback/datastore.ts'
 import { handOverLeadership } from './etcd/etcd-leader.ts'
 import { quorumRefusal, quorumRisk } from './etcd/etcd-quorum.ts'
@@ -78,7 +80,8 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
     else tryWriteJournal(host, run, journal)
     await restartService(host, journal, run.signal)
   }
-  const verification = await verifyNewRelease(host, run, journal, before)
+  const apiServer = watchApiServer(host, journal)
+  const verification = await verifyNewRelease(host, run, journal, before, apiServer.observe)
   removeRuntimeArchive(host, journal.dataDir, run.say)
   if (verification.ok) return journal
   await requireNoIntervention(host, run, journal)
@@ -88,16 +91,18 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
     journal,
     verification.problem,
     earlierRestart === undefined ? verification.goneAt : Date.parse(earlierRestart),
+    apiServer,
   )
 }
 
-export function verifyNewRelease(
+export async function verifyNewRelease(
   host: Host,
   { options, say, signal }: Run,
   journal: Journal,
   before: string | undefined,
+  onPoll?: () => void,
 ): Promise<Verification> {
-  return verifyService(
+  const verification = await verifyService(
     host,
     {
       ...options,
@@ -105,10 +110,13 @@ export function verifyNewRelease(
       baseline: requiredOfNewRelease(journal),
       sha256: journal.to.sha256,
       before,
+      onPoll,
     },
     say,
     signal,
   )
+  if (verification.ok) releaseCharts(host.machine, journal, say)
+  return verification
 }
 
 /** Does not wait, because the new binary is in place. The next pod waits before it swaps again. */
@@ -142,6 +150,7 @@ async function fail(
   journal: Journal,
   problem: string,
   goneAt: number | undefined,
+  apiServer: ApiServerWatch,
 ): Promise<never> {
   const { machine } = host
   const log = await serviceLog(host, journal.unit, journal.distribution).catch(messageOf)
@@ -155,7 +164,7 @@ async function fail(
         : 'the upgrade was not rolled back because --no-rollback is set'
     throw new Refusal('NotProven', `${why}; ${reason}`, log)
   }
-  const touched = await datastoreChange(machine, journal, goneAt)
+  const touched = await datastoreChange(machine, journal, goneAt, apiServer)
   if (touched === undefined)
     return await rollBack(host, run, { ...journal, phase: 'roll-back', why, log }, log)
   const wayBack = restoreCommand(machine, journal)

@@ -28,7 +28,10 @@ import { warnAboutPackage } from './prechecks/rpm.ts'
 import { runsInstalledBinary } from './find/running-binary.ts'
 import { placeRuntimeArchive } from './images/runtime-archive.ts'
 import { serviceLog } from './verify/service-log.ts'
-import { backUpSqlite } from './backup/sqlite-backup.ts'
+import { backUpBeforeSwap } from './backup/back-up.ts'
+import { etcdClusterVersion } from './etcd/etcd-cluster-version.ts'
+import { requireControlPlaneImages } from './images/control-plane-images.ts'
+import { mayNeedRestore, type VersionChange } from './rollback/one-way.ts'
 import { startStandby } from './rollback/standby.ts'
 import { staticPodsOf } from './find/static-pods.ts'
 import { verifyNewRelease, supervise } from './supervise.ts'
@@ -74,8 +77,10 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   if (target.service !== undefined) checkPrograms(host.machine, target.service)
   const plan = await planWork(host, run, release, target)
   const warning = await warnAboutPackage(host, run, target)
-  if (plan.stale && target.service !== undefined)
+  if (plan.stale && target.service !== undefined) {
     await pullImages(host, target.service, release, say, plan.isRollback)
+    await requireControlPlaneImages(host, run, target.service, release, changeOf(plan))
+  }
   if (plan.stale && !plan.inPlace) await waitForQuorum(host, run, target)
   // Once the new release has run, what is broken may be its fault.
   const recorded = journal?.to.sha256 === release.sha256 ? journal.baseline : undefined
@@ -106,6 +111,7 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
     datastore: resuming
       ? (journal.datastore ?? '')
       : datastoreFingerprint(host.machine, target.dataDir),
+    etcdVersion: resuming ? journal.etcdVersion : await etcdVersionBefore(host, target, plan),
     staticPods: (resuming ? journal.staticPods : undefined) ?? staticPodsOf(host.machine, target),
     images: [
       ...new Set([
@@ -147,19 +153,30 @@ async function finishRollBack(
   return await currentJournal(host.machine)
 }
 
-/** Backs up SQLite while the old release runs. Afterwards, the backup from that time counts. */
+const changeOf = ({ running = '', to }: WorkPlan): VersionChange => ({ from: running, to })
+
+/** RKE2's manifest names its etcd, which saves reading the whole database. */
+async function etcdVersionBefore(
+  { machine }: Host,
+  { distribution, storage, dataDir }: TargetService,
+  plan: WorkPlan,
+): Promise<string | undefined> {
+  const isNeeded = distribution === 'k3s' && plan.stale && mayNeedRestore(changeOf(plan), storage)
+  return isNeeded ? await etcdClusterVersion(machine, dataDir) : undefined
+}
+
+/** Backs up the datastore while the old release runs. Afterwards, the backup from that time counts. */
 async function ensureBackup(
   host: Host,
   run: Run,
   release: PackagedRelease,
-  { storage, dataDir }: TargetService,
+  { service }: TargetService,
   { running, to }: WorkPlan,
   journal: Journal | undefined,
 ): Promise<Backup | undefined> {
-  if (running === undefined || running === to)
+  if (service === undefined || running === undefined || running === to)
     return journal?.to.sha256 === release.sha256 ? journal.backup : undefined
-  if (storage.kind !== 'SQLite' || !run.options.snapshot) return undefined
-  return await backUpSqlite(host, run, { file: storage.file, dataDir }, running, release.size)
+  return await backUpBeforeSwap(host, run, service, { from: running, to }, release.size)
 }
 
 function journalFieldsOf({

@@ -45,8 +45,20 @@ export const PAYLOAD: Omit<Command, 'load'> = {
       'Do not start the helper process that takes over the upgrade if the pod is killed.',
     ),
     flag(
+      '--no-image-check',
+      "Start a step that only a restore can undo even if an image of RKE2's control plane was not found.",
+    ),
+    flag(
+      '--backup-only',
+      'Make "prepare" only take an etcd snapshot. The controller sets this on an etcd member before it upgrades a server without etcd.',
+    ),
+    flag(
+      '--keep-backups N|all',
+      "How many of Drover's own recent backups to keep on a server. The last one before a step that only a restore can undo is kept too. Defaults to 3.",
+    ),
+    flag(
       '--snapshot on|off',
-      'Whether the "prepare" command takes an etcd snapshot, and both commands back up SQLite. Defaults to on.',
+      'Whether to take an etcd snapshot or back up SQLite on a server. Defaults to on.',
     ),
     flag('--no-quorum-check', 'Restart an etcd member even if etcd would lose its quorum.'),
     flag(

@@ -1,106 +1,162 @@
-/** Takes a snapshot of a server's etcd, and removes the payload's older ones. */
+/** Takes a snapshot of a server's etcd, checks the file, and removes the payload's older ones. */
 import { posix } from 'node:path'
+import { etcdDatabase } from '../etcd/etcd-cluster-version.ts'
 import type { Service } from '../find/find-service.ts'
-import type { Host } from '../machine/host.ts'
+import type { Host, MachineFiles } from '../machine/host.ts'
 import type { Run } from '../options.ts'
-import { Refusal } from '../refusal.ts'
-import { expiredCopies, type SavedCopy } from './retention.ts'
+import { missingSpace } from '../prechecks/prechecks.ts'
+import type { VersionChange } from '../rollback/one-way.ts'
+import { recordBackup, type SavedBackup } from './backup-list.ts'
+import { backupRefusal } from './backup-refusal.ts'
+import { expiredBackups } from './retention.ts'
+import {
+  lastMessageIn,
+  runSnapshotCommand,
+  type SnapshotCommandResult,
+  type SnapshotRequest,
+  uploadsToS3,
+} from './snapshot-command.ts'
+import { isWholeSnapshot } from './snapshot-file.ts'
 
-const SNAPSHOT_MS = 300_000
-/** A younger snapshot is reused, so that a retry of the Job does not take another one. */
-const FRESH_MS = 3_600_000
-/** K3s appends the node's name and the time (pkg/etcd/snapshot.go). */
-const OWN_NAME = /^drover-([0-9a-f]{8})-(.+)-(\d+)(?:\.zip)?$/
-/** May be a date in a name that an operator chose, rather than the hash of a Plan. */
-const DIGITS = /^\d+$/
+/** The server refuses a request while it saves a scheduled snapshot. */
+const RETRY_MS = 20_000
+const JOURNALCTL_MS = 10_000
+const CANNOT = 'cannot take an etcd snapshot'
 
-/**
- * Returns the snapshot's name.
- * @throws Refusal `SnapshotFailed`
- */
-export async function takeEtcdSnapshot(host: Host, run: Run, service: Service): Promise<string> {
-  const { machine, clock } = host
-  const { options, say } = run
-  const folder = service.configuration.snapshots
-  const name = `drover-${options.planHash.slice(0, 8) || 'manual'}`
-  const taken = () =>
-    (machine.list(folder) ?? [])
-      .filter((file) => file.startsWith(`${name}-`))
-      .map((file) => ({ file, at: machine.stat(`${folder}/${file}`)?.modifiedAt ?? 0 }))
-  const fresh = taken().find(({ at }) => clock.wall() - at < FRESH_MS)
-  if (fresh !== undefined) {
-    say(`reusing the recent etcd snapshot ${fresh.file}`)
-    return fresh.file
-  }
-  const { problem, output } = await runSnapshotCommand(host, service, ['save', '--name', name], [])
-  if (problem !== undefined) {
-    throw new Refusal(
-      'SnapshotFailed',
-      `cannot take an etcd snapshot: ${problem}; to upgrade without one, set DROVER_PAYLOAD_SNAPSHOT=off in the envs of the Plan's spec.upgrade and spec.prepare`,
-      output.split('\n').slice(-5).join('\n'),
-    )
-  }
-  const file = taken().toSorted((a, b) => b.at - a.at)[0]?.file ?? savedName(output) ?? name
-  say(`etcd snapshot ${file} saved`)
-  await removeExpired(host, run, service, file)
-  return file
+export interface TakenSnapshot {
+  readonly name: string
+  /** Set when the configuration asks for a copy in S3, and there is none. */
+  readonly warning: string | undefined
 }
 
-/** Only the program's output names snapshots that are stored in S3 or elsewhere. */
-function savedName(output: string): string | undefined {
-  const name = /[Ss]napshot (\S+) saved/.exec(output)?.[1]
-  return name === undefined ? undefined : posix.basename(name)
+type Attempt = SnapshotCommandResult &
+  (
+    | { readonly state: 'Saved'; readonly name: string }
+    | { readonly state: 'Failed'; readonly problem: string }
+  )
+
+/** @throws Refusal `NoSpace`, `SnapshotFailed` */
+export async function takeEtcdSnapshot(
+  host: Host,
+  run: Run,
+  service: Service,
+  change: VersionChange,
+): Promise<TakenSnapshot> {
+  const { options, say } = run
+  checkSpace(host.machine, service)
+  const first = await trySave(host, run, service, 'AsConfigured')
+  const { name } = first.state === 'Saved' ? first : await saveLocally(host, run, service, first)
+  const path = `${service.configuration.snapshots}/${name}`
+  say(`etcd snapshot ${path} saved`)
+
+  const isUploaded = first.state === 'Saved' && reportsUpload(first.output)
+  // Without a Plan, an operator has asked for the snapshot.
+  if (options.planHash !== '') {
+    const before = options.backupOnly ? 'OtherServer' : 'ThisServer'
+    const backups = recordBackup(host.machine, { path, ...change, before }, say)
+    await removeExpired(host, run, service, backups, isUploaded ? 'AsConfigured' : 'LocalOnly')
+  }
+  if (isUploaded || !uploadsToS3(service)) return { name, warning: undefined }
+  const cause = first.problem ?? "see the service's log"
+  const warning = `the etcd snapshot is only on its server, because the upload to S3 failed: ${cause}`
+  return { name, warning }
+}
+
+/** The command names an uploaded snapshot twice. Before April 2024, it made the upload itself. */
+const reportsUpload = (output: string): boolean =>
+  (output.match(/Snapshot \S+ saved/g) ?? []).length > 1 || output.includes('S3 upload complete')
+
+/** The folder is often on etcd's own disk, which a snapshot must not fill. */
+function checkSpace(machine: MachineFiles, { configuration }: Service): void {
+  const { dataDir, snapshots } = configuration
+  const bytes = machine.stat(etcdDatabase(dataDir))?.size ?? 0
+  const existing = machine.stat(snapshots) === undefined ? `${dataDir}/server/db` : snapshots
+  const problem = missingSpace(machine, existing, bytes)
+  if (problem !== undefined) throw backupRefusal('NoSpace', `${CANNOT}: ${problem}`)
+}
+
+/** The server saves nothing if it cannot reach the bucket. */
+async function saveLocally(
+  host: Host,
+  run: Run,
+  service: Service,
+  failed: SnapshotCommandResult,
+): Promise<{ readonly name: string }> {
+  run.say(`${CANNOT}, trying once more: ${failed.problem}`)
+  await host.clock.sleep(RETRY_MS, run.signal)
+  const attempt = await trySave(host, run, service, 'LocalOnly')
+  if (attempt.state === 'Saved') return attempt
+  const log = attempt.output.split('\n').slice(-5).join('\n')
+  throw backupRefusal('SnapshotFailed', `${CANNOT}: ${attempt.problem}`, log)
+}
+
+/**
+ * Only the file counts. The command exits with 0 if the server could not write it, and fails after
+ * it was written if the upload takes too long (K3s, pkg/etcd/snapshot.go).
+ */
+async function trySave(
+  host: Host,
+  { options }: Run,
+  service: Service,
+  where: SnapshotRequest['where'],
+): Promise<Attempt> {
+  const { machine, clock } = host
+  const folder = service.configuration.snapshots
+  // The server appends the node's name and the time.
+  const prefix = `drover-${options.planHash.slice(0, 8) || 'manual'}`
+  const earlier = new Set(machine.list(folder))
+  const startedAt = clock.wall()
+  const result = await runSnapshotCommand(host, service, { action: 'save', names: [prefix], where })
+  const name = machine
+    .list(folder)
+    ?.findLast(
+      (file) => file.startsWith(`${prefix}-`) && !file.endsWith('.part') && !earlier.has(file),
+    )
+  if (name !== undefined && (await isWholeSnapshot(machine, `${folder}/${name}`)))
+    return { ...result, state: 'Saved', name }
+  const found =
+    name === undefined
+      ? `no new snapshot is in ${folder}`
+      : `${folder}/${name} is not a whole, uncompressed snapshot`
+  const problem = (result.problem ?? found) + (await serverError(host, service, startedAt))
+  return { ...result, state: 'Failed', problem }
+}
+
+/** For most errors, the command prints only an ID that leads to this line. */
+async function serverError(host: Host, { unit }: Service, since: number): Promise<string> {
+  if (unit === undefined) return ''
+  const { stdout } = await host.runOnMachine(
+    [
+      'journalctl',
+      '--no-pager',
+      '-o',
+      'cat',
+      `--since=@${Math.floor(since / 1000)}`,
+      '-u',
+      unit.name,
+    ],
+    JOURNALCTL_MS,
+  )
+  const line = /^.*(?:Failed to take etcd snapshot|etcd-snapshot error ID \d+):.*/m.exec(stdout)
+  return line === null ? '' : ` (${lastMessageIn(line[0])})`
 }
 
 /** Unlike removing the file, the program's command also updates the cluster's list of snapshots. */
 async function removeExpired(
   host: Host,
-  { say }: Run,
+  { options, say }: Run,
   service: Service,
-  saved: string,
+  backups: readonly SavedBackup[],
+  where: SnapshotRequest['where'],
 ): Promise<void> {
-  const latest = parseOwnName(saved)
-  if (latest === undefined) return
-  // Several servers may share the folder.
-  const own = (host.machine.list(service.configuration.snapshots) ?? [])
-    .flatMap((name) => parseOwnName(name) ?? [])
-    .filter(({ node }) => node === latest.node)
-    .filter(({ upgrade }) => upgrade === latest.upgrade || !DIGITS.test(upgrade))
-  const expired = expiredCopies(own, latest)
-  if (expired.length === 0) return
-  const { problem } = await runSnapshotCommand(host, service, ['delete'], expired)
+  const names = expiredBackups(backups, options.keepBackups)
+    .filter(({ path }) => posix.dirname(path) === service.configuration.snapshots)
+    .map(({ path }) => posix.basename(path))
+  if (names.length === 0) return
+  const { problem } = await runSnapshotCommand(host, service, { action: 'delete', names, where })
   say(
     problem === undefined
-      ? `removed older etcd snapshots: ${expired.join(', ')}`
+      ? `removed older etcd snapshots: ${names.join(', ')}`
       : `warning: cannot remove older etcd snapshots: ${problem}`,
   )
-}
-
-function parseOwnName(name: string): (SavedCopy & { readonly node: string }) | undefined {
-  const [, upgrade, node = '', seconds] = OWN_NAME.exec(name) ?? []
-  return upgrade === undefined ? undefined : { name, upgrade, node, unixSeconds: Number(seconds) }
-}
-
-async function runSnapshotCommand(
-  host: Host,
-  { binary, distribution, configuration }: Service,
-  action: readonly string[],
-  names: readonly string[],
-): Promise<{ readonly problem: string | undefined; readonly output: string }> {
-  const { dataDir, supervisorPort } = configuration
-  const data = dataDir === `/var/lib/rancher/${distribution}` ? [] : ['--data-dir', dataDir]
-  const runWith = async (...flags: readonly string[]) => {
-    const command = [binary, 'etcd-snapshot', ...action, ...data, ...flags, ...names]
-    const { code, stdout, stderr } = await host.runOnMachine(command, SNAPSHOT_MS)
-    const end = code === undefined ? 'could not be run' : `exited with code ${code}`
-    return {
-      problem: code === 0 ? undefined : `${command.join(' ')} ${end}`,
-      output: `${stdout}\n${stderr}`.trim(),
-    }
-  }
-  if (supervisorPort === undefined) return await runWith()
-  // The server listens on loopback with any `bind-address` (K3s, pkg/cluster/https.go).
-  const result = await runWith('--etcd-server', `https://127.0.0.1:${supervisorPort}`)
-  // Releases without this flag connect to etcd themselves.
-  return result.output.includes('not defined: -etcd-server') ? await runWith() : result
 }

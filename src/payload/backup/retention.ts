@@ -1,28 +1,50 @@
 /** Decides which of the payload's own snapshots and backups are removed. */
-const KEEP = 3
+import type { OneWayReason } from '../../api/reversibility.ts'
+import { oneWayReasons } from '../rollback/one-way.ts'
+import type { SavedBackup } from './backup-list.ts'
 
-export interface SavedCopy {
-  readonly name: string
-  /** Retries of one upgrade have the same value. */
-  readonly upgrade: string
-  /** From the name, because copying a file changes its time. */
-  readonly unixSeconds: number
+/** For how many of the last one-way steps a backup is kept. */
+const ONE_WAY_STEPS: Readonly<Record<OneWayReason['kind'], number>> = {
+  KubernetesMinor: 3,
+  EtcdMinor: 1,
+  BundledCrd: 1,
 }
 
-/**
- * Returns the names of all copies but the last few. The first copy of each of the last few
- * upgrades stays too: those of its retries may contain data that the new release wrote.
- */
-export function expiredCopies(copies: readonly SavedCopy[], latest: SavedCopy): readonly string[] {
-  const earlier = copies
-    .filter(({ name }) => name !== latest.name)
-    .toSorted((a, b) => b.unixSeconds - a.unixSeconds)
-  const upgrades = new Set([latest, ...earlier].map(({ upgrade }) => upgrade))
-  const firstCopies = [...upgrades]
-    .slice(0, KEEP)
-    .map((upgrade) => earlier.findLast((copy) => copy.upgrade === upgrade))
-  return earlier
-    .slice(KEEP - 1)
-    .filter((copy) => !firstCopies.includes(copy))
-    .map(({ name }) => name)
+/** Retries have the same value. */
+const upgradeOf = ({ from, to, before }: SavedBackup): string => `${from} ${to} ${before}`
+
+/** The last `count` different values. */
+const lastOf = (values: readonly string[], count: number): readonly string[] =>
+  [...new Set(values.toReversed())].slice(0, count)
+
+/** @param backups oldest first */
+export function expiredBackups(
+  backups: readonly SavedBackup[],
+  keep: number,
+): readonly SavedBackup[] {
+  // The backups of a retry may contain data that the new release wrote.
+  const firstAttempts = lastOf(backups.map(upgradeOf), keep).map((upgrade) =>
+    backups.find((backup) => upgradeOf(backup) === upgrade),
+  )
+  const kept = new Set([...backups.slice(-keep), ...firstAttempts, ...beforeOneWaySteps(backups)])
+  return backups.filter((backup) => !kept.has(backup))
+}
+
+/** Each reason has its own count, so that changes of CRDs do not displace a minor version. */
+const beforeOneWaySteps = (backups: readonly SavedBackup[]): readonly SavedBackup[] =>
+  Object.entries(ONE_WAY_STEPS).flatMap(([reason, count]) =>
+    lastBeforeSteps(
+      backups.filter((backup) => oneWayReasons(backup).some(({ kind }) => kind === reason)),
+      count,
+    ),
+  )
+
+/** The last backup for each release that was tried as one of the last `count` steps. */
+function lastBeforeSteps(oneWay: readonly SavedBackup[], count: number): readonly SavedBackup[] {
+  const left = lastOf(
+    oneWay.map(({ from }) => from),
+    count,
+  )
+  const lastByUpgrade = new Map(oneWay.map((backup) => [upgradeOf(backup), backup]))
+  return [...lastByUpgrade.values()].filter(({ from }) => left.includes(from))
 }

@@ -5,16 +5,18 @@ import type { Host, MachineFiles } from '../machine/host.ts'
 import type { Backup } from '../journal/journal.ts'
 import type { Run } from '../options.ts'
 import { missingSpace } from '../prechecks/prechecks.ts'
-import { Refusal } from '../refusal.ts'
+import type { VersionChange } from '../rollback/one-way.ts'
 import { discard } from '../swap/replace.ts'
-import { expiredCopies, type SavedCopy } from './retention.ts'
+import { recordBackup } from './backup-list.ts'
+import { backupRefusal } from './backup-refusal.ts'
+import { expiredBackups } from './retention.ts'
 import { tryCopyDatabase } from './sqlite-copy.ts'
 
 const BACKUP_MS = 120_000
 const RETRY_MS = 250
 const PARTIAL = '.drover-next'
 const PREPARED = 'drover-prepared.db'
-const OWN_NAME = /^drover-(v.+)-(\d+)\.db$/
+const OWN_NAME = /^drover-v.+-(\d+)\.db$/
 
 interface Database {
   readonly file: string
@@ -38,7 +40,7 @@ function checkBackupSpace(
   )
   const bytes = sizeOf(file) + sizeOf(`${file}-wal`) + releaseBytes
   const problem = missingSpace(machine, existing ?? dataDir, bytes)
-  if (problem !== undefined) throw refusal('NoSpace', file, problem)
+  if (problem !== undefined) throw backupRefusal('NoSpace', `cannot back up ${file}: ${problem}`)
 }
 
 /**
@@ -57,35 +59,32 @@ export async function backUpSqliteEarly(
 
 /**
  * Never overwrites the backup of an earlier attempt.
- * @param version the release that runs
  * @throws Refusal `NoSpace`, `SnapshotFailed`
  */
 export async function backUpSqlite(
   host: Host,
   run: Run,
   database: Database,
-  version: string,
+  change: VersionChange,
   releaseBytes: number,
 ): Promise<Backup> {
   const { machine } = host
   const folder = folderOf(database.dataDir)
-  const earlier = backupsIn(machine, folder)
+  const earlier = (machine.list(folder) ?? []).map((name) => Number(OWN_NAME.exec(name)?.[1] ?? 0))
   const secondsOf = (now: number): number =>
-    Math.max(Math.floor(now / 1000), ...earlier.map((backup) => backup.unixSeconds + 1))
+    Math.max(Math.floor(now / 1000), ...earlier.map((seconds) => seconds + 1))
   const { name, at } = await saveCopy(
     host,
     run,
     database,
     releaseBytes,
-    (now) => `drover-${version}-${secondsOf(now)}.db`,
+    (now) => `drover-${change.from}-${secondsOf(now)}.db`,
   )
-  for (const expired of expiredCopies(earlier, {
-    name,
-    upgrade: version,
-    unixSeconds: secondsOf(at),
-  }))
-    discardDatabase(machine, `${folder}/${expired}`)
-  return { path: `${folder}/${name}`, takenAt: formatTime(at) }
+  const path = `${folder}/${name}`
+  const backups = recordBackup(machine, { path, ...change, before: 'ThisServer' }, run.say)
+  for (const expired of expiredBackups(backups, run.options.keepBackups))
+    if (expired.path.startsWith(`${folder}/`)) discardDatabase(machine, expired.path)
+  return { path, takenAt: formatTime(at) }
 }
 
 /** @param nameAt returns the name for a copy that was complete at this time */
@@ -122,7 +121,7 @@ async function saveCopy(
   } catch (error) {
     discardDatabase(machine, partial)
     signal.throwIfAborted()
-    throw refusal('SnapshotFailed', database.file, messageOf(error))
+    throw backupRefusal('SnapshotFailed', `cannot back up ${database.file}: ${messageOf(error)}`)
   }
 }
 
@@ -140,21 +139,7 @@ async function copyConsistently(
   }
 }
 
-function backupsIn(machine: MachineFiles, folder: string): readonly SavedCopy[] {
-  return (machine.list(folder) ?? []).flatMap((name) => {
-    const [, upgrade, seconds] = OWN_NAME.exec(name) ?? []
-    return upgrade === undefined ? [] : [{ name, upgrade, unixSeconds: Number(seconds) }]
-  })
-}
-
 function discardDatabase(machine: MachineFiles, path: string): void {
   discard(machine, path)
   if (machine.stat(path) === undefined) discard(machine, `${path}-wal`)
-}
-
-function refusal(reason: 'NoSpace' | 'SnapshotFailed', file: string, problem: string): Refusal {
-  return new Refusal(
-    reason,
-    `cannot back up ${file}: ${problem}; to upgrade without a backup, set DROVER_PAYLOAD_SNAPSHOT=off in the Plan's spec.upgrade.envs and, if it has a prepare container, in spec.prepare.envs`,
-  )
 }

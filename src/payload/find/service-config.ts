@@ -163,10 +163,7 @@ export function readConfiguration(
     flag(words, '--data-dir', '-d') ??
     textOf(config['data-dir']) ??
     fromEnvironment(environment[`${prefix}_DATA_DIR`])
-  const setting = (name: string) =>
-    flag(words, `--${name}`) ??
-    textOf(config[name]) ??
-    environment[`${prefix}_${name.toUpperCase().replaceAll('-', '_')}`]
+  const setting = (name: string) => settingOf({ words, config, environment }, distribution, name)
   const datastore = setting('datastore-endpoint') ?? ''
   const sqlitePath = SQLITE_ENDPOINT.exec(datastore)?.[1]
   const isOn = (name: string): boolean =>
@@ -276,6 +273,16 @@ function switchValue(words: readonly string[], name: string): string | undefined
   const explicit = words.map((word) => (isBare(word) ? `${word}=true` : word))
   return flag(explicit, name)
 }
+
+/** For a setting with one text as its value. */
+export const settingOf = (
+  { words, config, environment }: Pick<SettingSources, 'words' | 'config' | 'environment'>,
+  distribution: Distribution,
+  name: string,
+): string | undefined =>
+  flag(words, `--${name}`) ??
+  textOf(config[name]) ??
+  environment[`${distribution}_${name}`.toUpperCase().replaceAll('-', '_')]
 
 /** Returns the value of each `name value` and `name=value`, in order. */
 export function flagValues(

@@ -137,12 +137,27 @@ function errorLineOf(log: string): string {
   )
 }
 
-function lastLogOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string | undefined {
+const logFoldersOf = (machine: MachineFiles, pod: StaticPod): readonly string[] =>
+  (machine.list(POD_LOGS) ?? []).filter((name) => name.startsWith(`kube-system_${pod}-`))
+
+/** Returns true when the kubelet has logs of this or an earlier manifest in the usual place. */
+export const hasPodLogs = (machine: MachineFiles, pod: StaticPod): boolean =>
+  logFoldersOf(machine, pod).length > 0
+
+/** Of the pod that the manifest describes; undefined until the kubelet has created that pod. */
+export function logFolderOf(
+  machine: MachineFiles,
+  dataDir: string,
+  pod: StaticPod,
+): string | undefined {
   const uid = uidOf(machine.text(staticPodManifestPath(dataDir, pod)) ?? '')
-  const folder = machine
-    .list(POD_LOGS)
-    ?.find((name) => name.startsWith(`kube-system_${pod}-`) && name.endsWith(`_${uid}`))
-  const logs = `${POD_LOGS}/${folder}/${pod}`
+  const folder = logFoldersOf(machine, pod).find((name) => name.endsWith(`_${uid}`))
+  return folder && `${POD_LOGS}/${folder}/${pod}`
+}
+
+function lastLogOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string | undefined {
+  const logs = logFolderOf(machine, dataDir, pod)
+  if (logs === undefined) return undefined
   // One file for each start of the container: 0.log, 1.log, …
   const last = (machine.list(logs) ?? [])
     .filter((name) => /^\d+\.log$/.test(name))

@@ -6,15 +6,12 @@
 import { messageOf } from '../../base/errors.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
+import { hasImage, PULL_MS, pullImage } from './containerd.ts'
 import { imagesFolder } from './images.ts'
 import { checkOwners } from '../prechecks/file-permissions.ts'
 import { Refusal } from '../refusal.ts'
 import type { PackagedRelease } from '../find/release.ts'
 import { staticPodImage, staticPodsOf } from '../find/static-pods.ts'
-
-/** For all images together. An upgrade Job has 15 minutes, and the restart may need 7 of them. */
-const PULL_MS = 240_000
-const INSPECT_MS = 10_000
 
 /**
  * Repositories of RKE2's own images. RKE2 appends them to its default registry or to
@@ -73,26 +70,21 @@ export async function pullImages(
   const needed = STATIC_POD_IMAGES.filter((repository) =>
     running.some((name) => name.startsWith(`${registry}/${repository}:`)),
   )
-  const crictl = (timeoutMs: number, ...words: readonly string[]) =>
-    host.runOnMachine(
-      [`${dataDir}/bin/crictl`, '--config', `${dataDir}/agent/etc/crictl.yaml`, ...words],
-      timeoutMs,
-    )
   const deadline = host.clock.mono() + PULL_MS
   for (const repository of service.role === 'server'
     ? [...needed, ...OTHER_IMAGES]
     : [RUNTIME_IMAGE]) {
     const name = await nameInRelease(host, release, registry, repository)
     if (name === undefined) continue
-    if ((await crictl(INSPECT_MS, 'inspecti', '-q', name)).code === 0) continue
+    if (await hasImage(host, dataDir, name)) continue
     say(`pulling ${name}`)
-    const { code, stderr } = await crictl(Math.max(0, deadline - host.clock.mono()), 'pull', name)
-    if (code === 0) continue
+    const why = await pullImage(host, dataDir, name, deadline)
+    if (why === undefined) continue
     // Only if the settings lead to the same name after the restart, and no archive on the machine
     // can have the image.
     if (
       needed.includes(repository) &&
-      /code = NotFound/.test(stderr) &&
+      /code = NotFound/.test(why) &&
       registry === imageRegistry &&
       !hasArchives(host, dataDir)
     ) {
@@ -101,10 +93,6 @@ export async function pullImages(
         `the registry does not have ${name}, which the new release needs; add it to the registry, or use an upgrade image that includes the release's images`,
       )
     }
-    const why =
-      code === 124
-        ? `pulling the images took longer than ${PULL_MS / 1000} s`
-        : stderr.trim().split('\n').at(-1)
     const isNeeded =
       needed.includes(repository) ||
       (repository === RUNTIME_IMAGE && !isUnpacked(host, dataDir, name))
@@ -123,7 +111,7 @@ export async function pullImages(
  * image contains the images. Agents get `system-default-registry` from their server, so their own
  * settings do not have it.
  */
-function registryToPullFrom(
+export function registryToPullFrom(
   host: Host,
   service: Service,
   release: PackagedRelease,
@@ -145,7 +133,7 @@ function staticPodImages({ machine }: Host, service: Service): readonly string[]
   )
 }
 
-async function nameInRelease(
+export async function nameInRelease(
   { image }: Host,
   release: PackagedRelease,
   registry: string,
@@ -167,7 +155,7 @@ function hasArchives({ machine }: Host, dataDir: string): boolean {
 }
 
 /** RKE2 needs its runtime image only to fill `data/TAG-HASH` (`Stage` in pkg/bootstrap). */
-function isUnpacked({ machine }: Host, dataDir: string, image: string): boolean {
+export function isUnpacked({ machine }: Host, dataDir: string, image: string): boolean {
   const tag = image.slice(image.lastIndexOf(':') + 1)
   return (machine.list(`${dataDir}/data`) ?? []).some((name) => name.startsWith(`${tag}-`))
 }

@@ -55,6 +55,8 @@ const schema = z.object({
   restartAt: z.string().optional(),
   /** State of the datastore before the upgrade; see datastore.ts. */
   datastore: z.string().optional(),
+  /** K3s: etcd's cluster version before a one-way step, such as `v3.6`. */
+  etcdVersion: z.string().optional(),
   /** The server's static pods before the upgrade, which have to run again after it. */
   staticPods: z.array(z.enum(FIRST_STATIC_PODS)).optional(),
   /** What was healthy before the upgrade; see baseline.ts. Earlier payloads do not record it. */

@@ -48,6 +48,8 @@ export interface MachineFiles extends ReadFiles {
   real(path: string): string
   /** At most the last `bytes` bytes, as UTF-8. */
   tail(path: string, bytes: number): string | undefined
+  /** A whole file of any size. Throws when it does not exist. */
+  chunks(path: string): AsyncIterable<Uint8Array>
   /** Bytes available on the file system of an existing path. */
   freeBytes(path: string): number
   /**

@@ -64,6 +64,7 @@ export function machineFiles(
       }
     },
     tail: (path, bytes) => lastBytes(locate(path), bytes),
+    chunks: (path) => fs.createReadStream(locate(path), { highWaterMark: CHUNK }),
     freeBytes(path) {
       const { bavail, bsize } = fs.statfsSync(locate(path))
       return bavail * bsize

@@ -1,16 +1,17 @@
 /**
  * Decides whether a server can be rolled back. Kubernetes and etcd read data of older versions, but
- * not of newer ones. A rollback is safe within one minor version of Kubernetes and of the etcd
- * cluster; across minor versions only if the new program has not touched its datastore yet.
+ * not of newer ones. A rollback is safe while etcd's cluster version is unchanged, and no API server
+ * of a later minor version has served on this machine.
  */
 import { createHash } from 'node:crypto'
-import { includesEtcd36 } from '../../api/etcd-version.ts'
-import { minorsBetween, parseVersion } from '../../api/version.ts'
+import type { OneWayReason } from '../../api/reversibility.ts'
 import { canEtcdGoBack } from '../etcd/etcd-cluster-version.ts'
 import { type Datastore, findDatastore } from '../find/find-datastore.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import type { Journal } from '../journal/journal.ts'
 import { staticPodManifestPath } from '../find/static-pods.ts'
+import type { ApiServerWatch } from './api-server-starts.ts'
+import { oneWayReasons } from './one-way.ts'
 
 /**
  * RKE2 runs etcd and the API server as static pods. Changed manifests are the first sign that the
@@ -32,30 +33,62 @@ export async function datastoreChange(
   machine: MachineFiles,
   journal: Journal,
   goneAt: number | undefined,
+  apiServer: ApiServerWatch,
 ): Promise<string | undefined> {
   if (journal.role !== 'server') return undefined
-  const { dataDir, from, to, datastore = '/' } = journal
-  const [old, next] = [parseVersion(from.version), parseVersion(to.version)]
-  const newMinor = old === undefined || next === undefined || minorsBetween(old, next) !== 0
-  if (journal.distribution === 'rke2') {
-    const now = datastoreFingerprint(machine, dataDir)
-    if (now === datastore) return undefined
-    const [before = '', after = ''] = [datastore.split('/')[0], now.split('/')[0]]
-    if (before !== after && (newMinor || !(await canEtcdGoBack(machine, dataDir, before))))
-      return `the upgrade changed etcd from ${before || 'an unknown version'} to ${after || 'an unknown version'}`
-    return newMinor
-      ? `${to.version} has already rewritten the static pod manifests of etcd and the API server`
-      : undefined
-  }
+  const reasons = oneWayReasons({ from: journal.from.version, to: journal.to.version })
+  const isRke2 = journal.distribution === 'rke2'
+  const etcd = isRke2
+    ? await rke2EtcdChange(machine, journal)
+    : await k3sEtcdChange(machine, journal, reasons, goneAt)
+  if (etcd !== undefined || !reasons.some(({ kind }) => kind === 'KubernetesMinor')) return etcd
+  const writes = isRke2 ? rke2Writes(machine, journal) : k3sWrites(machine, journal, goneAt)
+  return writes === undefined || (await apiServer.neverServed()) ? undefined : writes
+}
+
+/** The manifests also show an etcd that the configuration selects. */
+async function rke2EtcdChange(
+  machine: MachineFiles,
+  { dataDir, datastore = '/' }: Journal,
+): Promise<string | undefined> {
+  const [before = ''] = datastore.split('/')
+  const [after = ''] = datastoreFingerprint(machine, dataDir).split('/')
+  if (before === after || (await canEtcdGoBack(machine, dataDir, before))) return undefined
+  return `the upgrade changed etcd from ${before || 'an unknown version'} to ${after || 'an unknown version'}`
+}
+
+/** K3s links etcd into its binary. */
+async function k3sEtcdChange(
+  machine: MachineFiles,
+  { dataDir, to, etcdVersion }: Journal,
+  reasons: readonly OneWayReason[],
+  goneAt: number | undefined,
+): Promise<string | undefined> {
+  const hasRun = goneAt !== undefined && etcdWrittenAt(machine, dataDir) >= goneAt
+  if (!hasRun || reasons.every(({ kind }) => kind === 'BundledCrd')) return undefined
+  const known = reasons.find((reason) => reason.kind === 'EtcdMinor')
+  const before = known === undefined ? etcdVersion : `v${known.from}`
+  if (await canEtcdGoBack(machine, dataDir, before ?? '')) return undefined
+  const writer = known === undefined ? to.version : `${to.version} includes etcd ${known.to}, which`
+  return `${writer} has already written to the cluster's datastore`
+}
+
+function rke2Writes(
+  machine: MachineFiles,
+  { dataDir, datastore, to }: Journal,
+): string | undefined {
+  return datastoreFingerprint(machine, dataDir) === datastore
+    ? undefined
+    : `the API server of ${to.version} may already have written to the cluster's datastore`
+}
+
+function k3sWrites(
+  machine: MachineFiles,
+  journal: Journal,
+  goneAt: number | undefined,
+): string | undefined {
   if (goneAt === undefined) return undefined
-  if (!newMinor) {
-    // K3s links etcd into its binary, and a patch release changed it to 3.6.
-    const hasRun36 =
-      includesEtcd36(next) && !includesEtcd36(old) && etcdWrittenAt(machine, dataDir) >= goneAt
-    return hasRun36 && !(await canEtcdGoBack(machine, dataDir, 'v3.5'))
-      ? `${to.version} includes etcd 3.6, which has already written to the cluster's datastore`
-      : undefined
-  }
+  const { dataDir, to } = journal
   const storage = datastoreOf(machine, journal)
   if (storage.kind === 'External')
     return `${to.version} may already have written to the external datastore`

@@ -17,6 +17,9 @@ import { previousOf, restorePrevious } from '../swap/replace.ts'
 import { restartService } from '../swap/restart.ts'
 import { runsInstalledBinary } from '../find/running-binary.ts'
 import { serviceLog } from '../verify/service-log.ts'
+import { stopNewApiServer } from './api-server-starts.ts'
+import { datastoreFingerprint } from './datastore.ts'
+import { holdCharts, skipFiles } from './held-charts.ts'
 import { removeRollbackInstructions } from './manual-rollback.ts'
 
 /**
@@ -40,6 +43,7 @@ export async function rollBack(
     throw new Refusal(reason, message, text)
   }
   try {
+    holdCharts(host.machine, journal)
     await restoreOldRelease(host, journal)
   } catch (error) {
     return end('RollbackFailed', `${why}; cannot restore ${from.version}: ${messageOf(error)}`, log)
@@ -51,6 +55,8 @@ export async function rollBack(
   if (service === undefined || !(await runsInstalledBinary(host, service))) {
     before = service === undefined ? undefined : identityOf(service.main)
     await handOverLeadership(host, run, journal)
+    if (datastoreFingerprint(host.machine, journal.dataDir) !== journal.datastore)
+      stopNewApiServer(host, journal)
     await restartService(host, journal, UNSTOPPABLE)
   }
   const verification = await verifyService(
@@ -63,7 +69,10 @@ export async function rollBack(
   await alignK3sLinks(host, run, journal)
   if (verification.ok) {
     removeRollbackInstructions(host.machine)
-    return end('RolledBack', `${why}; rolled back to ${from.version}, which is running`, log)
+    const held = skipFiles(journal)
+      .map((path) => `; ${path} keeps the installed CRDs`)
+      .join('')
+    return end('RolledBack', `${why}; rolled back to ${from.version}, which is running${held}`, log)
   }
   const now = await serviceLog(host, journal.unit, journal.distribution).catch(() => '')
   return end(

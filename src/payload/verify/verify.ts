@@ -15,6 +15,8 @@ export interface VerifyOptions
     Pick<PayloadOptions, 'stableMs' | 'timeoutMs' | 'maxWaitMs' | 'maxCrashes' | 'downMs'> {
   /** Checksum of the binary that has to run. */
   readonly sha256: string
+  /** Called before each observation. */
+  readonly onPoll?: (() => void) | undefined
 }
 
 export interface Verification {
@@ -71,6 +73,7 @@ export async function verifyService(
     try {
       if (await isReplaced())
         return { ok: false, problem: `${options.binary} was replaced`, goneAt }
+      options.onPoll?.()
       seen = await observe(host, options, known)
       problem = seen.problem
       goneAt = seen.old ? undefined : (goneAt ?? clock.wall())

@@ -84,6 +84,8 @@ export class Crash extends Error {}
 const MACHINE_CODES = { amd64: 62, arm64: 183 }
 /** A `stumbling` program ends this often shortly after its start, then it keeps running. */
 const STUMBLES = 6
+/** Small and odd, so that readers meet every kind of boundary. */
+const CHUNK = 23
 const KUBELET_MS = 2000
 const ROOTS_OWN = { user: 0, group: 0, mode: 0o755 }
 export const BOOT = 1_700_000_000
@@ -165,6 +167,10 @@ function readProgram(data: string): Program | undefined {
 
 export const sha256 = (data: string): string =>
   createHash('sha256').update(Buffer.from(data, 'latin1')).digest('hex')
+
+/** The content of an etcd snapshot: the database and its checksum. */
+export const snapshotFile = (database = 'keys'.repeat(128)): string =>
+  database + Buffer.from(sha256(database), 'hex').toString('latin1')
 
 const failure = (code: string): Error => Object.assign(new Error(`${code}: as asked for`), { code })
 
@@ -424,6 +430,11 @@ export function createMachine() {
     },
     real: (path) => (alive(), real(path)),
     tail: (path, count) => machineData(path)?.slice(-count),
+    async *chunks(path) {
+      const data = machineData(path)
+      if (data === undefined) throw failure('ENOENT')
+      for (let at = 0; at < data.length; at += CHUNK) yield bytes(data.slice(at, at + CHUNK))
+    },
     freeBytes: () => (alive(), state.free),
     unwritable: (folder) => (
       alive(),
@@ -779,6 +790,16 @@ export function createMachine() {
     return { code: 0, stdout: `Image is up to date for ${image}\n`, stderr: '' }
   }
 
+  /** `etcd-snapshot save` and `delete` on a healthy server. */
+  function etcdSnapshot([, , action, ...args]: readonly string[]) {
+    const folder = args.map((arg) => /^--(?:etcd-snapshot-)?dir=(.*)/.exec(arg)?.[1]).find(Boolean)
+    if (action === 'delete') for (const name of args) entries.delete(`${folder}/${name}`)
+    if (action !== 'save' || folder === undefined) return { code: 0, stdout: '', stderr: '' }
+    const name = `${args[1]}-node-1-${Math.floor(wall() / 1000)}`
+    put(`${real(folder)}/${name}`, { inode: inodeOf(snapshotFile()) })
+    return { code: 0, stdout: '', stderr: `level=info msg="Snapshot ${name} saved."` }
+  }
+
   function log(text: string): void {
     const path = `/var/log/${service?.unit?.replace('.service', '') ?? 'rke2-agent'}.log`
     const inode = inodeAt(path)
@@ -840,7 +861,7 @@ export function createMachine() {
         known.effect?.()
         return { code: known.code, stdout: known.stdout, stderr: known.stderr ?? '' }
       }
-      if (command[1] === 'etcd-snapshot') return { code: 0, stdout: '', stderr: '' }
+      if (command[1] === 'etcd-snapshot') return etcdSnapshot(command)
       if (text.startsWith(`${RKE2_DATA}/bin/crictl --config ${RKE2_DATA}/agent/etc/crictl.yaml `))
         return crictl(command, timeoutMs)
       if (text.startsWith(`${RKE2_DATA}/bin/kubectl get --raw=/readyz `)) {

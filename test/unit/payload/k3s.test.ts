@@ -60,7 +60,7 @@ describe('a new minor version that does not stay', () => {
     const machine = k3sMachine({ datastore: 'etcd', openrc: true })
     machine.file('/var/lib/rancher/k3s/server/db/snapshots/drover-one', '')
     carry(machine, next('touch'), 'k3s')
-    const { log } = (await run(machine)).result
+    const { log } = (await run(machine, 'upgrade', { snapshot: false })).result
     expect(log).toContain(' restore /var/lib/rancher/k3s/server/db/snapshots/drover-one && ')
     expect(machine.inodeAt('/var/lib/drover/restore.sh')?.data).toContain('rc-service k3s start')
   })

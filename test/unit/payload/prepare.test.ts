@@ -8,7 +8,7 @@ import {
   rke2Machine,
   run,
 } from '../../support/payload/kit.ts'
-import { type Machine, program } from '../../support/payload/machine.ts'
+import { type Machine, program, snapshotFile } from '../../support/payload/machine.ts'
 
 const SNAPSHOTS = '/var/lib/rancher/rke2/server/db/snapshots'
 const HASH = { planHash: '0123456789abcdef' }
@@ -22,7 +22,7 @@ function snapshots(machine: Machine, code = 0): void {
     stdout: 'Snapshot drover-01234567-node-1-1700000000 saved.\n',
     stderr: code === 0 ? '' : 'fatal: no etcd leader',
     effect: () => {
-      if (code === 0) machine.file(`${SNAPSHOTS}/drover-01234567-node-1-1700000000`, 'snapshot')
+      if (code === 0) machine.file(`${SNAPSHOTS}/drover-01234567-node-1-1700000000`, snapshotFile())
     },
   })
 }
@@ -120,23 +120,17 @@ describe('etcd snapshot of a server', () => {
       snapshot: 'drover-01234567-node-1-1700000000',
     })
     expect(snapshotCommands(machine)).toEqual([
-      `${BINARY} etcd-snapshot save --name drover-01234567`,
+      `${BINARY} etcd-snapshot save --name drover-01234567 --etcd-snapshot-dir=${SNAPSHOTS} --etcd-snapshot-compress=false`,
     ])
   })
 
-  test('a retry within the hour does not take another', async () => {
+  test('is taken again by a retry', async () => {
     const machine = server()
-    snapshots(machine)
     carry(machine, { version: NEW })
-    await run(machine, 'prepare', HASH)
-    expect((await run(machine, 'prepare', HASH)).result.snapshot).toBe(
-      'drover-01234567-node-1-1700000000',
-    )
-    expect(snapshotCommands(machine)).toHaveLength(1)
-
-    machine.advance(3_700_000)
-    await run(machine, 'prepare', HASH)
-    expect(snapshotCommands(machine)).toHaveLength(2)
+    const first = await run(machine, 'prepare', HASH)
+    machine.advance(60_000)
+    const second = await run(machine, 'prepare', HASH)
+    expect(machine.names(SNAPSHOTS)).toEqual([first.result.snapshot, second.result.snapshot])
   })
 
   test('that fails is a refusal, with what was said', async () => {
@@ -170,32 +164,16 @@ describe('etcd snapshot of a server', () => {
     }
   })
 
-  test('that was put where the configuration says is found there', async () => {
-    const machine = server()
-    machine.file('/etc/rancher/rke2/config.yaml', 'etcd-snapshot-dir: /backup/etcd\n')
-    machine.file(`/backup/etcd/drover-01234567-node-1-1700000000`, '')
-    carry(machine, { version: NEW })
-
-    expect((await run(machine, 'prepare', HASH)).result.snapshot).toBe(
-      'drover-01234567-node-1-1700000000',
-    )
-    expect(snapshotCommands(machine)).toEqual([])
-  })
-
-  test('knows the data directory, and a name that only the output tells', async () => {
+  test('is saved in the data directory of the service', async () => {
     const machine = server()
     machine.file('/etc/rancher/rke2/config.yaml', 'data-dir: /srv/rke2\n')
     machine.folder('/srv/rke2/server/db/etcd/member/wal')
-    machine.state.programs.set(`${BINARY} etcd-snapshot`, {
-      code: 0,
-      stdout: 'Snapshot on-s3-1 saved.\n',
-    })
     carry(machine, { version: NEW })
 
-    expect((await run(machine, 'prepare', HASH)).result.snapshot).toBe('on-s3-1')
-    expect(snapshotCommands(machine)).toEqual([
-      `${BINARY} etcd-snapshot save --name drover-01234567 --data-dir /srv/rke2`,
-    ])
+    const { snapshot } = (await run(machine, 'prepare', HASH)).result
+
+    expect(machine.names('/srv/rke2/server/db/snapshots')).toEqual([snapshot])
+    expect(snapshotCommands(machine)).toEqual([expect.stringContaining(' --data-dir /srv/rke2 ')])
   })
 })
 

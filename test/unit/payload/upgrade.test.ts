@@ -352,7 +352,7 @@ describe('servers', () => {
     machine.file('/backup/drover-one', '')
     const next = carry(machine, { version: 'v1.34.1+rke2r1', behaviour: 'touch' })
 
-    const { code, result } = await run(machine)
+    const { code, result } = await run(machine, 'upgrade', { snapshot: false })
 
     expect(result).toMatchObject({ result: 'DatastoreTouched', final: true })
     expect(code).toBe(22)

@@ -79,7 +79,7 @@ test('a database that never holds still stops the upgrade after two minutes', as
 
   expect((await run(machine)).result).toMatchObject({
     result: 'SnapshotFailed',
-    message: expect.stringContaining('spec.upgrade.envs'),
+    message: expect.stringContaining('DROVER_PAYLOAD_SNAPSHOT=off'),
     seconds: 120,
   })
   expect(machine.names(FOLDER)).toEqual([])

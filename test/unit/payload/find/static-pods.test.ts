@@ -124,7 +124,7 @@ describe('what does not answer in the end is said', () => {
     machine.state.missing = [image]
     carry(machine, { version, etcd: 'v3.6.4-k3s1-build20250908' })
 
-    expect((await run(machine)).result).toMatchObject({
+    expect((await run(machine, 'upgrade', { imageCheck: false })).result).toMatchObject({
       result: 'DatastoreTouched',
       message: expect.stringContaining(
         `the new etcd pod is not running: no container with image ${image} has been started`,

@@ -19,7 +19,7 @@ import {
 import { type Machine, type Program, program } from '../../../support/payload/machine.ts'
 
 const MINOR = 'v1.34.1+rke2r1'
-const BAD: Program = { version: MINOR, behaviour: 'bad flag' }
+const BAD: Program = { version: MINOR, etcd: 'v3.6.4-k3s1', behaviour: 'bad flag' }
 const OLD_FILE = program({ version: OLD })
 const SNAPSHOTS = '/var/lib/rancher/rke2/server/db/snapshots'
 const QUICK = { stableMs: 1000, timeoutMs: 15_000, snapshot: false }

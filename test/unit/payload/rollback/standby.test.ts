@@ -97,9 +97,9 @@ describe('whichever step the payload is killed at after the swap', () => {
 })
 
 test('a new minor version that has reached the datastore stays, and the way back is recorded', async () => {
-  const { machine, next } = server({ version: MINOR, behaviour: 'bad flag' })
+  const { machine, next } = server({ version: MINOR, etcd: 'v3.6.4-k3s1', behaviour: 'bad flag' })
   machine.file('/var/lib/rancher/rke2/server/db/snapshots/drover-1', '')
-  await runAndKill(machine, () => restarted(machine))
+  await runAndKill(machine, () => restarted(machine), { snapshot: false })
 
   expect((await runStandby(machine)).at(-1)).toMatch(
     /^DatastoreTouched: .*unknown flag: --old-flag/,

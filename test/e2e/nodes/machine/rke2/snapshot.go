@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -13,8 +14,9 @@ import (
 const datastore = data + "server/db/etcd"
 
 // snapshot is `etcd-snapshot save --name NAME`: it creates a file named after NAME, the node and the time, and logs its name.
+// It ignores further flags.
 func snapshot(args []string) error {
-	if len(args) != 3 || args[0] != "save" || args[1] != "--name" {
+	if len(args) < 3 || args[0] != "save" || args[1] != "--name" {
 		return fmt.Errorf("only `save --name NAME` is known here, not %q", args)
 	}
 	node, err := os.Hostname()
@@ -36,7 +38,9 @@ func snapshot(args []string) error {
 // save writes a real snapshot if the machine runs a real etcd, and otherwise only a file.
 func save(file string) error {
 	if _, err := os.Stat(datastore + "/member/snap/db"); err != nil {
-		return os.WriteFile(file, []byte("etcd\n"), 0o600)
+		database := []byte("etcd\n")
+		checksum := sha256.Sum256(database)
+		return os.WriteFile(file, append(database, checksum[:]...), 0o600)
 	}
 	return etcdctl("snapshot", "save", file)
 }
