@@ -97,6 +97,10 @@ const work = z.looseObject({
   drainedAt: time.optional(),
   /** The policy requires an etcd snapshot, and the claim relies on the one that Drover will take. */
   snapshotDue: z.boolean().optional(),
+  /** From the Jobs before the cordon, by reason. */
+  warnings: z.record(z.string(), z.string().max(512)).optional(),
+  /** For a server without etcd: when the Job ended that asked an etcd member for a snapshot. */
+  memberBackupAt: time.optional(),
   /** Name of the etcd snapshot that the payload's `prepare` took. */
   snapshot: z.string().optional(),
   provenAt: time.optional(),

@@ -7,7 +7,13 @@ import { LABEL_NODE, LABEL_OUR_NODE, LABEL_PLAN, LABEL_ROLE, planLabel } from '.
 import { blocker } from '../api/reasons.ts'
 import type { DrainTimeoutRecord, PlanKey } from '../api/record.ts'
 import { messageOf } from '../base/errors.ts'
-import { applyJobName, checkJobName, prepareJobName, safeName } from '../suc/names.ts'
+import {
+  applyJobName,
+  backupJobName,
+  checkJobName,
+  prepareJobName,
+  safeName,
+} from '../suc/names.ts'
 import { requireEarlierPlansDone } from './guards/earlier-plans.ts'
 import { requireFailuresWithinLimits } from './guards/drain-timeouts.ts'
 import { NODE_GUARDS } from './guards/all-guards.ts'
@@ -148,9 +154,10 @@ function cleanUpJobs(reconcile: Reconcile): void {
     const { plan, hash, jobUID } = work
     const name = plan.slice(plan.indexOf('/') + 1)
     const checks = work.supervision === undefined ? [checkJobName] : []
+    const backups = work.memberBackupAt === undefined ? [backupJobName] : []
     if (jobUID !== undefined) live.add(jobUID)
     else
-      for (const nameOf of [applyJobName, prepareJobName, ...checks])
+      for (const nameOf of [applyJobName, prepareJobName, ...checks, ...backups])
         live.add(`${nameOf(name, node.name, hash)} ${safeName(node.name)}`)
   }
   for (const job of reconcile.cluster.jobs) {

@@ -19,6 +19,11 @@ export function checkJobName(planName: string, nodeName: string, latestHash: str
   return jobName('check', planName, nodeName, latestHash)
 }
 
+/** Drover's own Job in which an etcd member saves a snapshot for the named server. */
+export function backupJobName(planName: string, nodeName: string, latestHash: string): string {
+  return jobName('backup', planName, nodeName, latestHash)
+}
+
 const MAX_BYTES = 63
 
 const UTF8 = new TextDecoder()
@@ -34,7 +39,7 @@ const KEPT_BYTES = 56
  * another verb.
  */
 export function jobName(
-  verb: 'apply' | 'prepare' | 'check',
+  verb: 'apply' | 'prepare' | 'check' | 'backup',
   planName: string,
   nodeName: string,
   hash: string,

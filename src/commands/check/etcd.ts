@@ -134,9 +134,11 @@ export async function checkSnapshot(
   const upgraded = servers.filter((node) => pending.has(node))
   if (
     upgraded.length > 0 &&
-    upgraded.every((node) => takesSnapshot(intentOf(node), node, reconcile))
+    upgraded.every((node) =>
+      takesSnapshot({ ...rolloutOf(node), ...intentOf(node) }, node, reconcile),
+    )
   )
-    return { passed: 'Drover takes an etcd snapshot on each server before its upgrade' }
+    return { passed: 'Drover takes an etcd snapshot before the servers are upgraded' }
   const read = await attempt('ETCDSnapshotFiles', listSnapshots(client))
   if (!read.ok) return { notChecked: read.why }
   const policies = servers.map((node) => ({ node, ...rolloutOf(node).rules.etcdSnapshot }))

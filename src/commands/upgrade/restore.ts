@@ -15,7 +15,7 @@ import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLinuxMachine, isLabeledServer } from '../../rollout/reconcile/node.ts'
 import type { SnapshotView } from '../../rollout/reconcile/questions.ts'
 import { mayHaveRelease } from '../../rollout/reconcile/rollout.ts'
-import { PACKAGE_NOTE } from '../../rollout/status/supervision.ts'
+import { isFallbackNote } from '../../rollout/status/supervision.ts'
 import { listNodes } from '../cluster/read.ts'
 import { cannotRollBack } from './error.ts'
 import type { Inventory } from './inventory.ts'
@@ -152,7 +152,7 @@ function upgraderOf(
   if (supervised?.status !== 'False') return supervised === undefined ? 'Script' : 'Payload'
   const view = plans.find((stored) => stored.view.key === keyOfPlan(change.plan))?.view
   const state = view?.plan !== undefined && view.state.ok ? view.state.memory : undefined
-  const notes = state?.supervision?.notes.filter(({ reason }) => reason !== PACKAGE_NOTE) ?? []
+  const notes = state?.supervision?.notes.filter(isFallbackNote) ?? []
   const isOthers = notes.length > 0 && notes.every(({ nodes }) => !nodes.includes(node.name))
   return isOthers ? 'Payload' : 'Script'
 }

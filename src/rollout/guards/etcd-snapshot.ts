@@ -2,13 +2,21 @@
  * Enforces the policy's `etcdSnapshot`: a recent etcd snapshot must exist before a server is
  * claimed. Snapshots are listed only when a policy asks for it.
  */
+import type { Plan } from '../../api/plan.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { runsOwnPayload, skipsBackup } from '../../api/supervision.ts'
+import { runsExactly } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent } from '../reconcile/events.ts'
-import { isServer, workOn } from '../reconcile/node.ts'
+import {
+  isServer,
+  isTrustedApiServer,
+  isTrustedEtcdMember,
+  runsRole,
+  workOn,
+} from '../reconcile/node.ts'
 import type { SnapshotView } from '../reconcile/questions.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { goesBack, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
@@ -63,15 +71,30 @@ export const needsSnapshot = (rollout: Rollout, node: NodeView, reconcile: Recon
   endangersEtcd(rollout, reconcile)
 
 /** Returns true when the payload is expected to take an etcd snapshot before the cordon. */
-export function takesSnapshot(
-  intent: Pick<Rollout, 'plan' | 'rules'>,
-  node: NodeView,
-  reconcile: Reconcile,
-): boolean {
-  const { prepare, upgrade } = intent.plan.spec
-  if (!node.etcd) return false
-  if (prepare !== undefined && runsOwnPayload(prepare) && !skipsBackup(prepare)) return true
-  return expectsSupervision(intent, node, reconcile) && !skipsBackup(upgrade)
+export const takesSnapshot = (rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
+  (node.etcd || needsMemberBackup(rollout, node, reconcile)) &&
+  backupContainerOf(rollout.plan, expectsSupervision(rollout, node, reconcile)) !== undefined
+
+/** The container of the Plan in whose place, or in which, the payload takes its snapshot. */
+export function backupContainerOf(
+  { spec: { prepare, upgrade } }: Plan,
+  isSupervised: boolean,
+): 'prepare' | 'upgrade' | undefined {
+  if (prepare !== undefined && runsOwnPayload(prepare) && !skipsBackup(prepare)) return 'prepare'
+  return isSupervised && !skipsBackup(upgrade) ? 'upgrade' : undefined
+}
+
+/**
+ * Returns true for a server without etcd that is about to be the first API server with the release,
+ * or to go back. Later snapshots contain what the new release has written.
+ */
+export function needsMemberBackup(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
+  if (!isTrustedApiServer(node) || runsRole(node, 'etcd')) return false
+  if (!reconcile.etcdMembers.some(isTrustedEtcdMember)) return false
+  const isFirst = !reconcile.servers
+    .filter(isTrustedApiServer)
+    .some(({ kubeletVersion }) => runsExactly(kubeletVersion, rollout.version))
+  return isFirst || goesBack(rollout, node)
 }
 
 export const reliesOnOwnSnapshot = (

@@ -67,6 +67,10 @@ export const isLabeledServer = (node: NodeRoles): boolean =>
 export const isTrustedApiServer = (node: NodeRoles): boolean =>
   runsRole(node, 'controlPlane') && isLabeledServer(node)
 
+/** Returns true for an etcd member whose version other nodes may rely on. */
+export const isTrustedEtcdMember = (node: NodeRoles): boolean =>
+  runsRole(node, 'etcd') && hasRoleLabel(node, 'etcd')
+
 /** The node's name in `applying`: its label `kubernetes.io/hostname`. */
 export const slotName = ({ hostname, name }: Pick<NodeView, 'hostname' | 'name'>): string =>
   hostname ?? name

@@ -21,6 +21,7 @@ import { requireDrained, reconsiderSkippedDrain } from './draining.ts'
 import { finish, releaseUnstarted } from './outcomes.ts'
 import { handleFailedNode, shouldReleaseFailedNode } from './failed.ts'
 import { requireBeforeHooks } from './hooks.ts'
+import { requireMemberBackup } from './member-backup.ts'
 import {
   requireCordoned,
   requireClaimNotPaused,
@@ -55,6 +56,7 @@ const BEFORE_START: readonly Stage<ClaimedNode>[] = [
   requireBeforeHooks,
   requirePrepared,
   requireSupervisionDecided,
+  requireMemberBackup,
   requireSnapshotTaken,
   reconsiderSkippedDrain,
   requireCordoned,

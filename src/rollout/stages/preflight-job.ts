@@ -1,4 +1,4 @@
-/** Runs a Job on a claimed node before the cordon: the Plan's `prepare`, or the payload's checks. */
+/** Runs a Job for a claimed node before its cordon: the Plan's `prepare`, a check or a backup. */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { LABEL_OUR_NODE } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
@@ -17,7 +17,7 @@ import { type ClaimedNode, inPhase, isOfAttempt } from './stage.ts'
 import { guardBlockers, releaseIfBlocked } from './starting.ts'
 
 export interface PreflightJob {
-  readonly kind: 'prepare' | 'check'
+  readonly kind: 'prepare' | 'check' | 'backup'
   readonly name: string
   readonly build: () => Job | undefined
   /** What releases the node besides the guards. */

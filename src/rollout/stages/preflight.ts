@@ -32,6 +32,7 @@ import { snapshotOf } from './jobs/payload-result.ts'
 import { inPhase, hasJobOfClaim, type Stage, type ClaimedNode } from './stage.ts'
 import { guardBlockers, releaseIfBlocked } from './starting.ts'
 import { hasPreflightJob, recordWork } from './claim.ts'
+import { addPayloadWarnings } from './payload-warnings.ts'
 import { runPreflightJob } from './preflight-job.ts'
 import { cordon } from './cordon.ts'
 
@@ -158,6 +159,7 @@ export const requirePrepared: Stage<ClaimedNode> = (visit, reconcile) => {
     preparedAt: formatTime(reconcile.now.wall),
     ...(snapshot === undefined ? {} : { snapshot }),
   }
+  addPayloadWarnings(visit, progress.pods, reconcile)
   return undefined
 }
 

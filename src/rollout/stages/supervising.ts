@@ -26,6 +26,7 @@ import { finalRefusal, snapshotOf } from './jobs/payload-result.ts'
 import { checkJob } from './jobs/prepare-job.ts'
 import type { SupervisedPodOptions } from './jobs/supervised-pod.ts'
 import { fail } from './outcomes.ts'
+import { addPayloadWarnings } from './payload-warnings.ts'
 import { type JobProgress, obstacleOf, runPreflightJob } from './preflight-job.ts'
 import { type ClaimedNode, hasJobOfClaim, inPhase, type Stage } from './stage.ts'
 
@@ -127,6 +128,7 @@ function handleCheck(
     supervision: { state: 'Supervised', at, image, warning },
     snapshot: snapshotOf(pods) ?? visit.work.snapshot,
   }
+  addPayloadWarnings(visit, pods, reconcile)
   return undefined
 }
 

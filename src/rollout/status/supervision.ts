@@ -5,14 +5,17 @@
 import type { PlanState, SupervisionNote } from '../../api/memory.ts'
 import type { PlanCondition } from '../../api/plan.ts'
 import type { Supervision } from '../../api/record.ts'
-import { SUPERVISED } from '../../api/supervision.ts'
+import { PAYLOAD_WARNINGS, SUPERVISED } from '../../api/supervision.ts'
 import { workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { planObstacle, wantsSupervision } from '../supervision/obstacles.ts'
 
-/** The only note about a node that was supervised. */
-export const PACKAGE_NOTE = 'PackageInstalled'
+const PACKAGE_NOTE = 'PackageInstalled'
+
+/** The other notes are warnings. */
+export const isFallbackNote = ({ reason }: Pick<SupervisionNote, 'reason'>): boolean =>
+  reason !== PACKAGE_NOTE && !PAYLOAD_WARNINGS.some((warning) => warning.reason === reason)
 
 /** Each name costs a write of the Plan. One more than this is kept, to show that there are more. */
 const MAX_NAMES = 5
@@ -32,8 +35,13 @@ export function rememberSupervision(
   let notes = before
   for (const node of reconcile.nodesInSlots(rollout.key)) {
     const work = workOn(node, rollout.key)
-    const remark = work?.hash === rollout.hash ? remarkOn(work.supervision) : undefined
+    if (work?.hash !== rollout.hash) continue
+    const remark = remarkOn(work.supervision)
     if (remark !== undefined) notes = withNode(notes, remark, node.name)
+    for (const { reason } of PAYLOAD_WARNINGS) {
+      const message = work.warnings?.[reason]
+      if (message !== undefined) notes = withNode(notes, { reason, message }, node.name)
+    }
   }
   return notes === before ? undefined : { hash: rollout.hash, notes: [...notes] }
 }
@@ -74,7 +82,7 @@ export function supervisedCondition(
     return { type: SUPERVISED, status: 'False', reason: obstacle.reason, message }
   }
   const notes = notesOf(rollout)
-  const fallback = notes.find(({ reason }) => reason !== PACKAGE_NOTE)
+  const fallback = notes.find(isFallbackNote)
   return {
     type: SUPERVISED,
     status: fallback === undefined ? 'True' : 'False',
@@ -86,6 +94,6 @@ export function supervisedCondition(
 function noteText({ reason, message, nodes }: SupervisionNote): string {
   const names = nodes.slice(0, MAX_NAMES).join(', ')
   const subject = nodes.length > MAX_NAMES ? `${names} and others` : names
-  if (reason === PACKAGE_NOTE) return `on ${subject}, ${message}`
+  if (!isFallbackNote({ reason })) return `on ${subject}, ${message}`
   return `${subject} ${nodes.length === 1 ? 'was' : 'were'} not supervised and cannot roll back: ${message}`
 }

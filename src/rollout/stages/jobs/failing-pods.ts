@@ -26,7 +26,7 @@ const LOST_REASONS: ReadonlySet<string> = new Set(['Unknown', 'ContainerStatusUn
 const SIGNAL_CODES: ReadonlySet<number> = new Set([137, 143])
 
 interface RunningJob {
-  readonly role: 'upgrade' | 'prepare' | 'check'
+  readonly role: 'upgrade' | 'prepare' | 'check' | 'backup'
   /** Undefined when the Plan is gone. */
   readonly rollout: Rollout | undefined
   readonly node: NodeView

@@ -1,4 +1,4 @@
-/** The Jobs that run on a node before its cordon: the Plan's `prepare`, and the payload's checks. */
+/** The Jobs that run before a node's cordon: the Plan's `prepare`, the check and the backup. */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Container } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_CONTROLLER } from '../../../api/names.ts'
@@ -11,8 +11,8 @@ import {
   upgradeContainer,
 } from '../../../suc/job.ts'
 import { copiedAnnotations } from '../../../suc/labels.ts'
-import { checkJobName, prepareJobName } from '../../../suc/names.ts'
-import { onNode, volumesOf } from '../../../suc/pod.ts'
+import { backupJobName, checkJobName, prepareJobName } from '../../../suc/names.ts'
+import { type JobNode, onNode, volumesOf } from '../../../suc/pod.ts'
 import { type AttemptInput, withAttempt, withTimeForPayload } from './apply-job.ts'
 import { roleLabels } from './labels.ts'
 import { type SupervisedPodOptions, supervised } from './supervised-pod.ts'
@@ -44,6 +44,30 @@ export function checkJob(input: AttemptInput & { readonly supervisor: Supervised
     plan.spec.upgrade.volumes,
   )
   return supervised(stock, 'prepare', supervisor)
+}
+
+/**
+ * Builds the node's check Job, or without supervision its prepare Job, but for the machine of an
+ * etcd member. An older payload ignores the variable, and also runs its checks.
+ */
+export function backupJob(input: AttemptInput, member: JobNode): Job | undefined {
+  const { plan, node, latestHash, supervisor } = input
+  const job = supervisor === undefined ? prepareJob(input) : checkJob({ ...input, supervisor })
+  const pod = job?.spec?.template.spec
+  if (job?.spec === undefined || pod === undefined) return undefined
+  const backupOnly = { name: 'DROVER_PAYLOAD_BACKUP_ONLY', value: 'true' }
+  const spec = {
+    ...pod,
+    affinity: onNode(member),
+    // The Plan's tolerations are for its own nodes.
+    tolerations: [{ operator: 'Exists' }],
+    containers: pod.containers.map((own) => ({ ...own, env: [...(own.env ?? []), backupOnly] })),
+  }
+  return {
+    ...job,
+    metadata: { ...job.metadata, name: backupJobName(plan.metadata.name, node.name, latestHash) },
+    spec: { ...job.spec, template: { ...job.spec.template, spec } },
+  }
 }
 
 /**
