@@ -7,9 +7,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
+import type { rollback } from '../../src/cli/rollback.ts'
+import type { readRollbackFlags } from '../../src/cli/upgrade-flags.ts'
 import type { runController } from '../../src/controller/run.ts'
 import type { DEFAULTS } from '../../src/payload/options.ts'
 import type { runPayload } from '../../src/payload/run.ts'
+import type { lineOf } from '../support/cli/line.ts'
 import type { settingsFor } from '../support/controller/harness.ts'
 
 export interface ReleaseCode {
@@ -17,16 +20,30 @@ export interface ReleaseCode {
   readonly settingsFor: typeof settingsFor
   readonly runPayload: typeof runPayload
   readonly payloadDefaults: typeof DEFAULTS
+  /** Missing in releases without `drover rollback`. */
+  readonly rollbackCommand?: {
+    readonly lineOf: typeof lineOf
+    readonly readRollbackFlags: typeof readRollbackFlags
+    readonly rollback: typeof rollback
+  }
 }
 
 /** Where releases keep the controller's test harness, the newest place first. */
 const HARNESSES = ['./test/support/controller/harness.ts', './test/controller/harness.ts']
+
+const ROLLBACK_COMMAND = `
+import { lineOf } from './test/support/cli/line.ts'
+import { readRollbackFlags } from './src/cli/upgrade-flags.ts'
+import { rollback } from './src/cli/rollback.ts'
+export const rollbackCommand = { lineOf, readRollbackFlags, rollback }
+`
 
 const entryOf = (release: string): string => `
 export { runController } from './src/controller/run.ts'
 export { settingsFor } from '${HARNESSES.find((file) => existsSync(join(release, file)))}'
 export { runPayload } from './src/payload/run.ts'
 export { DEFAULTS as payloadDefaults } from './src/payload/options.ts'
+${existsSync(join(release, 'src/cli/rollback.ts')) ? ROLLBACK_COMMAND : ''}
 `
 
 /** @param release a folder from `buildRelease` */

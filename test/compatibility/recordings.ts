@@ -20,6 +20,10 @@ export function recordedReleases(): readonly RecordedRelease[] {
     .map((commit) => ({ commit, folder: join(RELEASES, commit) }))
 }
 
+/** Earlier recordings have neither the phases of stored/lifecycle.ts nor an installation. */
+export const hasLifecycle = (commit: string): boolean =>
+  !['9eaa453', 'ad7be31', 'cbab0bd'].includes(commit)
+
 export function readLines<T>(file: string): T[] {
   return readFileSync(file, 'utf8')
     .trimEnd()

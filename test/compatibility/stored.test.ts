@@ -8,9 +8,12 @@ import { parseAttemptMark } from '../../src/api/attempt.ts'
 import { parseMemory } from '../../src/api/memory.ts'
 import * as names from '../../src/api/names.ts'
 import { parseRecord } from '../../src/api/record.ts'
+import { leaseAnnotations } from '../../src/controller/setup/published-settings.ts'
+import { settingsFor } from '../support/controller/harness.ts'
 import { HOUR, MINUTE, NEW, type Story, storyOf } from '../support/controller/story.ts'
 import { type Reader, unreadKeys } from './keys.ts'
 import { readLines, recordedReleases } from './recordings.ts'
+import { lifecycleOf } from './stored/lifecycle.ts'
 import { type Phase, phasesOf, PLAN } from './stored/phases.ts'
 import { restore } from './stored/restore.ts'
 import { readSnapshot, type Snapshot, type StoredAnnotation } from './stored/snapshot.ts'
@@ -31,13 +34,14 @@ function readerOf({ kind, uid }: StoredAnnotation): Reader {
 }
 
 describe.each(recordedReleases())('objects that $commit stored', ({ commit, folder }) => {
+  const snapshotOf = (name: string) => readSnapshot(join(folder, 'stored', `${name}.jsonl`))
   const phases = phasesOf(commit).map(([name, phase]) => ({
     name,
     phase,
-    snapshot: readSnapshot(join(folder, 'stored', `${name}.jsonl`)),
+    snapshot: snapshotOf(name),
   }))
-  const metadata = phases.flatMap(({ snapshot }) =>
-    snapshot.objects.map((object) => object.metadata),
+  const metadata = [...phasesOf(commit), ...lifecycleOf(commit)].flatMap(([name]) =>
+    snapshotOf(name).objects.map((object) => object.metadata),
   )
 
   test.each(['Node', 'Plan'])('every key in the annotation of a %s is read', (kind) => {
@@ -56,7 +60,8 @@ describe.each(recordedReleases())('objects that $commit stored', ({ commit, fold
       Object.keys({ ...labels, ...annotations }),
     )
     const ours = [...new Set(stored)].filter((name) => name.startsWith('drover.io/'))
-    const known: readonly unknown[] = Object.values(names)
+    const onLease = leaseAnnotations(settingsFor({ DROVER_SUPERVISE: 'Auto' }), 'leader') ?? {}
+    const known: readonly unknown[] = [...Object.values(names), ...Object.keys(onLease)]
     expect(ours).toContain(names.ANNOTATION_RECORD)
     expect(ours.filter((name) => !known.includes(name))).toEqual([])
   })

@@ -16,6 +16,7 @@ import {
   type Story,
 } from '../../support/controller/story-kit.ts'
 import { sucJobOn, sucPlan } from '../../support/controller/suc.ts'
+import type { ReleaseCode } from '../load-release.ts'
 import { CHANNEL, type Observed, WEBHOOK } from './surroundings.ts'
 
 export const PLAN = 'agents'
@@ -36,7 +37,7 @@ export interface Phase {
   /** Runs before the controller starts. */
   before?(s: Story, observed: Observed): Promise<void> | void
   /** Runs the release's controller until it is to be stopped. */
-  reach(s: Story, observed: Observed): Promise<void>
+  reach(s: Story, observed: Observed, code: ReleaseCode): Promise<void>
   /**
    * For a rollout that waits for someone: ends the wait. Until then the current controller must not
    * start an upgrade.
@@ -58,7 +59,7 @@ const SERVERS = {
 }
 const DRAIN = { drain: { force: true } }
 const PREPARE = { prepare: { image: 'busybox', command: ['sh', '-c', 'sleep 60'] } }
-const NOTIFY = { notify: [{ url: WEBHOOK }] }
+export const NOTIFY = { notify: [{ url: WEBHOOK }] }
 const HEALTHY = {
   apiVersion: 'v1',
   kind: 'ConfigMap',
@@ -80,7 +81,7 @@ const annotation = (s: Story, node: string, key: string): string =>
   s.node(node).metadata.annotations?.[key] ?? ''
 const hookRequest = (s: Story): string => annotation(s, NODE, 'drover.io/hook-request')
 
-const untilRecorded = (s: Story, key: string): Promise<void> =>
+export const untilRecorded = (s: Story, key: string): Promise<void> =>
   s.until(
     `a node record has ${key}`,
     () =>
@@ -108,7 +109,15 @@ async function untilPreparing(s: Story): Promise<void> {
   await s.wait(10 * SECOND)
 }
 
-async function untilUpgrading(s: Story, { upgradeJobs }: Observed, nodes = 1): Promise<void> {
+export async function untilUpgrading(s: Story, observed: Observed): Promise<void> {
+  await untilUpgradesStarted(s, observed, 1)
+}
+
+async function untilUpgradesStarted(
+  s: Story,
+  { upgradeJobs }: Observed,
+  nodes: number,
+): Promise<void> {
   await s.until(`${nodes} upgrades have started`, () => Object.keys(upgradeJobs).length >= nodes)
   await s.wait(10 * SECOND)
 }
@@ -241,12 +250,12 @@ export const PHASES: Readonly<Record<string, Phase>> = {
   'starting-job': { reach: (s) => untilRecorded(s, 'startedAt') },
   'upgrading-agent': {
     plan: { postCompleteLabels: { 'example.com/upgraded': 'true' } },
-    reach: (s, observed) => untilUpgrading(s, observed, 2),
+    reach: (s, observed) => untilUpgradesStarted(s, observed, 2),
   },
   'upgrading-server': {
     cluster: { servers: 3, agents: 0 },
     plan: SERVERS,
-    reach: (s, observed) => untilUpgrading(s, observed, 2),
+    reach: (s, observed) => untilUpgradesStarted(s, observed, 2),
   },
   'upgrading-pinned-api-server': {
     cluster: { servers: 1, agents: 0 },

@@ -8,27 +8,30 @@ import { ANNOTATION_MEMORY, ANNOTATION_RECORD } from '../../../src/api/names.ts'
 import type { Write } from '../../../src/sandbox/server/types.ts'
 import { CONTROLLER, createWorld, type World } from '../../support/controller/harness.ts'
 import { agents, storyOf } from '../../support/controller/story-kit.ts'
+import { recordInstallation } from '../installation/record.ts'
 import { recordJournals } from '../journals/record.ts'
 import { keysOf } from '../keys.ts'
 import { loadRelease, type ReleaseCode } from '../load-release.ts'
-import { writeLines } from '../recordings.ts'
+import { hasLifecycle, writeLines } from '../recordings.ts'
+import { lifecycleOf } from './lifecycle.ts'
 import { type Phase, phasesOf, TWO_AGENTS } from './phases.ts'
 import { type Snapshot, type StoredAnnotation, takeSnapshot, writeSnapshot } from './snapshot.ts'
 import { installUpgradeImage, nothingObserved, outsideFor } from './surroundings.ts'
 
 /**
- * Writes `stored/`, `annotations.jsonl` and `journals.jsonl`. The same release and phases always
- * give the same files.
+ * Writes `stored/`, `annotations.jsonl`, `journals.jsonl` and `installation.jsonl`. The same release
+ * and phases always give the same files.
  * @param release a folder from `buildRelease`
  * @param into the release's folder under releases/, named after its commit
  */
 export async function recordStored(release: string, into: string): Promise<void> {
   const code = await loadRelease(release)
+  const commit = basename(into)
   const annotations = new Map<string, StoredAnnotation>()
   rmSync(join(into, 'stored'), { recursive: true, force: true })
-  for (const [name, phase] of phasesOf(basename(into))) {
+  for (const [name, phase] of [...phasesOf(commit), ...lifecycleOf(commit)]) {
     const { snapshot, history } = await runUntil(phase, code).catch((cause: unknown) => {
-      throw new Error(`release ${basename(into)} did not reach the phase ${name}`, { cause })
+      throw new Error(`release ${commit} did not reach the phase ${name}`, { cause })
     })
     writeSnapshot(join(into, 'stored', `${name}.jsonl`), snapshot)
     // Some keys exist only between two phases. One annotation is kept for each set of keys.
@@ -37,6 +40,8 @@ export async function recordStored(release: string, into: string): Promise<void>
   }
   writeLines(join(into, 'annotations.jsonl'), [...annotations.values()])
   await recordJournals(code, join(into, 'journals.jsonl'))
+  if (hasLifecycle(commit))
+    await recordInstallation(release, code, join(into, 'installation.jsonl'))
 }
 
 async function runUntil(
@@ -69,7 +74,7 @@ async function runUntil(
       })
     }
     await s.apply(agents(phase.plan))
-    await phase.reach(s, observed)
+    await phase.reach(s, observed, code)
     return { snapshot: takeSnapshot(sandbox, observed), history: sandbox.history }
   } finally {
     s.crash()

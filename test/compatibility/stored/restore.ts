@@ -1,9 +1,9 @@
-/** Starts a sandbox from a snapshot, with the current CRDs. */
+/** Starts a sandbox from a snapshot, with the current CRDs unless it has its own. */
 import { planCRD } from '../../../src/api/crd.ts'
 import { policyCRD } from '../../../src/api/crd-policy.ts'
 import type { ApiObject } from '../../../src/sandbox/server/types.ts'
 import { createWorld, type World } from '../../support/controller/harness.ts'
-import { RESOURCES, type Snapshot } from './snapshot.ts'
+import { INSTALLED_RESOURCES, type Snapshot } from './snapshot.ts'
 import { installUpgradeImage, type Observed, outsideFor } from './surroundings.ts'
 
 const LEASE =
@@ -25,8 +25,10 @@ export async function restore(snapshot: Snapshot, observed: Observed): Promise<W
     },
   })
   installUpgradeImage(world.sandbox, observed)
-  await world.apply(planCRD)
-  await world.apply(policyCRD)
+  if (!snapshot.objects.some(({ kind }) => kind === 'CustomResourceDefinition')) {
+    await world.apply(planCRD)
+    await world.apply(policyCRD)
+  }
   for (const namespace of ['default', 'kube-system']) {
     await world.apply({
       apiVersion: 'v1',
@@ -62,7 +64,11 @@ async function restoreObject(world: World, object: ApiObject): Promise<void> {
     spec,
     metadata: { name, namespace, annotations: object.metadata.annotations },
   })
-  const stored = world.sandbox.server.peek(RESOURCES[object.kind] ?? object.kind, name, namespace)
+  const stored = world.sandbox.server.peek(
+    INSTALLED_RESOURCES[object.kind] ?? object.kind,
+    name,
+    namespace,
+  )
   if (stored === undefined) throw new Error(`${object.kind} ${name} was not restored`)
   Object.assign(stored, {
     metadata: { ...object.metadata, resourceVersion: stored.metadata.resourceVersion },

@@ -21,7 +21,7 @@ export interface Snapshot {
 }
 
 /** The resources that are saved, by kind. */
-export const RESOURCES: Readonly<Record<string, string>> = {
+const RESOURCES: Readonly<Record<string, string>> = {
   Node: 'nodes',
   Plan: 'plans',
   RolloutPolicy: 'rolloutpolicies',
@@ -36,7 +36,28 @@ export const RESOURCES: Readonly<Record<string, string>> = {
   Pod: 'pods',
 }
 
-export function takeSnapshot(sandbox: Sandbox, observed: Observed): Snapshot {
+/** An installation also has these. They come first, because the other objects depend on them. */
+export const INSTALLED_RESOURCES: Readonly<Record<string, string>> = {
+  CustomResourceDefinition: 'customresourcedefinitions',
+  Namespace: 'namespaces',
+  ServiceAccount: 'serviceaccounts',
+  ClusterRole: 'clusterroles',
+  ClusterRoleBinding: 'clusterrolebindings',
+  Role: 'roles',
+  RoleBinding: 'rolebindings',
+  ...RESOURCES,
+}
+
+export const isInstalled = ({ metadata }: ApiObject): boolean =>
+  ((metadata['managedFields'] ?? []) as readonly { readonly manager: string }[]).some(
+    ({ manager }) => manager === 'drover-install',
+  )
+
+export function takeSnapshot(
+  sandbox: Sandbox,
+  observed: Observed,
+  resources = RESOURCES,
+): Snapshot {
   return {
     time: new Date(sandbox.clock.wall()).toISOString(),
     // A restart that is in progress counts as finished: the machine continues it without a
@@ -49,7 +70,7 @@ export function takeSnapshot(sandbox: Sandbox, observed: Observed): Snapshot {
       images: [...images.keys()],
     })),
     observed: structuredClone(observed),
-    objects: Object.values(RESOURCES)
+    objects: Object.values(resources)
       .flatMap((resource) => sandbox.server.peekAll(resource))
       .filter((object) => !isRecreated(object))
       .map(compact),
@@ -67,9 +88,10 @@ function isRecreated({ metadata: { name, namespace, annotations = {} } }: ApiObj
 
 /**
  * managedFields are half of an object's size. Drover reads only those of a node's spec, which say
- * who cordoned it.
+ * who cordoned it, and those of what it has installed.
  */
 function compact(object: ApiObject): ApiObject {
+  if (isInstalled(object)) return object
   const entries = (object.metadata['managedFields'] ?? []) as readonly {
     readonly fieldsV1: JsonObject
   }[]

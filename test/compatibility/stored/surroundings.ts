@@ -6,6 +6,7 @@ import type { NotifyMessage } from '../../../src/api/notify.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import type { Sandbox } from '../../../src/sandbox/cluster.ts'
 import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
+import { payloadProgram } from '../../../src/sandbox/programs/payload.ts'
 import { upgradeProgram } from '../../../src/sandbox/programs/upgrade.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
 import { NEW, OLD } from '../../support/controller/harness.ts'
@@ -45,12 +46,23 @@ export function outsideFor(observed: Observed): Outside {
   }
 }
 
-export function installUpgradeImage(sandbox: Sandbox, { upgradeJobs }: Observed): void {
-  const upgrade = upgradeProgram('rke2')
-  const slowUpgrade: ImageProgram = async (pod, machine, io) => {
+export function installUpgradeImage(sandbox: Sandbox, observed: Observed): void {
+  const stock = slowUpgrade(upgradeProgram('rke2'), observed, UPGRADE_MS)
+  sandbox.programs.set('rancher/rke2-upgrade', exceptInPullPods(stock))
+  sandbox.programs.set('drover', slowPayload(observed, UPGRADE_MS))
+}
+
+/** The payload of a supervised upgrade. Its checks do not count as an upgrade. */
+export function slowPayload(observed: Observed, ms: number): ImageProgram {
+  const upgrade = slowUpgrade(payloadProgram, observed, ms)
+  return (pod, machine, io) =>
+    (io.args.includes('upgrade') ? upgrade : payloadProgram)(pod, machine, io)
+}
+
+function slowUpgrade(upgrade: ImageProgram, { upgradeJobs }: Observed, ms: number): ImageProgram {
+  return async (pod, machine, io) => {
     const job = pod.metadata.ownerReferences?.[0]?.uid ?? pod.metadata.uid
     upgradeJobs[machine.name] = [...new Set([...(upgradeJobs[machine.name] ?? []), job])]
-    return (await pause(io.clock, UPGRADE_MS, io.killed)) ? upgrade(pod, machine, io) : 143
+    return (await pause(io.clock, ms, io.killed)) ? upgrade(pod, machine, io) : 143
   }
-  sandbox.programs.set('rancher/rke2-upgrade', exceptInPullPods(slowUpgrade))
 }

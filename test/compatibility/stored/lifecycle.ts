@@ -1,0 +1,194 @@
+/**
+ * Phases in which more has to survive than a rollout: soaks, damage, supervision and rollbacks.
+ * Each has its own test in lifecycle.test.ts.
+ */
+import type { PlanStatus } from '../../../src/api/plan.ts'
+import { serverPlan } from '../../support/controller/harness.ts'
+import { MINUTE, NEW, OLD, SECOND, type Story } from '../../support/controller/story-kit.ts'
+import { AUTO, machine } from '../../support/controller/supervision-kit.ts'
+import type { ReleaseCode } from '../load-release.ts'
+import { hasLifecycle } from '../recordings.ts'
+import { NOTIFY, type Phase, PLAN, untilRecorded, untilUpgrading } from './phases.ts'
+import { CHANNEL, type Observed } from './surroundings.ts'
+
+export const SERVER_PLAN = 'server-plan'
+export const BOTH_PLANS = [SERVER_PLAN, PLAN]
+
+const TWO_NODES = { servers: 1, agents: 1 }
+const WITH_ADD_ONS = {
+  ...TWO_NODES,
+  workloads: ['dns', 'legacy'].map((name) => ({ name, namespace: 'kube-system', replicas: 1 })),
+}
+const ON_CHANNEL = { version: undefined, channel: CHANNEL }
+
+export const statusOf = (s: Story, plan: string) =>
+  (s.plan(plan)?.status ?? {}) as unknown as PlanStatus
+
+export const setBroken = (s: Story, addOn: string, isBroken: boolean): Promise<void> =>
+  s.patch(`/apis/apps/v1/namespaces/kube-system/deployments/${addOn}`, {
+    spec: { template: { spec: { nodeSelector: isBroken ? { none: 'such' } : null } } },
+  })
+
+/** Also gives the controller the time to notify. */
+export async function untilBoth(
+  s: Story,
+  what: string,
+  holds: (status: PlanStatus) => boolean,
+): Promise<void> {
+  await s.until(what, () => BOTH_PLANS.every((plan) => holds(statusOf(s, plan))))
+  await s.wait(10 * SECOND)
+}
+
+export async function untilAllRun(s: Story, version: string): Promise<void> {
+  await s.until(
+    `the Plans are complete with ${version}`,
+    () =>
+      s.nodes().every(({ status }) => status.nodeInfo.kubeletVersion === version) &&
+      s.sandbox.server.peekAll('plans').every(({ metadata }) => s.complete(metadata.name)),
+  )
+  await s.wait(10 * SECOND)
+}
+
+/** `legacy` is down before the rollout, so only the stored baseline excuses it. */
+const WATCHED = {
+  cluster: WITH_ADD_ONS,
+  async before(s: Story) {
+    await setBroken(s, 'legacy', true)
+    await s.wait(MINUTE)
+  },
+}
+const SOAKED = { ...WATCHED, policy: { ...NOTIFY, release: { soak: '15m' } } }
+const SUPERVISED = { cluster: TWO_NODES, env: AUTO }
+const FOLLOWING = {
+  cluster: TWO_NODES,
+  env: { ...AUTO, SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '1m' },
+  plan: ON_CHANNEL,
+  before: (_: Story, observed: Observed) => void (observed.stable = NEW),
+}
+
+async function qualify(s: Story): Promise<void> {
+  await s.apply(serverPlan())
+  await untilBoth(s, 'the version is qualified', ({ qualified }) => qualified !== undefined)
+}
+
+async function degrade(s: Story): Promise<void> {
+  await setBroken(s, 'dns', true)
+  await untilBoth(s, 'the cluster is degraded', ({ health }) => health?.state === 'Degraded')
+}
+
+/** Installs the channel's version, and undoes that with the release's own `drover rollback`. */
+async function startRollback(
+  s: Story,
+  { rollbackCommand, settingsFor }: ReleaseCode,
+): Promise<void> {
+  if (rollbackCommand === undefined) throw new Error('the release has no src/cli/rollback.ts')
+  const { lineOf, readRollbackFlags, rollback } = rollbackCommand
+  await s.apply(serverPlan(ON_CHANNEL))
+  await untilAllRun(s, NEW)
+  const line = lineOf('rollback', ['--yes', '--no-wait'])
+  const session = {
+    ...line,
+    process: s.sandbox.process('drover-cli', 'operator'),
+    settings: settingsFor(),
+    output: 'text' as const,
+    cluster: 'recorded',
+    command: 'drover',
+    kubectl: 'kubectl',
+    close: () => undefined,
+  }
+  let printed = ''
+  const stream = { write: (text: string) => (printed += text) }
+  const terminal = {
+    stdout: stream,
+    stderr: stream,
+    isInteractive: false,
+    env: {},
+    confirm: async () => true,
+  }
+  const { signal } = new AbortController()
+  const code = await s.sandbox.finish(rollback(session, readRollbackFlags(line), terminal, signal))
+  if (code !== 0) throw new Error(`drover rollback exited with ${code}:\n${printed}`)
+}
+
+export const LIFECYCLE = {
+  'version-soaking': {
+    ...SOAKED,
+    async reach(s) {
+      await s.apply(serverPlan())
+      await untilAllRun(s, NEW)
+      await s.wait(5 * MINUTE)
+    },
+  },
+  'version-qualified': { ...SOAKED, reach: qualify },
+  'version-revoked': {
+    ...SOAKED,
+    async reach(s) {
+      await qualify(s)
+      await degrade(s)
+    },
+  },
+  degraded: {
+    ...WATCHED,
+    policy: { ...NOTIFY, health: { onDegraded: 'Stop' }, soak: '1m' },
+    async reach(s, { notified }) {
+      await s.apply(serverPlan())
+      await s.until('the server is upgraded', () => machine(s, 'server-1').running === NEW)
+      await degrade(s)
+      await s.until('the stall is notified', () => notified.includes('RolloutStalled'))
+      await s.wait(10 * SECOND)
+    },
+  },
+  'supervised-checking': {
+    ...SUPERVISED,
+    async reach(s) {
+      await s.apply(serverPlan())
+      await s.until('the checks have a pod', () =>
+        s.jobs().some(({ status }) => status?.active === 1),
+      )
+    },
+  },
+  'supervised-upgrading': {
+    ...SUPERVISED,
+    async reach(s, observed) {
+      await s.apply(serverPlan())
+      await untilUpgrading(s, observed)
+    },
+  },
+  'supervised-fallback': {
+    ...SUPERVISED,
+    async reach(s, observed) {
+      machine(s, 'server-1').trouble.payload = { refusal: 'WritableByOthers' }
+      await s.apply(serverPlan())
+      await untilUpgrading(s, observed)
+    },
+  },
+  'supervised-rolled-back': {
+    ...SUPERVISED,
+    async reach(s) {
+      s.sandbox.releases.set(NEW, 'crash')
+      await s.apply(serverPlan())
+      await untilRecorded(s, 'past')
+      await s.wait(MINUTE)
+    },
+  },
+  'rollback-in-progress': {
+    ...FOLLOWING,
+    async reach(s, { upgradeJobs }, code) {
+      await startRollback(s, code)
+      await s.until('a node goes back', () =>
+        Object.values(upgradeJobs).some((jobs) => jobs.length === 2),
+      )
+      await s.wait(10 * SECOND)
+    },
+  },
+  'rollback-served': {
+    ...FOLLOWING,
+    async reach(s, _, code) {
+      await startRollback(s, code)
+      await untilAllRun(s, OLD)
+    },
+  },
+} satisfies Record<string, Phase>
+
+export const lifecycleOf = (commit: string): readonly (readonly [string, Phase])[] =>
+  hasLifecycle(commit) ? Object.entries(LIFECYCLE) : []
