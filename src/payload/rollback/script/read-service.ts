@@ -2,11 +2,12 @@
 import { sh } from './sh.ts'
 
 /**
- * Needs `service` and `init`. `xargs` splits quoted words without running anything. The specifiers
- * and escapes of systemd are not resolved, so a command line with those counts as unseen.
+ * Needs `service` and `init`. `xargs` splits quoted words without running anything, but that of
+ * BusyBox drops empty ones. The specifiers and escapes of systemd are not resolved, so a command
+ * line with those counts as unseen.
  */
 export const READ_SERVICE = sh`
-split_words() { xargs printf '%s\n'; }
+split_words() { sed -E "s/\s(''|\"\")(\s|$)/ @empty@ /g" | xargs printf '%s\n' | sed 's/^@empty@$//'; }
 property() { systemctl show -p "$1" "$service" | cut -d= -f2-; }
 command_line() {
   if [ "$init" = openrc ]; then
