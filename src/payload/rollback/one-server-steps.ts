@@ -1,10 +1,11 @@
 /** The steps of rollback.txt that repair one server and lose no data, the gentlest first. */
-import { type OneWayReason, reversibilityOf } from '../../api/reversibility.ts'
-import { parseVersion } from '../../api/version.ts'
+import type { OneWayReason } from '../../api/reversibility.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Datastore } from '../find/find-datastore.ts'
 import { type Journal, LOCK } from '../journal/journal.ts'
 import type { PayloadOptions } from '../options.ts'
+import { holdChartsCommands } from './held-charts.ts'
+import { oneWayReasons } from './one-way.ts'
 import { restoreScriptCall } from './restore-script.ts'
 import { inSequence, restartOldRelease } from './rollback-commands.ts'
 
@@ -40,7 +41,8 @@ function waitStep({ updatedAt, from, to }: Journal, options: PayloadOptions): Ma
 }
 
 function binaryStep(journal: Journal, datastore: Datastore): ManualStep {
-  const conditions = oneWayReasons(journal, datastore).flatMap((reason) =>
+  const change = { from: journal.from.version, to: journal.to.version }
+  const conditions = oneWayReasons(change, datastore).flatMap((reason) =>
     conditionFor(reason, journal),
   )
   return {
@@ -48,15 +50,8 @@ function binaryStep(journal: Journal, datastore: Datastore): ManualStep {
       `Put ${journal.from.version} back on this server. The other servers keep running.`,
       ...(conditions.length === 0 ? ['No data is lost.'] : conditions),
     ],
-    command: inSequence(restartOldRelease(journal)),
+    command: inSequence(...holdChartsCommands(journal), restartOldRelease(journal)),
   }
-}
-
-function oneWayReasons(journal: Journal, { kind }: Datastore): readonly OneWayReason[] {
-  const [from, to] = [parseVersion(journal.from.version), parseVersion(journal.to.version)]
-  if (from === undefined || to === undefined) return [{ kind: 'KubernetesMinor' }]
-  const answer = reversibilityOf({ from, to }, { hasEmbeddedEtcd: kind === 'Etcd' })
-  return answer.kind === 'OneWay' ? answer.reasons : []
 }
 
 function conditionFor(reason: OneWayReason, { to }: Journal): readonly string[] {
@@ -78,7 +73,8 @@ function conditionFor(reason: OneWayReason, { to }: Journal): readonly string[] 
 }
 
 /** etcd refuses a second member of one node (`join` in K3s' pkg/etcd/etcd.go, and member_controller.go). */
-function rejoinStep({ distribution, from }: Journal): ManualStep {
+function rejoinStep(journal: Journal): ManualStep {
+  const { distribution, from } = journal
   return {
     text: [
       'If the previous step was safe but etcd still does not start here, rejoin this member. It gets its data from the others.',
@@ -86,6 +82,9 @@ function rejoinStep({ distribution, from }: Journal): ManualStep {
       `"kubectl annotate node <NODE> etcd.${distribution}.cattle.io/remove=true". ADDRESS is that of a healthy server.`,
       `Once the node is Ready, run "${restoreScriptCall(from.version, 'joined')}".`,
     ],
-    command: `${restoreScriptCall(from.version, 'join')} <ADDRESS>`,
+    command: inSequence(
+      ...holdChartsCommands(journal),
+      `${restoreScriptCall(from.version, 'join')} <ADDRESS>`,
+    ),
   }
 }

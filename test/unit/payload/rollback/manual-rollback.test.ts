@@ -247,6 +247,18 @@ describe('the way back', () => {
     expect(wayBack(machine)).toContain(`${SNAPSHOTS}/before\n`)
   })
 
+  test('for one server keeps the newer CRD chart before the old release starts', async () => {
+    const machine = rke2Machine('server', 'v1.34.5+rke2r1')
+    carry(machine, { version: 'v1.34.6+rke2r1' })
+    await resultOf(machine)
+
+    const held = wayBack(machine)?.match(/^ {2}.*snapshot-controller-crd\.yaml\.skip; \} && .*/gm)
+    expect([...(held ?? [])]).toEqual([
+      expect.stringMatching(/systemctl restart rke2-server$/),
+      expect.stringMatching(/join <ADDRESS>$/),
+    ])
+  })
+
   test('quotes names for the shell', async () => {
     const machine = server()
     machine.file(`${SNAPSHOTS}/it's $(here)`, '')
