@@ -208,6 +208,10 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Required<Template>>> = {
     text: 'The new version would not start with the configuration of {node}',
     run: ['Show what to remove', EXPLAIN],
   },
+  CrdsAtRisk: {
+    text: 'Changing the release of {node} could make Helm delete your objects',
+    run: ['Show how to keep them', EXPLAIN],
+  },
   EtcdTooOld: {
     text: 'etcd must run 3.5.26 or later before it can be upgraded to 3.6',
     run: ['Set the Plan to an intermediate version first', EDIT],

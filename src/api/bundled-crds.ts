@@ -1,6 +1,6 @@
 /** Answers questions about the CRD rows of the known risks. */
 import { CRD_CHARTS, type CrdChart, type CrdSet, type FirstReleases } from './known-crds.ts'
-import { parseCore, parseVersion, type Version } from './version.ts'
+import { compareVersions, parseCore, parseVersion, type Version } from './version.ts'
 
 /** The listed CRDs of a chart in one release, by name. */
 export type ChartCrds = ReadonlyMap<string, CrdSet>
@@ -8,6 +8,8 @@ export type ChartCrds = ReadonlyMap<string, CrdSet>
 /** A chart whose CRDs differ between the two releases of a step, forward or back. */
 export interface ChartChange {
   readonly chart: CrdChart
+  readonly from: Version
+  readonly to: Version
   readonly before: ChartCrds
   readonly after: ChartCrds
 }
@@ -39,9 +41,11 @@ export function chartChanges(from: Version, to: Version): ChartChange[] {
     const before = chart.rows.filter(({ since }) => isAtLeast(from, since))
     const after = chart.rows.filter(({ since }) => isAtLeast(to, since))
     if (before.length === 0 || after.length === 0 || before.length === after.length) return []
-    return { chart, before: crdsAfter(before), after: crdsAfter(after) }
+    return { chart, from, to, before: crdsAfter(before), after: crdsAfter(after) }
   })
 }
+
+export const isStepBack = ({ from, to }: ChartChange): boolean => compareVersions(to, from) < 0
 
 export const hasVersion = ({ storage, otherVersions = [] }: CrdSet, version: string): boolean =>
   version === storage || otherVersions.includes(version)
@@ -58,4 +62,24 @@ export function rejectedCrds({ before, after }: ChartChange): string[] {
     const next = after.get(name)
     return next === undefined || hasVersion(next, storage) ? [] : name
   })
+}
+
+/** A CRD loses a version, in which a cluster may have stored objects at some time. */
+export function dropsVersion({ before, after }: ChartChange): boolean {
+  return [...before].some(([name, { storage, otherVersions = [] }]) => {
+    const next = after.get(name)
+    return (
+      next !== undefined &&
+      [storage, ...otherVersions].some((version) => !hasVersion(next, version))
+    )
+  })
+}
+
+/** The CRDs that the change could delete. A chart that fails takes all of them with it. */
+export const exposedCrds = (change: ChartChange): string[] =>
+  dropsVersion(change) ? [...change.before.keys()] : removedCrds(change)
+
+export function splitCrdName(name: string): { readonly plural: string; readonly group: string } {
+  const dot = name.indexOf('.')
+  return { plural: name.slice(0, dot), group: name.slice(dot + 1) }
 }

@@ -281,3 +281,16 @@ export const CRD_CHARTS: readonly CrdChart[] = [
   ofRke2('rke2-traefik-crd', RKE2_TRAEFIK_ROWS),
   { distribution: 'k3s', name: 'traefik-crd', manifest: 'traefik.yaml', rows: K3S_TRAEFIK_ROWS },
 ]
+
+/** RKE2's charts have `failurePolicy: retry` (rke2, charts/build-chart.sh). Before, it was `reinstall`. */
+export const RKE2_RETRIES_CHARTS: FirstReleases = [
+  'v1.33.13+rke2r2',
+  'v1.34.10',
+  'v1.35.7',
+  'v1.36.3',
+]
+
+/** By CRD, the objects that an add-on creates for itself. They are not the user's. */
+export const BUILT_IN_OBJECTS: Readonly<Record<string, readonly string[]>> = {
+  [TIERS]: ['default', 'adminnetworkpolicy', 'baselineadminnetworkpolicy'],
+}

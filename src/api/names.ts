@@ -105,6 +105,8 @@ export const ANNOTATION_REBOOTS = 'drover.io/reboots'
 export const ANNOTATION_START = 'drover.io/start'
 /** Set by operators on a Plan to go back by one release: see api/rollback-request.ts. */
 export const ANNOTATION_ROLLBACK = 'drover.io/rollback'
+/** On a Plan: a version that is installed even if Helm then deletes CRDs that have objects. */
+export const ANNOTATION_ALLOW_CRD_LOSS = 'drover.io/allow-crd-loss'
 /** Set by operators only. Drover never changes or removes these annotations. */
 export const ANNOTATION_PAUSED = 'drover.io/paused'
 export const ANNOTATION_RETRY = 'drover.io/retry'

@@ -1,7 +1,7 @@
 /** The one answer to "can this upgrade of a server be undone by installing the older release?" */
 import { chartChanges, rejectedCrds, removedCrds } from './bundled-crds.ts'
 import { includesEtcd36 } from './etcd-version.ts'
-import { minorsBetween, type Version } from './version.ts'
+import { minorName, minorsBetween, type Version } from './version.ts'
 
 export interface UpgradeStep {
   /** The older release. */
@@ -71,4 +71,18 @@ function crdReasons({ from, to }: UpgradeStep, { charts }: ClusterFacts): Bundle
     const removed = removedCrds(wayBack)
     return removed.length > 0 ? [{ ...reason, effect: 'Removes', crds: removed }] : []
   })
+}
+
+export const oneWayReasons = (reversibility: Reversibility): readonly OneWayReason[] =>
+  reversibility.kind === 'OneWay' ? reversibility.reasons : []
+
+/** Undefined if no restore is needed. CRDs need none, because they can be kept in place. */
+export function whyOnlyRestore(step: UpgradeStep, facts: ClusterFacts): string | undefined {
+  for (const reason of oneWayReasons(reversibilityOf(step, facts))) {
+    if (reason.kind === 'KubernetesMinor')
+      return `Kubernetes ${minorName(step.from)} may not read what ${minorName(step.to)} has stored`
+    if (reason.kind === 'EtcdMinor')
+      return `${step.from.text} includes etcd ${reason.from}, which cannot start after all etcd members have run etcd ${reason.to}`
+  }
+  return undefined
 }

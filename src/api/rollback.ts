@@ -1,6 +1,7 @@
 /** Tells users whether a failed upgrade of a node is rolled back, and if not, why. */
 import { isKnownImage } from './classify.ts'
 import type { ContainerSpec, Plan } from './plan.ts'
+import { oneWayReasons, type Reversibility } from './reversibility.ts'
 import { runsOwnPayload, runsStockScript, SUPERVISED } from './supervision.ts'
 import { isKubernetesVersion } from './version.ts'
 
@@ -20,6 +21,18 @@ export const SUPERVISED_ROLLBACK: Rollback = {
   automatic: true,
   reason: SUPERVISED,
   message: ROLLS_BACK,
+}
+
+/** What is left of the promise in a one-way step. Undefined if it holds in full. */
+export function limitedPromise(reversibility: Reversibility): string | undefined {
+  const limited = (when: string): string =>
+    `a server that fails is rolled back automatically only until ${when}; after that, going back needs a restore`
+  for (const reason of oneWayReasons(reversibility)) {
+    if (reason.kind === 'KubernetesMinor')
+      return limited("the new API server may have served or etcd's cluster version has changed")
+    if (reason.kind === 'EtcdMinor') return limited(`all etcd members have run etcd ${reason.to}`)
+  }
+  return undefined
 }
 
 export const SUPERVISION_OFF: Rollback = {

@@ -58,7 +58,7 @@ async function checkFor(
   const nodes =
     wanted === undefined || wanted.is === 'Release' ? [] : await nodesOf(session, signal)
   const to = wanted && (await resolveWanted(wanted, nodes, process, signal))
-  return checkCluster(process, settings, { to }, signal)
+  return checkCluster(process, settings, { to, kubectl: session.kubectl }, signal)
 }
 
 async function nextVersions(session: Session, signal: AbortSignal): Promise<readonly string[]> {

@@ -1,12 +1,14 @@
 /** Checks and rehearses the Plans that `drover upgrade` or `drover rollback` would write. */
 import { messageOf } from '../base/errors.ts'
 import { checkCluster } from '../commands/check/check.ts'
+import type { CheckResult } from '../commands/check/result.ts'
 import { checkText, concernsText, rollbackSentences, verdictText } from '../commands/check/text.ts'
-import { rehearse } from '../commands/rehearsal/rehearse.ts'
+import { type Rehearsal, rehearse } from '../commands/rehearsal/rehearse.ts'
 import { readSnapshot } from '../commands/rehearsal/snapshot.ts'
 import { withManifests } from '../commands/rehearsal/unapplied-manifests.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
-import { needsManualAction } from '../commands/upgrade/blocked.ts'
+import { cannotStart, needsManualAction } from '../commands/upgrade/blocked.ts'
+import { stepsText } from '../commands/upgrade/describe.ts'
 import { refusalFor } from '../commands/upgrade/error.ts'
 import { manifestOf } from '../commands/upgrade/manifests.ts'
 import { nodesInProgress, type UpgradeProposal } from '../commands/upgrade/propose.ts'
@@ -24,8 +26,14 @@ export interface Preview {
   readonly refusal: string | undefined
 }
 
+/** --ignore-check-errors does not lift it, because an older controller would carry the step out. */
+const refusalToLoseObjects = ({ findings }: CheckResult): string | undefined =>
+  findings.some(({ code, severity }) => code === 'CrdsAtRisk' && severity === 'error')
+    ? 'Helm could delete your objects, so nothing was changed. Apply the fix for CrdsAtRisk, and run this command again.'
+    : undefined
+
 export async function previewUpgrade(
-  { process, settings, flags }: Session,
+  { process, settings, flags, kubectl }: Session,
   { changes, target }: UpgradeProposal,
   signal: AbortSignal,
 ): Promise<Preview> {
@@ -42,19 +50,27 @@ export async function previewUpgrade(
   const checked = await checkCluster(
     process,
     settings,
-    { to: target.version, amend, isRollback },
+    { to: target.version, amend, isRollback, kubectl },
     signal,
   )
-  const failure = checked.verdict === 'Ready' ? undefined : refuse('The check did not pass')
-  const previewWith = (whole: readonly string[], brief: readonly string[]): Preview => ({
+  const failure =
+    refusalToLoseObjects(checked) ??
+    (checked.verdict === 'Ready' ? undefined : refuse('The check did not pass'))
+  const previewWith = (
+    whole: readonly string[],
+    brief: readonly string[],
+    rehearsal?: Rehearsal,
+  ): Preview => ({
     details: [...checkText(checked, [], what), '', ...(whole.length === 0 ? [] : [...whole, ''])],
     summary: [
-      ...bullets(rollbackSentences(checked)),
+      ...bullets([...stepsText(changes, rehearsal), ...rollbackSentences(checked)]),
       '',
       ...brief,
       '',
       ...concernsText(checked),
-      verdictText(checked, what),
+      checked.verdict === 'Ready' && rehearsal !== undefined && cannotStart(rehearsal)
+        ? `The check found no errors, but the ${what} cannot start while it is blocked.`
+        : verdictText(checked, what),
     ],
     refusal: failure,
   })
@@ -80,7 +96,7 @@ export async function previewUpgrade(
       ? refuse('The rehearsal leaves nodes blocked')
       : undefined
   return {
-    ...previewWith(rehearsalText(rehearsal), rehearsalSummary(rehearsal)),
+    ...previewWith(rehearsalText(rehearsal), rehearsalSummary(rehearsal), rehearsal),
     refusal: failure ?? blocked,
   }
 }

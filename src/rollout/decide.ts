@@ -9,6 +9,7 @@ import { PLAN_GUARDS } from './guards/all-guards.ts'
 import { checkPlan } from './guards/guard.ts'
 import { maintainKuredLock } from './guards/kured.ts'
 import { planStartBlockers } from './guards/gates.ts'
+import { warnAboutCrds } from './guards/bundled-crds.ts'
 import { warnAboutRisks } from './guards/known-risks.ts'
 import { refusalOf } from './guards/refusal.ts'
 import { warnAboutOfflineNodes } from './guards/skew.ts'
@@ -54,6 +55,7 @@ function reconcilePlan(rollout: Rollout, reconcile: Reconcile): void {
   watchSnapshots(rollout, reconcile)
   warnAboutOfflineNodes(rollout, reconcile)
   warnAboutRisks(rollout, reconcile)
+  warnAboutCrds(rollout, reconcile)
   // Advance the claimed nodes, then claim the next ones.
   const slots = advanceNodes(rollout, reconcile)
   const admission = hasAdoptionList(rollout)

@@ -39,7 +39,8 @@ export function allBlockers(
     rollout,
     view,
     reconcile,
-  )
+    // That the caller has not read the CRDs says nothing about the node.
+  ).filter(({ reason }) => reason !== 'CheckingCrds')
   const slots = reconcile.slots(plan)
   const limit = rollout.plan.spec.concurrency ?? 0
   const full = limit > 0 && slots.size >= limit && !slots.has(slotName(view))

@@ -258,11 +258,6 @@
   reason: No test asks for the refusal of a Plan that has no hash yet.
 
 - file: src/rollout/guards/rollback.ts
-  name: "whyRestoreIsNeeded: always true: isRaised && includesEtcd36(from) && !includesEtcd36(to)"
-  kind: gap
-  reason: No test rolls a server back by a patch release with the same etcd.
-
-- file: src/rollout/guards/rollback.ts
   name: "agentObstacle: always true: version !== undefined"
   kind: gap
   reason: No test rolls an agent back while a server reports no version.

@@ -1,6 +1,6 @@
 {{- /* Written by tools/write-manifests.js from manifests/rbac-controller.yaml. */}}
 # Exactly the permissions in src/controller/setup/permissions.ts that every
-# cluster needs; a test compares the two.
+# cluster needs, and those for src/api/known-crds.ts; a test compares them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -52,6 +52,83 @@ rules:
     resources: [customresourcedefinitions]
     resourceNames: [plans.upgrade.cattle.io, rolloutpolicies.drover.io]
     verbs: [get, patch]
+  # Used only before a step that changes bundled CRDs, to see whether Helm would delete objects.
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    verbs: [get]
+  - apiGroups: [snapshot.storage.k8s.io]
+    resources: [volumesnapshots, volumesnapshotcontents, volumesnapshotclasses]
+    verbs: [list]
+  - apiGroups: [groupsnapshot.storage.k8s.io]
+    resources: [volumegroupsnapshots, volumegroupsnapshotcontents, volumegroupsnapshotclasses]
+    verbs: [list]
+  - apiGroups: [policy.networking.k8s.io]
+    resources: [adminnetworkpolicies, baselineadminnetworkpolicies, clusternetworkpolicies]
+    verbs: [list]
+  - apiGroups: [crd.projectcalico.org]
+    resources:
+      - tiers
+      - stagedglobalnetworkpolicies
+      - stagedkubernetesnetworkpolicies
+      - stagednetworkpolicies
+      - bgpfilters
+    verbs: [list]
+  - apiGroups: [operator.tigera.io]
+    resources: [gatewayapis, goldmanes, managementclusterconnections, whiskers, istios]
+    verbs: [list]
+  - apiGroups: [traefik.containo.us]
+    resources:
+      - ingressroutes
+      - ingressroutetcps
+      - ingressrouteudps
+      - middlewares
+      - middlewaretcps
+      - serverstransports
+      - tlsoptions
+      - tlsstores
+      - traefikservices
+    verbs: [list]
+  - apiGroups: [gateway.networking.k8s.io]
+    resources:
+      - gatewayclasses
+      - gateways
+      - httproutes
+      - grpcroutes
+      - referencegrants
+      - backendtlspolicies
+    verbs: [list]
+  - apiGroups: [hub.traefik.io]
+    resources:
+      - accesscontrolpolicies
+      - aiservices
+      - apiaccesses
+      - apibundles
+      - apicatalogitems
+      - apiplans
+      - apiportals
+      - apiratelimits
+      - apis
+      - apiversions
+      - managedsubscriptions
+      - apiauths
+      - apiportalauths
+      - managedapplications
+      - contentitems
+      - uplinks
+    verbs: [list]
+  - apiGroups: [traefik.io]
+    resources:
+      - ingressroutes
+      - ingressroutetcps
+      - ingressrouteudps
+      - middlewares
+      - middlewaretcps
+      - serverstransports
+      - tlsoptions
+      - tlsstores
+      - traefikservices
+      - serverstransporttcps
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -201,6 +278,20 @@ rules:
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list]
+  # Used only before a step that changes bundled CRDs.
+  - apiGroups: [helm.cattle.io]
+    resources: [helmcharts]
+    resourceNames:
+      - rke2-snapshot-controller-crd
+      - rke2-canal
+      - rke2-calico-crd
+      - rke2-traefik-crd
+      - traefik-crd
+    verbs: [get]
+  - apiGroups: [helm.cattle.io]
+    resources: [helmchartconfigs]
+    resourceNames: [rke2-snapshot-controller-crd]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -16,6 +16,7 @@ import { attempt, failureOf, ifAbsent, valuesOf } from '../cluster/attempt.ts'
 import { listNodes, listPlans, listPolicies } from '../cluster/read.ts'
 import { clusterStateOf } from '../cluster/state.ts'
 import { checkCharts } from './add-ons.ts'
+import { checkCrds } from './bundled-crds.ts'
 import { checkDrains } from './drains.ts'
 import { checkEtcd, checkSnapshot } from './etcd.ts'
 import { checkHealth } from './health.ts'
@@ -36,6 +37,7 @@ import { checkRollback } from './rollback.ts'
 import { checkSqliteBackup, hasDatastoreEndpoint } from './sqlite.ts'
 import { type CheckOptions, plannedUpgrade, type CheckedUpgrade, versionsOf } from './upgrade.ts'
 import { checkSkew, checkVersionPath } from './versions.ts'
+import { wayBackOf } from './way-back.ts'
 
 /** `/version` needs no etcd, so a healthy API server answers at once. */
 const CONTACT_TIMEOUT_MS = 10_000
@@ -66,15 +68,17 @@ export async function checkCluster(
     upgrade === undefined
       ? { notChecked: failureOf(nodes) ?? 'the cluster has no nodes' }
       : check(upgrade)
-  const [version, snapshot, drain, workloads, [charts, apis, helm]] = await Promise.all([
+  const [version, snapshot, drain, crds, workloads, [charts, apis, helm]] = await Promise.all([
     withNodes((of) => checkVersionPath(of, cluster.plans)),
     withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
     withNodes((of) => checkDrains(client, of, allocatable)),
+    upgrade === undefined ? {} : checkCrds(client, upgrade, options.kubectl),
     checkHealth(client, cluster),
     independent,
   ])
   signal.throwIfAborted()
-  const rollback = upgrade && checkRollback(upgrade, failureOf(mode))
+  const wayBack = upgrade && wayBackOf(upgrade, charts.names)
+  const rollback = upgrade && checkRollback(upgrade, wayBack, failureOf(mode))
   const {
     findings: found,
     passed,
@@ -90,6 +94,7 @@ export async function checkCluster(
     risks: await withNodes((of) => checkRisks(of, charts.names)),
     drain,
     charts,
+    crds,
     helm,
     workloads,
     apis,
@@ -108,6 +113,7 @@ export async function checkCluster(
     passed,
     notChecked,
     rollback: rollback?.statements ?? [],
+    wayBack,
   }
 }
 

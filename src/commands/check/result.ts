@@ -1,4 +1,5 @@
 /** The result of `drover check`, which is also its JSON output. */
+import type { Reversibility } from '../../api/reversibility.ts'
 import type { Rollback } from '../../api/rollback.ts'
 import type { Distribution } from '../../api/version.ts'
 
@@ -13,6 +14,7 @@ export type CheckName =
   | 'risks'
   | 'drain'
   | 'charts'
+  | 'crds'
   | 'helm'
   | 'workloads'
   | 'apis'
@@ -69,6 +71,9 @@ export const FINDING_CODES = [
   'MinorWithoutDrain',
   'ChartFailed',
   'ChartNotInstalled',
+  'CrdsAtRisk',
+  'ChartWillFail',
+  'ChartUnmanaged',
   'ChartExcludesVersion',
   'WorkloadUnavailable',
   'StaticPodDown',
@@ -87,6 +92,8 @@ export interface Finding {
   readonly object?: string
   readonly message: string
   readonly fix: string
+  /** Shell commands that carry out the fix. */
+  readonly commands?: readonly string[]
 }
 
 /** Why a check passed, or why it could not be completed. */
@@ -107,6 +114,15 @@ export interface CheckResult {
   readonly notChecked: readonly Note[]
   /** Whether the nodes that need the upgrade can roll back. Several entries if they differ. */
   readonly rollback: readonly Rollback[]
+  /** Missing if no server changes its release. */
+  readonly wayBack?: WayBack | undefined
+}
+
+/** Whether the upgrade of the servers can be undone. */
+export type WayBack = Reversibility & {
+  /** The older release. */
+  readonly version: string
+  readonly messages: readonly string[]
 }
 
 export type CheckProblem = Omit<Finding, 'check'>

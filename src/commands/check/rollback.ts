@@ -1,6 +1,7 @@
 /** Checks whether the nodes would roll back a release that does not start. */
 import {
   disabledIn,
+  limitedPromise,
   OBSTACLE_FIX,
   type Rollback,
   rollbackOfContainer,
@@ -11,8 +12,9 @@ import {
 import { groupedBy } from '../../base/cached.ts'
 import { upToFive } from '../../base/text.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
+import { isServer } from '../../rollout/reconcile/node.ts'
 import { knownObstacle, wantsSupervision } from '../../rollout/supervision/obstacles.ts'
-import type { CheckOutcome, CheckProblem } from './result.ts'
+import type { CheckOutcome, CheckProblem, WayBack } from './result.ts'
 import type { CheckedUpgrade } from './upgrade.ts'
 
 function rollbackOn(node: NodeView, { intentOf, reconcile }: CheckedUpgrade): Rollback {
@@ -30,17 +32,25 @@ function rollbackOn(node: NodeView, { intentOf, reconcile }: CheckedUpgrade): Ro
   return { automatic: false, reason: obstacle.reason, message, fix: OBSTACLE_FIX }
 }
 
+function withLimit(rollback: Rollback, wayBack: WayBack | undefined): Rollback {
+  const message = wayBack && limitedPromise(wayBack)
+  return rollback.automatic && message !== undefined ? { ...rollback, message } : rollback
+}
+
 /** The owner has chosen these, so they are no findings. */
 const CHOSEN: ReadonlySet<string> = new Set(['Off', 'CustomCommand', 'Disabled'])
 
 /** @param unread why the controller's default for `supervise` is unknown */
 export function checkRollback(
   upgrade: CheckedUpgrade,
+  wayBack: WayBack | undefined,
   unread: string | undefined,
 ): CheckOutcome & { readonly statements: readonly Rollback[] } {
   const all = [...upgrade.pending].map((node) => ({
     name: node.name,
-    rollback: rollbackOn(node, upgrade),
+    rollback: isServer(node)
+      ? withLimit(rollbackOn(node, upgrade), wayBack)
+      : rollbackOn(node, upgrade),
     isRequired: upgrade.intentOf(node).rules.supervise === 'Required',
   }))
   if (unread !== undefined && all.some(({ rollback }) => rollback === SUPERVISION_OFF))

@@ -47,8 +47,12 @@ function findingBlocks(
   )
 }
 
-export const rollbackSentences = ({ rollback }: CheckResult): string[] =>
-  rollback.map(({ message, fix }) => [endSentence(capitalize(message)), fix ?? []].flat().join(' '))
+export const rollbackSentences = ({ rollback, wayBack }: CheckResult): string[] => [
+  ...rollback.map(({ message, fix }) =>
+    [endSentence(capitalize(message)), fix ?? []].flat().join(' '),
+  ),
+  ...(wayBack?.messages ?? []),
+]
 
 /** Beside errors, only the names, so that the errors fit on the screen. */
 function passedText({ passed, verdict }: CheckResult): readonly string[] {
@@ -76,6 +80,8 @@ function groupText(group: readonly Finding[]): readonly string[] {
     ...group.slice(0, MAX_PER_GROUP).flatMap(({ message }) => indented('  -', message)),
     ...(more > 0 ? [`  - and ${more} more; use -o json to list all`] : []),
     ...indented('  Fix:', first.fix),
+    // Not wrapped, so that they can be copied.
+    ...group.flatMap(({ commands = [] }) => commands.map((command) => `  Run: ${command}`)),
   ]
 }
 

@@ -30,6 +30,8 @@ export interface CheckOptions {
   readonly amend?: ((cluster: ClusterState) => ClusterState) | undefined
   /** Those Plans roll a release back. */
   readonly isRollback?: boolean
+  /** How suggested kubectl commands begin. */
+  readonly kubectl?: string
 }
 
 /** As in the example Plans. */
@@ -47,7 +49,7 @@ export interface CheckedUpgrade {
   readonly isProposed: boolean
   readonly hasPlan: (node: NodeView) => boolean
   /** That Plan as it is written, or else a Plan with the stock image. */
-  readonly intentOf: (node: NodeView) => Pick<Rollout, 'plan' | 'rules'>
+  readonly intentOf: (node: NodeView) => Pick<Rollout, 'key' | 'plan' | 'rules'>
 }
 
 const PLAN_NAME = 'drover-check'
@@ -107,7 +109,8 @@ export function plannedUpgrade(
     ...base.plan,
     spec: { ...base.plan.spec, ...(image && { upgrade: { image } }) },
   }
-  const intentOf = (node: NodeView) => planOf(node)?.own ?? { plan: assumed, rules: base.rules }
+  const intentOf = (node: NodeView) =>
+    planOf(node)?.own ?? { key: base.key, plan: assumed, rules: base.rules }
   const isDone = (node: NodeView): boolean => {
     // Whether a newer node is a downgrade depends on its own Plan's past, and on its other nodes.
     const { key, label, selected } = planOf(node)?.own ?? base

@@ -2,6 +2,7 @@
  * A model of a cluster. It starts from a snapshot of a real one, and changes as actions are applied
  * and virtual time passes. It only knows how long things take; all rules are those of `decide`.
  */
+import { CHART_WITHOUT_CRDS } from '../../api/crd-hazard.ts'
 import { FIELD_MANAGER, LABEL_IN_FLIGHT } from '../../api/names.ts'
 import { formatRecord, parseRecord } from '../../api/record.ts'
 import { createLeaderCache } from '../../controller/gather/leader-cache.ts'
@@ -278,6 +279,9 @@ export class ClusterModel {
         return known({ state: 'Gone', pods: [] })
       case 'dryRun':
         return fromSnapshot() ?? known(true)
+      // What a later step finds depends on the steps before it.
+      case 'crds':
+        return fromSnapshot() ?? known(CHART_WITHOUT_CRDS)
       case 'kured':
         return this.kured && { ...this.kured, at: now.mono }
       case 'snapshots': {

@@ -1,4 +1,5 @@
 /** Lists the releases that a cluster can upgrade to next. */
+import { preparingReleases, skippedEtcd } from '../../api/etcd-version.ts'
 import {
   compareToTarget,
   compareVersions,
@@ -11,7 +12,7 @@ import { withDeadline } from '../../base/abort.ts'
 import type { Process } from '../../base/process.ts'
 import { shellCommand } from '../../base/shell.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isLinuxMachine, isServer } from '../../rollout/reconcile/node.ts'
+import { isLinuxMachine, isServer, isTrustedEtcdMember } from '../../rollout/reconcile/node.ts'
 import { interpretAnswer } from '../../suc/channel.ts'
 import { defaultChannel } from './target.ts'
 
@@ -74,9 +75,20 @@ export async function availableText(
     )
     return isAhead ? shellCommand(command, [], { '--to': text }) : 'already installed'
   }
+  const first =
+    nodes.filter(isTrustedEtcdMember).length > 1 ? stepForEtcd(oldest, patch) : undefined
   return [
     `The oldest server runs ${oldest.text}.`,
+    ...(first === undefined
+      ? []
+      : [`  First, for etcd:     ${describe({ is: 'Release', version: first })}`]),
     `  Newest patch:        ${describe(patch)}`,
     `  Next minor version:  ${describe(minor)}`,
   ]
+}
+
+/** The release that etcd needs before it can take even the newest patch. */
+function stepForEtcd(current: Version, patch: ChannelLookup): Version | undefined {
+  const risk = patch.is === 'Release' ? skippedEtcd(current, patch.version) : undefined
+  return risk?.severity === 'Blocks' ? preparingReleases(risk, current)[0] : undefined
 }

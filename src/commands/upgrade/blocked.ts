@@ -1,6 +1,6 @@
 /** Decides whether a rehearsal is a reason not to start. */
 import type { BlockerReason } from '../../api/reasons.ts'
-import type { Rehearsal } from '../rehearsal/rehearse.ts'
+import { isIncomplete, type Rehearsal } from '../rehearsal/rehearse.ts'
 import { isIntended } from '../view/outcome.ts'
 
 const BEHIND_OTHERS: ReadonlySet<string> = new Set<BlockerReason>([
@@ -19,3 +19,6 @@ export function needsManualAction({ blockers }: Rehearsal): boolean {
     ? blockers.length > 0
     : causes.some(({ reason, endedBy }) => endedBy === 'person' && !isIntended(reason))
 }
+
+export const cannotStart = (rehearsal: Rehearsal): boolean =>
+  isIncomplete(rehearsal) && rehearsal.end === undefined

@@ -49,7 +49,7 @@ export function rollbackConsequences(
   const sentences: readonly (readonly [applies: boolean, text: string])[] = [
     [
       nodes.length > 0,
-      'RKE2 and K3s do not promise that a downgrade works. The older charts are installed again, but data that the newer ones have migrated stays as it is.',
+      'RKE2 and K3s do not promise that a downgrade works. The older charts are installed again. They undo no migration of data, and Helm deletes what only the newer ones contain.',
     ],
     [nodes.length === 0, `No node runs ${from.text}, so only the Plans are set back.`],
     [busy.length > 0, `An upgrade Job is still running on ${upToFive(busy)}. It finishes first.`],

@@ -10,6 +10,7 @@ import { formatMs } from '../../kube/objects/duration.ts'
 import { isVirtual, isServer } from '../../rollout/reconcile/node.ts'
 import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { deletesLocalData } from '../../suc/drain.ts'
+import type { Rehearsal } from '../rehearsal/rehearse.ts'
 import type { Inventory } from './inventory.ts'
 import { SERVICE_ACCOUNT } from './new-plans.ts'
 import { type PlanChange, isSetBack, type UpgradeProposal } from './propose.ts'
@@ -83,6 +84,18 @@ export function consequences(
     ...changes.flatMap((change) => aboutPlan(change, proposal, inventory, prefixes)),
     ...omissions(proposal, inventory),
   ]
+}
+
+/** The releases on the way to the target. Empty if there is only one step. */
+export function stepsText(
+  changes: readonly PlanChange[],
+  rehearsal: Rehearsal | undefined,
+): string[] {
+  const servers = changes.flatMap(({ nodes }) => nodes.filter(isServer)).map(({ name }) => name)
+  const upgrades = rehearsal?.upgrades.filter(({ node }) => servers.includes(node)) ?? []
+  const steps = [...new Set(upgrades.flatMap(({ version }) => version ?? []))]
+  if (steps.length < 2) return []
+  return [`The servers take ${steps.length} steps, and restart for each: ${steps.join(', then ')}.`]
 }
 
 function aboutRelease({ rules }: PlanChange, { target }: UpgradeProposal): string[] {

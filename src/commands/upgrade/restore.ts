@@ -12,7 +12,7 @@ import { nodeArgs } from '../../kube/objects/node-config.ts'
 import { hasDatastoreEndpoint } from '../check/sqlite.ts'
 import { whyRestoreIsNeeded } from '../../rollout/guards/rollback.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isLinuxMachine, isLabeledServer } from '../../rollout/reconcile/node.ts'
+import { isLinuxMachine, isLabeledServer, runsRole } from '../../rollout/reconcile/node.ts'
 import type { SnapshotView } from '../../rollout/reconcile/questions.ts'
 import { mayHaveRelease } from '../../rollout/reconcile/rollout.ts'
 import { isFallbackNote } from '../../rollout/status/supervision.ts'
@@ -53,17 +53,22 @@ const hasRun = (node: NodeView, { plan }: PlanChange, { from }: RollbackStep): b
   runsExactly(node.kubeletVersion, from.text) ||
   (node.ready !== 'True' && mayHaveRelease(node, keyOfPlan(plan), from))
 
+const runsEtcd = (node: NodeView): boolean => runsRole(node, 'etcd')
+
+/** A former server with a leftover label is restored as the agent that it is. */
+const isCurrentServer = (node: NodeView): boolean =>
+  isLabeledServer(node) && (runsEtcd(node) || runsRole(node, 'controlPlane'))
+
 /** Why the proposed rollback needs a restore instead. Undefined if it does not. */
 export function reasonForRestore(
   { changes }: UpgradeProposal,
   { nodes }: Inventory,
   step: RollbackStep,
 ): string | undefined {
-  const hasChangedServer = changes.some((change) =>
-    change.nodes.some((node) => isLabeledServer(node) && hasRun(node, change, step)),
+  const changed = changes.flatMap((change) =>
+    change.nodes.filter((node) => isLabeledServer(node) && hasRun(node, change, step)),
   )
-  const members = nodes.filter(({ etcd }) => etcd)
-  return hasChangedServer ? whyRestoreIsNeeded(step, members) : undefined
+  return changed.flatMap((server) => whyRestoreIsNeeded(step, server, nodes) ?? []).at(0)
 }
 
 /** @throws DroverError `CannotRollBack` */
@@ -81,9 +86,9 @@ export async function planRestore(
     args: published.get(node.name)?.args ?? [],
   })
   const servers = nodes
-    .filter(isLabeledServer)
-    .toSorted((a, b) => Number(b.etcd) - Number(a.etcd) || a.createdAt - b.createdAt)
-  const holders = servers.some(({ etcd }) => etcd) ? servers.filter(({ etcd }) => etcd) : servers
+    .filter(isCurrentServer)
+    .toSorted((a, b) => Number(runsEtcd(b)) - Number(runsEtcd(a)) || a.createdAt - b.createdAt)
+  const holders = servers.some(runsEtcd) ? servers.filter(runsEtcd) : servers
   const upgrades = nodeUpgradesOf(
     changes.map(({ plan }) => plan),
     nodes,
@@ -92,7 +97,7 @@ export async function planRestore(
   // A later backup contains what the new release has written.
   const began = upgrades.find(({ node }) => isUpgraded(node))
   const first = upgrades.find(({ node }) => holders.includes(node) && isUpgraded(node))?.node
-  const snapshots = holders[0]?.etcd === true ? await listLocalSnapshots(client) : []
+  const snapshots = holders.some(runsEtcd) ? await listLocalSnapshots(client) : []
   const snapshot = snapshots.findLast(
     (found) =>
       began !== undefined &&
@@ -108,11 +113,11 @@ export async function planRestore(
   const { address = source.name, hasEndpoint = false } = published.get(source.name) ?? {}
   const isSQLite = step.to.distribution === 'k3s' && servers.length === 1 && !hasEndpoint
   return {
-    datastore: source.etcd ? 'Etcd' : isSQLite ? 'SQLite' : 'External',
+    datastore: runsEtcd(source) ? 'Etcd' : isSQLite ? 'SQLite' : 'External',
     source: { ...machineOf(source), address },
     backup: { name: snapshot?.name, path: snapshot?.path, at: snapshot?.createdAt ?? began?.at },
     otherServers: servers.filter((node) => node !== source).map(machineOf),
-    agents: nodes.filter((node) => !isLabeledServer(node)).map(machineOf),
+    agents: nodes.filter((node) => !isCurrentServer(node)).map(machineOf),
   }
 }
 

@@ -10,6 +10,7 @@ import { addOnsReader } from './add-ons.ts'
 import { attachmentsReader } from './volume-attachments.ts'
 import { heartbeatReader } from './heartbeat.ts'
 import { budgetsReader } from './pod-disruption-budgets.ts'
+import { crdsReader } from './bundled-crds.ts'
 import { channelReader } from './fetch-channel.ts'
 import { clusterIDReader } from './cluster-id.ts'
 import { drainReader } from './drain.ts'
@@ -38,6 +39,7 @@ const READERS: { readonly [K in QuestionKind]: (sources: Sources) => Reader<K> }
   dryRun: podDryRunReader,
   snapshots: snapshotsReader,
   addOns: addOnsReader,
+  crds: crdsReader,
   kured: kuredReader,
   planDeleted: planDeletedReader,
   job: jobReader,

@@ -6,6 +6,7 @@
 import { requireEarlierPlansDone } from './earlier-plans.ts'
 import { requireDrainRetryDue } from './drain-timeouts.ts'
 import { BUDGET_GUARDS } from './budget.ts'
+import { requireCrdsKept } from './bundled-crds.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
 import { requireOptionsAccepted } from './known-risks.ts'
 import { requireKuredUnlocked } from './kured.ts'
@@ -104,6 +105,7 @@ export const NODE_GUARDS: readonly NodeGuard[] = [
   requireVersionAllowed,
   requireEtcdUpgradePath,
   requireOptionsAccepted,
+  requireCrdsKept,
   requireSupervisable,
   requireReady,
   requireNotCordonedByOthers,

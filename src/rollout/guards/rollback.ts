@@ -1,11 +1,18 @@
 /** Decides whether a node can take the step back that drover.io/rollback requests. */
 import { includesEtcd36 } from '../../api/etcd-version.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
+import { whyOnlyRestore } from '../../api/reversibility.ts'
 import type { RollbackStep } from '../../api/rollback-request.ts'
 import { runsStockScript } from '../../api/supervision.ts'
-import { minorName, minorsBetween, parseCore, parseVersion } from '../../api/version.ts'
+import { parseCore, parseVersion, type Version } from '../../api/version.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { isServer, isTrustedApiServer, recordOf } from '../reconcile/node.ts'
+import {
+  isServer,
+  isTrustedApiServer,
+  isTrustedEtcdMember,
+  recordOf,
+  runsRole,
+} from '../reconcile/node.ts'
 import { isLongOffline } from '../reconcile/offline.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { goesBack, mayHaveRelease, type Rollout } from '../reconcile/rollout.ts'
@@ -21,7 +28,7 @@ export function requireWayBack(
 ): Blocker | undefined {
   const obstacle =
     (isServer(node)
-      ? serverObstacle(step, reconcile.etcdMembers)
+      ? serverObstacle(step, node, reconcile)
       : agentObstacle(step, node, reconcile)) ?? imageObstacle(rollout, step)
   if (obstacle !== undefined)
     return blocker(
@@ -39,35 +46,38 @@ export function requireWayBack(
   )
 }
 
-function serverObstacle(step: RollbackStep, members: readonly NodeView[]): string | undefined {
-  const why = whyRestoreIsNeeded(step, members)
+function serverObstacle(
+  step: RollbackStep,
+  server: NodeView,
+  { servers }: Reconcile,
+): string | undefined {
+  const why = whyRestoreIsNeeded(step, server, servers)
   return why && `${why}, so only a restore can undo the upgrade; "drover rollback" prints the steps`
 }
 
 /**
- * Why a server that has run the bad release cannot run the old one on the same datastore. etcd
- * raises its cluster version only when all members run the new minor version
- * (https://etcd.io/docs/v3.6/upgrades/upgrade_3_6/#downgrade). The payload reads the real one.
+ * Why a server that has run the bad release cannot run the old one on the same datastore. The
+ * members' releases stand for etcd's cluster version. The payload reads the real one.
  */
 export function whyRestoreIsNeeded(
-  { from, to }: RollbackStep,
-  etcdMembers: readonly NodeView[],
+  { from: bad, to: old }: RollbackStep,
+  server: NodeView,
+  nodes: readonly NodeView[],
 ): string | undefined {
-  if (minorsBetween(to, from) !== 0)
-    return `Kubernetes ${minorName(to)} may not read what ${minorName(from)} has stored`
-  const mayRun36 = (member: NodeView): boolean => {
-    const version = parseVersion(member.kubeletVersion)
-    const plans = Object.keys(recordOf(member).past ?? {})
-    return (
-      version === undefined ||
-      includesEtcd36(version) ||
-      plans.some((plan) => mayHaveRelease(member, plan, from))
-    )
-  }
-  const isRaised = etcdMembers.length > 0 && etcdMembers.every(mayRun36)
-  return isRaised && includesEtcd36(from) && !includesEtcd36(to)
-    ? `all etcd members have run etcd 3.6, and ${to.text} includes etcd 3.5`
-    : undefined
+  const members = nodes.filter(isTrustedEtcdMember)
+  return whyOnlyRestore(
+    { from: old, to: bad },
+    {
+      hasEmbeddedEtcd: members.length > 0 || runsRole(server, 'etcd'),
+      hasMemberWithOldEtcd: members.some((member) => hasOldEtcd(member, bad)),
+    },
+  )
+}
+
+function hasOldEtcd(member: NodeView, bad: Version): boolean {
+  const version = parseVersion(member.kubeletVersion)
+  if (version === undefined || includesEtcd36(version)) return false
+  return !Object.keys(recordOf(member).past ?? {}).some((plan) => mayHaveRelease(member, plan, bad))
 }
 
 function agentObstacle(

@@ -5,10 +5,13 @@
 import type { PlanState, SupervisionNote } from '../../api/memory.ts'
 import type { PlanCondition } from '../../api/plan.ts'
 import type { Supervision } from '../../api/record.ts'
+import { reversibilityOf } from '../../api/reversibility.ts'
+import { disabledIn, limitedPromise } from '../../api/rollback.ts'
+import { parseRelease } from '../../api/rollback-request.ts'
 import { PAYLOAD_WARNINGS, SUPERVISED } from '../../api/supervision.ts'
-import { workOn } from '../reconcile/node.ts'
+import { isTrustedEtcdMember, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
+import { isDone, type Rollout } from '../reconcile/rollout.ts'
 import { planObstacle, wantsSupervision } from '../supervision/obstacles.ts'
 
 const PACKAGE_NOTE = 'PackageInstalled'
@@ -87,8 +90,23 @@ export function supervisedCondition(
     type: SUPERVISED,
     status: fallback === undefined ? 'True' : 'False',
     reason: (fallback ?? notes[0])?.reason ?? SUPERVISED,
-    message: notes.map(noteText).join('; '),
+    message: [...notes.map(noteText), ...limitOfRollback(rollout, reconcile)].join('; '),
   }
+}
+
+/** A server that fails in a one-way step may be unable to report that, so the limit is stated before. */
+function limitOfRollback(rollout: Rollout, { servers }: Reconcile): string[] {
+  const to = parseRelease(rollout.version)
+  if (to === undefined || disabledIn(rollout.plan.spec.upgrade) !== undefined) return []
+  const facts = { hasEmbeddedEtcd: servers.some(isTrustedEtcdMember), charts: [] }
+  for (const server of servers) {
+    if (!rollout.selected.has(server.name) || isDone(rollout, server)) continue
+    const attempt = workOn(server, rollout.key) ?? recordOf(server).past?.[rollout.key]
+    const from = parseRelease(attempt?.from ?? server.kubeletVersion)
+    const limit = from && limitedPromise(reversibilityOf({ from, to }, facts))
+    if (limit !== undefined) return [limit]
+  }
+  return []
 }
 
 function noteText({ reason, message, nodes }: SupervisionNote): string {

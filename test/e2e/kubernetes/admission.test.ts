@@ -322,6 +322,10 @@ own('a rollout under the policies', () => {
       { metadata: { labels: { a: 'b' } } },
     ])
       expect([body, await patch(OPERATOR, plan, body)]).toEqual([body, refused])
+    const loss = { metadata: { annotations: { 'drover.io/allow-crd-loss': 'v1.34.5+rke2r1' } } }
+    expect(await patch(OPERATOR, plan, loss)).toEqual(
+      denied('drover-operators', 'drover.io/allow-crd-loss'),
+    )
 
     const config = await cluster.plane.kubeconfig(OPERATOR, NAMESPACE)
     const annotate = (...annotations: readonly string[]) =>

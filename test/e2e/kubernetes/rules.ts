@@ -3,6 +3,7 @@
  * one permission removed.
  */
 import type { ClusterRole, PolicyRule, Role } from 'kubernetes-types/rbac/v1.d.ts'
+import { CRD_PERMISSIONS } from '../../support/controller/crd-permissions.ts'
 import { type Manifest, manifestsOf } from '../../support/manifests/objects.ts'
 import { NAMESPACE } from './cluster.ts'
 
@@ -31,11 +32,23 @@ const granting = (): readonly Manifest[] =>
       ROLES.has(kind) && (metadata.name === 'drover' || metadata.name === 'drover-kured'),
   )
 
-/** What `manifests/` grants the controller. */
+/** Only a step that changes bundled CRDs uses these. The scenarios of that step test them. */
+const isForBundledCrds = ({ group, resource, name }: Rule): boolean =>
+  CRD_PERMISSIONS.some(
+    (permission) =>
+      permission.group === group &&
+      permission.resource === resource &&
+      (name === undefined || permission.names?.includes(name) === true),
+  )
+
+const usualRulesOf = (role: Manifest): readonly Rule[] =>
+  rulesOf(role).filter((rule) => !isForBundledCrds(rule))
+
+/** What `manifests/` grants the controller for every rollout. */
 export function controllerRules(): readonly Rule[] {
   return granting()
     .filter(({ kind }) => kind === 'Role' || kind === 'ClusterRole')
-    .flatMap(rulesOf)
+    .flatMap(usualRulesOf)
 }
 
 /** What a Role or ClusterRole grants. */
@@ -81,7 +94,7 @@ export function grantsFor(id: string, without?: Rule): readonly object[] {
           subjects: [{ kind: 'ServiceAccount', name: 'drover', namespace: id }],
         }
       }
-      const left = rulesOf(object).filter(
+      const left = usualRulesOf(object).filter(
         (rule) => without === undefined || lineOf(rule) !== lineOf(without),
       )
       return {

@@ -8,6 +8,7 @@ import type { ClusterRole } from 'kubernetes-types/rbac/v1.d.ts'
 import { parse } from 'yaml'
 import { LABEL_CONTROLLER } from '../../../src/api/names.ts'
 import { neededPermissions } from '../../../src/controller/setup/permissions.ts'
+import { CRD_PERMISSIONS } from '../../support/controller/crd-permissions.ts'
 import { parseSettings } from '../../../src/controller/setup/settings.ts'
 import { SETTINGS } from '../../../src/controller/setup/settings-table.ts'
 import { grantLine, grants, manifestsOf, only } from '../../support/manifests/objects.ts'
@@ -103,11 +104,13 @@ describe('permissions', () => {
   const STOP = 'patch apps/deployments/scale drover @system-upgrade'
 
   test('the controller is granted exactly what it needs', () => {
-    const needed = neededPermissions('system-upgrade', 'system-upgrade-controller').flatMap(
-      ({ group, resource, verbs, names, namespace }) =>
-        (names ?? [undefined]).flatMap((name) =>
-          verbs.map((verb) => grantLine(verb, group, resource, name, namespace)),
-        ),
+    const needed = [
+      ...neededPermissions('system-upgrade', 'system-upgrade-controller'),
+      ...CRD_PERMISSIONS,
+    ].flatMap(({ group, resource, verbs, names, namespace }) =>
+      (names ?? [undefined]).flatMap((name) =>
+        verbs.map((verb) => grantLine(verb, group, resource, name, namespace)),
+      ),
     )
 
     expect(grants(objects, 'drover')).toEqual([...needed, STOP].toSorted())

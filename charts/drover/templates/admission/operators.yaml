@@ -33,6 +33,8 @@ spec:
         variables.now.all(key, key.startsWith('drover.io/') || variables.before[?key] == optional.of(variables.now[key])) &&
         variables.before.all(key, key.startsWith('drover.io/') || key in variables.now)
       message: you can change only the drover.io/ annotations of a Plan; other changes require permission to create Plans
+    - expression: variables.now[?'drover.io/allow-crd-loss'] == variables.before[?'drover.io/allow-crd-loss']
+      message: drover.io/allow-crd-loss lets Helm delete data, so it requires permission to create Plans
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

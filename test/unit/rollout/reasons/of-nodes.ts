@@ -128,6 +128,31 @@ export const OF_NODES: Cases = {
     ]),
     says: /--register-schedulable for kubelet/,
   },
+  CheckingCrds: {
+    node: 'a',
+    world: ready(aPlan('p', { version: 'v1.34.6+rke2r1' }), [
+      aServer('a', { kubeletVersion: 'v1.34.5+rke2r1' }),
+    ]),
+    says: /checking the CRDs/,
+  },
+  CrdsAtRisk: {
+    node: 'a',
+    world: (now) =>
+      ready(
+        aPlan('p', { version: 'v1.34.5+rke2r1' }),
+        [aServer('a', { kubeletVersion: 'v1.34.6+rke2r1' })],
+        {
+          policy: { versionPath: { allow: ['v1.34.6+rke2r1>v1.34.5+rke2r1'] } },
+          answers: answers('crds', [
+            [
+              'rke2-snapshot-controller-crd v1.34.6+rke2r1>v1.34.5+rke2r1',
+              { at: now.mono, ok: false, error: 'forbidden', refused: true },
+            ],
+          ]),
+        },
+      )(now),
+    says: /cannot be read: forbidden/,
+  },
   EtcdTooOld: {
     node: 'a',
     world: ready(

@@ -1,0 +1,100 @@
+/**
+ * Predicts what Helm does to a cluster's CRDs when a server applies another release's chart.
+ * Sources: k3s-io/klipper-helm, entry; k3s-io/helm-controller, pkg/controllers/chart/chart.go.
+ */
+import { type ChartChange, hasVersion, isAtLeast, isStepBack } from './bundled-crds.ts'
+import { RKE2_RETRIES_CHARTS } from './known-crds.ts'
+
+export const CHART_NAMESPACE = 'kube-system'
+
+/** On a HelmChart, with any value: the Helm controller runs no Job for it. */
+export const ANNOTATION_UNMANAGED = 'helmcharts.helm.cattle.io/unmanaged'
+
+/** With `keep` on the object in the cluster, an upgrade does not delete it. An uninstall still does. */
+export const ANNOTATION_RESOURCE_POLICY = 'helm.sh/resource-policy'
+
+export type CrdObjects =
+  | { readonly state: 'None' }
+  | { readonly state: 'Exist'; readonly example: string }
+  | { readonly state: 'Unreadable'; readonly why: string }
+
+export interface InstalledCrd {
+  readonly name: string
+  readonly kind: string
+  readonly storage: string
+  readonly storedVersions: readonly string[]
+  readonly isKept: boolean
+  readonly objects: CrdObjects
+}
+
+export const hasObjects = ({ objects }: InstalledCrd): boolean => objects.state === 'Exist'
+
+export interface InstalledChart {
+  /** `Installing`: its Job has not finished, so the CRDs may be about to change. */
+  readonly state: 'Installed' | 'Installing' | 'Unmanaged'
+  /** Of its HelmChartConfig, which overrides that of the release. */
+  readonly failurePolicy?: string | undefined
+  /** Those that the change could delete, and that belong to the chart's Helm release. */
+  readonly crds: readonly InstalledCrd[]
+}
+
+export const CHART_WITHOUT_CRDS: InstalledChart = { state: 'Installed', crds: [] }
+
+export interface RejectedCrd extends InstalledCrd {
+  /** A stored version that the next chart lacks. */
+  readonly missingVersion: string
+}
+
+export type CrdHazard =
+  | { readonly kind: 'None' }
+  /** The chart fails, and the next attempt of its Job uninstalls it. */
+  | {
+      readonly kind: 'Reinstalls'
+      readonly rejected: readonly RejectedCrd[]
+      readonly lost: readonly InstalledCrd[]
+    }
+  /** The chart fails, and stays failed. */
+  | { readonly kind: 'Fails'; readonly rejected: readonly RejectedCrd[] }
+  | { readonly kind: 'Removes'; readonly lost: readonly InstalledCrd[] }
+  /** The chart is left as it is, although the newer one would do no harm. */
+  | { readonly kind: 'StaysUnmanaged' }
+  | { readonly kind: 'Unreadable'; readonly why: string }
+
+const NONE: CrdHazard = { kind: 'None' }
+
+export function crdHazardOf(change: ChartChange, installed: InstalledChart): CrdHazard {
+  const hazard = hazardOfApplying(change, installed)
+  if (installed.state !== 'Unmanaged') return hazard
+  return hazard.kind === 'None' && !isStepBack(change) ? { kind: 'StaysUnmanaged' } : NONE
+}
+
+function hazardOfApplying(change: ChartChange, installed: InstalledChart): CrdHazard {
+  const used = installed.crds.filter(({ objects }) => objects.state !== 'None')
+  const rejected = installed.crds.flatMap((crd) => rejectionOf(crd, change, installed) ?? [])
+  if (rejected.length === 0) {
+    const lost = used.filter(({ name, isKept }) => !isKept && !change.after.has(name))
+    return lost.length === 0 ? NONE : { kind: 'Removes', lost }
+  }
+  if (failurePolicyOf(change, installed) !== 'reinstall') return { kind: 'Fails', rejected }
+  return used.length === 0 ? NONE : { kind: 'Reinstalls', rejected, lost: used }
+}
+
+function rejectionOf(
+  crd: InstalledCrd,
+  change: ChartChange,
+  { state }: InstalledChart,
+): RejectedCrd | undefined {
+  const next = change.after.get(crd.name)
+  if (next === undefined) return undefined
+  // The newer release's Job may still succeed before the older release starts.
+  const coming =
+    state === 'Installing' && isStepBack(change) ? change.before.get(crd.name) : undefined
+  const stored = crd.storedVersions.concat(coming?.storage ?? [])
+  const missingVersion = stored.find((version) => !hasVersion(next, version))
+  return missingVersion === undefined ? undefined : { ...crd, missingVersion }
+}
+
+function failurePolicyOf({ to }: ChartChange, { failurePolicy }: InstalledChart): string {
+  const retries = to.distribution === 'rke2' && isAtLeast(to, RKE2_RETRIES_CHARTS)
+  return failurePolicy || (retries ? 'retry' : 'reinstall')
+}

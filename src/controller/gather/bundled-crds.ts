@@ -1,0 +1,149 @@
+/** Reads the CRDs that a change of a bundled chart could delete, and whether they have objects. */
+import type { CustomResourceDefinition } from 'kubernetes-types/apiextensions/v1.d.ts'
+import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
+import pLimit from 'p-limit'
+import {
+  type ChartChange,
+  dropsVersion,
+  exposedCrds,
+  splitCrdName,
+} from '../../api/bundled-crds.ts'
+import {
+  ANNOTATION_RESOURCE_POLICY,
+  ANNOTATION_UNMANAGED,
+  CHART_NAMESPACE,
+  CHART_WITHOUT_CRDS,
+  type CrdObjects,
+  crdHazardOf,
+  hasObjects,
+  type InstalledChart,
+  type InstalledCrd,
+} from '../../api/crd-hazard.ts'
+import { BUILT_IN_OBJECTS } from '../../api/known-crds.ts'
+import { messageOf } from '../../base/errors.ts'
+import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { listChartJobs } from './add-ons.ts'
+import type { Reader, Sources } from './reader.ts'
+
+const CRDS_PATH = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions'
+const HELM_PATH = `/apis/helm.cattle.io/v1/namespaces/${CHART_NAMESPACE}`
+const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1'
+
+/** One object is evidence enough. */
+const OBJECTS_PER_PAGE = 5
+
+/** A CRD can have a megabyte of schema. */
+const MAX_CONCURRENT_READS = 3
+
+interface HelmObject {
+  readonly metadata?: ObjectMeta
+  readonly spec?: { readonly failurePolicy?: string }
+}
+
+/**
+ * What cannot be read does not block a step forward. So evidence of a loss stands until a read
+ * refutes it, or one failed request would start a server that was refused.
+ */
+export function crdsReader({ client }: Sources): Reader<'crds'> {
+  const evidence = new Map<string, InstalledChart>()
+  return {
+    maxPauseMs: 60_000,
+    async read({ about, change }) {
+      const earlier = evidence.get(about)
+      const current = await readInstalledChart(client, change).catch((error: unknown) => {
+        if (earlier === undefined) throw error
+        return earlier
+      })
+      const hazard = crdHazardOf(change, current)
+      if (!('lost' in hazard)) evidence.delete(about)
+      else if (hazard.lost.some(hasObjects)) evidence.set(about, current)
+      return evidence.get(about) ?? current
+    },
+  }
+}
+
+/** @throws if the CRDs cannot be read */
+export async function readInstalledChart(
+  client: Client,
+  change: ChartChange,
+): Promise<InstalledChart> {
+  const { name } = change.chart
+  const limit = pLimit(MAX_CONCURRENT_READS)
+  const found = await Promise.all(
+    exposedCrds(change).map((crd) => limit(() => readCrd(client, crd, name))),
+  )
+  const crds = found.filter((crd) => crd !== undefined)
+  if (crds.length === 0) return CHART_WITHOUT_CRDS
+  const config = dropsVersion(change)
+    ? await ifVisible(client.get<HelmObject>(`${HELM_PATH}/helmchartconfigs/${name}`))
+    : undefined
+  return { state: await readState(client, name), failurePolicy: config?.spec?.failurePolicy, crds }
+}
+
+/** A missing permission for the chart must not hide what its CRDs have shown. */
+async function ifVisible<T>(reading: Promise<T>): Promise<T | undefined> {
+  try {
+    return await reading
+  } catch (error) {
+    if (isNotFound(error) || isForbidden(error)) return undefined
+    throw error
+  }
+}
+
+async function readState(client: Client, name: string): Promise<InstalledChart['state']> {
+  const chart = await ifVisible(client.get<HelmObject>(`${HELM_PATH}/helmcharts/${name}`))
+  if (chart?.metadata?.annotations?.[ANNOTATION_UNMANAGED] !== undefined) return 'Unmanaged'
+  const jobs = await ifVisible(listChartJobs(client))
+  const job = jobs?.find((candidate) => candidate.name === `helm-install-${name}`)
+  return job === undefined || job.complete ? 'Installed' : 'Installing'
+}
+
+/** Undefined unless the CRD exists and belongs to the chart. */
+async function readCrd(
+  client: Client,
+  name: string,
+  chart: string,
+): Promise<InstalledCrd | undefined> {
+  const crd = await client
+    .get<CustomResourceDefinition>(`${CRDS_PATH}/${name}`)
+    .catch((error: unknown) => {
+      if (isNotFound(error)) return undefined
+      throw error
+    })
+  const annotations = crd?.metadata?.annotations ?? {}
+  const {
+    'meta.helm.sh/release-name': release,
+    'meta.helm.sh/release-namespace': namespace = CHART_NAMESPACE,
+  } = annotations
+  if (crd === undefined || release !== chart || namespace !== CHART_NAMESPACE) return undefined
+  const storage = crd.spec.versions.find((version) => version.storage)?.name ?? ''
+  return {
+    name,
+    kind: crd.spec.names.kind,
+    storage,
+    storedVersions: crd.status?.storedVersions ?? [storage],
+    isKept: annotations[ANNOTATION_RESOURCE_POLICY] === 'keep',
+    objects: await findObject(client, name, storage),
+  }
+}
+
+async function findObject(client: Client, crd: string, version: string): Promise<CrdObjects> {
+  const { group, plural } = splitCrdName(crd)
+  const builtIn = BUILT_IN_OBJECTS[crd] ?? []
+  const pages = client.pages<{ readonly metadata: ObjectMeta }>(
+    `/apis/${group}/${version}/${plural}`,
+    { accept: METADATA_ONLY, pageSize: OBJECTS_PER_PAGE },
+  )
+  try {
+    for await (const { items } of pages) {
+      const found = items.find(({ metadata }) => !builtIn.includes(metadata.name ?? ''))
+      if (found === undefined) continue
+      const { namespace, name = '' } = found.metadata
+      return { state: 'Exist', example: namespace ? `${namespace}/${name}` : name }
+    }
+    return { state: 'None' }
+  } catch (error) {
+    return { state: 'Unreadable', why: messageOf(error) }
+  }
+}
