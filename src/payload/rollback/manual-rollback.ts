@@ -4,6 +4,7 @@
  */
 import { formatTime } from '../../base/clock.ts'
 import { shellQuote } from '../../base/shell.ts'
+import { savedBackups } from '../backup/backup-list.ts'
 import { datastoreOf } from './datastore.ts'
 import type { Datastore } from '../find/find-datastore.ts'
 import type { MachineFiles } from '../machine/host.ts'
@@ -145,6 +146,7 @@ function cautions({ to }: Journal, { kind }: Datastore): readonly string[] {
     case 'EtcdElsewhere':
       return [
         `Use this file from the etcd server that was upgraded first, if any: snapshots of later ones contain data written by ${to.version}.`,
+        `If a server without etcd came first, restore the snapshot that one etcd server lists with "OtherServer" in ${STATE_FOLDER}/backups.json.`,
       ]
     case 'Unknown':
       return [
@@ -262,18 +264,24 @@ function swappedAt(machine: MachineFiles, { binary, to, updatedAt }: Journal): n
 /** Returns the backup of SQLite, or the newest etcd snapshot from before the given time. */
 function backupBefore(
   machine: MachineFiles,
-  { snapshots: folder, backup }: Journal,
+  { snapshots: folder, backup, from, to }: Journal,
   { kind }: Datastore,
   time: number,
 ): Backup | undefined {
   if (kind !== 'Etcd') return backup
-  const newest = (machine.list(folder) ?? [])
+  const candidates = (machine.list(folder) ?? [])
     // etcd gives a snapshot its name only when it is complete.
     .filter((name) => !name.endsWith('.part'))
     .map((name) => ({ path: `${folder}/${name}`, stat: machine.stat(`${folder}/${name}`) }))
     .flatMap(({ path, stat }) =>
       stat?.kind === 'file' && stat.modifiedAt < time ? [{ path, at: stat.modifiedAt }] : [],
     )
-    .toSorted((a, b) => b.at - a.at)[0]
-  return newest === undefined ? undefined : { path: newest.path, takenAt: formatTime(newest.at) }
+    .toSorted((a, b) => b.at - a.at)
+  // With split roles, the new API servers have written to etcd before this member's turn.
+  const early = savedBackups(machine).findLast(
+    (saved) =>
+      saved.before === 'OtherServer' && saved.from === from.version && saved.to === to.version,
+  )
+  const chosen = candidates.find(({ path }) => path === early?.path) ?? candidates[0]
+  return chosen && { path: chosen.path, takenAt: formatTime(chosen.at) }
 }

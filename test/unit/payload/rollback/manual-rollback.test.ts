@@ -4,6 +4,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from '@jest/globals'
+import { recordBackup } from '../../../../src/payload/backup/backup-list.ts'
 import { readJournal } from '../../../../src/payload/journal/journal.ts'
 import {
   BINARY,
@@ -257,6 +258,21 @@ describe('the way back', () => {
       expect.stringMatching(/systemctl restart rke2-server$/),
       expect.stringMatching(/join <ADDRESS>$/),
     ])
+  })
+
+  test.each([
+    [MINOR, 'early'],
+    [NEW, 'own'],
+  ])('after a snapshot for another server going to %s, names the %s one', async (to, name) => {
+    const machine = server({ version: MINOR })
+    const path = `${SNAPSHOTS}/early`
+    machine.file(path, '')
+    recordBackup(machine.host.machine, { path, from: OLD, to, before: 'OtherServer' }, () => {})
+    machine.advance(60_000)
+    machine.file(`${SNAPSHOTS}/own`, '')
+    await resultOf(machine)
+
+    expect(wayBack(machine)).toContain(` restore ${SNAPSHOTS}/${name}\n`)
   })
 
   test('quotes names for the shell', async () => {
