@@ -19,6 +19,8 @@ const schema = z.object({
   backupWarning: z.string().max(512).optional(),
   /** What an operator should do although the command succeeded. */
   warning: z.string().max(512).optional(),
+  /** Names the service's files that have changed since it started. */
+  configWarning: z.string().max(512).optional(),
   seconds: z.number().optional(),
   /** Last lines of the service's log. */
   log: z.string().max(4096).optional(),

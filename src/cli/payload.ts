@@ -98,6 +98,7 @@ export function payloadOptions(
     keepBackups: backupCount(text('keep-backups') ?? String(DEFAULTS.keepBackups)),
     standby: !flag('no-standby'),
     snapshot: oneOf('snapshot', text('snapshot') ?? 'on', ['on', 'off'] as const) === 'on',
+    configCheck: !flag('no-config-check'),
     quorumCheck: !flag('no-quorum-check'),
     quorumWaitMs: time('quorum-wait', DEFAULTS.quorumWaitMs),
     stableMs: time('stable', DEFAULTS.stableMs),

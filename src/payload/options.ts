@@ -29,6 +29,8 @@ export interface PayloadOptions {
   readonly standby: boolean
   /** `prepare` takes an etcd snapshot, and `upgrade` backs up SQLite. */
   readonly snapshot: boolean
+  /** Refuse a configuration with which the service would not start again. */
+  readonly configCheck: boolean
   /** Ask etcd before the restart whether it keeps its quorum. */
   readonly quorumCheck: boolean
   /** How long to wait for enough healthy etcd members. Default 2 min. */
@@ -77,6 +79,7 @@ export const DEFAULTS: PayloadOptions = {
   keepBackups: 3,
   standby: true,
   snapshot: true,
+  configCheck: true,
   quorumCheck: true,
   quorumWaitMs: 120_000,
   stableMs: 10_000,
@@ -108,4 +111,6 @@ export interface Success {
   readonly backupWarning?: string | undefined
   /** What an operator should do although the command succeeded. At most 512 characters. */
   readonly warning?: string
+  /** Names the changed files that the restart will apply. At most 512 characters. */
+  readonly configWarning?: string | undefined
 }

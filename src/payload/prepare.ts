@@ -5,8 +5,10 @@
 import { checkArchitecture, checkTarget } from './prechecks/prechecks.ts'
 import { checkBuildDate } from './prechecks/build-date.ts'
 import { requireSupportedCgroups } from './prechecks/cgroup-v1.ts'
+import { changedFiles, listFiles } from './prechecks/changed-files.ts'
+import { requireRestartable } from './prechecks/restartable.ts'
 import { currentJournal } from './journal/current-journal.ts'
-import { onlyService, findServices } from './find/find-service.ts'
+import { onlyService, findServices, type Service } from './find/find-service.ts'
 import type { Host } from './machine/host.ts'
 import type { Run, Success } from './options.ts'
 import { checkPrograms } from './prechecks/file-permissions.ts'
@@ -56,7 +58,7 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
   say(
     `found ${service.distribution} ${service.role}, ${service.binary}${service.unit === undefined ? '' : `, ${service.unit.name}`}`,
   )
-  checkPrograms(machine, service)
+  await checkProgramsOf(host, run, service)
   if (service.distribution !== release.distribution) {
     throw new Refusal(
       'WrongDistribution',
@@ -94,7 +96,8 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
       ...versions,
       ...warning,
     }
-  if (!inPlace) {
+  if (inPlace) await requireRestartable(host, service, to, options)
+  else {
     if (from === undefined)
       throw new Refusal(
         'Failed',
@@ -103,6 +106,7 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
     await checkTarget(host, service, release, to, options)
     await tryReplacement(host, run, service.binary)
   }
+  const configWarning = changesWarning(host, service)
   await pullImages(host, service, release, say, isRollback(options, running, to))
   const change = { from: from ?? '', to: to.text }
   await requireControlPlaneImages(host, run, service, release, change)
@@ -110,8 +114,25 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
   return {
     result: 'Prepared',
     message: `ready for ${to.text}`,
+    configWarning,
     ...versions,
     ...warning,
     ...backup,
   }
+}
+
+/** The stock script may follow `WritableByOthers`, so an invalid configuration takes precedence. */
+async function checkProgramsOf(host: Host, { options }: Run, service: Service): Promise<void> {
+  try {
+    checkPrograms(host.machine, service)
+  } catch (error) {
+    await requireRestartable(host, service, undefined, options)
+    throw error
+  }
+}
+
+function changesWarning({ machine }: Host, service: Service): string | undefined {
+  const files = changedFiles(machine, service)
+  if (files.length === 0) return undefined
+  return `the upgrade also applies what has changed since the service started: ${listFiles(files)}`
 }

@@ -32,6 +32,7 @@ export const EXIT_CODES = {
   CgroupV1: 34,
   EtcdQuorum: 35,
   CannotReplace: 36,
+  InvalidConfiguration: 37,
 } as const
 
 export type Reason = keyof typeof EXIT_CODES

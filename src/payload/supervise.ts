@@ -24,6 +24,8 @@ import { rollBack } from './rollback/rollback.ts'
 import { runsInstalledBinary } from './find/running-binary.ts'
 import { removeRuntimeArchive } from './images/runtime-archive.ts'
 import { serviceLog, withFatalError } from './verify/service-log.ts'
+import { withKubeletError } from './verify/kubelet-log.ts'
+import { recordChangedFiles, withChangedFiles } from './prechecks/restart-changes.ts'
 import { undoSwap } from './rollback/undo-swap.ts'
 import { INSTRUCTIONS_FILE, restoreCommand } from './rollback/manual-rollback.ts'
 
@@ -61,6 +63,8 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
       ? undefined
       : identityOf(service.main)
   const needsRestart = before !== undefined || service === undefined
+  if (service !== undefined && before !== undefined)
+    recordChangedFiles(host.machine, run, service, found)
   // Before the quorum check, so that nothing slow comes between that check and the restart.
   if (needsRestart) await handOverLeadership(host, run, found)
   if (before !== undefined) await requireQuorum(host, run, found)
@@ -154,7 +158,8 @@ async function fail(
 ): Promise<never> {
   const { machine } = host
   const log = await serviceLog(host, journal.unit, journal.distribution).catch(messageOf)
-  const why = `${journal.to.version} failed to start: ${withFatalError(problem, log)}`
+  const cause = withKubeletError(machine, journal, withFatalError(problem, log))
+  const why = withChangedFiles(machine, journal, `${journal.to.version} failed to start: ${cause}`)
   run.say(why)
   if (journal.from.sha256 === '' || !run.options.rollback) {
     recordFailure(host, run, { ...journal, why, log }, 'NotProven')

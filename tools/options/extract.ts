@@ -33,6 +33,26 @@ export function possibleFlagsIn(sources: readonly string[]): Set<string> {
   return new Set([...flagsIn(sources), ...[...constants].map(normalized), ...foreign])
 }
 
+/** cobra, klog and cAdvisor define these, or the sources build their names. */
+const INDIRECT_FLAGS = ['help', 'version', 'v', 'vmodule', 'boot-id-file', 'machine-id-file']
+const AUDIT_BACKENDS = ['log', 'webhook']
+
+/** Errs the other way: it may list too many, but must not miss a flag that the program accepts. */
+export function acceptedFlagsIn(sources: readonly string[]): Set<string> {
+  const calls = [...namesIn(sources, /\.\w*VarP?F?\((\s*[^"\n]*,\s*(?:"[\w-]+"|[\w.]+),)/g)]
+  const identifiers = namesIn(calls, /[\s.](\w+),/g)
+  const constants = matches(sources, new RegExp(`(\\b\\w+)\\s+:?= ${FLAG}`, 'g'))
+    .filter(([identifier = '']) => identifiers.has(identifier))
+    .map(([, name = '']) => name)
+  const audit = [...namesIn(sources, /Sprintf\("audit-%s-([a-z-]+)"/g)].flatMap((name) =>
+    AUDIT_BACKENDS.map((backend) => `audit-${backend}-${name}`),
+  )
+  const literals = namesIn(calls, new RegExp(FLAG, 'g'))
+  return new Set(
+    [...flagsIn(sources), ...literals, ...constants, ...audit, ...INDIRECT_FLAGS].map(normalized),
+  )
+}
+
 /** Some definitions lack the type. */
 export function featureGatesIn(sources: readonly string[]): Set<string> {
   const files = sources.filter((text) => /\b(?:FeatureSpec|VersionedSpecs)\b/.test(text))

@@ -60,6 +60,7 @@ export const PAYLOAD: Omit<Command, 'load'> = {
       '--snapshot on|off',
       'Whether to take an etcd snapshot or back up SQLite on a server. Defaults to on.',
     ),
+    flag('--no-config-check', 'Continue even if the installed release rejects its configuration.'),
     flag('--no-quorum-check', 'Restart an etcd member even if etcd would lose its quorum.'),
     flag(
       '--quorum-wait TIME',

@@ -12,6 +12,8 @@ export interface FileStat {
   readonly identity: string
   /** Milliseconds since the epoch, by the machine's clock. */
   readonly modifiedAt: number
+  /** The inode's last change. Unlike `modifiedAt`, `mv` and `cp -p` do not preserve it. */
+  readonly changedAt?: number
   /** Numeric IDs of the owner and the group. */
   readonly user: number
   readonly group: number

@@ -184,6 +184,7 @@ function statOf(stat: fs.Stats): FileStat {
     size,
     identity: `${stat.dev}:${stat.ino}`,
     modifiedAt,
+    changedAt: stat.ctimeMs,
     user,
     group,
     mode: stat.mode & 0o7777,

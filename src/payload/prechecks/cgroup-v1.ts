@@ -8,10 +8,9 @@ import type { Version } from '../../api/version.ts'
 import type { Service } from '../find/find-service.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { Refusal } from '../refusal.ts'
-import { flagValues } from '../find/service-config.ts'
+import { KUBELET_HEADER, kubeletDropInFolder, kubeletDropIns } from './kubelet-drop-ins.ts'
 import { readYamlEntries } from '../machine/yaml-file.ts'
 
-const HEADER = { apiVersion: 'kubelet.config.k8s.io/v1beta1', kind: 'KubeletConfiguration' }
 /** The values that Go's strconv.ParseBool reads as false. */
 const FALSE = /^(?:0|f|F|false|False|FALSE)$/
 
@@ -33,11 +32,11 @@ export function requireSupportedCgroups(
   to: Version,
   say: (text: string) => void,
 ): void {
-  const { kubelet, dataDir } = service.configuration
+  const { kubelet } = service.configuration
   if (!crosses(CGROUP_V1, from, to) || kubelet.disabled) return
   if (!usesCgroupV1(machine, service.main.pid)) return
-  const folder = `${dataDir}/agent/etc/kubelet.conf.d`
-  const verdict = fromFlag(kubelet.args) ?? fromDropIns(machine, service, folder)
+  const folder = kubeletDropInFolder(service)
+  const verdict = fromFlag(kubelet.args) ?? fromDropIns(machine, service)
   if (verdict.starts === true) return
   const problem = `the machine uses cgroup v1, on which the kubelet of ${to.text} does not start unless failCgroupV1 is false`
   const unknown = verdict.starts === undefined ? verdict.cause : kubelet.unknown
@@ -46,7 +45,7 @@ export function requireSupportedCgroups(
   const file = `${folder}/99-cgroup-v1.conf`
   const remedy =
     verdict.cause === undefined
-      ? `allow cgroup v1 by creating ${file} with the lines 'apiVersion: ${HEADER.apiVersion}', 'kind: ${HEADER.kind}' and 'failCgroupV1: false'`
+      ? `allow cgroup v1 by creating ${file} with the lines 'apiVersion: ${KUBELET_HEADER.apiVersion}', 'kind: ${KUBELET_HEADER.kind}' and 'failCgroupV1: false'`
       : 'correct that setting'
   throw new Refusal(
     'CgroupV1',
@@ -79,17 +78,17 @@ function fromFlag(args: readonly string[]): Verdict | undefined {
  * keys are then sorted and decoded regardless of case, so of several spellings the last one
  * counts: `failCgroupv1` overrides the default, but `FailCgroupV1` does not.
  */
-function fromDropIns(machine: MachineFiles, service: Service, folder: string): Verdict {
+function fromDropIns(machine: MachineFiles, service: Service): Verdict {
   let spelling = 'failCgroupV1'
   let verdict: Verdict = { starts: false }
-  for (const path of dropIns(machine, service, folder)) {
+  for (const path of kubeletDropIns(machine, service)) {
     const entries = readYamlEntries(machine, path)
     if (entries === undefined) return { starts: undefined, cause: `${path} cannot be parsed` }
     const { apiVersion, kind } = Object.fromEntries(entries)
     for (const [key, value] of entries) {
       if (key.toLowerCase() !== 'failcgroupv1' || key < spelling) continue
-      if (apiVersion !== HEADER.apiVersion || kind !== HEADER.kind) {
-        const cause = `${path} needs 'apiVersion: ${HEADER.apiVersion}' and 'kind: ${HEADER.kind}'`
+      if (apiVersion !== KUBELET_HEADER.apiVersion || kind !== KUBELET_HEADER.kind) {
+        const cause = `${path} needs 'apiVersion: ${KUBELET_HEADER.apiVersion}' and 'kind: ${KUBELET_HEADER.kind}'`
         return { starts: false, cause }
       }
       const cause = `${path} sets it to ${JSON.stringify(value).slice(0, 20)}`
@@ -98,42 +97,4 @@ function fromDropIns(machine: MachineFiles, service: Service, folder: string): V
     }
   }
   return verdict
-}
-
-/**
- * Returns the files in the order in which the kubelet will read them. At each start, RKE2 and K3s
- * overwrite their defaults in the folder, and copy `config` and `config-dir` of `kubelet-arg` into
- * it (K3s, pkg/daemons/agent/agent.go).
- */
-function dropIns(
-  machine: MachineFiles,
-  { distribution, configuration }: Service,
-  folder: string,
-): readonly string[] {
-  const copied = (name: string): string | undefined => {
-    const path = flagValues(configuration.kubelet.args, name).at(-1)
-    return path === undefined || path.startsWith(folder) ? undefined : path
-  }
-  const [file, directory] = [copied('config'), copied('config-dir')]
-  const sources = new Map(filesBelow(machine, folder).map((name) => [name, `${folder}/${name}`]))
-  sources.delete(`00-${distribution}-defaults.conf`)
-  if (file !== undefined) sources.set('10-cli-config.conf', file)
-  for (const name of directory === undefined ? [] : filesBelow(machine, directory))
-    sources.set(`20-cli-config-dir/${name}`, `${directory}/${name}`)
-  // A folder's files come before any sibling whose name only begins with the folder's.
-  const order = (name: string): string => name.replaceAll('/', '\0')
-  return [...sources]
-    .filter(([name]) => name.endsWith('.conf'))
-    .toSorted(([a], [b]) => (order(a) < order(b) ? -1 : 1))
-    .map(([, path]) => path)
-}
-
-/** Returns relative paths. Like the kubelet, it does not follow links to subfolders. */
-function filesBelow(machine: MachineFiles, folder: string): readonly string[] {
-  return (machine.list(folder) ?? []).flatMap((name) => {
-    const path = `${folder}/${name}`
-    return machine.link(path) === undefined && machine.stat(path)?.kind === 'directory'
-      ? filesBelow(machine, path).map((inner) => `${name}/${inner}`)
-      : name
-  })
 }

@@ -7,6 +7,7 @@ import type { Host, MachineFiles } from '../machine/host.ts'
 import { imagesFolder } from '../images/images.ts'
 import { Refusal } from '../refusal.ts'
 import type { PackagedRelease } from '../find/release.ts'
+import { requireRestartable } from './restartable.ts'
 import { checkPackage } from './rpm.ts'
 
 /** Bytes that must stay free besides the files to write, so that the machine keeps working. */
@@ -19,6 +20,7 @@ export interface PrecheckOptions {
    * `refuse`: do not replace a binary that belongs to an RPM package. `replace`: replace it anyway.
    */
   readonly rpm: 'refuse' | 'replace'
+  readonly configCheck: boolean
 }
 
 /**
@@ -41,7 +43,10 @@ export function checkArchitecture(
   }
 }
 
-/** @throws Refusal `ReadOnly`, `NoSpace`, `OwnedByPackage`, `NotRunning`, `NotSupervised` */
+/**
+ * @throws Refusal `InvalidConfiguration`, `ReadOnly`, `NoSpace`, `OwnedByPackage`, `NotRunning`,
+ *   `NotSupervised`
+ */
 export async function checkTarget(
   host: Host,
   service: Service,
@@ -57,6 +62,8 @@ export async function checkTarget(
       `the running binary ${binary} (process ${main.pid}) no longer exists on disk; restore it before upgrading`,
     )
   }
+  // Before `NotSupervised`, after which the stock script may restart the service.
+  await requireRestartable(host, service, to, options)
   if (supervisor === 'none') {
     throw new Refusal(
       'NotSupervised',

@@ -354,7 +354,8 @@ export function createMachine() {
     find: async (path: string, pattern: RegExp) => (alive(), pattern.exec(dataOf(path) ?? '')?.[0]),
   })
 
-  const machineData = (path: string): string | undefined => procText(path) ?? inodeAt(path)?.data
+  const machineData = (path: string): string | undefined =>
+    procText(path) ?? inodeAt(path)?.data ?? (path === '/proc/stat' ? `btime ${BOOT}\n` : undefined)
 
   function writable(path: string): void {
     if (state.readOnly.some((folder) => path.startsWith(`${folder}/`))) throw failure('EROFS')

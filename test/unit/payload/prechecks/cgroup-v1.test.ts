@@ -182,7 +182,7 @@ test.each<[string, Files]>([
   ['a script', { [OVERRIDE]: '[Service]\nExecStart=\nExecStart=/usr/local/sbin/start-rke2\n' }],
   ['a variable', start('$EXTRA_ARGS')],
   ['a URL', start('--config https://config.example/rke2.yaml')],
-  ['config.yaml cannot be parsed', { [CONFIG]: 'kubelet-arg: [' }],
+  ['config.yaml cannot be parsed', { [CONFIG]: 'kubelet-arg: [\nv=1]' }],
   ['a.conf cannot be parsed', { [`${DROP_INS}/a.conf`]: '{' }],
   ['kubelet-path', { [CONFIG]: 'kubelet-path: /opt/kubelet' }],
 ])('only warns if the setting is unknown: %s', async (cause, files) => {
