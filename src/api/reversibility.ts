@@ -73,12 +73,12 @@ function crdReasons({ from, to }: UpgradeStep, { charts }: ClusterFacts): Bundle
   })
 }
 
-export const oneWayReasons = (reversibility: Reversibility): readonly OneWayReason[] =>
+export const reasonsAgainst = (reversibility: Reversibility): readonly OneWayReason[] =>
   reversibility.kind === 'OneWay' ? reversibility.reasons : []
 
 /** Undefined if no restore is needed. CRDs need none, because they can be kept in place. */
 export function whyOnlyRestore(step: UpgradeStep, facts: ClusterFacts): string | undefined {
-  for (const reason of oneWayReasons(reversibilityOf(step, facts))) {
+  for (const reason of reasonsAgainst(reversibilityOf(step, facts))) {
     if (reason.kind === 'KubernetesMinor')
       return `Kubernetes ${minorName(step.from)} may not read what ${minorName(step.to)} has stored`
     if (reason.kind === 'EtcdMinor')

@@ -1,7 +1,7 @@
 /** Tells users whether a failed upgrade of a node is rolled back, and if not, why. */
 import { isKnownImage } from './classify.ts'
 import type { ContainerSpec, Plan } from './plan.ts'
-import { oneWayReasons, type Reversibility } from './reversibility.ts'
+import { reasonsAgainst, type Reversibility } from './reversibility.ts'
 import { runsOwnPayload, runsStockScript, SUPERVISED } from './supervision.ts'
 import { isKubernetesVersion } from './version.ts'
 
@@ -27,7 +27,7 @@ export const SUPERVISED_ROLLBACK: Rollback = {
 export function limitedPromise(reversibility: Reversibility): string | undefined {
   const limited = (when: string): string =>
     `a server that fails is rolled back automatically only until ${when}; after that, going back needs a restore`
-  for (const reason of oneWayReasons(reversibility)) {
+  for (const reason of reasonsAgainst(reversibility)) {
     if (reason.kind === 'KubernetesMinor')
       return limited("the new API server may have served or etcd's cluster version has changed")
     if (reason.kind === 'EtcdMinor') return limited(`all etcd members have run etcd ${reason.to}`)

@@ -1,7 +1,7 @@
 /** Says whether the upgrade of the servers can be undone, and how. */
 import {
   type BundledCrdReason,
-  oneWayReasons,
+  reasonsAgainst,
   type Reversibility,
   reversibilityOf,
   whyOnlyRestore,
@@ -42,7 +42,7 @@ function ofStepBack(bad: Version, old: Version, charts: readonly string[] | unde
 }
 
 const crdReasonsOf = (reversibility: Reversibility): BundledCrdReason[] =>
-  oneWayReasons(reversibility).filter((reason) => reason.kind === 'BundledCrd')
+  reasonsAgainst(reversibility).filter((reason) => reason.kind === 'BundledCrd')
 
 const chartsOf = (crds: readonly BundledCrdReason[]): string =>
   crds.map(({ chart }) => chart).join(', ')

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises'
 import { expect, test } from '@jest/globals'
-import { oneWayReasons, reversibilityOf } from '../../../src/api/reversibility.ts'
+import { reasonsAgainst, reversibilityOf } from '../../../src/api/reversibility.ts'
 import { parseVersion } from '../../../src/api/version.ts'
 import { type RealCluster, untilNodesRun, withCluster } from './cluster.ts'
 import { upgradeTo } from './operator.ts'
@@ -17,7 +17,7 @@ const { previousPatch: older, newest: newer } = findReleases().rke2
 const step = { from: parseVersion(older.version)!, to: parseVersion(newer.version)! }
 
 /** Only some releases do, such as v1.34.5 and v1.34.6. */
-const changesChart = oneWayReasons(reversibilityOf(step, { charts: [SNAPSHOT_CHART] })).some(
+const changesChart = reasonsAgainst(reversibilityOf(step, { charts: [SNAPSHOT_CHART] })).some(
   ({ kind }) => kind === 'BundledCrd',
 )
 const scenario = changesChart ? test : test.skip

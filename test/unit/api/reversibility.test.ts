@@ -4,7 +4,7 @@ import { crdHazardOf, type InstalledChart, type InstalledCrd } from '../../../sr
 import { crdReport } from '../../../src/api/crd-report.ts'
 import {
   type ClusterFacts,
-  oneWayReasons,
+  reasonsAgainst,
   reversibilityOf,
 } from '../../../src/api/reversibility.ts'
 import { parseVersion } from '../../../src/api/version.ts'
@@ -26,7 +26,7 @@ test.each<[string, string, ClusterFacts, string[]]>([
   ['v1.32.1+k3s1', 'v1.32.2+k3s1', {}, ['Removes traefik.yaml']],
   ['v1.34.2+k3s1', 'v1.34.7+k3s1', {}, []],
 ])('the upgrade from %s to %s with %j is one-way for %j', (from, to, facts, expected) => {
-  const reasons = oneWayReasons(reversibilityOf({ from: release(from), to: release(to) }, facts))
+  const reasons = reasonsAgainst(reversibilityOf({ from: release(from), to: release(to) }, facts))
 
   expect(
     reasons.map((reason) =>
