@@ -1,6 +1,6 @@
 /** A machine with Debian and systemd, on which a real release is installed as upstream documents. */
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Distribution } from '../../../src/api/version.ts'
 import { boot, type BootedMachine } from '../nodes/boot.ts'
@@ -35,8 +35,17 @@ const RKE2_PODS = {
 } as const
 
 /** The names of the machine's static pods in the API. */
-export const staticPodsOn = ({ distribution, role, name }: RealMachine): readonly string[] =>
-  distribution === 'rke2' ? RKE2_PODS[role].map((component) => `${component}-${name}`) : []
+export function staticPodsOn({ distribution, role, name, path }: RealMachine): readonly string[] {
+  if (distribution !== 'rke2') return []
+  return RKE2_PODS[role]
+    .filter((component) => component !== 'etcd' || !existsSync(path(WITHOUT_ETCD)))
+    .map((component) => `${component}-${name}`)
+}
+
+const WITHOUT_ETCD = '/etc/rancher/rke2/config.yaml.d/without-etcd.yaml'
+
+export const disableEtcd = (server: RealMachine): void =>
+  server.write(WITHOUT_ETCD, 'disable-etcd: true\n')
 
 /** Boots the machine and installs the release, without starting it. */
 export async function installMachine(

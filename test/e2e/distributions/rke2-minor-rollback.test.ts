@@ -1,0 +1,44 @@
+import { expect, test } from '@jest/globals'
+import { SCENARIO_MS, untilNodesRun, withCluster } from './cluster.ts'
+import { expectRunning, journalOf } from './expectations.ts'
+import { REJECTED_FLAG, rejectFlagIn } from './faults.ts'
+import { startObserver } from './observer.ts'
+import { applyImpatientPlan } from './impatient-plan.ts'
+import { untilNodesAre } from './plans.ts'
+import { findReleases } from './releases.ts'
+import { until } from './until.ts'
+
+const { previousMinor, newest } = findReleases().rke2
+
+test(
+  'the first of three servers rolls back a minor release whose API server rejects a flag',
+  () =>
+    withCluster(
+      { release: previousMinor, parts: ['founder', 'server', 'server'], supervise: 'Auto' },
+      async (cluster) => {
+        const { servers } = cluster
+        for (const server of servers) await rejectFlagIn(server, newest, 'kube-apiserver')
+        const invocations = () => Promise.all(servers.map((server) => server.invocation()))
+        const before = await invocations()
+        const observer = startObserver(cluster)
+
+        await applyImpatientPlan(cluster, newest)
+        await untilNodesAre(cluster, 'failed', 1)
+
+        const after = await invocations()
+        const restarted = servers.filter((_, index) => after[index] !== before[index])
+        expect(restarted.map((server) => journalOf(server).tried)).toMatchObject([
+          [{ reason: 'RolledBack', why: expect.stringContaining(REJECTED_FLAG) }],
+        ])
+        await untilNodesRun(cluster, previousMinor)
+        for (const server of servers) {
+          cluster.useServer(server)
+          await until(`${server.name} is whole`, () => expectRunning(cluster, server, previousMinor))
+          expect(await cluster.kubectl('get', '--raw=/readyz/etcd')).toBe('ok')
+        }
+        expect(await cluster.drover('status').finalOutput()).toContain('RolledBack')
+        await observer.expectNoHarm()
+      },
+    ),
+  SCENARIO_MS,
+)
