@@ -53,9 +53,9 @@ export async function requireControlPlaneImages(
     if (error === undefined) continue
     throw new Refusal(
       'ImageMissing',
-      `${change.to} needs ${name}, which is neither on the machine nor in an archive, and cannot be pulled; ` +
-        `add it to the registry or to ${imagesFolder(dataDir)}, or set DROVER_PAYLOAD_NO_IMAGE_CHECK=true in the Plan's envs ` +
-        `(${[shortenLine(error, 250), ...unreadable].join('; ')})`,
+      `${change.to} needs ${name}, which is neither on the machine nor in an archive, and cannot be pulled ` +
+        `(${[shortenLine(error, 250), ...unreadable.slice(0, 1)].join('; ')}); ` +
+        `add it to the registry or to ${imagesFolder(dataDir)}, or set DROVER_PAYLOAD_NO_IMAGE_CHECK=true in the Plan's envs`,
     )
   }
 }

@@ -9,7 +9,7 @@ import {
   type Work,
 } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
-import { excerptOf } from '../../base/log-excerpt.ts'
+import { excerptOf, shortenLine } from '../../base/log-excerpt.ts'
 import { doneLabels } from '../../suc/labels.ts'
 import type { Action, NodeReport } from '../reconcile/decision.ts'
 import { nodeEvent, planWarning, warnings } from '../reconcile/events.ts'
@@ -131,7 +131,8 @@ export function fail(
     result: 'Failed',
     attempts: work.attempt,
     reason,
-    message: message.slice(0, 512),
+    // The remedy is at the end.
+    message: shortenLine(message, 512),
     ...(log === undefined || !reconcile.cluster.settings.failureLog
       ? {}
       : { log: excerptOf(log, { characters: 1024 }) }),

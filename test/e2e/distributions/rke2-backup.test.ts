@@ -66,7 +66,9 @@ test(
         await until('server-2 is cordoned', isCordoned)
         expect(await member.on('ls', FOLDER)).toMatch(/^drover-\w{8}-server-1-\d+\n$/)
         expect(await statusWith('BackupIncomplete')).toContain('the upload to S3 failed')
-        expect(await cluster.kubectl('get', 'etcdsnapshotfiles')).toContain('file:///backup/drover-')
+        expect(await cluster.kubectl('get', 'etcdsnapshotfiles')).toContain(
+          'file:///backup/drover-',
+        )
         expect(readdirSync(member.path('/var/lib/drover'))).toEqual(['backups.json'])
       },
     ),

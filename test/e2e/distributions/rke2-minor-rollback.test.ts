@@ -33,7 +33,9 @@ test(
         await untilNodesRun(cluster, previousMinor)
         for (const server of servers) {
           cluster.useServer(server)
-          await until(`${server.name} is whole`, () => expectRunning(cluster, server, previousMinor))
+          await until(`${server.name} is whole`, () =>
+            expectRunning(cluster, server, previousMinor),
+          )
           expect(await cluster.kubectl('get', '--raw=/readyz/etcd')).toBe('ok')
         }
         expect(await cluster.drover('status').finalOutput()).toContain('RolledBack')

@@ -39,7 +39,7 @@ test.each([
   const machine = server(image)
   const { result } = await run(machine, command)
   expect(result.result).toBe('ImageMissing')
-  expect(result.message).toMatch(new RegExp(`${image}.*DROVER_PAYLOAD_NO_IMAGE_CHECK.*not found`))
+  expect(result.message).toMatch(new RegExp(`${image}.*not found.*DROVER_PAYLOAD_NO_IMAGE_CHECK`))
   expect(machine.inodeAt(BINARY)?.data).toContain(OLD)
 })
 

@@ -130,6 +130,11 @@ describe('a node that has failed', () => {
       given,
     )
 
+  test('keeps the remedy at the end of a long message', () => {
+    const { patch } = failed({ message: `problem ${'detail '.repeat(100)}remedy` })
+    expect(patch.record.past?.[P]?.message).toMatch(/^problem .{400,497} remedy$/)
+  })
+
   test('has in its record why, at which attempt, and the end of the log', () => {
     const { patch } = failed({}, undefined, {
       work: { attempt: 3, retry: '7', generation: 2, snapshot: 's' },
