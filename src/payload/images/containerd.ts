@@ -24,7 +24,7 @@ export const PULL_MS = 240_000
  * Returns why the image could not be pulled; undefined if it was.
  * @param deadline the monotonic time `PULL_MS` after the first pull began
  */
-export async function pullImage(
+export async function tryPull(
   host: Host,
   dataDir: string,
   name: string,

@@ -14,7 +14,7 @@ import type { Run } from '../options.ts'
 import { Refusal } from '../refusal.ts'
 import { mayNeedRestore, type VersionChange } from '../rollback/one-way.ts'
 import { namesInArchive } from './archive-contents.ts'
-import { hasImage, PULL_MS, pullImage } from './containerd.ts'
+import { hasImage, PULL_MS, tryPull } from './containerd.ts'
 import { imagesFolder } from './images.ts'
 import { isUnpacked, nameInRelease, registryToPullFrom } from './pull.ts'
 
@@ -49,7 +49,7 @@ export async function requireControlPlaneImages(
   const { missing, unreadable } = await searchArchives(host, dataDir, absent, say)
   const deadline = host.clock.mono() + PULL_MS
   for (const name of missing) {
-    const error = await pullImage(host, dataDir, name, deadline)
+    const error = await tryPull(host, dataDir, name, deadline)
     if (error === undefined) continue
     throw new Refusal(
       'ImageMissing',

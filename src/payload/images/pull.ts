@@ -6,7 +6,7 @@
 import { messageOf } from '../../base/errors.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
-import { hasImage, PULL_MS, pullImage } from './containerd.ts'
+import { hasImage, PULL_MS, tryPull } from './containerd.ts'
 import { imagesFolder } from './images.ts'
 import { checkOwners } from '../prechecks/file-permissions.ts'
 import { Refusal } from '../refusal.ts'
@@ -78,7 +78,7 @@ export async function pullImages(
     if (name === undefined) continue
     if (await hasImage(host, dataDir, name)) continue
     say(`pulling ${name}`)
-    const why = await pullImage(host, dataDir, name, deadline)
+    const why = await tryPull(host, dataDir, name, deadline)
     if (why === undefined) continue
     // Only if the settings lead to the same name after the restart, and no archive on the machine
     // can have the image.
