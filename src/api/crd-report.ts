@@ -51,7 +51,7 @@ export function crdReport(
       return {
         code: 'ChartWillFail',
         blocks: false,
-        message: `${chart} ${lackText(hazard.rejected)}, so its Job will keep failing`,
+        message: `${chart} ${lackText(hazard.rejected)}, so its Job will keep failing, and a server that then starts with the failure policy reinstall deletes its CRDs and their objects`,
         ...remedyForRejection(change, hazard.rejected, kubectl),
       }
     case 'StaysUnmanaged':

@@ -22,7 +22,11 @@ export async function checkCrds(
     .filter((node) => pending.has(node) || rolloutOf(node).rollingBack !== undefined)
   const changes = new Set(
     servers.flatMap((node) =>
-      riskyChanges({ ...rolloutOf(node), key: intentOf(node).key }, node, reconcile),
+      riskyChanges(
+        { ...rolloutOf(node), key: intentOf(node).key, plan: intentOf(node).plan },
+        node,
+        reconcile,
+      ),
     ),
   )
   if (changes.size === 0) return {}

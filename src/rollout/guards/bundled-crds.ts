@@ -9,11 +9,11 @@ import { ANNOTATION_ALLOW_CRD_LOSS } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { isSameVersion } from '../../api/release.ts'
-import { parseRelease } from '../../api/rollback-request.ts'
-import { parseVersion, runsExactly, type Version } from '../../api/version.ts'
+import { parseRelease, rollbackRequestOf } from '../../api/rollback-request.ts'
+import { compareVersionTexts, parseVersion, runsExactly, type Version } from '../../api/version.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent } from '../reconcile/events.ts'
-import { isLabeledServer, isServer, workOn } from '../reconcile/node.ts'
+import { isLabeledServer, isServer, recordOf, workOn } from '../reconcile/node.ts'
 import type { Answer } from '../reconcile/questions.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { awaitsRollback, type Rollout } from '../reconcile/rollout.ts'
@@ -42,13 +42,26 @@ export function riskyChanges(
   const running = reconcile.servers
     .filter(isLabeledServer)
     .map(({ kubeletVersion }) => kubeletVersion)
-  return [...new Set([bad ?? node.kubeletVersion, ...running])].flatMap((text) =>
+  const undone = undoneReleases(rollout, reconcile).filter(
+    (text) => compareVersionTexts(text, to.text) === 1,
+  )
+  return [...new Set([bad ?? node.kubeletVersion, ...running, ...undone])].flatMap((text) =>
     reconcile.once(`risky charts ${text} ${to.text}`, () => {
       const from = parseVersion(text)
       if (from?.distribution !== to.distribution) return []
       return chartChanges(from, to).filter((change) => exposedCrds(change).length > 0)
     }),
   )
+}
+
+/** No kubelet reports a release that was rolled back, but its charts may still be installed. */
+function undoneReleases({ plan }: Rollout, { servers }: Reconcile): readonly string[] {
+  const failed = servers
+    .filter((server) => isLabeledServer(server) && server.record?.ok === true)
+    .flatMap((server) => Object.values(recordOf(server).past ?? {}))
+    .filter(({ machine, attempts }) => machine !== 'Unchanged' || attempts > 1)
+    .map(({ target = '' }) => parseRelease(target))
+  return [...failed, rollbackRequestOf(plan)?.from].flatMap((release) => release?.text ?? [])
 }
 
 /** `versionPath.allow` does not count: every downgrade needs it, whether or not it loses data. */

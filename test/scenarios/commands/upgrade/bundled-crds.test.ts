@@ -102,6 +102,17 @@ async function expectRefusedByController(cluster: Cluster): Promise<void> {
 const reaches = (cluster: Cluster, version: string): Promise<boolean> =>
   cluster.wait(() => cluster.versions()[0] === version, 10 * MINUTE)
 
+test('after an automatic rollback, a release with the older chart is refused', async () => {
+  const { cluster } = await clusterWithChart()
+  cluster.sandbox.releases.set(NEWER, 'crash')
+  await cluster.run(`--to ${NEWER} --yes`)
+  expect(installs(cluster)).toEqual([`server-1 ${NEWER}`, `server-1 ${OLDER}`])
+
+  const { code, out } = await cluster.run('--to v1.34.5+rke2r2 --yes')
+
+  expect([code, out.includes('ERROR CrdsAtRisk'), installs(cluster).length]).toEqual([3, true, 2])
+})
+
 describe('a step back', () => {
   test('is refused without a write until the chart is unmanaged, which the next upgrade mentions', async () => {
     const { cluster } = await clusterWithChart()
