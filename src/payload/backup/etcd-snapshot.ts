@@ -44,9 +44,13 @@ export async function takeEtcdSnapshot(
 ): Promise<TakenSnapshot> {
   const { options, say } = run
   checkSpace(host.machine, service)
+  const { dataDir, snapshots } = service.configuration
+  // Older releases create it only if the command names no folder. Another one may be a missing disk.
+  if (snapshots === posix.join(dataDir, 'server/db/snapshots'))
+    host.machine.makeDirectory(snapshots)
   const first = await trySave(host, run, service, 'AsConfigured')
   const { name } = first.state === 'Saved' ? first : await saveLocally(host, run, service, first)
-  const path = `${service.configuration.snapshots}/${name}`
+  const path = `${snapshots}/${name}`
   say(`etcd snapshot ${path} saved`)
 
   const isUploaded = first.state === 'Saved' && reportsUpload(first.output)

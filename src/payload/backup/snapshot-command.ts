@@ -8,6 +8,8 @@ import type { Host } from '../machine/host.ts'
 
 /** The command itself gives up after two minutes, or by default after seven with S3. */
 const COMMAND_MS = 450_000
+/** The command warns of each setting that is meant for the server. */
+const SKIPPED_SETTING = /^.*Unknown flag .* found in config\.yaml.*\n?/gm
 const MAX_ERROR = 300
 
 export interface SnapshotRequest {
@@ -33,7 +35,7 @@ export async function runSnapshotCommand(
   const runWith = async (...flags: readonly string[]): Promise<SnapshotCommandResult> => {
     const command = commandOf(service, request, flags)
     const { code, stdout, stderr } = await host.runOnMachine(command, COMMAND_MS)
-    const output = `${stdout}\n${stderr}`.trim()
+    const output = `${stdout}\n${stderr}`.replaceAll(SKIPPED_SETTING, '').trim()
     const subject = `${service.binary} etcd-snapshot ${request.action}`
     return { problem: code === 0 ? undefined : `${subject} ${endOf(code, output)}`, output }
   }

@@ -21,7 +21,7 @@ async function indexOf(host: Host, path: string, deadline: number): Promise<stri
   if (read !== undefined)
     return await read(chunksUntil(host, path, deadline), ['manifest.json', 'index.json'])
   const { code, stdout, stderr } = await host.runOnMachine(
-    ['tar', '-xOf', path, 'manifest.json'],
+    ['tar', ...(path.endsWith('.lz4') ? ['-I', 'lz4'] : []), '-xOf', path, 'manifest.json'],
     Math.max(0, deadline - host.clock.mono()),
   )
   if (code !== 0) throw new Error(stderr.trim().split('\n')[0] || "the machine's tar has failed")

@@ -29,6 +29,8 @@ const REPOSITORIES = [
   ['kube-scheduler', 'rancher/hardened-kubernetes'],
   ['cloud-controller-manager', 'rancher/rke2-cloud-provider'],
   ['pause', 'rancher/mirrored-pause'],
+  // Before v1.28.3.
+  ['pause', 'rancher/pause'],
   ['runtime', 'rancher/rke2-runtime'],
 ] as const
 
@@ -53,7 +55,7 @@ export async function requireControlPlaneImages(
     if (error === undefined) continue
     throw new Refusal(
       'ImageMissing',
-      `${change.to} needs ${name}, which is neither on the machine nor in an archive, and cannot be pulled ` +
+      `${change.to} needs ${name}, which was found neither on the machine nor in an archive, and cannot be pulled ` +
         `(${[shortenLine(error, 250), ...unreadable.slice(0, 1)].join('; ')}); ` +
         `add it to the registry or to ${imagesFolder(dataDir)}, or set DROVER_PAYLOAD_NO_IMAGE_CHECK=true in the Plan's envs`,
     )

@@ -13,7 +13,7 @@ import {
   staticPodManifestPath,
   staticPodProcess,
 } from '../find/static-pods.ts'
-import type { Journal } from '../journal/journal.ts'
+import { type Journal, STATE_FOLDER } from '../journal/journal.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import { listProcesses } from '../machine/processes.ts'
 import { oneWayReasons } from './one-way.ts'
@@ -27,6 +27,8 @@ const REJECTED_OPTION =
 const EXITED = /^\S+ std(?:err|out) F (?:Error: |panic: |F\d{4} |.*"command failed")/m
 /** What `MachineFiles.text` reads. */
 const MAX_LOG_BYTES = 1024 * 1024
+/** Names the upgrade by its start, for the process that takes over if this one is killed. */
+const SERVED_FILE = `${STATE_FOLDER}/api-server.served`
 const JOURNALCTL_MS = 30_000
 
 type Start = 'MayHaveServed' | 'RejectedOption' | 'Exited' | 'Starting'
@@ -56,6 +58,7 @@ function watchStaticPod(host: Host, journal: Journal): ApiServerWatch {
       const path = `${folder}/${name}`
       const start = (starts.get(path) ?? 'Starting') === 'Starting' && startIn(machine, path)
       if (start) starts.set(path, start)
+      if (start === 'MayHaveServed') machine.write(SERVED_FILE, journal.startedAt)
     }
   }
   return {
@@ -67,6 +70,7 @@ function watchStaticPod(host: Host, journal: Journal): ApiServerWatch {
       }
     },
     async neverServed() {
+      if (machine.text(SERVED_FILE) === journal.startedAt) return false
       readLogs()
       if (starts.size > 0) return noneServed(starts, logFolderOf(machine, dataDir, POD))
       if (!hasManifest(machine, dataDir, POD)) return journal.staticPods?.includes(POD) === false

@@ -13,8 +13,13 @@ import { oneWayReasons } from './one-way.ts'
 type Upgrade = Pick<Journal, 'role' | 'dataDir' | 'from' | 'to'>
 
 const SKIP = '.skip'
-/** The content of a `.skip` file of Drover's, followed by a version. Later releases read it. */
-const MARK = 'Drover keeps the CRDs of '
+/**
+ * Beside each of Drover's `.skip` files is one whose name continues with this and the newer version.
+ * Both are empty, so that they fit on a full disk.
+ */
+const MARK = '.drover-'
+
+const markOf = (path: string, { to }: Upgrade): string => `${path}${MARK}${to.version}`
 
 const folderOf = ({ dataDir }: Upgrade): string => `${dataDir}/server/manifests`
 
@@ -24,7 +29,7 @@ const skipNames = (from: string, to: string): readonly string[] =>
   )
 
 /** The files that must exist before the old release starts again. */
-export function skipFiles(upgrade: Upgrade): readonly string[] {
+function skipFiles(upgrade: Upgrade): readonly string[] {
   const { role, from, to } = upgrade
   if (role !== 'server') return []
   return skipNames(from.version, to.version).map((name) => `${folderOf(upgrade)}/${name}`)
@@ -34,11 +39,9 @@ export function skipFiles(upgrade: Upgrade): readonly string[] {
 export function holdCharts(machine: MachineFiles, upgrade: Upgrade): void {
   for (const path of skipFiles(upgrade)) {
     machine.makeDirectory(folderOf(upgrade))
-    try {
-      if (machine.stat(path) === undefined) machine.write(path, `${MARK}${upgrade.to.version}\n`)
-    } catch (error) {
-      // On a full disk the file stays empty, which works too.
-      if (machine.stat(path) === undefined) throw error
+    if (machine.stat(path) === undefined) {
+      machine.write(markOf(path, upgrade), '')
+      machine.write(path, '')
     }
     machine.sync(folderOf(upgrade))
   }
@@ -46,9 +49,16 @@ export function holdCharts(machine: MachineFiles, upgrade: Upgrade): void {
 
 /** The same for a shell. */
 export const holdChartsCommands = (upgrade: Upgrade): string[] =>
-  skipFiles(upgrade)
-    .map(shellQuote)
-    .map((path) => `{ [ -e ${path} ] || echo ${shellQuote(MARK + upgrade.to.version)} >${path}; }`)
+  skipFiles(upgrade).map((path) => {
+    const [file, mark] = [path, markOf(path, upgrade)].map(shellQuote)
+    return `{ [ -e ${file} ] || touch ${mark} ${file}; }`
+  })
+
+/** For the result of a rollback. Empty if no chart is held. */
+export const heldChartsNote = (upgrade: Upgrade): string =>
+  skipFiles(upgrade).length === 0
+    ? ''
+    : `; ${SKIP} files in server/manifests keep it from applying older CRD charts, but any other old server that restarts can make Helm delete data: see docs/reference/bundled-crds.md`
 
 /**
  * Removes the files that the new release does not need. Call this only once it runs, because the
@@ -61,12 +71,12 @@ export function releaseCharts(
 ): void {
   const folder = folderOf(upgrade)
   try {
-    for (const name of (machine.list(folder) ?? []).filter((file) => file.endsWith(SKIP))) {
-      const text = machine.text(`${folder}/${name}`) ?? ''
-      if (!text.startsWith(MARK)) continue
-      const kept = text.slice(MARK.length).trim()
+    for (const mark of machine.list(folder) ?? []) {
+      const [name = '', kept] = mark.split(MARK)
+      if (kept === undefined || !name.endsWith(SKIP)) continue
       if (skipNames(upgrade.to.version, kept).includes(name)) continue
       machine.remove(`${folder}/${name}`)
+      machine.remove(`${folder}/${mark}`)
       say(`removed ${folder}/${name}`)
     }
   } catch (error) {

@@ -2,15 +2,14 @@
  * The steps that roll a cluster back by hand. They are kept on each server, because they are needed
  * when no API server answers.
  */
-import { formatTime } from '../../base/clock.ts'
 import { shellQuote } from '../../base/shell.ts'
-import { savedBackups } from '../backup/backup-list.ts'
 import { datastoreOf } from './datastore.ts'
 import type { Datastore } from '../find/find-datastore.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { type Backup, type Journal, STATE_FOLDER, writeAtomically } from '../journal/journal.ts'
 import { discard, readPrevious } from '../swap/replace.ts'
 import { DEFAULTS, type PayloadOptions } from '../options.ts'
+import { backupBefore, type ChosenBackup } from './restore-point.ts'
 import { type ManualStep, oneServerSteps } from './one-server-steps.ts'
 import {
   RESTORE_SCRIPT,
@@ -59,7 +58,7 @@ export function writeRollbackInstructions(
 function instructions(
   journal: Journal,
   datastore: Datastore,
-  backup: Backup | undefined,
+  backup: ChosenBackup | undefined,
   options: PayloadOptions,
 ): string {
   const { from, to, binary, startedAt } = journal
@@ -83,6 +82,7 @@ function instructions(
     `As a last resort, these steps roll the cluster back to ${from.version}.`,
     `Restoring the datastore undoes all changes to the cluster since ${backup?.takenAt ?? 'the backup was taken'}.`,
     ...cautions(journal, datastore),
+    ...(backup?.alternative === undefined ? [] : [alternativeText(journal, backup.alternative)]),
     'Finish each step on all its machines before the next one. Do not continue after an error.',
     '',
     ...steps.flatMap((step, index) => stepLines(String(index + 1), step)),
@@ -90,6 +90,9 @@ function instructions(
     '',
   ].join('\n')
 }
+
+const alternativeText = ({ to }: Journal, { path, takenAt }: Backup): string =>
+  `If a server without etcd has run ${to.version} since ${takenAt}, restore ${path} instead.`
 
 const stepLines = (label: string, { text, command }: ManualStep): readonly string[] => [
   `${label}. ${text.join('\n')}`,
@@ -259,29 +262,4 @@ function swappedAt(machine: MachineFiles, { binary, to, updatedAt }: Journal): n
   const record = readPrevious(machine, binary)
   const recorded = Date.parse(record?.installed.sha256 === to.sha256 ? record.at : '')
   return (recorded || Date.parse(updatedAt)) + ROUNDING_MS
-}
-
-/** Returns the backup of SQLite, or the newest etcd snapshot from before the given time. */
-function backupBefore(
-  machine: MachineFiles,
-  { snapshots: folder, backup, from, to }: Journal,
-  { kind }: Datastore,
-  time: number,
-): Backup | undefined {
-  if (kind !== 'Etcd') return backup
-  const candidates = (machine.list(folder) ?? [])
-    // etcd gives a snapshot its name only when it is complete.
-    .filter((name) => !name.endsWith('.part'))
-    .map((name) => ({ path: `${folder}/${name}`, stat: machine.stat(`${folder}/${name}`) }))
-    .flatMap(({ path, stat }) =>
-      stat?.kind === 'file' && stat.modifiedAt < time ? [{ path, at: stat.modifiedAt }] : [],
-    )
-    .toSorted((a, b) => b.at - a.at)
-  // With split roles, the new API servers have written to etcd before this member's turn.
-  const early = savedBackups(machine).findLast(
-    (saved) =>
-      saved.before === 'OtherServer' && saved.from === from.version && saved.to === to.version,
-  )
-  const chosen = candidates.find(({ path }) => path === early?.path) ?? candidates[0]
-  return chosen && { path: chosen.path, takenAt: formatTime(chosen.at) }
 }

@@ -1,4 +1,5 @@
 /** The steps of rollback.txt that repair one server and lose no data, the gentlest first. */
+import { ANNOTATION_UNMANAGED } from '../../api/crd-hazard.ts'
 import type { OneWayReason } from '../../api/reversibility.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Datastore } from '../find/find-datastore.ts'
@@ -58,8 +59,9 @@ function conditionFor(reason: OneWayReason, { to }: Journal): readonly string[] 
   switch (reason.kind) {
     case 'KubernetesMinor':
       return [
-        `This is safe only if no API server of ${to.version} has ever served, on any server. Otherwise restore the cluster.`,
+        `This is safe only if this server's API server has never served with ${to.version}.`,
         "Drover does it by itself if it can verify that, and that etcd's cluster version is unchanged.",
+        'Otherwise repair the new release, or replace this server. Neither needs a restore while the other servers work.',
       ]
     case 'EtcdMinor':
       return [
@@ -68,6 +70,7 @@ function conditionFor(reason: OneWayReason, { to }: Journal): readonly string[] 
     case 'BundledCrd':
       return [
         `The file ${reason.manifest}.skip keeps the newer chart ${reason.chart}. The older one would delete CRDs with their objects.`,
+        `Before any other old server restarts, run: kubectl -n kube-system annotate helmcharts.helm.cattle.io ${reason.chart} ${ANNOTATION_UNMANAGED}=true`,
       ]
   }
 }

@@ -93,13 +93,21 @@ function restoringParts(journal: Journal, datastore: Datastore, start?: ServiceS
   }
 }
 
+/** The script of an earlier Drover, which the setup has moved aside, names its snapshot. */
+const EARLIER_SNAPSHOT = sh`
+if grep -qsF "from $version to" ${RESTORE_SCRIPT}.replaced; then
+  earlier=$(sed -n 's/.*; else snapshot=\(.*\); fi && ls .*/\1/p' ${RESTORE_SCRIPT}.replaced | split_words)
+  snapshot=\${earlier:-$snapshot}
+fi
+`
+
 function portableScript(cluster: RestoredCluster): string {
   const { distribution, hasEtcd } = cluster
   return lines(
     preamble(cluster),
     READ_SERVICE,
     discoverService(serviceName({ distribution, role: 'server' }), SUPERVISOR_PORTS[distribution]),
-    ...(hasEtcd ? [resetFunction(), RESET_ETCD, CHECK_SNAPSHOT] : []),
+    ...(hasEtcd ? [EARLIER_SNAPSHOT, resetFunction(), RESET_ETCD, CHECK_SNAPSHOT] : []),
     serverPart(cluster, { canRestore: hasEtcd }),
   )
 }
@@ -149,7 +157,7 @@ function serverPart(
   // An earlier `drover` prints no check, so `stop` makes up for it.
   const restoring: Steps = {
     check: `check_server; check_snapshot; ${passed}`,
-    stop: `check_server; grep -qsxF "$version" ${CHECKED_FILE} || [ -z "\${snapshot##*/}" ] || check_snapshot; stop_server`,
+    stop: `check_server; grep -qsxF "$version" ${CHECKED_FILE} || [ -z "\${snapshot##*/}" ] || (check_snapshot) || refuse 'If this server will only join, run check-join first.'; stop_server`,
     restore:
       'check_server; check_snapshot; stop_server && restore_binary && restore_datastore && start_server',
   }
@@ -160,6 +168,8 @@ function serverPart(
   }
   return [
     'PATH=$(dirname "$binary"):$PATH',
+    // The killall scripts compare it with the paths of processes.
+    sh`data=\${data%/}`,
     sh`case $3 in /*) snapshot=$3 ;; ?*) snapshot=\${snapshot%/*}/$3 ;; esac`,
     CHECKS,
     stopAndStart(cluster.distribution),

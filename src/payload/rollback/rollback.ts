@@ -19,7 +19,7 @@ import { runsInstalledBinary } from '../find/running-binary.ts'
 import { serviceLog } from '../verify/service-log.ts'
 import { stopNewApiServer } from './api-server-starts.ts'
 import { datastoreFingerprint } from './datastore.ts'
-import { holdCharts, skipFiles } from './held-charts.ts'
+import { heldChartsNote, holdCharts } from './held-charts.ts'
 import { removeRollbackInstructions } from './manual-rollback.ts'
 
 /**
@@ -69,9 +69,7 @@ export async function rollBack(
   await alignK3sLinks(host, run, journal)
   if (verification.ok) {
     removeRollbackInstructions(host.machine)
-    const held = skipFiles(journal)
-      .map((path) => `; ${path} keeps the installed CRDs`)
-      .join('')
+    const held = heldChartsNote(journal)
     return end('RolledBack', `${why}; rolled back to ${from.version}, which is running${held}`, log)
   }
   const now = await serviceLog(host, journal.unit, journal.distribution).catch(() => '')

@@ -51,7 +51,7 @@ restore_datastore() {
  * A server with neither data nor the setting `server` founds a new cluster, and the first server
  * has no `token` either (`shouldBootstrapLoad` in K3s' pkg/cluster/bootstrap.go). The last
  * configuration file wins over variables, but only a later flag wins over a flag. OpenRC has no
- * drop-ins, so its script gets a line.
+ * drop-ins, so its script gets a line. The snapshots stay, in case a restore has to follow.
  */
 export const JOIN = sh`
 rejoin_file=$config.d/zz-drover-rejoin.yaml
@@ -79,7 +79,10 @@ join_server() {
   case $1 in '' | *[!][A-Za-z0-9.:-]*) die 'Add the address of the server to join to the command.' ;; esac
   check_join
   remove_join_settings && point_to "https://$1:$port" && stop_server && restore_binary || exit
-  [ ! -e "$data/server/db" ] || mv "$data/server/db" "$data/server/db.replaced-$(date +%s)" || exit
+  aside=$(mktemp -d "$data/server/db.replaced-XXXXXX") || exit
+  for file in "$data"/server/db/*; do
+    [ ! -e "$file" ] || [ "\${file##*/}" = snapshots ] || mv "$file" "$aside" || exit
+  done
   start_server
 }
 `

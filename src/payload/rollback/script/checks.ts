@@ -13,19 +13,42 @@ refuse() { echo "$*" >&2; [ "$DROVER_RESTORE_FORCE" = 1 ] || die 'To continue an
 
 /**
  * On a server that was not upgraded, the previous binary is that of an even older release. Servers
- * may also have had different patch releases.
+ * may also have had different patch releases, which counts only if this upgrade has replaced it.
  */
 const OLD_BINARY = sh`
+runs() { "$1" --version 2>/dev/null | grep -vwF "$upgraded" | grep -qF " $2" && echo "$1"; }
 old_binary() {
-  for wanted in "$version " "\${version%.*}."; do
-    for file in "$binary" "${previousOf('$binary')}"; do
-      "$file" --version 2>/dev/null | grep -vwF "$upgraded" | grep -qF " $wanted" && echo "$file" && return
-    done
-  done
+  previous=${previousOf('$binary')}
+  runs "$binary" "$version " || runs "$previous" "$version " || runs "$binary" "\${version%.*}." ||
+    { grep -qsF "\"$upgraded\"" "$previous.json" && runs "$previous" "\${version%.*}."; }
 }
 `
 
+/**
+ * Upgrades replace only the binary, so the script can be years old. Until August 2024 it unmounted
+ * and emptied every file system in the data directory (rancher/rke2#6557, k3s-io/k3s#8527), and
+ * RKE2's found the pods only in a data directory named `rke2`.
+ */
+const KILLALL = sh`
+check_killall() {
+  killall=$(command -v $distribution-killall.sh) || {
+    [ $distribution = k3s ] || refuse 'rke2-killall.sh is missing, so the pods cannot be stopped.'
+    return
+  }
+  if grep -qE '^do_unmount.*(DATA_DIR|lib/rancher)' "$killall" && mount | grep -qF " on $data"; then
+    die "$killall would unmount or delete what is mounted in $data. Remove its do_unmount line for the data directory."
+  fi
+  [ "\${data##*/}" = rke2 ] || ! grep -qF "'rke2/data/" "$killall" ||
+    refuse "$killall is too old to find the pods in $data. Replace it with that of a current release."
+}
+`
+
+/** The program reads its configuration before it rejects the unknown flag, and starts nothing. */
 const SERVER = sh`
+check_settings() {
+  problem=$(env "\${prefix}_CONFIG_FILE=$config" "$(old_binary)" server --drover-check 2>&1 | grep -E 'level=fatal|^FATA' | grep -v drover-check)
+  [ -z "$problem" ] || refuse "$version cannot read $config or its drop-ins: $problem"
+}
 check_space() {
   free=$(df -Pk "$1" | awk 'END { print $4 }')
   [ "\${free:-0}" -ge "$2" ] || refuse "The restore needs $2 KiB in $1, which has \${free:-no} KiB free."
@@ -35,8 +58,9 @@ check_server() {
   [ -n "$(command_line)" ] || refuse "$init has no service $service."
   [ -n "$(old_binary)" ] || refuse "There is no binary of $version. Download it to ${previousOf('$binary')}, and make it executable."
   [ "$(old_binary)" = "$binary" ] || [ -w "$(dirname "$binary")" ] || refuse "The folder of $binary is read-only."
-  [ $distribution = k3s ] || command -v rke2-killall.sh >/dev/null || refuse 'rke2-killall.sh is missing, so the pods cannot be stopped.'
+  check_killall
   [ -s "$data/server/token" ] || refuse "$data/server/token is missing or empty."
+  check_settings
 }
 check_join() {
   check_server
@@ -77,7 +101,7 @@ check_snapshot() {
 }
 `
 
-export const CHECKS = [OLD_BINARY, SERVER].join('\n')
+export const CHECKS = [OLD_BINARY, KILLALL, SERVER].join('\n')
 
 /** A database consists of whole pages of at least 512 bytes (sqlite.org/fileformat.html). */
 export const CHECK_SQLITE = sh`

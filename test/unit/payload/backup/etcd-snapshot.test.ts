@@ -95,6 +95,16 @@ describe('a save that exits with 0', () => {
   })
 })
 
+test.each([
+  ['', FOLDER, 'directory'],
+  ['etcd-snapshot-dir: /mnt/backup', '/mnt/backup', undefined],
+])('only the default folder is created for the command: %j', async (config, folder, kind) => {
+  const machine = server({ config })
+  machine.state.programs.set(SAVE, { code: 1, stdout: '' })
+  await prepare(machine)
+  expect(machine.host.machine.stat(folder)?.kind).toBe(kind)
+})
+
 test('no snapshot is begun that would fill the disk', async () => {
   const machine = server()
   machine.file(`${DB}/etcd/member/snap/db`, 'k'.repeat(2 ** 21))

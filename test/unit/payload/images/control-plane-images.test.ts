@@ -64,11 +64,14 @@ test.each([
   expect((await run(machine, 'prepare')).result.message).toContain(message)
 })
 
-test("the machine's tar reads the other formats", async () => {
+test.each([
+  ['bz2', 'tar'],
+  ['lz4', 'tar -I lz4'],
+])("the machine's tar reads %s", async (format, tar) => {
   const machine = server()
-  machine.file(`${FOLDER}/new.tar.bz2`, 'BZh')
+  machine.file(`${FOLDER}/new.tar.${format}`, 'packed')
   const stdout = JSON.stringify([{ RepoTags: [KUBERNETES] }])
-  machine.state.programs.set(`tar -xOf ${FOLDER}/new.tar.bz2`, { code: 0, stdout })
+  machine.state.programs.set(`${tar} -xOf ${FOLDER}/new.tar.${format}`, { code: 0, stdout })
   expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
 })
 

@@ -96,6 +96,17 @@ describe('RKE2 with an etcd that does not start', () => {
     expect(machine.answering('kube-apiserver')).toBe(OLD_API_SERVER)
   })
 
+  test('stays if only a payload that was then killed has seen it serve', async () => {
+    const machine = withLogs({ '0.log': SERVED, '1.log': REJECTED })
+    const nextLog = machine.state.onTime
+    const killAt = machine.host.clock.mono() + 60_000
+    await runAndKill(machine, () => {
+      nextLog?.()
+      return machine.host.clock.mono() > killAt
+    })
+    expect((await runStandby(machine)).at(-1)).toMatch(/^DatastoreTouched/)
+  })
+
   test('is rolled back on a server that has no API server', async () => {
     const machine = rke2Machine('server', OLD, ['etcd'])
     carry(machine, { version: MINOR, behaviour: 'bad flag', breaks: 'etcd' })

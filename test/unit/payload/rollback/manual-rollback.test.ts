@@ -261,7 +261,7 @@ describe('the way back', () => {
   })
 
   test.each([
-    [MINOR, 'early'],
+    ['v1.34.1-rke2r1', 'early'],
     [NEW, 'own'],
   ])('after a snapshot for another server going to %s, names the %s one', async (to, name) => {
     const machine = server({ version: MINOR })
@@ -273,6 +273,23 @@ describe('the way back', () => {
     await resultOf(machine)
 
     expect(wayBack(machine)).toContain(` restore ${SNAPSHOTS}/${name}\n`)
+  })
+
+  test('names the checked snapshot, not a newer file or one for a server a month ago', async () => {
+    const machine = server({ version: MINOR })
+    const prepare = async (backupOnly: boolean) =>
+      (await run(machine, 'prepare', { planHash: '0123abcd', planVersion: MINOR, backupOnly }))
+        .result.snapshot
+    const early = `${SNAPSHOTS}/${await prepare(true)}`
+    machine.inodeAt(early)!.modifiedAt -= 30 * 86_400_000
+    machine.advance(1000)
+    const own = await prepare(false)
+    machine.advance(1000)
+    machine.file(`${SNAPSHOTS}/rsync.log`, '')
+    await resultOf(machine)
+
+    expect(wayBack(machine)).toContain(` restore ${SNAPSHOTS}/${own}\n`)
+    expect(wayBack(machine)).toContain(`restore ${early} instead`)
   })
 
   test('quotes names for the shell', async () => {

@@ -112,6 +112,8 @@ describe.each(['payload', 'portable'])('the %s script', (kind) => {
     ['with another token', () => write(SNAPSHOT, snapshotFor('rotated'))],
     ['token is missing', () => remove(TOKEN_FILE)],
     ['no binary of', () => write(`${BINARY}.drover-previous`, launcher('v1.32.1+k3s1', A))],
+    ['no binary of', () => write(`${BINARY}.drover-previous`, launcher('v1.33.1+k3s1', A))],
+    ['yaml: line 3', () => write('/etc/rancher/k3s/config.yaml', 'level=fatal msg="yaml: line 3"')],
     ['has 9 KiB free', () => write('/stubs/df', '#!/bin/sh\necho disk 99 90 9\n')],
     ['has no service k3s', () => remove(UNIT)],
   ])('stops nothing after: %s', async (message, damage) => {
@@ -124,6 +126,33 @@ describe.each(['payload', 'portable'])('the %s script', (kind) => {
         said: expect.stringContaining(message),
       })
     expect(read(BINARY)).toBe(launcher(NEW, B))
+  })
+
+  test('takes another patch release if this upgrade has replaced it', async () => {
+    await server()
+    write(`${BINARY}.drover-previous`, launcher('v1.33.1+k3s1', A))
+    write(`${BINARY}.drover-previous.json`, JSON.stringify({ installed: { version: NEW } }))
+    expect(call('restore', SNAPSHOT).actions).toContain('reset with v1.33.1+k3s1')
+  })
+
+  test('never runs an old killall script that would empty the disk of etcd', async () => {
+    await server()
+    write(`${BINARY}-killall.sh`, "#!/bin/sh\ndo_unmount_and_remove '/var/lib/rancher/k3s'\n")
+    write('/stubs/mount', '#!/bin/sh\necho sdb on /var/lib/rancher type xfs\n')
+    expect(call('check-join').status).toBe(0)
+    write('/stubs/mount', `#!/bin/sh\necho sdb on ${DB} type xfs\n`)
+    for (const step of ['check-join', 'stop'] as const)
+      expect(call(step, undefined, { DROVER_RESTORE_FORCE: '1' })).toEqual({
+        status: 1,
+        actions: [],
+        said: expect.stringContaining('would unmount or delete'),
+      })
+  })
+
+  test('gives the killall script the data directory without a final slash', async () => {
+    await server({ config: 'data-dir: /var/lib/rancher/k3s/' })
+    call('restore', SNAPSHOT)
+    expect(read('/var/killed')).toBe('/var/lib/rancher/k3s\n')
   })
 
   test('has an override for its checks', async () => {
@@ -155,13 +184,15 @@ describe.each(['payload', 'portable'])('the %s script', (kind) => {
 
   test('lets the founder join, and keeps its snapshots', async () => {
     await server({ args: '--cluster-init', config: 'https-listen-port: 7443' })
+    write(`${DB}/etcd/name`, 'old')
 
     expect(call('join', '[fd00::2]').actions.at(-1)).toBe('start k3s')
 
     expect(parse(read(REJOIN) ?? '')).toEqual({ server: 'https://[fd00::2]:7443', token: TOKEN })
-    const [aside] = fs.readdirSync(pathOf(dirname(DB)))
-    expect([read(DB), modeOf(REJOIN)]).toEqual([undefined, 0o600])
-    expect(read(`${dirname(DB)}/${aside}/snapshots/before`)).toBeDefined()
+    const [, aside] = fs.readdirSync(pathOf(dirname(DB)))
+    expect([read(`${DB}/etcd`), modeOf(REJOIN)]).toEqual([undefined, 0o600])
+    expect(read(`${dirname(DB)}/${aside}/etcd/name`)).toBe('old')
+    expect(call('check', SNAPSHOT).status).toBe(0)
     expectOldRelease()
   })
 
@@ -188,8 +219,17 @@ test("without a check, stop checks the payload's snapshot", async () => {
   await upgradeWithPayload({ datastore: 'etcd' })
   remove(SNAPSHOT)
   expect(call('stop').actions).toEqual([])
+  expect(call('stop', undefined, { DROVER_RESTORE_FORCE: '1' }).status).toBe(0)
   call('check-join')
   expect(call('stop').actions).toEqual(['stop k3s', 'killall'])
+})
+
+test("the portable script restores the snapshot that an earlier Drover's script names", async () => {
+  await upgradeWithPayload({ datastore: 'etcd' })
+  const choice = `if [ -n "$3" ]; then snapshot=x; else snapshot='${SNAPSHOT}'; fi && ls "$snapshot"`
+  write(RESTORE_SCRIPT, `echo 'This machine was upgraded from ${OLD} to ${NEW}.'\n${choice}\n`)
+  paste(SETUP)
+  expect(call('restore').actions).toEqual(RESTORED)
 })
 
 describe('a server that was not upgraded', () => {
@@ -275,6 +315,8 @@ test('RKE2 is not restored unless its pods can be stopped', () => {
     actions: [],
     said: expect.stringContaining('rke2-killall.sh is missing'),
   })
+  write('/opt/rke2/bin/rke2-killall.sh', "#!/bin/sh\necho 'rke2/data/'\n")
+  expect(restore()).toMatchObject({ actions: [], said: expect.stringContaining('too old') })
   write('/opt/rke2/bin/rke2-killall.sh', '#!/bin/sh\nexit 1\n')
   expect(restore().actions).toEqual(['stop rke2-server'])
   write('/opt/rke2/bin/rke2-killall.sh', '#!/bin/sh\ntest -d "$RKE2_DATA_DIR"\n')

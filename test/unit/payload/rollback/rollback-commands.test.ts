@@ -30,6 +30,7 @@ const actionsOf = (line = '') => paste(line.replace('<ADDRESS>', 'server-3')).ac
 
 test('one server is repaired by waiting, then by its old binary, then by rejoining', async () => {
   const [wait, binary, rejoin] = (await instructions({ datastore: 'etcd' })).repair
+  write(`${DB}/etcd/name`, 'old')
 
   expect(paste(`exec 9>> /var/lib/drover/lock; flock 9; ${wait}`).said).toContain('still working')
   expect(paste(wait).said).toContain('has finished')
@@ -37,7 +38,7 @@ test('one server is repaired by waiting, then by its old binary, then by rejoini
   expectOldRelease()
   expect(paste(rejoin).actions).toEqual([])
   expect(actionsOf(rejoin)).toEqual([...STOP, 'start k3s'])
-  expect(read(DB)).toBeUndefined()
+  expect(read(`${DB}/etcd`)).toBeUndefined()
 })
 
 test.each(['old log', undefined])(

@@ -27,7 +27,7 @@ async function instructions(setup: K3sSetup = {}) {
 test.each([
   ['v1.33.5+k3s1', 'No data is lost.'],
   ['v1.33.11+k3s1', 'only while another member still runs etcd 3.5'],
-  ['v1.34.1+k3s1', 'only if no API server of v1.34.1+k3s1 has ever served'],
+  ['v1.34.1+k3s1', 'API server has never served with v1.34.1+k3s1'],
 ])('after %s, the old binary comes before the restore: %s', async (version, condition) => {
   const { machine, journal } = await instructions({ datastore: 'etcd' })
   writeRollbackInstructions(machine.host.machine, { ...journal, to: { version, sha256: '' } })

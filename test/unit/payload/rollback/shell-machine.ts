@@ -49,6 +49,7 @@ export function paste(text = '', variables: Readonly<Record<string, string>> = {
 export const launcher = (version: string, hash: string): string => `#!/bin/sh
 # ${hash}.tar.zst
 [ "$1" = --version ] && echo "k3s version ${version} (0123abc)" && exit
+[ "$2" = --drover-check ] && { grep -sh level=fatal "$K3S_CONFIG_FILE" || echo level=fatal "$2"; } && exit 1
 echo reset with ${version} >> /var/actions
 printf '%s\\n' "$@" > /var/reset-arguments
 env > /var/reset-environment
