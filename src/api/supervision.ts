@@ -35,6 +35,9 @@ export const BACKUP_OVERRIDE =
   "to upgrade without a backup, set DROVER_PAYLOAD_SNAPSHOT=off in the envs of the Plan's spec.upgrade and spec.prepare"
 
 /** The reason of each warning's event, and its field in the payload's result. */
-export const PAYLOAD_WARNINGS = [{ reason: 'BackupIncomplete', field: 'backupWarning' }] as const
+export const PAYLOAD_WARNINGS = [
+  { reason: 'BackupIncomplete', field: 'backupWarning' },
+  { reason: 'ConfigurationChanged', field: 'configWarning' },
+] as const
 
 export type WarningReason = (typeof PAYLOAD_WARNINGS)[number]['reason']

@@ -24,6 +24,7 @@ import { pullImages } from './images/pull.ts'
 import { Refusal } from './refusal.ts'
 import { readRelease, type PackagedRelease } from './find/release.ts'
 import { readPrevious, replaceBinary } from './swap/replace.ts'
+import { requireRestartable } from './prechecks/restartable.ts'
 import { warnAboutPackage } from './prechecks/rpm.ts'
 import { runsInstalledBinary } from './find/running-binary.ts'
 import { placeRuntimeArchive } from './images/runtime-archive.ts'
@@ -270,6 +271,7 @@ async function planWork(
     isRollback: isRollback(options, running, to),
   }
   if (inPlace) {
+    if (stale) await requireRestartable(host, service, to, options)
     const record = readPrevious(machine, binary)
     const from = record?.installed.sha256 === release.sha256 ? record.previous : undefined
     return { ...found, from }

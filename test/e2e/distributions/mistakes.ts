@@ -61,6 +61,8 @@ export async function refuseMistakes(
   server.write(path, `${original}${UNUSUAL_BUT_VALID}\n`)
   await retry()
   expect(await nextOutcome()).toBe(CORDONED)
+  expect(await events()).toMatch(new RegExp(`ConfigurationChanged.* started: ${path}$`, 'm'))
+  expect(await cluster.drover('status').finalOutput()).toContain('the upgrade also applies')
 }
 
 async function newOutcome(

@@ -78,6 +78,15 @@ describe('files', () => {
     )
   })
 
+  test.each(['prepare', 'upgrade'] as const)(
+    '%s checks when only the restart is left',
+    async (command) => {
+      const machine = edited({ [CONFIG]: WITH_TAB })
+      machine.file(BINARY, carry(machine, { version: NEW }))
+      expect(await refusalOf(machine, command)).toContain('line 3')
+    },
+  )
+
   test('the override skips the check', async () => {
     const { result } = await run(edited({ [CONFIG]: WITH_TAB }), 'prepare', { configCheck: false })
     expect(result.result).toBe('Prepared')
