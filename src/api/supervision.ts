@@ -41,3 +41,6 @@ export const PAYLOAD_WARNINGS = [
 ] as const
 
 export type WarningReason = (typeof PAYLOAD_WARNINGS)[number]['reason']
+
+/** How long the payload waits by default for a start that keeps making progress. */
+export const DEFAULT_MAX_WAIT_MS = 900_000

@@ -1,3 +1,5 @@
+import { DEFAULT_MAX_WAIT_MS } from '../api/supervision.ts'
+
 /** Options of the payload. Durations are in milliseconds. */
 export interface PayloadOptions {
   /** Folder in the image with the program, SHA256SUMS and images/. Default /opt. */
@@ -84,7 +86,7 @@ export const DEFAULTS: PayloadOptions = {
   quorumWaitMs: 120_000,
   stableMs: 10_000,
   timeoutMs: 240_000,
-  maxWaitMs: 900_000,
+  maxWaitMs: DEFAULT_MAX_WAIT_MS,
   rollbackTimeoutMs: 180_000,
   maxCrashes: 4,
   downMs: 20_000,

@@ -1,9 +1,8 @@
 /** What to do about a node that is down, the gentlest step first. */
 import type { Plan } from '../../api/plan.ts'
 import { disabledIn } from '../../api/rollback.ts'
-import { runsOwnPayload } from '../../api/supervision.ts'
+import { DEFAULT_MAX_WAIT_MS, runsOwnPayload } from '../../api/supervision.ts'
 import { formatTime } from '../../base/clock.ts'
-import { DEFAULTS } from '../../payload/options.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isServer, recordOf } from '../../rollout/reconcile/node.ts'
 import { defaultUnitOf } from './unreachable.ts'
@@ -38,7 +37,7 @@ export function waitAdvice(
 ): string | undefined {
   const payload = payloadOn(node, plan)
   if (payload.kind !== 'Started' || (plan && disabledIn(plan.spec.upgrade))) return undefined
-  const until = payload.at + DEFAULTS.maxWaitMs
+  const until = payload.at + DEFAULT_MAX_WAIT_MS
   return now < until
     ? `Wait first: if the release does not start, ${node.name} rolls back by itself where that is safe, by about ${formatTime(until)}`
     : undefined

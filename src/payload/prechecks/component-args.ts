@@ -3,20 +3,20 @@ import { flagValues } from '../find/service-config.ts'
 import type { StaticPod } from '../find/static-pods.ts'
 import type { StartCheck } from './start-check.ts'
 
-export interface Component {
+export interface ConfiguredComponent {
   readonly program: 'kubelet' | Exclude<StaticPod, 'etcd'>
   readonly setting: string
   readonly disabledBy: string
 }
 
 /** The agent parses kube-proxy's flags even if that is disabled (K3s, pkg/agent/run.go). */
-const ON_EVERY_NODE: readonly Component[] = [
+const ON_EVERY_NODE: readonly ConfiguredComponent[] = [
   { program: 'kubelet', setting: 'kubelet-arg', disabledBy: 'disable-agent' },
   { program: 'kube-proxy', setting: 'kube-proxy-arg', disabledBy: 'disable-agent' },
 ]
 
 /** Without etcd: `etcd-arg` goes into a file whose unknown keys are ignored. */
-const ON_SERVERS: readonly Component[] = [
+const ON_SERVERS: readonly ConfiguredComponent[] = [
   { program: 'kube-apiserver', setting: 'kube-apiserver-arg', disabledBy: 'disable-apiserver' },
   { program: 'kube-scheduler', setting: 'kube-scheduler-arg', disabledBy: 'disable-scheduler' },
   {
@@ -31,7 +31,7 @@ const ON_SERVERS: readonly Component[] = [
   },
 ]
 
-export interface Flag {
+export interface ComponentFlag {
   /** Without the leading `--`, and with `-` for `_`. */
   readonly name: string
   readonly value: string
@@ -42,12 +42,12 @@ export const LOG_FLAG =
   /^(?:add-dir-header|(?:also)?logtostderr|log-(?:backtrace-at|dir|file|file-max-size)|one-output|skip-(?:log-)?headers|[a-z-]*stderr-?threshold[a-z-]*)$/
 
 /** These never reach the component (RKE2, pkg/logging and pkg/executor/staticpod). */
-const TAKEN_BY_RKE2: Partial<Record<Component['program'], RegExp>> = {
+const TAKEN_BY_RKE2: Partial<Record<ConfiguredComponent['program'], RegExp>> = {
   kubelet: LOG_FLAG,
   'kube-apiserver': /^(?:advertise-port|basic-auth-file)$/,
 }
 
-export function enabledComponents({ service }: StartCheck): readonly Component[] {
+export function enabledComponents({ service }: StartCheck): readonly ConfiguredComponent[] {
   if (service.role === 'agent') return ON_EVERY_NODE
   const { words, config } = service.configuration.sources
   const flags = words.map((word) => word.replace(/^--?/, '--'))
@@ -58,7 +58,10 @@ export function enabledComponents({ service }: StartCheck): readonly Component[]
   })
 }
 
-export function flagsOf({ service, args }: StartCheck, { program, setting }: Component): Flag[] {
+export function flagsOf(
+  { service, args }: StartCheck,
+  { program, setting }: ConfiguredComponent,
+): ComponentFlag[] {
   const inFiles = [service.configuration.sources.config[setting]].flat().map(textOfEntry)
   const entries = [...inFiles, ...flagValues(args, `--${setting}`, `-${setting}`)].filter(
     (entry) => entry !== '',
@@ -84,7 +87,7 @@ function withoutSwallowed(entries: readonly string[]): readonly string[] {
 }
 
 /** `+=` and `-=` add to the default value (`GetArgs` in K3s' pkg/util/args.go). */
-function flagOf(entry: string): Flag {
+function flagOf(entry: string): ComponentFlag {
   const [key = '', ...value] = entry.replace(/^(?:--){1,2}/, '').split('=')
   return {
     name: key.replace(/[-+]+$/, '').replaceAll('_', '-'),

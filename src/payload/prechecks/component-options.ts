@@ -4,16 +4,16 @@ import { compareVersions, type Version } from '../../api/version.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { readYamlEntries } from '../machine/yaml-file.ts'
 import {
-  type Component,
+  type ConfiguredComponent,
   enabledComponents,
-  type Flag,
+  type ComponentFlag,
   flagsOf,
   LOG_FLAG,
 } from './component-args.ts'
 import { findComponent, type InstalledComponent } from './installed-component.ts'
 import { KNOWN_FLAGS, OLDEST_KNOWN_MINOR } from './known-flags.ts'
 import { settingOf } from '../find/service-config.ts'
-import { placeOf, safeName, type StartCheck, withPlace } from './start-check.ts'
+import { placeOfSetting, quotableName, type StartCheck, withPlace } from './start-check.ts'
 
 interface Rejection {
   readonly what: 'flag' | 'value' | 'feature gate'
@@ -49,28 +49,31 @@ export async function componentProblem(
   return undefined
 }
 
-const programSettings = ({ program }: Component): readonly string[] =>
+const programSettings = ({ program }: ConfiguredComponent): readonly string[] =>
   program === 'kubelet' ? ['kubelet-path', 'runtime-image'] : [`${program}-image`]
 
 /** The next start may run another program than the one that could be asked now. */
-const mayBeReplaced = ({ service }: StartCheck, component: Component): boolean =>
+const mayBeReplaced = ({ service }: StartCheck, component: ConfiguredComponent): boolean =>
   programSettings(component).some(
     (name) => settingOf(service.configuration.sources, service.distribution, name) !== undefined,
   )
 
 interface Subject {
   readonly check: StartCheck
-  readonly component: Component
+  readonly component: ConfiguredComponent
   readonly installed: InstalledComponent
   readonly version: Version
 }
 
-async function rejectionBy(subject: Subject, flags: Flag[]): Promise<Rejection | undefined> {
+async function rejectionBy(
+  subject: Subject,
+  flags: ComponentFlag[],
+): Promise<Rejection | undefined> {
   const { check, component, installed } = subject
   const answer = await askAboutFlags(installed, flags)
   if (typeof answer === 'object') return answer
   // What follows is weaker evidence than a start that has succeeded with the option.
-  const isUntried = (name: string) => placeOf(check, name, component.setting) !== undefined
+  const isUntried = (name: string) => placeOfSetting(check, name, component.setting) !== undefined
   if (answer === 'no answer') {
     for (const name of flags.map((flag) => flag.name).filter(isUntried))
       if (await lacksFlag(subject, name)) return { what: 'flag', name }
@@ -84,7 +87,7 @@ async function rejectionBy(subject: Subject, flags: Flag[]): Promise<Rejection |
 /** Unlike `--help`, this covers hidden flags and values. The messages are those of spf13/pflag. */
 async function askAboutFlags(
   installed: InstalledComponent,
-  flags: readonly Flag[],
+  flags: readonly ComponentFlag[],
 ): Promise<Rejection | 'accepted' | 'no answer'> {
   if (installed.is !== 'separate') return 'no answer'
   const args = flags.map(({ name, value }) => `--${name}=${value}`)
@@ -126,7 +129,7 @@ async function lacksName(
   }
 }
 
-function featureGatesOf(flags: readonly Flag[]): readonly string[] {
+function featureGatesOf(flags: readonly ComponentFlag[]): readonly string[] {
   return flags
     .filter(({ name }) => name === 'feature-gates')
     .flatMap(({ value }) => value.split(','))
@@ -135,12 +138,12 @@ function featureGatesOf(flags: readonly Flag[]): readonly string[] {
 
 function describe(
   check: StartCheck,
-  { program, setting }: Component,
+  { program, setting }: ConfiguredComponent,
   version: Version,
   { what, name }: Rejection,
 ): string {
-  const shown = safeName(name)
-  const place = placeOf(check, shown, setting)
+  const shown = quotableName(name)
+  const place = placeOfSetting(check, shown, setting)
   if (shown !== name)
     return withPlace(place, `the entry ${shown} in ${setting} must have the form NAME=VALUE`)
   const verdict = what === 'value' ? 'rejects the value of' : `does not know the ${what}`

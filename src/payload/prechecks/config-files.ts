@@ -5,7 +5,7 @@ import { KUBELET_HEADER, kubeletDropInFolder, kubeletDropIns } from './kubelet-d
 import { textOfFile } from './next-start.ts'
 import { registriesProblem } from './registries-file.ts'
 import { askAboutSyntax } from './service-settings.ts'
-import { placeOf, type StartCheck } from './start-check.ts'
+import { placeOfSetting, type StartCheck } from './start-check.ts'
 
 const FIRST_MINOR_WITH_DROP_INS = 32
 
@@ -43,7 +43,7 @@ function missingKubeletFile(check: StartCheck): string | undefined {
   for (const name of ['config', 'config-dir']) {
     const path = flagValues(service.configuration.kubelet.args, name).at(-1) ?? ''
     if (!path.startsWith('/') || path.startsWith(kubeletDropInFolder(service))) continue
-    const place = placeOf(check, name, 'kubelet-arg')
+    const place = placeOfSetting(check, name, 'kubelet-arg')
     if (place !== undefined && host.machine.stat(path) === undefined)
       return `${place}: ${name} in kubelet-arg names a path that does not exist`
   }

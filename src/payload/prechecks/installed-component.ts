@@ -2,7 +2,7 @@
 import type { RunResult } from '../machine/host.ts'
 import { listProcesses, userOf } from '../machine/processes.ts'
 import { staticPodManifestPath } from '../find/static-pods.ts'
-import type { Component } from './component-args.ts'
+import type { ConfiguredComponent } from './component-args.ts'
 import { textOfFile } from './next-start.ts'
 import { runTrusted, type StartCheck } from './start-check.ts'
 
@@ -14,7 +14,7 @@ export type InstalledComponent =
 
 export async function findComponent(
   check: StartCheck,
-  { program }: Component,
+  { program }: ConfiguredComponent,
 ): Promise<InstalledComponent> {
   const { distribution, main } = check.service
   if (distribution === 'k3s') return { is: 'embedded', file: `/proc/${main.pid}/exe` }

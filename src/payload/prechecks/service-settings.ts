@@ -5,9 +5,15 @@
  */
 import { DISTRIBUTION_NAMES } from '../../api/version.ts'
 import type { YamlProblem } from '../machine/yaml-file.ts'
-import { placeOf, runTrusted, safeName, type StartCheck, withPlace } from './start-check.ts'
+import {
+  placeOfSetting,
+  runTrusted,
+  quotableName,
+  type StartCheck,
+  withPlace,
+} from './start-check.ts'
 
-export type Syntax =
+export type SyntaxAnswer =
   | { readonly is: 'valid' }
   | { readonly is: 'invalid'; readonly problem: YamlProblem }
   | { readonly is: 'unknown' }
@@ -26,7 +32,7 @@ const ask = ({ host, service }: StartCheck, args: readonly string[], variables: 
   runTrusted(host, `/proc/${service.main.pid}/exe`, args, variables)
 
 /** Whether go-yaml reads the file, and those in `FILE.d`, whatever their keys are. */
-export async function askAboutSyntax(check: StartCheck, path: string): Promise<Syntax> {
+export async function askAboutSyntax(check: StartCheck, path: string): Promise<SyntaxAnswer> {
   const args = [check.service.role, '--help', '--config', path]
   const { code, stdout, stderr } = await ask(check, args)
   if (code === 0 || USAGE_ERROR.test(stdout)) return { is: 'valid' }
@@ -50,9 +56,12 @@ export async function settingsProblem(check: StartCheck): Promise<string | undef
   const { stdout } = await ask(check, helpArguments(check), variables)
   const error = USAGE_ERROR.exec(stdout)?.[1] ?? ''
   for (const [pattern, verdict] of FLAG_ERRORS) {
-    const name = safeName(pattern.exec(error)?.[1] ?? '')
+    const name = quotableName(pattern.exec(error)?.[1] ?? '')
     if (name === '') continue
-    return withPlace(placeOf(check, name), `${DISTRIBUTION_NAMES[distribution]} ${verdict} ${name}`)
+    return withPlace(
+      placeOfSetting(check, name),
+      `${DISTRIBUTION_NAMES[distribution]} ${verdict} ${name}`,
+    )
   }
   return undefined
 }

@@ -35,18 +35,18 @@ export async function runTrusted(
 }
 
 /** The name of a flag. In a mistyped one, any other character may be where the value begins. */
-export const safeName = (text: string): string => /\w[\w.-]{0,79}/.exec(text)?.[0] ?? ''
+export const quotableName = (text: string): string => /\w[\w.-]{0,79}/.exec(text)?.[0] ?? ''
 
 /**
  * Returns `FILE, line N` of a name in the untried files; undefined when none has it.
  * @param setting the list that the name is in, because several lists may have the same name
  */
-export function placeOf(
+export function placeOfSetting(
   { host, untried }: StartCheck,
   name: string,
   setting = '',
 ): string | undefined {
-  const spelling = safeName(name).replaceAll('.', '\\.').replaceAll(/[-_]/g, '[-_]')
+  const spelling = quotableName(name).replaceAll('.', '\\.').replaceAll(/[-_]/g, '[-_]')
   const pattern = new RegExp(`(?<![\\w-])-*${spelling}(?!-?\\w)`)
   for (const path of untried.toReversed()) {
     const lines = textOfFile(host.machine, path)

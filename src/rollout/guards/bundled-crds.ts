@@ -60,7 +60,7 @@ function undoneReleases({ plan }: Rollout, { servers }: Reconcile): readonly str
     .filter((server) => isLabeledServer(server) && server.record?.ok === true)
     .flatMap((server) => Object.values(recordOf(server).past ?? {}))
     .filter(({ machine, attempts }) => machine !== 'Unchanged' || attempts > 1)
-    .map(({ target = '' }) => parseRelease(target))
+    .map(({ target }) => parseRelease(target))
   return [...failed, rollbackRequestOf(plan)?.from].flatMap((release) => release?.text ?? [])
 }
 

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
+import { PAYLOAD_WARNINGS } from '../../../src/api/supervision.ts'
 import { adviceFor } from '../../../src/api/advice.ts'
 import {
   BLOCKER_REASONS,
@@ -104,6 +105,7 @@ test('exactly the reasons of warning events are in the table', () => {
       ),
     ].map(([, reason = '']) => reason),
   )
+  reasons.push(...PAYLOAD_WARNINGS.map(({ reason }) => reason))
   const table = runbook.slice(runbook.indexOf('\n## Warnings\n'))
   const listed = [...table.matchAll(/^\| (`\w+`(?:, `\w+`)*) \|/gm)].flatMap(([, names = '']) =>
     names.replaceAll('`', '').split(', '),
