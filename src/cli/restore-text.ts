@@ -27,13 +27,13 @@ const paragraph = (text: string, width = WIDTH): readonly string[] =>
 export function restoreText({ cluster, reason, step, restore, steps, now }: Guide): string[] {
   const way = `from ${step.from.text} to ${step.to.text}`
   return [
-    ...setupText(steps),
     ...paragraph(
       reason === undefined
         ? `Restore of ${cluster} ${way}.`
         : `Only a restore can take ${cluster} back ${way}, because ${reason}.`,
     ),
     '',
+    ...setupText(steps),
     ...bullets([...backupSentences(restore, now), ...cautions(restore)]),
     ...steps.flatMap(stepText),
   ]
@@ -41,7 +41,7 @@ export function restoreText({ cluster, reason, step, restore, steps, now }: Guid
 
 const isSetup = (command: string): boolean => command.includes('\n')
 
-/** The setup is long. It comes first, so that the warnings and the steps stay on the screen. */
+/** The setup is long. It follows the heading, so that the warnings and the steps stay on the screen. */
 function setupText(steps: readonly RestoreStep[]): string[] {
   const setup = steps.flatMap(({ commands }) => commands).find(({ command }) => isSetup(command))
   if (setup === undefined) return []

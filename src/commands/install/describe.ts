@@ -103,7 +103,7 @@ function aboutFirstInstallation(
     'It carries out the Plans in this namespace, as root on the nodes.',
     supervise === 'Off'
       ? 'Automatic rollback is off. To turn it on, set DROVER_SUPERVISE=Auto.'
-      : 'A node whose new release does not start is rolled back automatically.',
+      : 'A node whose new release does not start is rolled back automatically. That has limits for a server with a new minor version.',
   ]
 }
 

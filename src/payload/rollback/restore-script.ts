@@ -101,13 +101,14 @@ if grep -qsF "from $version to" ${RESTORE_SCRIPT}.replaced; then
 fi
 `
 
-function portableScript(cluster: RestoredCluster): string {
+function portableScript(cluster: RestoredCluster, asRestoreScript: boolean): string {
   const { distribution, hasEtcd } = cluster
   return lines(
     preamble(cluster),
     READ_SERVICE,
     discoverService(serviceName({ distribution, role: 'server' }), SUPERVISOR_PORTS[distribution]),
-    ...(hasEtcd ? [EARLIER_SNAPSHOT, resetFunction(), RESET_ETCD, CHECK_SNAPSHOT] : []),
+    ...(hasEtcd && asRestoreScript ? [EARLIER_SNAPSHOT] : []),
+    ...(hasEtcd ? [resetFunction(), RESET_ETCD, CHECK_SNAPSHOT] : []),
     serverPart(cluster, { canRestore: hasEtcd }),
   )
 }
@@ -120,7 +121,7 @@ function portableScript(cluster: RestoredCluster): string {
 export function setupCommands(cluster: RestoredCluster, asRestoreScript: boolean): string {
   const save = sh`
 mkdir -p -m 700 ${STATE_FOLDER} && cat > ${PORTABLE_SCRIPT} <<'END_OF_SCRIPT'
-${portableScript(cluster)}END_OF_SCRIPT
+${portableScript(cluster, asRestoreScript)}END_OF_SCRIPT
 `
   const isCurrent = `grep -qsxF ${shellQuote(assignments({ version: cluster.version }))} ${RESTORE_SCRIPT}`
   const replace = sh`
