@@ -863,7 +863,7 @@ export function createMachine() {
         return { code: known.code, stdout: known.stdout, stderr: known.stderr ?? '' }
       }
       if (command[1] === 'etcd-snapshot') return etcdSnapshot(command)
-      if (text.startsWith(`${RKE2_DATA}/bin/crictl --config ${RKE2_DATA}/agent/etc/crictl.yaml `))
+      if (/^(\S+)\/bin\/crictl --config \1\/agent\/etc\/crictl\.yaml /.test(text))
         return crictl(command, timeoutMs)
       if (text.startsWith(`${RKE2_DATA}/bin/kubectl get --raw=/readyz `)) {
         return answering('kube-apiserver') === undefined
