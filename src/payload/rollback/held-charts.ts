@@ -58,7 +58,7 @@ export const holdChartsCommands = (upgrade: Upgrade): string[] =>
 export const heldChartsNote = (upgrade: Upgrade): string =>
   skipFiles(upgrade).length === 0
     ? ''
-    : `; ${SKIP} files in server/manifests keep it from applying older CRD charts, but any other old server that restarts can make Helm delete data: see docs/reference/bundled-crds.md`
+    : '; before another server restarts, see docs/reference/bundled-crds.md'
 
 /**
  * Removes the files that the new release does not need. Call this only once it runs, because the

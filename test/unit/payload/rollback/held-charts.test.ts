@@ -26,7 +26,7 @@ test('the old release never starts without the file that keeps it from applying 
     'v1.35.3+rke2r1 applies',
     'v1.35.1+rke2r1 skips',
   ])
-  expect(message).toContain('any other old server that restarts')
+  expect(message).toContain('before another server restarts')
 })
 
 test('the file stays until a release with the newer chart runs', async () => {
