@@ -39,6 +39,17 @@ export async function printedPlan(
   return plan
 }
 
+/** The Plan of `drover upgrade` for the servers, with one variable for the payload. */
+export async function serverPlanWith(
+  cluster: RealCluster,
+  release: RealRelease,
+  variable: { readonly name: string; readonly value: string },
+): Promise<PrintedPlan> {
+  const plan = await printedPlan(cluster, 'server-plan', upgradeTo(release))
+  const upgrade = { ...plan.spec.upgrade, envs: [variable] }
+  return { ...plan, spec: { ...plan.spec, upgrade } }
+}
+
 /** Pastes each command of the restore in a server's rollback.txt on the machines that its step names. */
 export async function followRollbackInstructions(
   cluster: RealCluster,

@@ -3,7 +3,7 @@ import { SCENARIO_MS, untilNodesRun, withCluster } from './cluster.ts'
 import { expectRunning, journalOf } from './expectations.ts'
 import { REJECTED_FLAG, rejectFlagIn } from './faults.ts'
 import { startObserver } from './observer.ts'
-import { applyImpatientPlan } from './impatient-plan.ts'
+import { serverPlanWith } from './operator.ts'
 import { untilNodesAre } from './plans.ts'
 import { findReleases } from './releases.ts'
 import { until } from './until.ts'
@@ -22,7 +22,8 @@ test(
         const before = await invocations()
         const observer = startObserver(cluster)
 
-        await applyImpatientPlan(cluster, newest)
+        const timeout = { name: 'DROVER_PAYLOAD_TIMEOUT', value: '90s' }
+        await cluster.apply(await serverPlanWith(cluster, newest, timeout))
         await untilNodesAre(cluster, 'failed', 1)
 
         const after = await invocations()
