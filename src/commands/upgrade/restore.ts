@@ -8,7 +8,6 @@ import { SNAPSHOTS_PATH, snapshotView } from '../../controller/gather/etcd-snaps
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
-import { nodeArgs } from '../../kube/objects/node-config.ts'
 import { hasDatastoreEndpoint } from '../check/sqlite.ts'
 import { whyRestoreIsNeeded } from '../../rollout/guards/rollback.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
@@ -26,8 +25,6 @@ export interface RestoredMachine {
   readonly name: string
   /** `Payload` leaves the old binary and a script on the machine. `Script` leaves nothing. */
   readonly upgradedBy: 'Nothing' | 'Payload' | 'Script'
-  /** Its flags, with those of its configuration file. */
-  readonly args: readonly unknown[]
 }
 
 export interface RestorePoint {
@@ -83,7 +80,6 @@ export async function planRestore(
   const machineOf = (node: NodeView): RestoredMachine => ({
     name: node.name,
     upgradedBy: upgraderOf(node, changes, inventory, step),
-    args: published.get(node.name)?.args ?? [],
   })
   const servers = nodes
     .filter(isCurrentServer)
@@ -134,7 +130,6 @@ function publishedBy(raw: JsonObject) {
   const node = raw as Node
   const { address } = node.status?.addresses?.find(({ type }) => type === 'InternalIP') ?? {}
   const facts = {
-    args: nodeArgs(node),
     hasEndpoint: hasDatastoreEndpoint(raw),
     ...(address === undefined ? {} : { address: address.includes(':') ? `[${address}]` : address }),
   }
