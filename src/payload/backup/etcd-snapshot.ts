@@ -1,5 +1,6 @@
 /** Takes a snapshot of a server's etcd, checks the file, and removes the payload's older ones. */
 import { posix } from 'node:path'
+import { messageOf } from '../../base/errors.ts'
 import { etcdDatabase } from '../etcd/etcd-cluster-version.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
@@ -44,13 +45,10 @@ export async function takeEtcdSnapshot(
 ): Promise<TakenSnapshot> {
   const { options, say } = run
   checkSpace(host.machine, service)
-  const { dataDir, snapshots } = service.configuration
-  // Older releases create it only if the command names no folder. Another one may be a missing disk.
-  if (snapshots === posix.join(dataDir, 'server/db/snapshots'))
-    host.machine.makeDirectory(snapshots)
+  createDefaultFolder(host.machine, service)
   const first = await trySave(host, run, service, 'AsConfigured')
   const { name } = first.state === 'Saved' ? first : await saveLocally(host, run, service, first)
-  const path = `${snapshots}/${name}`
+  const path = `${service.configuration.snapshots}/${name}`
   say(`etcd snapshot ${path} saved`)
 
   const isUploaded = first.state === 'Saved' && reportsUpload(first.output)
@@ -77,6 +75,16 @@ function checkSpace(machine: MachineFiles, { configuration }: Service): void {
   const existing = machine.stat(snapshots) === undefined ? `${dataDir}/server/db` : snapshots
   const problem = missingSpace(machine, existing, bytes)
   if (problem !== undefined) throw backupRefusal('NoSpace', `${CANNOT}: ${problem}`)
+}
+
+/** Older releases create it only if the command names no folder. Another may be a missing disk. */
+function createDefaultFolder(machine: MachineFiles, { configuration }: Service): void {
+  const { dataDir, snapshots } = configuration
+  try {
+    if (snapshots === posix.join(dataDir, 'server/db/snapshots')) machine.makeDirectory(snapshots)
+  } catch (error) {
+    throw backupRefusal('SnapshotFailed', `${CANNOT}: ${messageOf(error)}`)
+  }
 }
 
 /** The server saves nothing if it cannot reach the bucket. */

@@ -105,6 +105,14 @@ test.each([
   expect(machine.host.machine.stat(folder)?.kind).toBe(kind)
 })
 
+test('a folder that cannot be created is a failed snapshot', async () => {
+  const [probe, machine] = [server(), server()]
+  await prepare(probe)
+  machine.state.fault = 'EROFS'
+  machine.state.faultAt = probe.state.steps.indexOf(`folder ${FOLDER}`) + 1
+  expect((await prepare(machine)).result).toBe('SnapshotFailed')
+})
+
 test('no snapshot is begun that would fill the disk', async () => {
   const machine = server()
   machine.file(`${DB}/etcd/member/snap/db`, 'k'.repeat(2 ** 21))
