@@ -186,7 +186,7 @@ test(
       await expectOldRelease(server)
       expect(await invocationOf(machine)).toBe(restored)
 
-      // This time the standby reaches its verdict.
+      // This time the standby reaches its verdict: the new API server has never served.
       await world.plan(PLAN, BAD_FLAG_MINOR, { prepare: PREPARE, upgrade: QUICK })
       await world.annotatePlan(PLAN, 'drover.io/retry=1')
       await killPayload(server, restored)
@@ -194,9 +194,8 @@ test(
         'the journal has a verdict',
         async () => journalOf(machine).phase === 'failed',
       )
-      expect(journalOf(machine).tried.at(-1)).toMatchObject({ reason: 'DatastoreTouched' })
-      expect(isInstalled(server, BAD_FLAG_MINOR)).toBe(true)
-      expect(await apiAnswers(server)).toBe(false)
+      expect(journalOf(machine).tried.at(-1)).toMatchObject({ reason: 'RolledBack' })
+      await expectOldRelease(server)
     }),
   LIMIT_MS,
 )

@@ -441,13 +441,34 @@ const CASES: readonly Case[] = [
       })
       await waitsFor(s, 'CannotRollBack')
     },
-    after: (_s, said) => expect(said).toMatch(/^Only a restore[^]*1\. Stop every server/),
+    after: (_s, said) =>
+      expect(said).toMatch(/^Only a restore[^]*1\. Check that[^]*2\. Stop every server/),
   },
   {
     in: ['A node has failed'],
     command: 'drover retry --node agent-1',
     before: fail,
     after: (s) => completes(s),
+  },
+  {
+    in: ['CrdsAtRisk'],
+    command: 'drover explain node server-1',
+    async before(s) {
+      const [group, kind, plural] = ['hub.traefik.io', 'APIAccess', 'apiaccesses']
+      const schema = { openAPIV3Schema: { type: 'object' } }
+      const versions = [{ name: 'v1alpha1', served: true, storage: true, schema }]
+      const annotations = { 'meta.helm.sh/release-name': 'rke2-traefik-crd' }
+      await s.apply({
+        apiVersion: 'apiextensions.k8s.io/v1',
+        kind: 'CustomResourceDefinition',
+        metadata: { name: `${plural}.${group}`, annotations },
+        spec: { group, scope: 'Cluster', names: { kind, plural }, versions },
+      })
+      await s.apply({ apiVersion: `${group}/v1alpha1`, kind, metadata: { name: 'partners' } })
+      await s.apply(serverPlan({ version: 'v1.33.6+rke2r1' }))
+      await waitsFor(s, 'CrdsAtRisk')
+    },
+    after: (_s, said) => expect(said).toMatch(/CrdsAtRisk[^]*partners[^]*resource-policy=keep/),
   },
   {
     in: ['CannotSupervise'],

@@ -53,7 +53,7 @@ const BEFORE: Readonly<Record<string, (retry?: string) => Promise<Machine>>> = {
     const [probe, machine] = [server(BAD, retry), server(BAD, retry)]
     await resultOf(probe)
     machine.state.faultAt = probe.state.steps.indexOf(`rename ${BINARY}`) + 2
-    await expect(run(machine)).rejects.toThrow()
+    await expect(resultOf(machine)).rejects.toThrow()
     machine.powerLoss('kept')
     expect(readJournal(machine.host.machine)?.phase).toBe('replace')
     return machine

@@ -1,5 +1,7 @@
 /** How each field of a RolloutPolicy affects the decision. Each test is named after its field. */
 import { describe, expect, jest, test } from '@jest/globals'
+import { CHART_WITHOUT_CRDS } from '../../../../src/api/crd-hazard.ts'
+import { CRD_CHARTS } from '../../../../src/api/known-crds.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { recheck } from '../../../../src/rollout/recheck.ts'
 import type { NodeView, ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
@@ -8,6 +10,7 @@ import {
   aFailed,
   aJob,
   aNode,
+  answers as answersOf,
   aPlan,
   aPolicy,
   aRecord,
@@ -505,9 +508,14 @@ describe('versionPath.allow', () => {
   test('allows a server to skip a minor, and an agent to be newer than the servers', () => {
     const server = aServer('s', { kubeletVersion: 'v1.31.1+rke2r1' })
     expect(holdsOn(decide(ready(plan(), {}, [server])), PLAN, 's')).toEqual(['SkippedMinor'])
-    expect(
-      claimed(ready(plan(), { versionPath: { allow: [`v1.31.1+rke2r1>${NEW}`] } }, [server])),
-    ).toEqual(['s'])
+    const allowed = ready(plan(), { versionPath: { allow: [`v1.31.1+rke2r1>${NEW}`] } }, [server])
+    expect(holdsOn(decide(allowed), PLAN, 's')).toEqual(['CheckingCrds'])
+    const read = { at: allowed.now.mono, ok: true, value: CHART_WITHOUT_CRDS } as const
+    const crds = answersOf(
+      'crds',
+      CRD_CHARTS.map(({ name }) => [`${name} v1.31.1+rke2r1>${NEW}`, read]),
+    )
+    expect(claimed({ ...allowed, answers: new Map([...allowed.answers, ...crds]) })).toEqual(['s'])
     const agent = plan({
       nodeSelector: {
         matchExpressions: [

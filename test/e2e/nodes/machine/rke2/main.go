@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"syscall"
@@ -84,7 +85,7 @@ func run(role string, flags []string) error {
 		return err
 	}
 	if fault == "touch" {
-		return errors.New("this release crashes after it took over the datastore")
+		return errors.Join(errors.New("this release crashes after it took over the datastore"), logServing())
 	}
 	ended := make(chan error, 2)
 	containerd := program("containerd", "--config", config+"containerd.toml")
@@ -120,6 +121,20 @@ func run(role string, flags []string) error {
 	case err := <-ended:
 		return err
 	}
+}
+
+// logServing leaves the log of an API server that has served, without which the release would be rolled back.
+func logServing() error {
+	manifest, err := os.ReadFile(manifests + "kube-apiserver.yaml")
+	if err != nil {
+		return err
+	}
+	uid := regexp.MustCompile(`uid: "?([0-9a-f]*)`).FindStringSubmatch(string(manifest))[1]
+	folder := "/var/log/pods/kube-system_kube-apiserver-node_" + uid + "/kube-apiserver"
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(folder+"/0.log", []byte("Serving securely on [::]:6443\n"), 0o600)
 }
 
 // notify tells systemd that the service has started. On a server that is when its API server is ready, so the unit of a server whose API
