@@ -123,8 +123,8 @@ test('a hold that a person ends is documented with the command that the status s
   const missing = (Object.keys(BLOCKER_REASONS) as BlockerReason[]).flatMap((reason) => {
     const blockedBy = reason === 'DrainBlocked' ? 'PodDisruptionBudget/default/web' : undefined
     if (BLOCKER_REASONS[reason] !== 'person' && blockedBy === undefined) return []
-    // By default, only servers are blocked by a cordon.
-    const node = reason === 'CordonedByOthers' ? 'server-1' : names.node
+    // By default, only servers are blocked for these reasons.
+    const node = ['CordonedByOthers', 'CrdsAtRisk'].includes(reason) ? 'server-1' : names.node
     const [, command] =
       adviceFor(
         { reason, endedBy: 'person', ...(blockedBy === undefined ? {} : { blockedBy }) },
