@@ -1,7 +1,6 @@
 /**
- * The persisted state of a Plan. It is stored as JSON in one annotation of the Plan, the only one
- * that Drover writes there. As in the node record, unknown keys are kept, and a value that cannot
- * be parsed is never overwritten.
+ * The persisted state of a Plan. It is stored as JSON in one annotation of the Plan. As in the
+ * node record, unknown keys are kept, and a value that cannot be parsed is never overwritten.
  */
 import * as z from 'zod'
 import { ANNOTATION_MEMORY } from './names.ts'

@@ -62,8 +62,10 @@ export const ANNOTATION_RECORD = 'drover.io/node-upgrade'
 export const ANNOTATION_HOOK = 'drover.io/hook-request'
 /** On Nodes that are being upgraded, so that a quorum read can list them cheaply. */
 export const LABEL_IN_FLIGHT = 'drover.io/in-flight'
-/** On Plans: the persisted state (api/memory.ts), the only annotation that Drover writes there. */
+/** On Plans: the persisted state (api/memory.ts). */
 export const ANNOTATION_MEMORY = 'drover.io/rollout'
+/** On Plans: the records of their rollouts (api/history.ts). */
+export const ANNOTATION_HISTORY = 'drover.io/history'
 /**
  * On Jobs and their pods: `<planUID>/<attempt>/<retry value>`. A Job without it does not belong to
  * Drover.
@@ -105,6 +107,11 @@ export const ANNOTATION_REBOOTS = 'drover.io/reboots'
 export const ANNOTATION_START = 'drover.io/start'
 /** Set by operators on a Plan to go back by one release: see api/rollback-request.ts. */
 export const ANNOTATION_ROLLBACK = 'drover.io/rollback'
+/**
+ * Lets a Plan on a channel roll back to a version that the cluster is not known to have run. The
+ * prefix keeps it from those who may write only drover.io/ annotations.
+ */
+export const ANNOTATION_ALLOW_VERSION = 'rollback.drover.io/allow-version'
 /** On a Plan: a version that is installed even if Helm then deletes CRDs that have objects. */
 export const ANNOTATION_ALLOW_CRD_LOSS = 'drover.io/allow-crd-loss'
 /** Set by operators only. Drover never changes or removes these annotations. */
@@ -124,3 +131,6 @@ export const LABEL_READABLE = 'drover.io/readable'
  * place.
  */
 export const FIELD_MANAGER = 'drover'
+
+/** Of `drover upgrade` and `drover rollback`, so that managedFields show who set the version. */
+export const COMMAND_FIELD_MANAGER = 'drover-upgrade'

@@ -181,6 +181,11 @@ const outcome = z.looseObject({
   supervision: z.string().optional(),
   /** The `MachineState` after all attempts. Missing in records of older releases. */
   machine: z.string().optional(),
+  /**
+   * The releases that this and earlier attempts may have left on the machine, oldest first. Missing
+   * in records of older releases.
+   */
+  releasesLeft: z.array(z.string()).optional(),
   target: z.string(),
   kubernetes: z.boolean(),
   disruptive: z.boolean(),
@@ -227,8 +232,17 @@ export type Work = Readonly<z.infer<typeof work>>
 /** A failed upgrade. Successful ones are not recorded here, because the node's label shows them. */
 export type FailureRecord = Readonly<z.infer<typeof outcome>>
 
-export const isMachineIntact = ({ machine }: FailureRecord): boolean =>
-  machine === 'Unchanged' || machine === 'RolledBack'
+export const machineStateOf = ({ machine }: FailureRecord): MachineState =>
+  machine === 'Unchanged' || machine === 'RolledBack' ? machine : 'Changed'
+
+export const isMachineIntact = (failure: FailureRecord): boolean =>
+  machineStateOf(failure) !== 'Changed'
+
+/** The releases that may be on the machine, whatever its kubelet reports. Oldest first. */
+export function releasesLeftBy(failure: FailureRecord | undefined): readonly string[] {
+  if (failure === undefined || isMachineIntact(failure)) return []
+  return failure.releasesLeft ?? [failure.target]
+}
 
 /**
  * A drain that timed out. The node was released, either uncordoned (Release) or still cordoned

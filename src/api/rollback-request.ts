@@ -1,14 +1,22 @@
-/** The value of the annotation drover.io/rollback, which takes a Plan back by one release. */
+/** The value of the annotation drover.io/rollback, which takes a Plan back to an older release. */
 import { classify } from './classify.ts'
 import { ANNOTATION_ROLLBACK } from './names.ts'
 import type { Plan } from './plan.ts'
-import { compareVersions, parseVersion, toReleaseForm, type Version } from './version.ts'
+import {
+  compareVersions,
+  parseVersion,
+  runsExactly,
+  toReleaseForm,
+  type Version,
+} from './version.ts'
 
 /** Both versions are named as their releases are, with `+`. */
 export interface RollbackStep {
   /** The bad release. */
   readonly from: Version
   readonly to: Version
+  /** The releases between the two are taken back too. */
+  readonly includesOlder?: boolean | undefined
 }
 
 export interface RollbackOptions {
@@ -23,22 +31,24 @@ export interface RollbackRequest extends RollbackStep, RollbackOptions {
   readonly value: string
 }
 
-const FORMAT = /^([^\s>/@]{1,63}) *> *([^\s>/@]{1,63})(\/window)?(\/skip-gates)?(?:@\d{1,20})?$/
+const FORMAT =
+  /^([^\s>/@]{1,63}) *> *([^\s>/@]{1,63})(\/all)?(\/window)?(\/skip-gates)?(?:@\d{1,20})?$/
 const MAX_QUOTED = 160
 
 /** @param serial makes the value differ from an earlier one for the same step */
 export function createRollbackRequest(
-  { from, to }: RollbackStep,
+  { from, to, includesOlder }: RollbackStep,
   { inWindow, skipsGates }: RollbackOptions,
   serial: number | undefined,
 ): RollbackRequest {
   const value = [
     `${from.text}>${to.text}`,
+    includesOlder === true ? '/all' : '',
     inWindow ? '/window' : '',
     skipsGates ? '/skip-gates' : '',
     serial === undefined ? '' : `@${serial}`,
   ].join('')
-  return { from, to, inWindow, skipsGates, value }
+  return { from, to, includesOlder, inWindow, skipsGates, value }
 }
 
 export const parseRelease = (text: string): Version | undefined => parseVersion(toReleaseForm(text))
@@ -46,11 +56,19 @@ export const parseRelease = (text: string): Version | undefined => parseVersion(
 /** Undefined unless the text names two releases of one distribution, the newer one first. */
 export function parseRollbackRequest(text: string): RollbackRequest | undefined {
   const value = text.trim()
-  const [, first = '', second = '', window, gates] = FORMAT.exec(value) ?? []
+  const [, first = '', second = '', all, window, gates] = FORMAT.exec(value) ?? []
   const [from, to] = [parseRelease(first), parseRelease(second)]
   if (from === undefined || to === undefined) return undefined
   if (from.distribution !== to.distribution || compareVersions(to, from) >= 0) return undefined
-  return { from, to, inWindow: window !== undefined, skipsGates: gates !== undefined, value }
+  const includesOlder = all === undefined ? undefined : true
+  return {
+    from,
+    to,
+    includesOlder,
+    inWindow: window !== undefined,
+    skipsGates: gates !== undefined,
+    value,
+  }
 }
 
 export function rollbackRequestOf({ metadata }: Plan): RollbackRequest | undefined {
@@ -66,6 +84,17 @@ export function rollbackRequestError({ metadata }: Plan): string | undefined {
     `annotation ${ANNOTATION_ROLLBACK} must name the bad release and then an older one, such as ` +
     `v1.35.6+rke2r1>v1.35.5+rke2r1, got ${JSON.stringify(text.slice(0, MAX_QUOTED))}`
   )
+}
+
+/** The release that the step takes back from a node with this version, if any. */
+export function releaseUndoneBy(step: RollbackStep, version: string): Version | undefined {
+  const { from, to, includesOlder } = step
+  if (runsExactly(toReleaseForm(version), from.text)) return from
+  const release = includesOlder === true ? parseRelease(version) : undefined
+  if (release?.distribution !== from.distribution) return undefined
+  return compareVersions(to, release) < 0 && compareVersions(release, from) < 0
+    ? release
+    : undefined
 }
 
 export const isSameStep = (a: RollbackStep, b: RollbackStep | undefined): boolean =>

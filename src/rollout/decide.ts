@@ -14,6 +14,7 @@ import { warnAboutRisks } from './guards/known-risks.ts'
 import { refusalOf } from './guards/refusal.ts'
 import { warnAboutOfflineNodes } from './guards/skew.ts'
 import { watchSnapshots } from './guards/etcd-snapshot.ts'
+import { writeHistory } from './history/write.ts'
 import type { Decision } from './reconcile/decision.ts'
 import { createReconcile, type Reconcile } from './reconcile/reconcile.ts'
 import { type Rollout, targetOf } from './reconcile/rollout.ts'
@@ -67,6 +68,7 @@ function reconcilePlan(rollout: Rollout, reconcile: Reconcile): void {
   const health = assessHealth(progress, reconcile)
   const statusWaits = persistPlanState(rollout, slots, health.changed, delivered, reconcile)
   if (!statusWaits && health.waits !== true) writeStatus(progress, admission, reconcile)
+  writeHistory(progress, reconcile)
 }
 
 const NO_CLAIMS: Admission = { claims: [], line: [] }

@@ -2,6 +2,7 @@
  * A model of a cluster. It starts from a snapshot of a real one, and changes as actions are applied
  * and virtual time passes. It only knows how long things take; all rules are those of `decide`.
  */
+import { ANNOTATION_HISTORY } from '../../api/names.ts'
 import { CHART_WITHOUT_CRDS } from '../../api/crd-hazard.ts'
 import { FIELD_MANAGER, LABEL_IN_FLIGHT } from '../../api/names.ts'
 import { formatRecord, parseRecord } from '../../api/record.ts'
@@ -139,6 +140,13 @@ export class ClusterModel {
         return objects.updatePlan(`${action.plan.namespace}/${action.plan.name}`, ({ state }) => ({
           state: { ok: true, memory: asStored(action.state, state.ok ? state.memory : undefined) },
         }))
+      case 'writeHistory':
+        this.annotatePlan(
+          `${action.plan.namespace}/${action.plan.name}`,
+          ANNOTATION_HISTORY,
+          action.text,
+        )
+        return false
       case 'patchNode':
       case 'labelNode':
         this.patchNode(action)

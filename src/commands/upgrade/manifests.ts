@@ -2,6 +2,7 @@
 import {
   ANNOTATION_ABORT,
   ANNOTATION_APPROVE,
+  ANNOTATION_HISTORY,
   ANNOTATION_MEMORY,
   ANNOTATION_PAUSED,
   ANNOTATION_POLICY,
@@ -17,6 +18,7 @@ import { specHasTarget, type Target, targetField } from './target.ts'
 
 /** What the controller and the commands record about the current rollout. */
 const STATE: ReadonlySet<string> = new Set([
+  ANNOTATION_HISTORY,
   ANNOTATION_MEMORY,
   ANNOTATION_ABORT,
   ANNOTATION_APPROVE,

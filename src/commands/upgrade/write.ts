@@ -1,5 +1,5 @@
 /** Writes the proposed Plans. */
-import { ANNOTATION_ROLLBACK, plansPath } from '../../api/names.ts'
+import { ANNOTATION_ROLLBACK, COMMAND_FIELD_MANAGER, plansPath } from '../../api/names.ts'
 import { DroverError, messageOf } from '../../base/errors.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
@@ -8,9 +8,6 @@ import { storedPlan } from './inventory.ts'
 import { manifestOf } from './manifests.ts'
 import { type PlanChange, type UpgradeProposal, writesOf } from './propose.ts'
 import { hasTarget, specHasTarget, type Target, targetField } from './target.ts'
-
-/** Not the controller's, so that managedFields show who set the version. */
-const FIELD_MANAGER = 'drover-upgrade'
 
 /** Asks the API server and its admission control about every write, without making any. */
 export async function dryRunWrites(client: Client, proposal: UpgradeProposal): Promise<void> {
@@ -71,7 +68,7 @@ function write(
   dryRun: boolean,
 ): Promise<unknown> {
   const { name, namespace, uid, generation } = change.plan.metadata
-  const options = { dryRun, fieldManager: FIELD_MANAGER }
+  const options = { dryRun, fieldManager: COMMAND_FIELD_MANAGER }
   if (change.action === 'create')
     return client.create(plansPath(namespace), manifestOf(change, target), options)
   return client.jsonPatch(

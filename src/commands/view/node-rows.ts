@@ -12,7 +12,7 @@ import type { Phase } from '../../rollout/reconcile/decision.ts'
 import { recordOf, workOn } from '../../rollout/reconcile/node.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
-import { awaitsRollback } from '../../rollout/reconcile/rollout.ts'
+import { hasOutdatedLabel } from '../../rollout/reconcile/rollout.ts'
 import { selectNodes } from '../../rollout/plans/node-selector.ts'
 import type { NodeRow } from './view.ts'
 import { type Wait, waitsOf } from './pending-nodes.ts'
@@ -40,7 +40,7 @@ export function rowsOf(view: ReadPlan, reconcile: Reconcile): NodeRow[] {
   const isDone = (node: NodeView): boolean =>
     status.latestHash !== '' &&
     node.labels[label] === status.latestHash &&
-    !(rollout && awaitsRollback(rollout, node))
+    !(rollout && hasOutdatedLabel(rollout, node))
   const row = (node: NodeView): NodeRow => {
     const wave = waveOf.get(node.name)
     const state = isDone(node)

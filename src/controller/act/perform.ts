@@ -13,7 +13,7 @@ import {
   pausedJobVersion,
 } from './write-job.ts'
 import { sendNodePatch } from './write-node.ts'
-import { sendPlanState, writePlanStatus, writePolicyStatus } from './write-plan.ts'
+import { sendHistory, sendPlanState, writePlanStatus, writePolicyStatus } from './write-plan.ts'
 import {
   createPod,
   deletePod,
@@ -33,6 +33,9 @@ export async function perform(context: WriteContext, action: Action): Promise<vo
       return
     case 'annotatePlan':
       await sendPlanState(context, action)
+      return
+    case 'writeHistory':
+      await sendHistory(context, action)
       return
     case 'patchNode':
     case 'labelNode':

@@ -3,7 +3,7 @@
  * write is also what claims nodes.
  */
 import { formatPlanState } from '../../api/memory.ts'
-import { ANNOTATION_MEMORY, policiesPath, plansPath } from '../../api/names.ts'
+import { ANNOTATION_HISTORY, ANNOTATION_MEMORY, policiesPath, plansPath } from '../../api/names.ts'
 import { ADDED_STATUS_FIELDS, type PlanStatus } from '../../api/plan.ts'
 import { encodeQueued } from '../../api/queued.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
@@ -125,11 +125,22 @@ function withdrawalPatch(plan: Ref, read: PlanAsRead, withdrawn: ReadonlySet<str
   }
 }
 
-export function sendPlanState(
+export const sendPlanState = (
+  context: WriteContext,
+  action: ActionOf<'annotatePlan'>,
+): Promise<void> =>
+  annotate(context, action, { [ANNOTATION_MEMORY]: formatPlanState(action.state) })
+
+export const sendHistory = (
+  context: WriteContext,
+  action: ActionOf<'writeHistory'>,
+): Promise<void> => annotate(context, action, { [ANNOTATION_HISTORY]: action.text })
+
+function annotate(
   { client, caches }: WriteContext,
-  { plan, resourceVersion, state }: ActionOf<'annotatePlan'>,
+  { plan, resourceVersion }: ActionOf<'annotatePlan' | 'writeHistory'>,
+  annotations: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const annotations = { [ANNOTATION_MEMORY]: formatPlanState(state) }
   const patch = { metadata: { uid: plan.uid, resourceVersion, annotations } }
   return writeThrough(caches.plans, () => client.mergePatch(planPath(plan), patch, PATCH_OPTIONS))
 }

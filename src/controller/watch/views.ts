@@ -14,6 +14,7 @@ import {
   ANNOTATION_HOLD,
   ANNOTATION_HOOK,
   ANNOTATION_MEMORY,
+  ANNOTATION_ROLLBACK,
   ANNOTATION_RECORD,
   ANNOTATION_RETRY,
   planLabel,
@@ -70,7 +71,7 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
     ready: nodeReady(node),
     silentSince: silentSince(node),
     unschedulable: spec?.unschedulable === true,
-    cordonOwner: cordonOwner(metadata.managedFields),
+    cordonOwner: managerOf(metadata.managedFields, 'spec', 'unschedulable'),
     taints: spec?.taints ?? [],
     provisioner: provisionerOf(node),
     deleting: metadata.deletionTimestamp !== undefined,
@@ -112,18 +113,16 @@ function forLookups(labels: NodeView['labels']): NodeView['labels'] {
 }
 
 /**
- * Returns the field manager that set `spec.unschedulable`. Only a change of the value changes the
+ * Returns the field manager that set the field at this path. Only a change of the value changes the
  * manager (tested on Kubernetes 1.36).
  */
-function cordonOwner(
-  managedFields: readonly { manager?: string; fieldsV1?: unknown }[] | undefined,
-): string | undefined {
-  for (const entry of managedFields ?? []) {
-    const fields = entry.fieldsV1 as { 'f:spec'?: { 'f:unschedulable'?: unknown } } | undefined
-    if (fields?.['f:spec']?.['f:unschedulable'] !== undefined) return entry.manager
-  }
-  return undefined
+function managerOf(entries: ManagedFields | undefined, ...path: string[]): string | undefined {
+  const child = (fields: unknown, name: string): unknown =>
+    (fields as Record<string, unknown> | undefined)?.[`f:${name}`]
+  return entries?.find(({ fieldsV1 }) => path.reduce(child, fieldsV1) !== undefined)?.manager
 }
+
+type ManagedFields = readonly { manager?: string; fieldsV1?: unknown }[]
 
 /**
  * Returns true when two views of a node differ in nothing that a decision uses. A heartbeat changes
@@ -283,7 +282,13 @@ function ranAndEnded({ state, restartCount, containerID, lastState }: ContainerS
 
 export function planView(raw: JsonObject): PlanView | undefined {
   const metadata = raw['metadata'] as
-    | { name?: string; namespace?: string; uid?: string; resourceVersion?: string }
+    | {
+        name?: string
+        namespace?: string
+        uid?: string
+        resourceVersion?: string
+        managedFields?: ManagedFields
+      }
     | undefined
   if (metadata?.name === undefined || metadata.namespace === undefined) return undefined
   const about = {
@@ -298,7 +303,16 @@ export function planView(raw: JsonObject): PlanView | undefined {
     return { ...about, plan: undefined, error: decoded.error, ...readableStatus(raw) }
   const { status } = decoded.plan
   const plan = { ...decoded.plan, status: decodeQueued(status, status.nodeCounts?.failed ?? 0) }
-  return { ...about, plan, state: parseMemory(plan.metadata.annotations[ANNOTATION_MEMORY]) }
+  const managers = {
+    version: managerOf(metadata.managedFields, 'spec', 'version'),
+    rollback: managerOf(metadata.managedFields, 'metadata', 'annotations', ANNOTATION_ROLLBACK),
+  }
+  return {
+    ...about,
+    plan,
+    state: parseMemory(plan.metadata.annotations[ANNOTATION_MEMORY]),
+    managers,
+  }
 }
 
 /**

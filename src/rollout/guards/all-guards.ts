@@ -55,6 +55,7 @@ import {
   requireReleaseNotWithdrawn,
   requireReleaseOldEnough,
 } from './release.ts'
+import { requireKnownRollbackTarget } from './rollback.ts'
 import { requireNoEtcdReset } from './etcd-restore.ts'
 import { requireEtcdSnapshot } from './etcd-snapshot.ts'
 import { requireCalendarOpen, requireWindowOpen, requireEnoughWindowLeft } from './windows.ts'
@@ -76,6 +77,7 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireNotAborted,
   requireReleaseNotWithdrawn,
   requireReleaseNotBlocked,
+  requireKnownRollbackTarget,
   requireNoEtcdReset,
   requireImageMatchesVersion,
   requireValidDrainTimeout,

@@ -1,10 +1,14 @@
 /** Decides whether a node can take the step back that drover.io/rollback requests. */
 import { includesEtcd36 } from '../../api/etcd-version.ts'
+import { ANNOTATION_ALLOW_VERSION } from '../../api/names.ts'
+import type { Plan } from '../../api/plan.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { whyOnlyRestore } from '../../api/reversibility.ts'
-import type { RollbackStep } from '../../api/rollback-request.ts'
+import { isSameVersion } from '../../api/release.ts'
+import { releaseUndoneBy, type RollbackStep } from '../../api/rollback-request.ts'
 import { runsStockScript } from '../../api/supervision.ts'
 import { parseCore, parseVersion, type Version } from '../../api/version.ts'
+import { hasClusterRun } from '../history/cluster-rollouts.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import {
   isServer,
@@ -17,7 +21,25 @@ import { isLongOffline } from '../reconcile/offline.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { goesBack, mayHaveRelease, type Rollout } from '../reconcile/rollout.ts'
 import { wantsSupervision } from '../supervision/obstacles.ts'
+import type { PlanGuard } from './guard.ts'
 import { isKubeletTooOld } from './skew.ts'
+
+/** Only those who may edit a Plan choose its version. */
+export const namesVersion = ({ spec, metadata }: Plan, { text }: Version): boolean =>
+  Boolean(spec.version) || isSameVersion(metadata.annotations[ANNOTATION_ALLOW_VERSION] ?? '', text)
+
+/** On a channel, the annotation alone leads only to a version that the cluster has run. */
+export const requireKnownRollbackTarget: PlanGuard = ({ plan, rollingBack }, reconcile) => {
+  const to = rollingBack?.to
+  if (to === undefined || namesVersion(plan, to)) return undefined
+  const plans = [...reconcile.rollouts.values()].map((rollout) => rollout.plan)
+  if (hasClusterRun(to, plans, reconcile.cluster.nodes)) return undefined
+  return blocker(
+    'CannotRollBack',
+    `cannot roll back to ${to.text}, because no record shows that this cluster has run it; ` +
+      `to install it anyway, run "drover rollback --to ${to.text}", which sets ${ANNOTATION_ALLOW_VERSION}`,
+  )
+}
 
 /** For a node that runs the bad release. */
 export function requireWayBack(
@@ -51,7 +73,8 @@ function serverObstacle(
   server: NodeView,
   { servers }: Reconcile,
 ): string | undefined {
-  const why = whyRestoreIsNeeded(step, server, servers)
+  const from = releaseUndoneBy(step, server.kubeletVersion) ?? step.from
+  const why = whyRestoreIsNeeded({ from, to: step.to }, server, servers)
   return why && `${why}, so only a restore can undo the upgrade; "drover rollback" prints the steps`
 }
 

@@ -14,7 +14,7 @@ import { isSameStep, type RollbackRequest, rollbackRequestOf } from '../../api/r
 import { compareToTarget, compareVersionTexts, toTagForm } from '../../api/version.ts'
 import type { NodeView, PlanView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { hasCompleteCondition, mayHaveRelease } from '../reconcile/rollout.ts'
+import { hasCompleteCondition, releaseToUndo } from '../reconcile/rollout.ts'
 import { isReached, stampNow, correctedStamp } from '../reconcile/stamps.ts'
 import { selectedBy } from './node-selector.ts'
 import { URGENT_MS } from './start-request.ts'
@@ -58,7 +58,7 @@ export function rollbackInProgress(
   // Clusters may share their Plans. In one that is further behind, this is an ordinary upgrade.
   const isUpgrade =
     nodes.some(({ kubeletVersion }) => compareToTarget(kubeletVersion, version) === -1) &&
-    !nodes.some((node) => mayHaveRelease(node, key, request.from))
+    !nodes.some((node) => releaseToUndo(node, key, request))
   return isUpgrade ? undefined : request
 }
 
@@ -92,15 +92,11 @@ function isServed(step: RollbackRequest, reconcile: Reconcile): boolean {
   })
 }
 
-function isPast(
-  { from, to }: RollbackRequest,
-  key: string,
-  plan: Plan,
-  reconcile: Reconcile,
-): boolean {
+function isPast(request: RollbackRequest, key: string, plan: Plan, reconcile: Reconcile): boolean {
+  const { from, to } = request
   const { applying, conditions, latestVersion } = plan.status
   const nodes = [...selectedBy(plan, reconcile).selected.values()]
-  if (applying.length > 0 || nodes.some((node) => mayHaveRelease(node, key, from))) return false
+  if (applying.length > 0 || nodes.some((node) => releaseToUndo(node, key, request))) return false
   return (
     (hasCompleteCondition(conditions) && isSameVersion(latestVersion, to.text)) ||
     nodes.some(({ kubeletVersion }) => compareToTarget(kubeletVersion, from.text) === 1)

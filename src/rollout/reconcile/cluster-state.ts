@@ -195,7 +195,7 @@ export interface StaticPodView {
 
 /** A Plan from the watch. A Plan that cannot be decoded stops only itself. */
 export type PlanView = Ref & { readonly key: PlanKey; readonly resourceVersion: string } & (
-    | { readonly plan: Plan; readonly state: ParsedPlanState }
+    | { readonly plan: Plan; readonly state: ParsedPlanState; readonly managers?: RequestManagers }
     | {
         readonly plan: undefined
         /** The decoding error, with the field's name. */
@@ -208,6 +208,12 @@ export type PlanView = Ref & { readonly key: PlanKey; readonly resourceVersion: 
         readonly conditions: readonly PlanCondition[]
       }
   )
+
+/** The field managers of a Plan's `spec.version` and of its drover.io/rollback. */
+export interface RequestManagers {
+  readonly version: string | undefined
+  readonly rollback: string | undefined
+}
 
 /** What is known of a node's last heartbeat. Each one renews the node's Lease. */
 export interface Heartbeat {

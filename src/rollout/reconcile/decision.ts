@@ -57,6 +57,13 @@ export type Action =
       readonly resourceVersion: string
       readonly state: PlanState
     }
+  | {
+      readonly do: 'writeHistory'
+      readonly plan: Ref
+      readonly resourceVersion: string
+      /** The value of drover.io/history. */
+      readonly text: string
+    }
   | (NodeRef & {
       readonly do: 'patchNode'
       readonly unschedulable?: boolean

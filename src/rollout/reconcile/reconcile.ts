@@ -81,6 +81,7 @@ export interface Reconcile extends SlotLedger {
 
   /** Adds actions to execute in order. Steps about the same subject never run concurrently. */
   step(about: string, actions: readonly Action[]): void
+  hasStep(about: string): boolean
   /**
    * Returns the last answer, whatever its age. The question is asked again when there is no answer,
    * or when it is older than `maxAgeMs` by the next reconcile.
@@ -174,6 +175,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
     step(about, actions) {
       if (actions.length > 0) steps.push({ about, actions })
     },
+    hasStep: (about) => steps.some((step) => step.about === about),
     ask(kind, about, maxAgeMs, ...[details]) {
       questions.push({ kind, about, maxAgeMs, ...(details as object | undefined) } as Question)
       return reconcile.answer(kind, about)

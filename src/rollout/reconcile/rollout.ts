@@ -3,9 +3,13 @@ import type { Classification } from '../../api/classify.ts'
 import type { PlanState } from '../../api/memory.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import type { Plan, PlanCondition } from '../../api/plan.ts'
-import { isMachineIntact, type PlanKey } from '../../api/record.ts'
+import { type FailureRecord, type PlanKey, releasesLeftBy } from '../../api/record.ts'
 import { isSameVersion } from '../../api/release.ts'
-import type { RollbackRequest } from '../../api/rollback-request.ts'
+import {
+  releaseUndoneBy,
+  type RollbackRequest,
+  type RollbackStep,
+} from '../../api/rollback-request.ts'
 import { runsExactly, type Version } from '../../api/version.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
@@ -25,25 +29,48 @@ export function isComplete({ plan }: PlanView): boolean {
   return observedGeneration === plan.metadata.generation && hasCompleteCondition(conditions)
 }
 
+export const keyOfPlan = ({ metadata }: Plan): PlanKey => `${metadata.namespace}/${metadata.name}`
+
+const failureOn = ({ record }: NodeView, plan: PlanKey): FailureRecord | undefined =>
+  record?.ok === true ? record.record.past?.[plan] : undefined
+
 /** The node runs the release, or the Plan's failed upgrade to it may have left it on the machine. */
-export function mayHaveRelease(node: NodeView, plan: PlanKey, { text }: Version): boolean {
-  if (runsExactly(node.kubeletVersion, text)) return true
-  const past = node.record?.ok === true ? node.record.record.past?.[plan] : undefined
-  return past !== undefined && isSameVersion(past.target, text) && !isMachineIntact(past)
-}
+export const mayHaveRelease = (node: NodeView, plan: PlanKey, { text }: Version): boolean =>
+  runsExactly(node.kubeletVersion, text) ||
+  releasesLeftBy(failureOn(node, plan)).some((release) => isSameVersion(release, text))
 
-/** The node still has to be taken back from the bad release. */
+/** The last release that the node may have got, among those that the step takes back. */
+export const releaseToUndo = (
+  node: NodeView,
+  plan: PlanKey,
+  step: RollbackStep,
+): Version | undefined =>
+  [node.kubeletVersion, ...releasesLeftBy(failureOn(node, plan))]
+    .flatMap((version) => releaseUndoneBy(step, version) ?? [])
+    .at(-1)
+
+/** The node still runs a release that the rollback takes back. */
 export const goesBack = ({ rollingBack }: Rollout, { kubeletVersion }: NodeView): boolean =>
-  rollingBack !== undefined && runsExactly(kubeletVersion, rollingBack.from.text)
+  rollingBack !== undefined && releaseUndoneBy(rollingBack, kubeletVersion) !== undefined
 
-/** A failed upgrade leaves the label of the version before it, which a rollback must not believe. */
 export const awaitsRollback = ({ key, rollingBack }: Rollout, node: NodeView): boolean =>
-  rollingBack !== undefined && mayHaveRelease(node, key, rollingBack.from)
+  rollingBack !== undefined && releaseToUndo(node, key, rollingBack) !== undefined
+
+/**
+ * A failed upgrade leaves the label of the version before it, which must not count when the Plan
+ * returns to that version. Failures that an older release has recorded count only in a rollback, so
+ * that updating Drover drains no node.
+ */
+export function hasOutdatedLabel(rollout: Rollout, node: NodeView): boolean {
+  if (awaitsRollback(rollout, node)) return true
+  const left = failureOn(node, rollout.key)?.releasesLeft
+  return left?.some((release) => release !== rollout.version) === true
+}
 
 export const isDone = (rollout: Rollout, node: NodeView): boolean =>
   rollout.hash !== '' &&
   node.labels[rollout.label] === rollout.hash &&
-  !awaitsRollback(rollout, node)
+  !hasOutdatedLabel(rollout, node)
 
 /** The selected nodes that are not done. */
 export const unfinishedOf = cachedByObject((rollout: Rollout): readonly NodeView[] =>

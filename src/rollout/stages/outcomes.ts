@@ -6,6 +6,7 @@ import {
   type FailureRecord,
   isMachineIntact,
   type MachineState,
+  releasesLeftBy,
   type Work,
 } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -148,6 +149,9 @@ export function fail(
       : {}),
     supervision: evidenceAgainstTarget(node, work, intact, supervision),
     machine,
+    ...(work.kubernetes && machine === 'Changed'
+      ? { releasesLeft: releasesAfter(failure, node, work) }
+      : {}),
     planUID: work.planUID,
     target: work.target,
     kubernetes: work.kubernetes,
@@ -178,6 +182,16 @@ function machineAfter({ intact, isRolledBack }: Failure, node: NodeView, work: W
   // This attempt has done nothing, so the machine is as the one before has left it.
   const before = recordOf(node).past?.[work.plan]
   return before === undefined || isMachineIntact(before) ? 'Unchanged' : 'Changed'
+}
+
+const MAX_RELEASES_LEFT = 8
+
+function releasesAfter({ intact }: Failure, node: NodeView, work: Work): string[] {
+  const before = releasesLeftBy(recordOf(node).past?.[work.plan])
+  const added = intact && work.deletions === undefined ? [] : [work.target]
+  return [...before.filter((release) => !added.includes(release)), ...added].slice(
+    -MAX_RELEASES_LEFT,
+  )
 }
 
 /** Evidence outlasts later attempts, so that none of them falls back to the stock script. */

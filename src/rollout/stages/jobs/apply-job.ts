@@ -9,7 +9,7 @@ import { jobOf } from '../../../suc/job.ts'
 import { withMarks } from '../../../suc/ownership.ts'
 import { jobHostname, type JobInput } from '../../../suc/pod.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
-import type { Rollout } from '../../reconcile/rollout.ts'
+import { releaseToUndo, type Rollout } from '../../reconcile/rollout.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { isAllowedStep } from '../../guards/versions.ts'
 import { payloadImageOf } from '../../supervision/payload-image.ts'
@@ -24,7 +24,7 @@ export function jobInputOf(
 ): JobInput {
   const { version, hash } = rollout
   return {
-    plan: isAllowedStep(rollout, node) ? rollout.plan : withRollbackAllowed(rollout),
+    plan: isAllowedStep(rollout, node) ? rollout.plan : withRollbackAllowed(rollout, node),
     latestVersion: work?.target ?? version,
     latestHash: work?.hash ?? hash,
     node,
@@ -33,11 +33,12 @@ export function jobInputOf(
 }
 
 /** Lets the payload downgrade the bad release, and no other. */
-function withRollbackAllowed({ plan, rollingBack }: Rollout): Plan {
+function withRollbackAllowed({ key, plan, rollingBack }: Rollout, node: NodeView): Plan {
   if (rollingBack === undefined) return plan
+  const bad = releaseToUndo(node, key, rollingBack) ?? rollingBack.from
   const allow = (container: ContainerSpec): ContainerSpec => {
     const variables = [
-      { name: 'DROVER_PAYLOAD_ROLLBACK_FROM', value: rollingBack.from.text },
+      { name: 'DROVER_PAYLOAD_ROLLBACK_FROM', value: bad.text },
       // The image of the older release may have an older payload, which knows only this.
       ...(runsOwnPayload(container)
         ? [{ name: 'DROVER_PAYLOAD_ALLOW_DOWNGRADE', value: 'true' }]
