@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts'
+import { etcdMinorIn } from './release-order.ts'
 
 /** A change of the membership and the state after it. */
 export interface EtcdMoment {
@@ -21,6 +22,10 @@ export interface Etcd {
   readonly hasQuorum: boolean
   /** How often quorum was lost. */
   readonly lost: number
+  /** The lowest minor version of etcd 3 among the members. Undefined without members. */
+  readonly clusterMinor: number | undefined
+  /** Notes the release of RKE2 or K3s that a member has started. */
+  setRelease(member: string, release: string): void
   /** Adds a member, or marks it as up or down. */
   set(member: string, up: boolean): void
   /** Removes a member. */
@@ -30,6 +35,7 @@ export interface Etcd {
 export function createEtcd(clock: Clock): Etcd {
   const members = new Map<string, { up: boolean }>()
   const timeline: EtcdMoment[] = []
+  const minors = new Map<string, number>()
   let quorum = true
   let lost = 0
 
@@ -51,12 +57,19 @@ export function createEtcd(clock: Clock): Etcd {
     get lost() {
       return lost
     },
+    get clusterMinor() {
+      return minors.size === 0 ? undefined : Math.min(...minors.values())
+    },
+    setRelease(member, release) {
+      minors.set(member, etcdMinorIn(release))
+    },
     set(member, up) {
       if (members.get(member)?.up === up) return
       members.set(member, { up })
       note(member, up)
     },
     remove(member) {
+      minors.delete(member)
       if (members.delete(member)) note(member, false)
     },
   }

@@ -40,6 +40,10 @@ const STATIC_PODS_KEPT_MS = 20_000
 /** RestartSec of the systemd unit. */
 const RESTART_SEC_MS = 5000
 
+/** How long a release with the fault `diesAfterServing` serves. */
+const SERVES_MS = 5000
+const POLL_MS = 1000
+
 /** Creates a machine and powers it on. Its kubelet registers the Node. */
 export function createMachine(shared: MachineFleet, given: MachineSpec): Machine {
   const { clockAheadMs: wallOffsetMs = 0 } = given
@@ -57,6 +61,8 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
   let running = spec.version
   let bootID = uuid(random)
   let removed = false
+  /** The binary on disk has served and died. */
+  let hasDied = false
   /** Counts starts and stops, so that an outdated start does nothing. */
   let generation = 0
 
@@ -76,7 +82,9 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
     const startedIn = ++generation
     after(clock, ms, () => {
       if (startedIn !== generation || power === 'off' || fleet.signal.aborted) return
-      const bad = trouble.badRelease ? 'crash' : fleet.releases.get(onDisk)
+      const fault = fleet.releases.get(onDisk)
+      const crashes = trouble.badRelease || (fault === 'diesAfterServing' && hasDied)
+      const bad = crashes ? 'crash' : fault
       if (bad === 'crash' || bad === 'hang') {
         note('startFailed', onDisk)
         // systemd keeps restarting a crashing release. It comes up once there is another binary on
@@ -87,9 +95,21 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
       service = 'up'
       running = onDisk
       note('serviceUp', running)
+      if (isMember) fleet.etcd.setRelease(spec.name, running)
       if (staticPods !== undefined) staticPods.renew(running)
       else if (isMember) fleet.etcd.set(spec.name, true)
       kubelet.start(afterBoot)
+      if (bad === 'diesAfterServing') dieAfterServing(startedIn)
+    })
+  }
+
+  function dieAfterServing(startedIn: number): void {
+    const serves = machine.controlPlaneUp && !machine.unfinishedPods.includes('kube-apiserver')
+    after(clock, serves ? SERVES_MS : POLL_MS, () => {
+      if (startedIn !== generation || fleet.signal.aborted) return
+      if (!serves) return dieAfterServing(startedIn)
+      hasDied = true
+      machine.restartService()
     })
   }
 
@@ -123,6 +143,9 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
     get unfinishedPods() {
       return staticPods?.unfinished ?? []
     },
+    get etcdClusterMinor() {
+      return fleet.etcd.clusterMinor
+    },
     images: pulled,
     get processes() {
       return kubelet.processes
@@ -131,6 +154,7 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
     trouble,
     replaceBinary(version) {
       onDisk = version
+      hasDied = false
       note('replaced', version)
     },
     restartService() {

@@ -14,9 +14,16 @@ import type { ImageRegistry } from './images.ts'
  * How a broken release behaves. `crash`: restarts every 5 s, until the binary is replaced. `hang`:
  * stays down until a restart. `apiServer`: only the kube-apiserver of a server does not come up,
  * because it refuses a flag. The name of another static pod: that pod crash-loops. `chart`: the
- * nodes work, but the Job of RKE2's bundled chart keeps failing.
+ * nodes work, but the Job of RKE2's bundled chart keeps failing. `diesAfterServing`: the service
+ * and a server's API server run for some seconds, and then it is like `crash`.
  */
-export type BadRelease = 'crash' | 'hang' | 'apiServer' | 'chart' | LateStaticPod
+export type BadRelease =
+  | 'crash'
+  | 'hang'
+  | 'apiServer'
+  | 'chart'
+  | 'diesAfterServing'
+  | LateStaticPod
 
 /** The static pods of RKE2 other than etcd and the API server. */
 export type LateStaticPod =
@@ -238,6 +245,8 @@ export interface Machine {
   readonly controlPlaneUp: boolean
   /** The static pods that still have the image of an earlier release, or crash-loop. */
   readonly unfinishedPods: readonly string[]
+  /** See `Etcd.clusterMinor`. */
+  readonly etcdClusterMinor: number | undefined
   /** Images on the machine, with the wall time of their pull. */
   readonly images: ReadonlyMap<string, number>
   /** Number of running containers. */

@@ -170,7 +170,7 @@ function comparable(version: string, distro: 'rke2' | 'k3s'): string {
 }
 
 /** Compares major, minor and patch only, as the script does. */
-export function isOlderByScript(a: string, b: string): boolean {
+function isOlderByScript(a: string, b: string): boolean {
   const parts = (version: string): readonly number[] =>
     (/^v?(\d+)\.(\d+)\.(\d+)/.exec(version) ?? []).slice(1).map(Number)
   const [left, right] = [parts(a), parts(b)]

@@ -60,6 +60,7 @@ export interface Program {
     | 'good'
     | 'crash'
     | 'flaky'
+    | 'short-lived'
     | 'hang'
     | 'deaf'
     | 'orphan'
@@ -86,6 +87,8 @@ const MACHINE_CODES = { amd64: 62, arm64: 183 }
 const STUMBLES = 6
 /** Small and odd, so that readers meet every kind of boundary. */
 const CHUNK = 23
+/** Long enough for a new API server to answer, and too short to count as stable. */
+const SHORT_LIFE_MS = 9000
 const KUBELET_MS = 2000
 const ROOTS_OWN = { user: 0, group: 0, mode: 0o755 }
 export const BOOT = 1_700_000_000
@@ -632,6 +635,7 @@ export function createMachine() {
     }
     if (about.behaviour === 'flaky' || about.behaviour === 'touch')
       later(3000, () => endService(pid))
+    if (about.behaviour === 'short-lived') later(SHORT_LIFE_MS, () => endService(pid))
     if (about.behaviour === 'stumbling' && state.stumbled++ < STUMBLES)
       later(500, () => endService(pid))
     if (about.behaviour === 'hang' || about.behaviour === 'orphan') return

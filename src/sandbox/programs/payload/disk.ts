@@ -1,0 +1,52 @@
+/** What the model of the payload keeps on a machine between its runs. */
+import type { Machine } from '../../machines/model.ts'
+import type { ModelRequest } from './request.ts'
+
+export interface ModelBackup {
+  readonly kind: 'Etcd' | 'SQLite'
+  readonly name: string
+  /** The release that the machine ran. */
+  readonly writtenBy: string
+  readonly request: ModelRequest
+}
+
+/** One replacement of the binary. */
+export interface ModelSwap {
+  readonly request: ModelRequest
+  /** Undefined if something else has put the new binary in place. */
+  readonly from: string | undefined
+  /** The static pods that have to run afterwards. */
+  readonly requiredPods: readonly string[]
+  /** `Kept`: the new release has failed, and is still installed. */
+  state: 'Verifying' | 'Verified' | 'Kept' | 'Undone'
+  hasServed: boolean
+}
+
+export interface ModelFailure {
+  readonly request: ModelRequest
+  readonly outcome: { readonly result: string; readonly message: string }
+  /** The pod was stopped, so only the next one can report the standby's verdict. */
+  readonly isUnreported: boolean
+}
+
+interface PayloadDisk {
+  /** Oldest first. Unlike the payload, the model removes none. */
+  readonly backups: ModelBackup[]
+  readonly failures: ModelFailure[]
+  lastSwap: ModelSwap | undefined
+  isLocked: boolean
+}
+
+/** By the spec, because a test may pass each program another wrapper of the machine. */
+const disks = new WeakMap<Machine['spec'], PayloadDisk>()
+
+export function diskOf({ spec }: Machine): PayloadDisk {
+  const disk = disks.get(spec) ?? {
+    backups: [],
+    failures: [],
+    lastSwap: undefined,
+    isLocked: false,
+  }
+  disks.set(spec, disk)
+  return disk
+}
