@@ -7,11 +7,16 @@ export type ChartCrds = ReadonlyMap<string, CrdSet>
 
 /** A chart whose CRDs differ between the two releases of a step, forward or back. */
 export interface ChartChange {
-  readonly chart: CrdChart
+  readonly source: 'Table' | 'Record'
+  readonly chart: Pick<CrdChart, 'name'>
   readonly from: Version
   readonly to: Version
   readonly before: ChartCrds
   readonly after: ChartCrds
+}
+
+export interface KnownChartChange extends ChartChange {
+  readonly chart: CrdChart
 }
 
 /** A release candidate counts as its release. */
@@ -35,13 +40,13 @@ function crdsAfter(rows: CrdChart['rows']): ChartCrds {
   return crds
 }
 
-export function chartChanges(from: Version, to: Version): ChartChange[] {
+export function chartChanges(from: Version, to: Version): KnownChartChange[] {
   return CRD_CHARTS.flatMap((chart) => {
     if (chart.distribution !== to.distribution) return []
     const before = chart.rows.filter(({ since }) => isAtLeast(from, since))
     const after = chart.rows.filter(({ since }) => isAtLeast(to, since))
     if (before.length === 0 || after.length === 0 || before.length === after.length) return []
-    return { chart, from, to, before: crdsAfter(before), after: crdsAfter(after) }
+    return { source: 'Table', chart, from, to, before: crdsAfter(before), after: crdsAfter(after) }
   })
 }
 
@@ -78,6 +83,8 @@ export function dropsVersion({ before, after }: ChartChange): boolean {
 /** The CRDs that the change could delete. A chart that fails takes all of them with it. */
 export const exposedCrds = (change: ChartChange): string[] =>
   dropsVersion(change) ? [...change.before.keys()] : removedCrds(change)
+
+export const exposesCrds = (change: ChartChange): boolean => exposedCrds(change).length > 0
 
 export function splitCrdName(name: string): { readonly plural: string; readonly group: string } {
   const dot = name.indexOf('.')

@@ -63,15 +63,17 @@ export function crdReport(
         commands: [annotateChart(change, `${ANNOTATION_UNMANAGED}-`, kubectl)],
       }
     case 'Unreadable':
-      return {
-        code: 'CrdsAtRisk',
-        blocks: isStepBack(change),
-        message: `${chart} can make Helm delete CRDs with their objects, and these cannot be read: ${hazard.why}`,
-        fix: 'If a permission is missing, see docs/reference/permissions.md. The controller gets it from the current manifests or "drover install".',
-        commands: [],
-      }
+      return unreadableCrdsReport(chart, hazard.why, isStepBack(change))
   }
 }
+
+export const unreadableCrdsReport = (charts: string, why: string, blocks: boolean): CrdReport => ({
+  code: 'CrdsAtRisk',
+  blocks,
+  message: `${charts} can make Helm delete CRDs with their objects, and these cannot be read: ${why}`,
+  fix: 'If a permission is missing, see docs/reference/permissions.md. The controller gets it from the current manifests or "drover install".',
+  commands: [],
+})
 
 const namesOf = (crds: readonly InstalledCrd[]): string[] => crds.map(({ name }) => name)
 

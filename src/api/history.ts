@@ -4,6 +4,7 @@
  * value that cannot be parsed is never overwritten.
  */
 import * as z from 'zod'
+import { type ReleaseCrds, releaseCrdsSchema } from './crd-inventory.ts'
 import { MAX_ANNOTATION_BYTES } from './memory.ts'
 import { ANNOTATION_HISTORY } from './names.ts'
 import type { Plan } from './plan.ts'
@@ -11,6 +12,9 @@ import type { Plan } from './plan.ts'
 export const MAX_ROLLOUTS = 30
 export const MAX_DETAILED_ROLLOUTS = 8
 export const MAX_HISTORY_BYTES = 32 * 1024
+
+const MAX_CRD_RELEASES = 3
+const MAX_CRD_BYTES = 8 * 1024
 
 /** Left free among the Plan's annotations, because a rollout cannot continue without its state. */
 const SPARE_BYTES = 12 * 1024
@@ -99,6 +103,8 @@ const history = z.looseObject({
   planUID: z.string(),
   /** Oldest first. */
   rollouts: z.array(record),
+  /** Oldest first. The rollouts that begin with the same release share an entry. */
+  crds: z.array(releaseCrdsSchema).optional(),
 })
 
 export type ServerRecord = Readonly<z.infer<typeof server>>
@@ -142,6 +148,14 @@ function parseHistory(text: string | undefined, planUID: string): ParsedHistory 
   return data.planUID === planUID ? { ok: true, history: data } : empty
 }
 
+export function withReleaseCrds(value: PlanHistory, added: ReleaseCrds): PlanHistory {
+  for (let kept = MAX_CRD_RELEASES; kept > 0; kept--) {
+    const crds = [...(value.crds ?? []), added].slice(-kept)
+    if (Buffer.byteLength(JSON.stringify(crds)) <= MAX_CRD_BYTES) return { ...value, crds }
+  }
+  return value
+}
+
 /** To make it fit, older rollouts lose their details, and then their records. The newest is last. */
 export function formatHistory(value: PlanHistory, { metadata }: Plan): string {
   const others = Object.entries(metadata.annotations).filter(([key]) => key !== ANNOTATION_HISTORY)
@@ -152,13 +166,19 @@ export function formatHistory(value: PlanHistory, { metadata }: Plan): string {
     const text = formatNewest(value, MAX_ROLLOUTS, detailed)
     if (fits(text)) return text
   }
-  for (const detailed of [1, 0]) {
+  const withoutCrds = { ...value, crds: undefined }
+  const reductions = [
+    { rest: value, detailed: 1 },
+    { rest: withoutCrds, detailed: 1 },
+    { rest: withoutCrds, detailed: 0 },
+  ]
+  for (const { rest, detailed } of reductions) {
     for (let kept = MAX_ROLLOUTS; kept > 0; kept--) {
-      const text = formatNewest(value, kept, detailed)
+      const text = formatNewest(rest, kept, detailed)
       if (fits(text)) return text
     }
   }
-  return formatNewest(value, 1, 0)
+  return formatNewest(withoutCrds, 1, 0)
 }
 
 function formatNewest(value: PlanHistory, kept: number, detailed: number): string {

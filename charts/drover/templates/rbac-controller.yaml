@@ -52,10 +52,11 @@ rules:
     resources: [customresourcedefinitions]
     resourceNames: [plans.upgrade.cattle.io, rolloutpolicies.drover.io]
     verbs: [get, patch]
-  # Used only before a step that changes bundled CRDs, to see whether Helm would delete objects.
+  # To record the CRDs of the bundled charts before an upgrade, and to compare them later.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
-    verbs: [get]
+    verbs: [get, list]
+  # Used only before a step that changes bundled CRDs, to see whether Helm would delete objects.
   - apiGroups: [snapshot.storage.k8s.io]
     resources: [volumesnapshots, volumesnapshotcontents, volumesnapshotclasses]
     verbs: [list]
@@ -278,19 +279,9 @@ rules:
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list]
-  # Used only before a step that changes bundled CRDs.
+  # Used only before a step that changes bundled CRDs. Any bundled chart can have some.
   - apiGroups: [helm.cattle.io]
-    resources: [helmcharts]
-    resourceNames:
-      - rke2-snapshot-controller-crd
-      - rke2-canal
-      - rke2-calico-crd
-      - rke2-traefik-crd
-      - traefik-crd
-    verbs: [get]
-  - apiGroups: [helm.cattle.io]
-    resources: [helmchartconfigs]
-    resourceNames: [rke2-snapshot-controller-crd]
+    resources: [helmcharts, helmchartconfigs]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,11 +1,13 @@
 /** Checks whether the target's bundled charts would make Helm delete the user's objects. */
 import type { ChartChange } from '../../api/bundled-crds.ts'
 import { CHART_NAMESPACE, type CrdHazard, crdHazardOf } from '../../api/crd-hazard.ts'
+import { recordedChanges, type RecordedStepBack } from '../../api/crd-inventory.ts'
 import { crdReport } from '../../api/crd-report.ts'
 import { messageOf } from '../../base/errors.ts'
 import { readInstalledChart } from '../../controller/gather/bundled-crds.ts'
+import { readCrdInventory } from '../../controller/gather/crd-inventory.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { allowsCrdLoss, crdOverride, riskyChanges } from '../../rollout/guards/bundled-crds.ts'
+import { allowsCrdLoss, crdOverride, crdRisksOf } from '../../rollout/guards/bundled-crds.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import type { CheckedUpgrade } from './upgrade.ts'
@@ -20,33 +22,57 @@ export async function checkCrds(
   const servers = nodes
     .filter(isLabeledServer)
     .filter((node) => pending.has(node) || rolloutOf(node).rollingBack !== undefined)
-  const changes = new Set(
-    servers.flatMap((node) =>
-      riskyChanges(
-        { ...rolloutOf(node), key: intentOf(node).key, plan: intentOf(node).plan },
-        node,
-        reconcile,
-      ),
-    ),
-  )
-  if (changes.size === 0) return {}
+  const risks = servers.map((node) => {
+    const { key, plan } = intentOf(node)
+    return crdRisksOf({ ...rolloutOf(node), key, plan }, node, reconcile)
+  })
+  const known = new Set(risks.flatMap((risk) => risk.known))
+  const [stepBack] = risks.flatMap((risk) => risk.stepBack ?? [])
+  if (known.size === 0 && stepBack === undefined) return {}
+  const recorded = await compareWithRecord(client, stepBack)
   const isAllowed = servers.every((node) => allowsCrdLoss(intentOf(node).plan, to.text))
   const problems: CheckProblem[] = []
-  for (const change of changes) {
+  for (const change of [...known, ...recorded.changes]) {
     const report = crdReport(change, await readHazard(client, change), kubectl)
     if (report === undefined || problems.some(({ message }) => message === report.message)) continue
     const { code, message, fix, commands } = report
+    const object = `HelmChart/${CHART_NAMESPACE}/${change.chart.name}`
+    const isReported = problems.some((other) => other.object === object && other.code === code)
+    if (change.source === 'Record' && isReported) continue
     const blocks = report.blocks && !isAllowed
     problems.push({
       code,
       severity: blocks ? 'error' : 'warning',
-      object: `HelmChart/${CHART_NAMESPACE}/${change.chart.name}`,
+      object,
       message,
       fix: blocks ? `${fix} ${crdOverride(to)}` : fix,
       commands,
     })
   }
-  return { problems, passed: `the known changes of CRDs in ${to.text} delete no objects` }
+  return {
+    problems: [...problems, ...recorded.problems],
+    passed: `the known changes of CRDs in ${to.text} delete no objects`,
+  }
+}
+
+/** Any rollback comes here, so a user who may not list CRDs is not refused. */
+async function compareWithRecord(
+  client: Client,
+  step: RecordedStepBack | undefined,
+): Promise<{ readonly changes: ChartChange[]; readonly problems: CheckProblem[] }> {
+  if (step === undefined) return { changes: [], problems: [] }
+  try {
+    return { changes: recordedChanges(step, await readCrdInventory(client)), problems: [] }
+  } catch (error) {
+    const problem: CheckProblem = {
+      code: 'CrdsAtRisk',
+      severity: 'warning',
+      object: `Namespace/${CHART_NAMESPACE}`,
+      message: `the bundled CRDs cannot be compared with those before the upgrade: ${messageOf(error)}`,
+      fix: 'The controller compares them before it changes a server.',
+    }
+    return { changes: [], problems: [problem] }
+  }
 }
 
 async function readHazard(client: Client, change: ChartChange): Promise<CrdHazard> {

@@ -290,6 +290,8 @@ export class ClusterModel {
       // What a later step finds depends on the steps before it.
       case 'crds':
         return fromSnapshot() ?? known(CHART_WITHOUT_CRDS)
+      case 'crdInventory':
+        return fromSnapshot() ?? known({})
       case 'kured':
         return this.kured && { ...this.kured, at: now.mono }
       case 'snapshots': {

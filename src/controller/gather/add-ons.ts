@@ -90,10 +90,7 @@ async function reportAddOns(
       }
     }),
   ])
-  const charts = jobs.filter(
-    ({ name }) =>
-      name.startsWith(INSTALL_PREFIX) && isBundledChart(name.slice(INSTALL_PREFIX.length)),
-  )
+  const charts = jobs.filter((job) => bundledChartOfJob(job) !== undefined)
   const workloads = lists.flat()
   return {
     faults: [...charts.flatMap(jobFault), ...workloads.flatMap(workloadFault)],
@@ -111,6 +108,11 @@ function asProvider(workload: Workload): NonNullable<AddOnReport['providers']> {
   // Elsewhere, a DNS server is a tenant's own, and nothing else would notice a broken replacement.
   const isReplacement = service !== 'DNS' && workload.available > 0
   return isInScope(workload, []) || isReplacement ? [{ ...workload, service }] : []
+}
+
+export function bundledChartOfJob({ name }: JobView): string | undefined {
+  const chart = name.slice(INSTALL_PREFIX.length)
+  return name.startsWith(INSTALL_PREFIX) && isBundledChart(chart) ? chart : undefined
 }
 
 export const listChartJobs = (client: Client): Promise<JobView[]> =>

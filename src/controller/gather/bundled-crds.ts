@@ -26,15 +26,15 @@ import type { Client } from '../../kube/client/client.ts'
 import { listChartJobs } from './add-ons.ts'
 import type { Reader, Sources } from './reader.ts'
 
-const CRDS_PATH = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions'
+export const CRDS_PATH = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions'
 const HELM_PATH = `/apis/helm.cattle.io/v1/namespaces/${CHART_NAMESPACE}`
-const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1'
+export const METADATA_LIST = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1'
 
 /** One object is evidence enough. */
 const OBJECTS_PER_PAGE = 5
 
 /** A CRD can have a megabyte of schema. */
-const MAX_CONCURRENT_READS = 3
+export const MAX_CONCURRENT_CRD_READS = 3
 
 interface HelmObject {
   readonly metadata?: ObjectMeta
@@ -69,7 +69,7 @@ export async function readInstalledChart(
   change: ChartChange,
 ): Promise<InstalledChart> {
   const { name } = change.chart
-  const limit = pLimit(MAX_CONCURRENT_READS)
+  const limit = pLimit(MAX_CONCURRENT_CRD_READS)
   const found = await Promise.all(
     exposedCrds(change).map((crd) => limit(() => readCrd(client, crd, name))),
   )
@@ -82,7 +82,7 @@ export async function readInstalledChart(
 }
 
 /** A missing permission for the chart must not hide what its CRDs have shown. */
-async function ifVisible<T>(reading: Promise<T>): Promise<T | undefined> {
+export async function ifVisible<T>(reading: Promise<T>): Promise<T | undefined> {
   try {
     return await reading
   } catch (error) {
@@ -99,6 +99,14 @@ async function readState(client: Client, name: string): Promise<InstalledChart['
   return job === undefined || job.complete ? 'Installed' : 'Installing'
 }
 
+export function chartOwning({ annotations = {} }: ObjectMeta = {}): string | undefined {
+  const {
+    'meta.helm.sh/release-name': release,
+    'meta.helm.sh/release-namespace': namespace = CHART_NAMESPACE,
+  } = annotations
+  return namespace === CHART_NAMESPACE ? release : undefined
+}
+
 /** Undefined unless the CRD exists and belongs to the chart. */
 async function readCrd(
   client: Client,
@@ -111,19 +119,14 @@ async function readCrd(
       if (isNotFound(error)) return undefined
       throw error
     })
-  const annotations = crd?.metadata?.annotations ?? {}
-  const {
-    'meta.helm.sh/release-name': release,
-    'meta.helm.sh/release-namespace': namespace = CHART_NAMESPACE,
-  } = annotations
-  if (crd === undefined || release !== chart || namespace !== CHART_NAMESPACE) return undefined
+  if (crd === undefined || chartOwning(crd.metadata) !== chart) return undefined
   const storage = crd.spec.versions.find((version) => version.storage)?.name ?? ''
   return {
     name,
     kind: crd.spec.names.kind,
     storage,
     storedVersions: crd.status?.storedVersions ?? [storage],
-    isKept: annotations[ANNOTATION_RESOURCE_POLICY] === 'keep',
+    isKept: crd.metadata?.annotations?.[ANNOTATION_RESOURCE_POLICY] === 'keep',
     objects: await findObject(client, name, storage),
   }
 }
@@ -133,7 +136,7 @@ async function findObject(client: Client, crd: string, version: string): Promise
   const builtIn = BUILT_IN_OBJECTS[crd] ?? []
   const pages = client.pages<{ readonly metadata: ObjectMeta }>(
     `/apis/${group}/${version}/${plural}`,
-    { accept: METADATA_ONLY, pageSize: OBJECTS_PER_PAGE },
+    { accept: METADATA_LIST, pageSize: OBJECTS_PER_PAGE },
   )
   try {
     for await (const { items } of pages) {

@@ -4,7 +4,7 @@ import type { AddOn, AddOnKind, EssentialService } from '../../rollout/reconcile
 
 /** Sources: rke2, charts/chart_versions.yaml; k3s, manifests/traefik.yaml. */
 const CHART =
-  /^(rke2-.+|rancher-vsphere-c[ps]i|harvester-(cloud-provider|csi-driver)|traefik(-crd)?)$/
+  /^(rke2-.+|rancher-vsphere-c[ps]i|harvester-(cloud-provider|csi-driver)|traefik(-crd)?|gateway-api-crd)$/
 
 /** The AddOns that K3s applies without a chart (k3s, manifests/). */
 const MANIFESTS = ['coredns', 'local-storage', 'metrics-server-deployment']

@@ -13,6 +13,7 @@ import { budgetsReader } from './pod-disruption-budgets.ts'
 import { crdsReader } from './bundled-crds.ts'
 import { channelReader } from './fetch-channel.ts'
 import { clusterIDReader } from './cluster-id.ts'
+import { crdInventoryReader } from './crd-inventory.ts'
 import { drainReader } from './drain.ts'
 import { podDryRunReader } from './pod-dry-run.ts'
 import { gateReader } from './gate.ts'
@@ -40,6 +41,7 @@ const READERS: { readonly [K in QuestionKind]: (sources: Sources) => Reader<K> }
   snapshots: snapshotsReader,
   addOns: addOnsReader,
   crds: crdsReader,
+  crdInventory: crdInventoryReader,
   kured: kuredReader,
   planDeleted: planDeletedReader,
   job: jobReader,
@@ -174,6 +176,7 @@ export function createGather(
         unstarted: caches.unstarted.all,
       },
       answers: leaderCache.answers,
+      reading: inProgress,
       timers: leaderCache.since,
       confirmed: leaderCache.confirmed,
     }),

@@ -200,5 +200,11 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       names: ['plans.upgrade.cattle.io', 'rolloutpolicies.drover.io'],
       why: 'needed to keep the CRDs up to date',
     },
+    {
+      group: 'apiextensions.k8s.io',
+      resource: 'customresourcedefinitions',
+      verbs: ['list'],
+      why: 'needed to record the bundled CRDs before an upgrade, so that a rollback deletes none',
+    },
   ]
 }

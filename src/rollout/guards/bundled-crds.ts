@@ -1,17 +1,25 @@
 /**
  * Keeps a server from a release whose charts would make Helm delete the user's objects. Nothing is
- * read unless the step crosses a row of the known CRDs.
+ * read unless the step crosses a row of the known CRDs, or returns to recorded ones.
  */
-import { type ChartChange, chartChanges, exposedCrds } from '../../api/bundled-crds.ts'
+import { type ChartChange, chartChanges, exposedCrds, exposesCrds } from '../../api/bundled-crds.ts'
 import { crdHazardOf } from '../../api/crd-hazard.ts'
-import { type CrdReport, crdReport } from '../../api/crd-report.ts'
+import { recordedChanges, type RecordedStepBack } from '../../api/crd-inventory.ts'
+import { type CrdReport, crdReport, unreadableCrdsReport } from '../../api/crd-report.ts'
 import { ANNOTATION_ALLOW_CRD_LOSS } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { isSameVersion } from '../../api/release.ts'
 import { parseRelease, rollbackRequestOf } from '../../api/rollback-request.ts'
-import { compareVersionTexts, parseVersion, runsExactly, type Version } from '../../api/version.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
+import {
+  compareVersions,
+  compareVersionTexts,
+  parseVersion,
+  runsExactly,
+  type Version,
+} from '../../api/version.ts'
+import { recordedCrds, releasesTriedOnServers } from '../history/crds.ts'
+import type { Fresh, NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { isLabeledServer, isServer, recordOf, workOn } from '../reconcile/node.ts'
 import type { Answer } from '../reconcile/questions.ts'
@@ -25,43 +33,71 @@ const READ_MAX_AGE_MS = 30_000
 /** An older answer is ignored. */
 const READ_VALID_MS = 120_000
 
+export interface CrdRisks {
+  readonly known: readonly ChartChange[]
+  /** Its changes follow from the CRDs that are installed now. */
+  readonly stepBack?: RecordedStepBack | undefined
+}
+
+const NO_RISKS: CrdRisks = { known: [] }
+
 /**
  * What the node's start with the Plan's version could do harm with. The installed charts are those
  * of the server that started last, which can be any.
  */
-export function riskyChanges(
-  rollout: Rollout,
-  node: NodeView,
-  reconcile: Reconcile,
-): readonly ChartChange[] {
-  if (!isServer(node) || !(rollout.kubernetes || rollout.kubernetesUpgrade)) return []
+export function crdRisksOf(rollout: Rollout, node: NodeView, reconcile: Reconcile): CrdRisks {
+  if (!isServer(node) || !(rollout.kubernetes || rollout.kubernetesUpgrade)) return NO_RISKS
   const to = parseRelease(rollout.version)
   const bad = awaitsRollback(rollout, node) ? rollout.rollingBack?.from.text : undefined
   if (to === undefined || (bad === undefined && runsExactly(node.kubeletVersion, to.text)))
-    return []
+    return NO_RISKS
   const running = reconcile.servers
     .filter(isLabeledServer)
     .map(({ kubeletVersion }) => kubeletVersion)
   const undone = undoneReleases(rollout, reconcile).filter(
     (text) => compareVersionTexts(text, to.text) === 1,
   )
-  return [...new Set([bad ?? node.kubeletVersion, ...running, ...undone])].flatMap((text) =>
-    reconcile.once(`risky charts ${text} ${to.text}`, () => {
-      const from = parseVersion(text)
-      if (from?.distribution !== to.distribution) return []
-      return chartChanges(from, to).filter((change) => exposedCrds(change).length > 0)
-    }),
+  const applied = [...new Set([bad ?? node.kubeletVersion, ...running, ...undone])]
+    .flatMap((text) => parseVersion(text) ?? [])
+    .filter(({ distribution }) => distribution === to.distribution)
+  const known = applied.flatMap((from) =>
+    reconcile.once(`risky charts ${from.text} ${to.text}`, () =>
+      chartChanges(from, to).filter(exposesCrds),
+    ),
   )
+  const newest = applied.toSorted(compareVersions).at(-1)
+  return { known, stepBack: newest && recordedStepBack(newest, to, reconcile) }
+}
+
+/** If `to` has no record, the next patch that has one stands for it: what that lacked, `to` lacks. */
+function recordedStepBack(
+  from: Version,
+  to: Version,
+  reconcile: Reconcile,
+): RecordedStepBack | undefined {
+  const isOnTheWay = (version: Version): boolean =>
+    version.minor === to.minor &&
+    compareVersions(to, version) <= 0 &&
+    compareVersions(version, from) < 0
+  const [nearest] = recordedCrds(reconcile)
+    .flatMap(({ release, charts }) => {
+      const version = parseVersion(release)
+      return version !== undefined && isOnTheWay(version) ? { version, charts } : []
+    })
+    .toSorted((a, b) => compareVersions(a.version, b.version))
+  return nearest && { from, to, recorded: nearest.charts }
 }
 
 /** No kubelet reports a release that was rolled back, but its charts may still be installed. */
-function undoneReleases({ plan }: Rollout, { servers }: Reconcile): readonly string[] {
-  const failed = servers
+function undoneReleases({ plan }: Rollout, reconcile: Reconcile): readonly string[] {
+  const failed = reconcile.servers
     .filter((server) => isLabeledServer(server) && server.record?.ok === true)
     .flatMap((server) => Object.values(recordOf(server).past ?? {}))
     .filter(({ machine, attempts }) => machine !== 'Unchanged' || attempts > 1)
     .map(({ target }) => parseRelease(target))
-  return [...failed, rollbackRequestOf(plan)?.from].flatMap((release) => release?.text ?? [])
+  return [...failed, rollbackRequestOf(plan)?.from]
+    .flatMap((release) => release?.text ?? [])
+    .concat(releasesTriedOnServers(reconcile))
 }
 
 /** `versionPath.allow` does not count: every downgrade needs it, whether or not it loses data. */
@@ -72,22 +108,45 @@ export const crdOverride = (to: Version): string =>
   `To accept the loss instead, annotate the servers' Plans with ${ANNOTATION_ALLOW_CRD_LOSS}=${to.text}.`
 
 export const requireCrdsKept: NodeGuard = (rollout, node, reconcile) => {
-  const changes = riskyChanges(rollout, node, reconcile)
-  if (changes.length === 0 || allowsCrdLoss(rollout.plan, rollout.version)) return undefined
-  return changes.flatMap((change) => blockerFor(change, reconcile) ?? []).at(0)
+  const { known, stepBack } = crdRisksOf(rollout, node, reconcile)
+  if (known.length === 0 && stepBack === undefined) return undefined
+  if (allowsCrdLoss(rollout.plan, rollout.version)) return undefined
+  return firstBlocker(known, reconcile) ?? (stepBack && blockerForStepBack(stepBack, reconcile))
 }
 
-const subjectOf = ({ chart, from, to }: ChartChange): string =>
-  `${chart.name} ${from.text}>${to.text}`
+const firstBlocker = (changes: readonly ChartChange[], reconcile: Reconcile): Blocker | undefined =>
+  changes.flatMap((change) => blockerFor(change, reconcile) ?? []).at(0)
+
+function blockerForStepBack(step: RecordedStepBack, reconcile: Reconcile): Blocker | undefined {
+  const { to } = step
+  const seen = reconcile.ask('crdInventory', 'now', READ_MAX_AGE_MS)
+  if (seen === undefined || isOutdated(seen, reconcile)) return checking(to)
+  if (seen.ok) return firstBlocker(recordedChanges(step, seen.value), reconcile)
+  return refusal(unreadableCrdsReport(`the charts of ${to.text}`, seen.error, true), to, seen)
+}
+
+const stepOf = ({ chart, from, to }: ChartChange): string => `${chart.name} ${from.text}>${to.text}`
+
+/** A change that follows from the record depends on what is installed. */
+const subjectOf = (change: ChartChange): string =>
+  change.source === 'Table' ? stepOf(change) : `${stepOf(change)} ${exposedCrds(change).join()}`
 
 function blockerFor(change: ChartChange, reconcile: Reconcile): Blocker | undefined {
   const seen = reconcile.ask('crds', subjectOf(change), READ_MAX_AGE_MS, { change })
-  if (seen === undefined || reconcile.now.mono - seen.at > READ_VALID_MS)
-    return blocker('CheckingCrds', `checking the CRDs that ${change.to.text} changes`)
+  if (seen === undefined || isOutdated(seen, reconcile)) return checking(change.to)
   const report = reportOn(change, seen)
-  if (report?.blocks !== true) return undefined
+  return report?.blocks === true ? refusal(report, change.to, seen) : undefined
+}
+
+const isOutdated = ({ at }: Fresh<unknown>, { now }: Reconcile): boolean =>
+  now.mono - at > READ_VALID_MS
+
+const checking = (to: Version): Blocker =>
+  blocker('CheckingCrds', `checking the CRDs that ${to.text} changes`)
+
+function refusal(report: CrdReport, to: Version, seen: Fresh<unknown>): Blocker {
   const isTemporary = !seen.ok && seen.refused !== true
-  const fix = `${report.fix} ${crdOverride(change.to)}`
+  const fix = `${report.fix} ${crdOverride(to)}`
   return blocker('CrdsAtRisk', textOf({ ...report, fix }), {
     endedBy: isTemporary ? 'cluster' : 'person',
   })
@@ -108,11 +167,18 @@ function textOf({ message, fix, commands }: CrdReport): string {
 export function warnAboutCrds(rollout: Rollout, reconcile: Reconcile): void {
   const { key, ref } = rollout
   const claimed = reconcile.servers.filter((server) => workOn(server, key) !== undefined)
-  for (const change of claimed.flatMap((server) => riskyChanges(rollout, server, reconcile))) {
-    const subject = subjectOf(change)
-    const seen = reconcile.answer('crds', subject)
+  const installed = reconcile.answer('crdInventory', 'now')
+  const changes = claimed.flatMap((server) => {
+    const { known, stepBack } = crdRisksOf(rollout, server, reconcile)
+    if (stepBack === undefined || installed?.ok !== true) return known
+    return [...known, ...recordedChanges(stepBack, installed.value)]
+  })
+  for (const change of changes) {
+    const subject = stepOf(change)
+    const seen = reconcile.answer('crds', subjectOf(change))
     const report = seen && reportOn(change, seen)
     if (report === undefined || report.blocks) continue
+    if (reconcile.hasStep(`crds ${key} ${subject}`)) continue
     if (reconcile.timers.isNew('warned', `crds ${ref.uid} ${subject}`))
       reconcile.step(`crds ${key} ${subject}`, [
         planEvent(ref, 'Warning', 'KnownRisk', textOf(report)),

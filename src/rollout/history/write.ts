@@ -1,10 +1,17 @@
 /** Keeps a Plan's history (annotation drover.io/history) up to date. No rollout waits for it. */
-import { formatHistory, type RolloutRecord, storedHistoryOf } from '../../api/history.ts'
+import type { ReleaseCrds } from '../../api/crd-inventory.ts'
+import {
+  formatHistory,
+  type RolloutRecord,
+  storedHistoryOf,
+  withReleaseCrds,
+} from '../../api/history.ts'
 import { ANNOTATION_HISTORY } from '../../api/names.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Progress } from '../status/progress.ts'
 import { beginRecord, continuesRecord, hasBegun } from './begin.ts'
+import { crdsToRecord } from './crds.ts'
 import { hasFinished, type Observation, withNodesObserved } from './observe.ts'
 import { rolloutRecordsOf } from './unrecorded.ts'
 
@@ -12,15 +19,20 @@ type Outcome = RolloutRecord['outcome']
 
 export function writeHistory(progress: Progress, reconcile: Reconcile): void {
   const { key, ref: plan, resourceVersion } = progress.rollout
+  const crds = crdsToRecord(progress.rollout, reconcile)
   // Another write of the Plan would conflict with this one, and causes another reconcile.
   if (reconcile.hasStep(`plan ${key}`) || reconcile.hasStep(`memory ${key}`)) return
-  const text = changedHistory(progress, reconcile)
+  const text = changedHistory(progress, crds, reconcile)
   if (text !== undefined)
     reconcile.step(`history ${key}`, [{ do: 'writeHistory', plan, resourceVersion, text }])
 }
 
 /** The new value of the annotation; undefined when it does not change. */
-function changedHistory(progress: Progress, reconcile: Reconcile): string | undefined {
+function changedHistory(
+  progress: Progress,
+  crds: ReleaseCrds | undefined,
+  reconcile: Reconcile,
+): string | undefined {
   const { plan, hash } = progress.rollout
   const stored = storedHistoryOf(plan)
   if (!stored.ok || hash === '') return undefined
@@ -28,8 +40,10 @@ function changedHistory(progress: Progress, reconcile: Reconcile): string | unde
   const rollouts = updatedRecords(before, progress, reconcile)
   const isSame = (record: RolloutRecord, index: number): boolean =>
     record === before[index] || JSON.stringify(record) === JSON.stringify(before[index])
-  if (rollouts.every(isSame)) return undefined
-  const text = formatHistory({ ...stored.history, rollouts }, plan)
+  const addsCrds = crds !== undefined && continuesRecord(progress.rollout, rollouts.at(-1))
+  if (rollouts.every(isSame) && !addsCrds) return undefined
+  const history = addsCrds ? withReleaseCrds(stored.history, crds) : stored.history
+  const text = formatHistory({ ...history, rollouts }, plan)
   return text === plan.metadata.annotations[ANNOTATION_HISTORY] ? undefined : text
 }
 

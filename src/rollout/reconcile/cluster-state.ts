@@ -333,6 +333,8 @@ export interface ClusterState {
   readonly observed: Observed
   /** Answers to the questions of earlier reconciles (`questions.ts`), by kind and subject. */
   readonly answers: ReadonlyMap<string, Fresh<unknown>>
+  /** Keys of the questions whose read is in progress. */
+  readonly reading?: ReadonlySet<string>
   /** When each running timer was started (`timers.ts`). */
   readonly timers: ReadonlyMap<string, Moment>
   /** Claims that this leader confirmed: `<planUID>/<hash>/<node UID>`. */

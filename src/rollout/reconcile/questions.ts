@@ -6,6 +6,7 @@ import type { Pod, Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { ChartChange } from '../../api/bundled-crds.ts'
 import type { InstalledChart } from '../../api/crd-hazard.ts'
+import type { CrdInventory } from '../../api/crd-inventory.ts'
 import type { GateCheck } from '../../api/gates-and-hooks.ts'
 import type { AddOnReport } from './add-ons.ts'
 import type { Fresh, PodView, Ref } from './cluster-state.ts'
@@ -58,8 +59,10 @@ export interface Questions {
     AddOnReport | { readonly refused: string },
     { readonly namespaces?: readonly string[] }
   >
-  /** The CRDs that a change of a bundled chart could delete. About: the chart and both releases. */
+  /** The CRDs that a change of a bundled chart could delete. About: a key of the change. */
   readonly crds: Asked<InstalledChart, { readonly change: ChartChange }>
+  /** The CRDs of all bundled charts. About: `now`, or the UID and hash of the Plan that records them. */
+  readonly crdInventory: Asked<CrdInventory>
   /** kured's DaemonSet with its lock; null when there is none. About: `lock`. */
   readonly kured: Asked<KuredView | null>
   /**

@@ -20,6 +20,7 @@ const CONTINUOUS = [
     'statusChanged',
     'recordingNotifications',
     'channelFailing',
+    'crdsRead',
   ],
   // A node that waits for its turn.
   [

@@ -16,6 +16,7 @@ import { isDone, type Rollout } from '../reconcile/rollout.ts'
 import { type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
 import { handleDeletedPlan, completeForeignJob } from './deleted-plan.ts'
 import { adopt, adoptKubectlCordon, adoptSucCordon, adoptableJobOn } from './adopt.ts'
+import { requireCrdsRead } from './crds-before.ts'
 import { DRAIN_SKIPPED } from './drain/skip.ts'
 import { requireDrained, reconsiderSkippedDrain } from './draining.ts'
 import { finish, releaseUnstarted } from './outcomes.ts'
@@ -58,6 +59,7 @@ const BEFORE_START: readonly Stage<ClaimedNode>[] = [
   requireSupervisionDecided,
   requireMemberBackup,
   requireSnapshotTaken,
+  requireCrdsRead,
   reconsiderSkippedDrain,
   requireCordoned,
   requireWorkRecorded,

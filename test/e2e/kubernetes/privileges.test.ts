@@ -499,7 +499,9 @@ async function withDefinition(
 }
 
 const path = '/spec/versions/0/additionalPrinterColumns'
-for (const rule of RULES.filter((one) => isCRD(one) && one.verb !== 'get')) {
+for (const rule of RULES.filter(
+  (one) => isCRD(one) && one.name !== undefined && one.verb !== 'get',
+)) {
   const name = rule.name ?? ''
   own.test(
     `without: ${lineOf(rule)}`,

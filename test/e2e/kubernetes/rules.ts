@@ -33,12 +33,13 @@ const granting = (): readonly Manifest[] =>
   )
 
 /** Only a step that changes bundled CRDs uses these. The scenarios of that step test them. */
-const isForBundledCrds = ({ group, resource, name }: Rule): boolean =>
+const isForBundledCrds = ({ group, resource, verb, name }: Rule): boolean =>
   CRD_PERMISSIONS.some(
     (permission) =>
       permission.group === group &&
       permission.resource === resource &&
-      (name === undefined || permission.names?.includes(name) === true),
+      permission.verbs.some((granted) => granted === verb) &&
+      name === undefined,
   )
 
 const usualRulesOf = (role: Manifest): readonly Rule[] =>

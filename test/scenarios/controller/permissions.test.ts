@@ -57,6 +57,7 @@ const LOG_ONLY = new Set([
   'patch events',
   'create customresourcedefinitions',
   'get customresourcedefinitions',
+  'list customresourcedefinitions',
   'patch customresourcedefinitions',
 ])
 

@@ -9,22 +9,14 @@ import type { Permission } from '../../../src/controller/setup/permissions.ts'
 
 const why = 'needed to check that a bundled chart deletes no objects'
 
-const definitionsOf = ({ rows }: CrdChart) =>
-  rows
-    .flatMap(({ defines }) => defines)
-    .flatMap(({ names, storage }) => names.map((name) => ({ name, storage })))
+const crdNamesOf = ({ rows }: CrdChart) =>
+  rows.flatMap(({ defines }) => defines).flatMap(({ names }) => names)
 
-function changesStorage(chart: CrdChart): boolean {
-  const all = definitionsOf(chart)
-  return all.some((a) => all.some((b) => a.name === b.name && a.storage !== b.storage))
-}
-
-const ofHelm = (resource: string, charts: readonly CrdChart[]): Permission => ({
+const ofHelm = (resource: string): Permission => ({
   group: 'helm.cattle.io',
   resource,
   verbs: ['get'],
   namespace: CHART_NAMESPACE,
-  names: charts.map(({ name }) => name),
   why,
 })
 
@@ -35,7 +27,7 @@ function listing(crd: string): Permission {
 
 export const CRD_PERMISSIONS: readonly Permission[] = [
   { group: 'apiextensions.k8s.io', resource: 'customresourcedefinitions', verbs: ['get'], why },
-  ofHelm('helmcharts', CRD_CHARTS),
-  ofHelm('helmchartconfigs', CRD_CHARTS.filter(changesStorage)),
-  ...[...new Set(CRD_CHARTS.flatMap(definitionsOf).map(({ name }) => name))].map(listing),
+  ofHelm('helmcharts'),
+  ofHelm('helmchartconfigs'),
+  ...[...new Set(CRD_CHARTS.flatMap(crdNamesOf))].map(listing),
 ]

@@ -1,10 +1,19 @@
 /** Steps after which Helm would uninstall CRDs of which the user has objects. */
 import { describe, expect, test } from '@jest/globals'
+import type { PlanHistory } from '../../../../src/api/history.ts'
+import { ANNOTATION_RECORD } from '../../../../src/api/names.ts'
+import type { Transport } from '../../../../src/base/process.ts'
+import { runController } from '../../../../src/controller/run.ts'
 import { neededPermissions, type Verb } from '../../../../src/controller/setup/permissions.ts'
 import { OPTIONAL, permits } from '../../../support/controller/access.ts'
 import { CRD_PERMISSIONS } from '../../../support/controller/crd-permissions.ts'
-import { CONTROLLER, serverPlan } from '../../../support/controller/harness.ts'
-import { type Cluster, flat, policy } from './harness.ts'
+import {
+  agentPlan,
+  CONTROLLER,
+  serverPlan,
+  settingsFor,
+} from '../../../support/controller/harness.ts'
+import { type Cluster, createCluster, flat, policy } from './harness.ts'
 import {
   cordoned,
   installs,
@@ -58,16 +67,17 @@ async function clusterWithChart({
   versions = ['v1beta1', 'v1beta2'],
   release = CHART,
   hasObject = true,
+  agents = 0,
 } = {}) {
   const forbidden = new Set<string>()
-  const asked = new Set<string>()
+  const asked: string[] = []
   const cluster = await supervisedCluster({
-    cluster: { version: OLDER, agents: 0 },
+    cluster: { version: OLDER, agents },
     sandbox: {
       allow(user, access) {
         if (forbidden.has(access.resource)) return false
         if (user !== CONTROLLER || access.subresource !== '') return true
-        asked.add(`${access.resource} ${access.name}`)
+        asked.push(`${access.resource} ${access.name}`)
         return permits(GRANTED, { ...access, verb: access.verb as Verb })
       },
     },
@@ -102,16 +112,28 @@ async function expectRefusedByController(cluster: Cluster): Promise<void> {
 const reaches = (cluster: Cluster, version: string): Promise<boolean> =>
   cluster.wait(() => cluster.versions()[0] === version, 10 * MINUTE)
 
-test('after an automatic rollback, a release with the older chart is refused', async () => {
-  const { cluster } = await clusterWithChart()
-  cluster.sandbox.releases.set(NEWER, 'crash')
-  await cluster.run(`--to ${NEWER} --yes`)
-  expect(installs(cluster)).toEqual([`server-1 ${NEWER}`, `server-1 ${OLDER}`])
+test.each(['kept', 'gone'])(
+  'after an automatic rollback whose node record is %s, a release with the older chart is refused',
+  async (record) => {
+    const { cluster } = await clusterWithChart()
+    cluster.sandbox.releases.set(NEWER, 'crash')
+    await cluster.run(`--to ${NEWER} --yes`)
+    expect(installs(cluster)).toEqual([`server-1 ${NEWER}`, `server-1 ${OLDER}`])
+    if (record === 'gone') {
+      await patchPlans(cluster, { spec: { version: OLDER, concurrency: 0 } }, ['server-plan'])
+      await cluster.wait(() => false, MINUTE)
+      await cluster.patch('/api/v1/nodes/server-1', {
+        metadata: { annotations: { [ANNOTATION_RECORD]: null } },
+      })
+      await patchPlans(cluster, { spec: { concurrency: 1 } }, ['server-plan'])
+      await cluster.wait(() => false, 10 * MINUTE)
+    }
 
-  const { code, out } = await cluster.run('--to v1.34.5+rke2r2 --yes')
+    const { code, out } = await cluster.run('--to v1.34.5+rke2r2 --yes')
 
-  expect([code, out.includes('ERROR CrdsAtRisk'), installs(cluster).length]).toEqual([3, true, 2])
-})
+    expect([code, out.includes('ERROR CrdsAtRisk'), installs(cluster).length]).toEqual([3, true, 2])
+  },
+)
 
 describe('a step back', () => {
   test('is refused without a write until the chart is unmanaged, which the next upgrade mentions', async () => {
@@ -200,10 +222,161 @@ test.each(['volumesnapshots', 'customresourcedefinitions'])(
   },
 )
 
-test('a rollout that crosses no known change reads nothing for it', async () => {
-  const { cluster, asked } = await clusterWithChart()
+describe('a release that the table does not know', () => {
+  const UNKNOWN = 'v1.34.5+rke2r2'
+  const OTHER_CHART = 'rke2-future-crd'
+  const GROUP = 'groupsnapshot.storage.k8s.io'
+  const before = (agents = 0) =>
+    clusterWithChart({ release: OTHER_CHART, versions: ['v1beta1'], agents })
 
-  await upgraded(cluster, '--to v1.34.5+rke2r2')
+  const recorded = (cluster: Cluster, plan?: string) =>
+    (JSON.parse(stored(cluster, plan).metadata.annotations['drover.io/history']!) as PlanHistory)
+      .crds
 
-  expect([...asked].filter((access) => /volume\w*snapshot|helmchart/.test(access))).toEqual([])
+  async function addVersion(cluster: Cluster): Promise<void> {
+    const { spec } = definition('VolumeGroupSnapshot', GROUP, ['v1beta1', 'v2'], OTHER_CHART)
+    await cluster.patch(GROUP_SNAPSHOTS, { spec })
+    await store(cluster, ['v1beta1', 'v2'])
+  }
+
+  test('has each CRD read once before, no object listed, and goes back if nothing changed', async () => {
+    const { cluster, asked } = await before(2)
+    asked.length = 0
+
+    await upgraded(cluster, `--to ${UNKNOWN}`)
+
+    expect(recorded(cluster)).toEqual([
+      {
+        release: OLDER,
+        charts: {
+          [OTHER_CHART]: [
+            { group: GROUP, plurals: ['volumegroupsnapshots'], storage: 'v1beta1' },
+            { group: 'snapshot.storage.k8s.io', plurals: ['volumesnapshots'], storage: 'v1' },
+          ],
+        },
+      },
+    ])
+    expect(recorded(cluster, 'agent-plan')).toBeUndefined()
+    expect(asked.filter((access) => access === 'customresourcedefinitions ')).toHaveLength(1)
+    expect(await cluster.run('rollback --yes')).toMatchObject({ code: 0 })
+    expect(asked.filter((access) => /volume\w*snapshot|helmchart/.test(access)).toSorted()).toEqual(
+      [
+        `customresourcedefinitions volumegroupsnapshots.${GROUP}`,
+        'customresourcedefinitions volumesnapshots.snapshot.storage.k8s.io',
+      ],
+    )
+  })
+
+  test.each([
+    { listMs: 3000, isRecorded: true },
+    { listMs: 8000, isRecorded: false },
+    { listMs: 60 * MINUTE, isRecorded: false },
+  ])(
+    'is installed after a slow reading, which counts only before the start: %j',
+    async ({ listMs, isRecorded }) => {
+      const cluster = await createCluster({
+        cluster: { version: OLDER, agents: 0 },
+        installed: false,
+      })
+      const controller = cluster.sandbox.spawn(
+        (process, stop) => {
+          const transport: Transport = {
+            watch: (request, signal) => process.transport.watch(request, signal),
+            async send(request, signal) {
+              if (request.method === 'GET' && request.path.endsWith('/customresourcedefinitions'))
+                await process.clock.sleep(listMs, signal)
+              return process.transport.send(request, signal)
+            },
+          }
+          return runController({ ...process, transport }, settingsFor(), stop)
+        },
+        { name: 'drover-1', user: CONTROLLER },
+      )
+      await cluster.wait(() => false, 5000)
+      await cluster.apply(definition('Route', 'example.com', ['v1'], OTHER_CHART))
+
+      await cluster.apply(serverPlan({ version: UNKNOWN }))
+
+      expect(await reaches(cluster, UNKNOWN)).toBe(true)
+      expect(recorded(cluster) !== undefined).toBe(isRecorded)
+      controller.crash()
+    },
+  )
+
+  test('with a new stored version goes back only with an unmanaged chart, and is not recorded as the old one', async () => {
+    const { cluster } = await before()
+    await upgraded(cluster, `--to ${UNKNOWN}`)
+    const first = recorded(cluster)
+    await addVersion(cluster)
+
+    const { code, out } = await cluster.run('rollback --yes')
+
+    expect(code).toBe(3)
+    expect(flat(out)).toContain(`chart ${OTHER_CHART} of ${OLDER} lacks the stored version v2`)
+    const request = { ...requesting(`${UNKNOWN}>${OLDER}`), spec: { version: OLDER } }
+    await patchPlans(cluster, request, ['server-plan'])
+    await expectRefusedByController(cluster)
+    await cluster.apply({
+      apiVersion: 'helm.cattle.io/v1',
+      kind: 'HelmChart',
+      metadata: { name: OTHER_CHART, namespace: 'kube-system', ...UNMANAGED.metadata },
+    })
+    expect(await cluster.run('rollback --yes --no-wait')).toMatchObject({ code: 0 })
+    expect(await reaches(cluster, OLDER)).toBe(true)
+    await cluster.wait(() => false, 10 * MINUTE)
+    await upgraded(cluster, '--to v1.34.5+rke2r3')
+    expect(recorded(cluster)).toEqual(first)
+  })
+
+  test('with a new CRD that has objects goes back only when Helm keeps it', async () => {
+    const { cluster } = await before()
+    await upgraded(cluster, `--to ${UNKNOWN}`)
+    await cluster.apply(definition('Route', 'example.com', ['v1'], OTHER_CHART))
+    const metadata = { name: 'shop', namespace: 'default' }
+    await cluster.apply({ apiVersion: 'example.com/v1', kind: 'Route', metadata })
+
+    const { code, out } = await cluster.run('rollback --yes')
+
+    expect(code).toBe(3)
+    expect(flat(out)).toContain('delete every Route (such as default/shop)')
+    expect(out).toContain('annotate crd routes.example.com helm.sh/resource-policy=keep')
+    await cluster.patch(
+      '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/routes.example.com',
+      {
+        metadata: { annotations: { 'helm.sh/resource-policy': 'keep' } },
+      },
+    )
+    expect(await cluster.run('rollback --yes')).toMatchObject({ code: 0 })
+  })
+
+  test('is installed without the permission, and a retry records nothing from afterward', async () => {
+    const { cluster, forbidden } = await before()
+    forbidden.add('customresourcedefinitions')
+    cluster.sandbox.releases.set(UNKNOWN, 'crash')
+    await cluster.run(`--to ${UNKNOWN} --yes`)
+    expect(installs(cluster)).toHaveLength(2)
+    forbidden.clear()
+    cluster.sandbox.releases.delete(UNKNOWN)
+    // The controller has forgotten the refusal by then.
+    await cluster.wait(() => false, 70 * MINUTE)
+
+    await patchPlans(cluster, { metadata: { annotations: { 'drover.io/retry': '1' } } }, [
+      'server-plan',
+    ])
+
+    expect(await reaches(cluster, UNKNOWN)).toBe(true)
+    expect(recorded(cluster)).toBeUndefined()
+  })
+
+  test('is not read for agents alone', async () => {
+    const { cluster, asked } = await clusterWithChart({ release: 'my-own', agents: 1 })
+    await cluster.apply(serverPlan({ version: UNKNOWN }))
+    await cluster.wait(() => cluster.complete('server-plan'), 10 * MINUTE)
+    asked.length = 0
+
+    await cluster.apply(agentPlan({ version: UNKNOWN, prepare: undefined }))
+
+    expect(await cluster.wait(() => installs(cluster).length === 2, 10 * MINUTE)).toBe(true)
+    expect(asked).not.toContain('customresourcedefinitions ')
+  })
 })
