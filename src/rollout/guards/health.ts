@@ -10,6 +10,7 @@ import {
   componentsSummary,
 } from '../health/cluster-health.ts'
 import type { ComponentFault } from '../health/evidence.ts'
+import { excusedIn } from '../health/excuses.ts'
 import { isAddOn, isChart, isGate, NEW_CHARTS } from '../health/ids.ts'
 import { NODE_GRACE_MS } from '../health/node-faults.ts'
 import { isPending } from '../health/read-add-ons.ts'
@@ -80,11 +81,11 @@ export const requireClusterHealthy: PlanGuard = (rollout, reconcile) => {
     !state.health.refused
   if (!(stops || isNextStep || needsBaseline) || !wouldInstall(rollout)) return undefined
   const { components, addOns } = healthFor(rollout, reconcile)
-  const { excused = [] } = state.health
+  const isExcused = excusedIn(state.health.excused)
   const holds = (component: Component): boolean => {
     const { id } = component
     if (component.state !== 'Down' && component.state !== 'Settling') return false
-    if (isGate(id) || excused.includes(id)) return false
+    if (isGate(id) || isExcused(id)) return false
     // A node can be stuck for hours, so it does not excuse an outage or an unfinished update.
     const isRoutine =
       component.reason === 'NodeInProgress' && (!isAddOn(id) || component.extent === 'Partial')

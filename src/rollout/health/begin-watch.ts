@@ -9,6 +9,7 @@ import { addOnFaults } from './add-on-faults.ts'
 import { withBaseline } from './baseline.ts'
 import { currentCharts } from './charts.ts'
 import type { HealthResult } from './cluster-health.ts'
+import { excusedIn, excusesFor } from './excuses.ts'
 import { isAddOn, isChart, isGate } from './ids.ts'
 import { offlineAtStart } from './node-faults.ts'
 import type { AddOns } from './read-add-ons.ts'
@@ -43,7 +44,7 @@ export function beginWatch(
     since,
     message,
     degradedAt,
-    excused: sameTarget ? sameTarget.excused : listed(fixable(damage, rollout, reconcile)),
+    excused: sameTarget ? sameTarget.excused : excusesFor(fixable(damage, rollout, reconcile)),
     retrySeen: retryOf(rollout),
     refused: own?.refused,
     ...copyOf(record),
@@ -98,5 +99,6 @@ function fixable(
   if (!isRunning(targetOf(rollout))) return damage
   const previous = rollout.state.health
   if (previous === undefined || !isRunning(previous.target)) return []
-  return damage.filter((id) => previous.excused?.includes(id) !== true)
+  const wasExcused = excusedIn(previous.excused)
+  return damage.filter((id) => !wasExcused(id))
 }

@@ -2,9 +2,10 @@
 import type { HealthState } from '../../api/memory.ts'
 import { upToFive } from '../../base/text.ts'
 import { type HealthResult, componentsSummary } from './cluster-health.ts'
+import { aliasOf, excusesFor } from './excuses.ts'
 import { isAddOn, isChart, NEW_CHARTS, nodeNameOf } from './ids.ts'
 import { type AddOns, isPending } from './read-add-ons.ts'
-import { copyOf, listed } from './record.ts'
+import { copyOf } from './record.ts'
 
 /** After this long in good health, earlier relapses are forgotten. */
 const RELAPSE_MS = 24 * 3_600_000
@@ -82,7 +83,7 @@ export function advanceWatch(
     message,
     since: state === before.state ? before.since : now,
     retrySeen: retry,
-    excused: listed(excusedBy(before, health, retry)),
+    excused: excusedBy(before, health, retry),
     refused: isPending(addOns) ? before.refused : unreadableVerdict(addOns) && true,
   }
   const { episodes = 0, problems = [] } = before
@@ -98,17 +99,21 @@ export function advanceWatch(
 
 /** An excuse lasts until the component is Up, and that of a chart until the next release's arrives. */
 function excusedBy(
-  { excused = [], retrySeen }: HealthState,
+  { excused, retrySeen }: HealthState,
   { components, addOns }: HealthResult,
   retry: string,
-): readonly string[] {
+): string[] | undefined {
   // A node that has just failed is still Settling, and must not need a second retry.
   if (retry !== retrySeen)
-    return components
-      .filter(({ id, state }) => state === 'Down' || (state === 'Settling' && nodeNameOf(id)))
-      .map(({ id }) => id)
-  const ids = new Set(components.map(({ id }) => id))
-  return excused
+    return excusesFor(
+      components
+        .filter(({ id, state }) => state === 'Down' || (state === 'Settling' && nodeNameOf(id)))
+        .map(({ id }) => id),
+    )
+  if (excused === undefined) return undefined
+  const ids = new Set(components.flatMap(({ id }) => [id, aliasOf(id)]))
+  const remaining = excused
     .filter((id) => ids.has(id) || (isAddOn(id) && addOns.is !== 'Read'))
     .filter((id) => !isChart(id) || !ids.has(NEW_CHARTS))
+  return remaining.length === 0 ? undefined : remaining
 }
