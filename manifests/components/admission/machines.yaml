@@ -43,6 +43,19 @@ spec:
     # needs this only for flannel's annotations.
     - expression: request.userInfo.username != 'system:k3s-controller' || variables.changes[1][0] == variables.changes[1][1]
       message: the shared user system:k3s-controller cannot change Node labels
+    # A server's arguments and addresses end up in the restore commands. See Run in K3s's
+    # pkg/agent/flannel/setup.go, and AcquireLease in flannel's pkg/subnet/kube/kube.go.
+    - expression: >-
+        request.userInfo.username != 'system:k3s-controller' || (
+          request.operation == 'UPDATE' &&
+          object.?spec == oldObject.?spec &&
+          object.?status == oldObject.?status &&
+          object.metadata.?finalizers == oldObject.metadata.?finalizers &&
+          object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences &&
+          variables.changes[0].all(annotations, annotations.all(key,
+            key.startsWith('flannel.alpha.coreos.com/') ||
+            variables.changes[0][0][?key] == variables.changes[0][1][?key])))
+      message: the shared user system:k3s-controller can change only flannel's annotations on Nodes
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

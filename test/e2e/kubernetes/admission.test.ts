@@ -134,7 +134,17 @@ own('a machine', () => {
     const flannel = (value: string | null) =>
       patch(K3S, `${node}/status`, annotation('flannel.alpha.coreos.com/public-ip', value))
     await cluster.until('the role holds', async () => (await flannel('192.0.2.1')).status === 200)
+    const args = (value: string | null) => annotation('k3s.io/node-args', value)
+    expect(await patch(KUBELET, node, args('["agent"]'))).toEqual(ALLOWED)
+    const owner = { apiVersion: 'v1', kind: 'Namespace', name: 'gone', uid: 'gone' }
     for (const change of [
+      args('["server","--data-dir","/tmp"]'),
+      args(null),
+      annotation('k3s.io/internal-ip', '192.0.2.1'),
+      { status: { addresses: [{ type: 'InternalIP', address: '192.0.2.1' }] } },
+      { status: { nodeInfo: { kubeletVersion: 'v1.30.0+k3s1' } } },
+      { metadata: { finalizers: ['example.com/keep'] } },
+      { metadata: { ownerReferences: [owner] } },
       label('node-role.kubernetes.io/control-plane', 'true'),
       label('kubernetes.io/os', null),
       hostname,
@@ -144,7 +154,15 @@ own('a machine', () => {
         change,
         denied('drover-machines'),
       ])
+    const asFlannel: Request = {
+      method: 'PATCH',
+      path: `${node}/status`,
+      body: annotation('flannel.alpha.coreos.com/backend-type', 'vxlan'),
+      contentType: 'application/strategic-merge-patch+json',
+    }
+    expect(await send(K3S, asFlannel)).toEqual(ALLOWED)
     expect(await flannel(null)).toEqual(ALLOWED)
+    expect(await patch(KUBELET, node, args(null))).toEqual(ALLOWED)
   })
 
   test("gets no token of the controller through RKE2's shared user, only those that Windows nodes need", async () => {
@@ -276,6 +294,36 @@ own("Kubernetes' garbage collector", () => {
       ALLOWED,
     )
     await cluster.kubectl('--namespace', NAMESPACE, 'delete', 'plan', 'deleted')
+  })
+})
+
+own('the record of rollouts', () => {
+  test('is written by the controller and by authors of Plans, but not by drover-operator', async () => {
+    await cluster.apply(
+      ...granting(documentedRoles('drover-operator'), OPERATOR),
+      agentPlan({ nodeSelector: { matchLabels: { none: 'none' } } }, { name: 'recorded' }),
+    )
+    const annotate = (user: string, key: string, value: string | null) =>
+      patch(user, `${PLANS}/recorded`, { metadata: { annotations: { [key]: value } } })
+    await cluster.until(
+      'the role holds',
+      async () => (await annotate(OPERATOR, 'drover.io/retry', '1')).status === 200,
+    )
+    const history = 'drover.io/history'
+    const refused = denied('drover-operators', history)
+
+    expect(await annotate(OPERATOR, history, 'added')).toEqual(refused)
+    expect(await annotate(`system:serviceaccount:${NAMESPACE}:drover`, history, '{}')).toEqual(
+      ALLOWED,
+    )
+    expect(await annotate(OPERATOR, history, 'changed')).toEqual(refused)
+    expect(await annotate(OPERATOR, history, null)).toEqual(refused)
+    expect(await annotate(OPERATOR, 'drover.io/rollback', `${NEW}>v1.30.0+rke2r1`)).toEqual(ALLOWED)
+    expect(await annotate(OPERATOR, 'rollback.drover.io/allow-version', 'v1.30.0+rke2r1')).toEqual(
+      denied('drover-operators', 'only the drover.io/ annotations'),
+    )
+    expect(await annotate(ADMIN, history, null)).toEqual(ALLOWED)
+    await cluster.kubectl('--namespace', NAMESPACE, 'delete', 'plan', 'recorded')
   })
 })
 

@@ -35,6 +35,12 @@ spec:
       message: you can change only the drover.io/ annotations of a Plan; other changes require permission to create Plans
     - expression: variables.now[?'drover.io/allow-crd-loss'] == variables.before[?'drover.io/allow-crd-loss']
       message: drover.io/allow-crd-loss lets Helm delete data, so it requires permission to create Plans
+    # The record decides where a rollback may lead. The controller cannot create Plans either, but
+    # it writes their status.
+    - expression: >-
+        variables.now[?'drover.io/history'] == variables.before[?'drover.io/history'] ||
+        authorizer.group('upgrade.cattle.io').resource('plans').subresource('status').namespace(request.namespace).name(request.name).check('patch').allowed()
+      message: drover.io/history is the controller's record of rollouts, so it requires permission to create Plans or to patch plans/status
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
