@@ -42,6 +42,12 @@ export const SUPERVISION_OFF: Rollback = {
   fix: 'Set supervise: Auto in the RolloutPolicy, or DROVER_SUPERVISE=Auto for the controller.',
 }
 
+export const OFF_UNTIL_INSTALLED: Rollback = {
+  ...SUPERVISION_OFF,
+  message: 'automatic rollback needs Drover, which is not installed yet',
+  fix: '"drover install" turns it on.',
+}
+
 export const OBSTACLE_FIX = 'See "When a node falls back" in docs/reference/supervision.md.'
 
 /** Undefined for the stock script, where supervision decides. */

@@ -78,7 +78,7 @@ export async function checkCluster(
   ])
   signal.throwIfAborted()
   const wayBack = upgrade && wayBackOf(upgrade, charts.names)
-  const rollback = upgrade && checkRollback(upgrade, wayBack, failureOf(mode))
+  const rollback = upgrade && (await checkRollback(client, upgrade, wayBack, failureOf(mode)))
   const {
     findings: found,
     passed,

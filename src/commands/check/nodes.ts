@@ -1,6 +1,7 @@
 /** Checks that each node is healthy, and that the controller would upgrade it. */
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import { type FailureRecord, isMachineIntact } from '../../api/record.ts'
+import { runsExactly, toReleaseForm } from '../../api/version.ts'
 import { plural } from '../../base/text.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
 import {
@@ -84,7 +85,7 @@ function problemsOf(
       `${subject} reports ${pressures.join(', ')}`,
       'Resolve the condition, which can keep the upgrade pod off the node. "kubectl describe node" shows the details.',
     )
-  const [failure] = Object.values(recordOf(node).past ?? {})
+  const failure = unresolvedFailure(node, reconcile)
   if (failure !== undefined)
     add(
       'NodeFailed',
@@ -149,6 +150,22 @@ function problemsOf(
       'Upgrade the node manually, after the servers.',
     )
   return problems
+}
+
+/**
+ * A rollback has nothing to do on a node that has restored itself. Its record stays, as evidence
+ * against the release.
+ */
+function unresolvedFailure(
+  node: NodeView,
+  reconcile: CheckedUpgrade['reconcile'],
+): FailureRecord | undefined {
+  for (const [key, failure] of Object.entries(recordOf(node).past ?? {})) {
+    const version = reconcile.planNamed(key)?.plan?.status.latestVersion ?? failure.target
+    const isSetBack = version !== failure.target && runsExactly(node.kubeletVersion, version)
+    if (!isSetBack || !isMachineIntact(failure)) return failure
+  }
+  return undefined
 }
 
 const virtualNode = (node: NodeView): CheckProblem => ({

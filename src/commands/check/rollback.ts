@@ -3,6 +3,7 @@ import {
   disabledIn,
   limitedPromise,
   OBSTACLE_FIX,
+  OFF_UNTIL_INSTALLED,
   type Rollback,
   rollbackOfContainer,
   rollbackOfPlan,
@@ -11,9 +12,13 @@ import {
 } from '../../api/rollback.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { upToFive } from '../../base/text.ts'
+import { isNotFound } from '../../kube/client/api-error.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { leasePath } from '../../kube/client/lease.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isServer } from '../../rollout/reconcile/node.ts'
 import { knownObstacle, wantsSupervision } from '../../rollout/supervision/obstacles.ts'
+import { isInstalled } from '../view/leader.ts'
 import type { CheckOutcome, CheckProblem, WayBack } from './result.ts'
 import type { CheckedUpgrade } from './upgrade.ts'
 
@@ -40,12 +45,24 @@ function withLimit(rollback: Rollback, wayBack: WayBack | undefined): Rollback {
 /** The owner has chosen these, so they are no findings. */
 const CHOSEN: ReadonlySet<string> = new Set(['Off', 'CustomCommand', 'Disabled'])
 
+/** SUC has a Lease of the same name, and the CRDs can be there without a controller. */
+async function awaitsInstall(client: Client, { reconcile }: CheckedUpgrade): Promise<boolean> {
+  const { settings, policies } = reconcile.cluster
+  // A policy may turn supervision off, whatever the installation does.
+  if (policies.length > 0) return false
+  const lacksLease = await client
+    .get(leasePath(settings.namespace, settings.name))
+    .then(() => false, isNotFound)
+  return lacksLease || !(await isInstalled(client, settings.namespace))
+}
+
 /** @param unread why the controller's default for `supervise` is unknown */
-export function checkRollback(
+export async function checkRollback(
+  client: Client,
   upgrade: CheckedUpgrade,
   wayBack: WayBack | undefined,
   unread: string | undefined,
-): CheckOutcome & { readonly statements: readonly Rollback[] } {
+): Promise<CheckOutcome & { readonly statements: readonly Rollback[] }> {
   const all = [...upgrade.pending].map((node) => ({
     name: node.name,
     rollback: isServer(node)
@@ -61,7 +78,9 @@ export function checkRollback(
   for (const group of groups.values()) {
     const [first] = group
     if (first === undefined) continue
-    const { rollback, isRequired } = first
+    const { isRequired } = first
+    const isEarly = first.rollback === SUPERVISION_OFF && (await awaitsInstall(client, upgrade))
+    const rollback = isEarly ? OFF_UNTIL_INSTALLED : first.rollback
     const where = groups.size === 1 ? '' : `on ${upToFive(group.map(({ name }) => name))}, `
     const message = `${where}${rollback.message}`
     statements.push({ ...rollback, message })
