@@ -5,6 +5,7 @@
  */
 import { type Flags, inNamespace, shellCommand } from '../base/shell.ts'
 import type { BLOCKER_REASONS, Blocker, BlockerReason } from './reasons.ts'
+import type { Operation } from './rollback-request.ts'
 
 export type Advice = {
   /** Fits on one line. If missing, the blocker's message is shown instead. */
@@ -66,7 +67,7 @@ const EXCLUDE_NODE = kubectl(
 /** Every reason that needs manual action has an entry; the compiler checks this. */
 const MANUAL_ACTION: Readonly<Record<ManualReason, Required<Template>>> = {
   CannotSupervise: {
-    text: 'The upgrade of {node} must be supervised, but cannot be',
+    text: 'The {operation} of {node} must be supervised, but cannot be',
     run: ['Show why', EXPLAIN],
   },
   CannotRollBack: {
@@ -245,11 +246,11 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Required<Template>>> = {
     run: ['Fix the cause, then retry', RETRY],
   },
   MaxFailuresExceeded: {
-    text: 'The upgrade failed on too many nodes of Plan {plan}',
+    text: 'The {operation} failed on too many nodes of Plan {plan}',
     run: ['Fix the nodes, then retry', RETRY],
   },
   PreviousFailure: {
-    text: 'The upgrade of {node} failed',
+    text: 'The {operation} of {node} failed',
     run: ['Fix the node, then retry', RETRY],
   },
   DrainImpossible: {
@@ -257,11 +258,11 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Required<Template>>> = {
     run: ["Move the blocking pods, or change the Plan's spec.drain", EDIT],
   },
   HookOverdue: {
-    text: 'An external hook for the upgrade of {node} did not respond in time',
+    text: 'An external hook for the {operation} of {node} did not respond in time',
     run: ['See which hook', EXPLAIN],
   },
   JobNameConflict: {
-    text: 'The name of the upgrade Job for {node} is already in use',
+    text: 'The name of the {operation} Job for {node} is already in use',
     run: [
       'Find the Job with that name, and delete it if it is not needed',
       kubectlIn('{namespace}', ['get', 'jobs'], { '-L': 'upgrade.cattle.io/node' }),
@@ -281,7 +282,7 @@ const SELF_RESOLVING: Partial<Readonly<Record<BlockerReason, Template>>> = {
     text: 'Too little time is left in this maintenance window; waiting until {retryAt}',
   },
   WaveSoaking: { text: 'Plan {plan} finished a wave of nodes and is waiting until {retryAt}' },
-  BackingOff: { text: 'The upgrade of {node} failed; waiting until {retryAt} to retry' },
+  BackingOff: { text: 'The {operation} of {node} failed; waiting until {retryAt} to retry' },
   PodsFailing: {
     text: 'The Job on {node} is failing',
     run: ['Show the logs', drover(['logs', '{node}'], { '--plan': '{plan}' })],
@@ -341,6 +342,8 @@ interface Names {
   readonly canUndo?: boolean
   /** The node has failed, and has put its previous release back. */
   readonly isRolledBack?: boolean
+  /** Defaults to an upgrade. */
+  readonly operation?: Operation
 }
 
 /** A retry would install the release that has just done harm, so the rollback comes first. */
@@ -405,6 +408,7 @@ export function adviceFor(
     namespace: names.namespace,
     plan: names.plan,
     node: names.node,
+    operation: names.operation ?? 'upgrade',
     object: objectName === '' ? undefined : `${kind} ${objectNamespace}/${objectName}`,
     objectNamespace,
     objectName,

@@ -212,6 +212,8 @@ const planState = z.looseObject({
       hash: z.string(),
       keys: z.array(z.string()),
       stalls: z.number(),
+      /** The rollout began as a rollback. */
+      rollback: z.boolean().optional(),
       stall: z.string().optional(),
     })
     .optional(),

@@ -1,6 +1,7 @@
 /** What a notification says to an operator, as plain text that every format can carry. */
 import { bounded } from '../base/plain-text.ts'
 import type { Advice } from './advice.ts'
+import { inCluster } from './failure-line.ts'
 
 type Suggestion = NonNullable<Advice['run']>
 
@@ -24,8 +25,8 @@ export function summaryOf(
   what: string,
   { text, run, otherwise }: Advice = {},
 ): Summary {
-  const prefix = clusterName === undefined ? '' : `[${clusterName}] `
-  const lines = text === undefined ? [prefix + what] : [prefix + text, what]
+  const lines =
+    text === undefined ? [inCluster(clusterName, what)] : [inCluster(clusterName, text), what]
   return {
     lines: lines.map((line) => bounded(line, MAX_TEXT)),
     ...(arrivesUnaltered(run) ? { run } : {}),

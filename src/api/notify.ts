@@ -127,7 +127,7 @@ export type NotifyMessage = {
   readonly id: string
   readonly event: NotifyEvent | typeof TEST_EVENT
   /**
-   * Up to three lines for operators: `advice.text`, what happened, and `advice.run`. `&`, `<` and
+   * Up to three lines for operators: the problem, what happened, and `advice.run`. `&`, `<` and
    * `>` are escaped as Slack requires, and a line that could be read as markup is a code span.
    */
   readonly text: string
@@ -153,6 +153,10 @@ export type NotifyMessage = {
   readonly startsAt?: string
   /** Set for NodeFailed. */
   readonly node?: string
+  /** Set for NodeFailed, and for RolloutStalled after a node's failure: the error, in one line. */
+  readonly cause?: string
+  /** Set for the events about a rollout, if it is a rollback. */
+  readonly rollback?: true
   /** Set for WaveDone and ApprovalNeeded. */
   readonly wave?: string
   /** Set for NodeFailed and RolloutStalled: a reason from docs/runbook.md. */

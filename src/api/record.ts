@@ -157,6 +157,8 @@ const outcome = z.looseObject({
   attempts: z.number().int().min(1),
   reason: z.string(),
   message: z.string(),
+  /** The error of the pod or the payload, where `message` is about their Job. */
+  cause: z.string().optional(),
   log: z.string().optional(),
   /** Name of the etcd snapshot that was taken before the upgrade. */
   snapshot: z.string().optional(),

@@ -3,6 +3,7 @@ import { classify } from './classify.ts'
 import { ANNOTATION_ROLLBACK } from './names.ts'
 import type { Plan } from './plan.ts'
 import {
+  compareToTarget,
   compareVersions,
   parseVersion,
   runsExactly,
@@ -99,6 +100,19 @@ export function releaseUndoneBy(step: RollbackStep, version: string): Version | 
 
 export const isSameStep = (a: RollbackStep, b: RollbackStep | undefined): boolean =>
   a.from.text === b?.from.text && a.to.text === b.to.text
+
+/** What messages call the change of a node's version. */
+export type Operation = 'upgrade' | 'rollback'
+
+/** Clusters may share their Plans, so for a node that is further behind, a request is an upgrade. */
+export function operationOf(
+  plan: Plan | undefined,
+  { from = '', target }: { readonly from?: string | undefined; readonly target: string },
+): Operation {
+  const request = plan && rollbackRequestOf(plan)
+  const isRequested = request?.to.text === toReleaseForm(target)
+  return isRequested && compareToTarget(from, target) !== -1 ? 'rollback' : 'upgrade'
+}
 
 /** Whether to suggest `drover rollback` for the Plan's current rollout. */
 export function canUndo(plan: Plan): boolean {

@@ -2,6 +2,7 @@
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { ContainerState, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { parseAttemptMark } from '../../api/attempt.ts'
+import { failureCause } from '../../api/failure-line.ts'
 import { payloadImageIn } from '../../controller/watch/pod-images.ts'
 import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, planLabel } from '../../api/names.ts'
 import { parsePayloadResult } from '../../api/payload-result.ts'
@@ -65,7 +66,9 @@ export async function* nodeLogs(
   for (;;) {
     const problems = yield* reader.readAll(found)
     const waiting =
-      query.follow && (awaitsJob(found) || found.jobs.some(({ job }) => endOf(job) === undefined))
+      query.follow &&
+      (awaitsJob(found) ||
+        found.jobs.some(({ job }) => endOf(job) === undefined && !isStopped(job, found)))
     const hasLogs = reader.hasRead && found.jobs.length > 0
     if (!waiting && problems.length === 0 && hasLogs) return
     const problem = problems.at(-1) ?? (hasLogs ? undefined : await whyNoJob(found))
@@ -117,6 +120,10 @@ const awaitsJob = ({ work, jobs }: NodeJobs): boolean =>
   !jobs.some(
     ({ job }) => !isPrepareJob(job) && job.metadata?.annotations?.[ANNOTATION_CLAIM] === work.claim,
   )
+
+/** Drover suspends the Job of a failed attempt for good, and Kubernetes deletes its active pods. */
+const isStopped = ({ spec }: Job, { work, failure }: NodeJobs): boolean =>
+  spec?.suspend === true && failure !== undefined && work === undefined
 
 /** Remembers what has been read, so that each pass yields only what is new. */
 class LogReader {
@@ -272,6 +279,13 @@ const details = (about: { reason?: string; message?: string } | undefined): stri
 function whyNoPod(job: Job, found: NodeJobs): Problem {
   const name = job.metadata?.name
   const end = endOf(job)
+  if (found.failure !== undefined && isStopped(job, found))
+    return {
+      text: `the pod and its log were deleted when Drover stopped Job ${name}, after this failure: ${failureCause(found.failure)}`,
+      hint: machineHint(found),
+    }
+  if (end === undefined && job.spec?.suspend === true)
+    return { text: `Job ${name} is suspended, and has no pod`, hint: machineHint(found) }
   if (end === undefined) return { text: `Job ${name} has not started a pod yet` }
   const result = end.type === 'Failed' ? `failed${details(end)}` : 'succeeded'
   return { text: `Job ${name} has ${result}, and has no pod anymore`, hint: machineHint(found) }
@@ -298,7 +312,9 @@ function nodeState({ node }: NodeJobs): string {
 }
 
 /** The directory is named by `BuildPodLogsDirectory` in the kubelet's kuberuntime package. */
-function machineHint({ node }: NodeJobs, pod?: Pod): string {
+function machineHint({ node, failure }: NodeJobs, pod?: Pod): string {
+  if (pod === undefined && failure?.machine === 'RolledBack')
+    return `On the machine, read /var/lib/drover/journal.json and run: journalctl -u ${defaultUnitOf(node)}`
   const { namespace, name, uid } = pod?.metadata ?? {}
   const files = pod === undefined ? '' : `read /var/log/pods/${namespace}_${name}_${uid}/ and `
   return `On the machine, ${files}run: journalctl -u ${defaultUnitOf(node)}`
@@ -309,6 +325,8 @@ function* recordedFailure({ failure, plan = '' }: NodeJobs, query: LogQuery): Ge
   const { attempts, at, log } = failure
   yield { note: `Attempt ${attempts} of Plan ${plan} failed at ${at}${details(failure)}.` }
   if (!log) return
+  if (failure.machine === 'RolledBack')
+    yield { note: "This excerpt is from the service's log, and may include unrelated warnings." }
   const lines = log.trimEnd().split('\n')
   yield { heading: `Plan ${plan}, attempt ${attempts}, excerpt that Drover recorded at ${at}` }
   yield {

@@ -405,6 +405,9 @@ function troubleOf(
       : outcomeOf(view) === 'failed'
         ? (['Failed', 'has failed'] as const)
         : (['Stalled', 'is stalled'] as const)
+  const failure = view.say.find(({ failed }) => failed === true)
+  if (outcome === 'Failed' && failure !== undefined)
+    return { outcome, message: failure.text, afterMs: SETTLE_MS }
   return {
     outcome,
     message: `The ${what} ${state}. Plan ${stuck.metadata.name}: ${message}`,

@@ -24,6 +24,8 @@ import { type Estimate, estimateEnd, waitsIndefinitely } from './estimate.ts'
 import { createLeaderCheck } from './leader.ts'
 import { observedNode, observedStaticPod } from './observed.ts'
 import { isHealthProblem, mainRolloutNotice } from './headline.ts'
+import { withClusterInFailures } from './notices.ts'
+import { correctedIfStale } from './stale-view.ts'
 import { restartText, unreachableNotice } from './unreachable.ts'
 import type { View } from './view.ts'
 
@@ -163,7 +165,7 @@ export async function follow(
   }
   pollLeader().catch(() => undefined)
   let estimate: Estimate | undefined
-  const view = (): View =>
+  const lastKnown = (): View =>
     viewOf({
       settings,
       plans:
@@ -185,6 +187,10 @@ export async function follow(
           : warning,
       estimate,
     })
+  const view = (): View => {
+    const all = nodes.list()
+    return withClusterInFailures(correctedIfStale(lastKnown(), all, plans.list()), all)
+  }
   let estimated = false
   const keepEstimating = async (): Promise<void> => {
     for (;;) {

@@ -1,5 +1,6 @@
 /** Turns the blockers in a Plan's status into notices. Messages are shown, but never parsed. */
 import { adviceFor, type Prefixes } from '../../api/advice.ts'
+import { clusterLabel, failureCause, failureLine, inCluster } from '../../api/failure-line.ts'
 import { ANNOTATION_PAUSED } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import {
@@ -10,16 +11,16 @@ import {
   isRoutine,
 } from '../../api/reasons.ts'
 import type { FailureRecord } from '../../api/record.ts'
-import { canUndo } from '../../api/rollback-request.ts'
+import { canUndo, operationOf } from '../../api/rollback-request.ts'
 import { toReleaseForm } from '../../api/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { reasonGiven } from '../../rollout/guards/guard.ts'
-import { hasRolledBack, recordOf } from '../../rollout/reconcile/node.ts'
+import { hasRolledBack, isServer, recordOf } from '../../rollout/reconcile/node.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { isStop, type Stops } from './stops.ts'
 import { endSentence } from './terminal-format.ts'
 import { machineCommands } from './repair-advice.ts'
-import type { Notice } from './view.ts'
+import type { Notice, View } from './view.ts'
 
 /** A Plan with 1,000 nodes may have hundreds of blockers. */
 const MAX_NOTICES = 6
@@ -188,10 +189,19 @@ function noticeOf(
   const view = nodes.get(node ?? '')
   const concerned = view ?? nodes.get(blocker.blockedBy?.replace('Node//', '') ?? '')
   const isRolledBack = hasRolledBack(concerned, `${namespace}/${name}`)
-  const names = { namespace, plan: name, node, canUndo: canUndo(plan), isRolledBack }
+  const operation = operationOf(plan, {
+    from: concerned?.kubeletVersion,
+    target: plan.status.latestVersion,
+  })
+  const names = { namespace, plan: name, node, canUndo: canUndo(plan), isRolledBack, operation }
   const advice = adviceFor({ ...details, reason, endedBy }, names, prefixes)
   const failed = reason === 'PreviousFailure'
-  const past = failed && view ? recordOf(view).past?.[`${namespace}/${name}`] : undefined
+  const past =
+    isAboutFailure(blocker) && view ? recordOf(view).past?.[`${namespace}/${name}`] : undefined
+  const heading =
+    view === undefined || past === undefined
+      ? advice.text
+      : failureLine({ node: view, failure: past, operation, retryAt: blocker.retryAt })
   const cause =
     reason === 'AwaitingApproval' && wave !== undefined
       ? `wave "${wave}" is done`
@@ -219,8 +229,8 @@ function noticeOf(
     ...(node !== undefined && concernsItsNode(blocker, plan) ? { node } : {}),
     ...(failed ? { failed } : {}),
     ...(isLate ? { stalled: true } : {}),
-    text: advice.text ?? (node === undefined ? `Plan ${name}: ${message}` : capitalize(message)),
-    ...(advice.text === undefined || cause === '' ? {} : { more: endSentence(capitalize(cause)) }),
+    text: heading ?? (node === undefined ? `Plan ${name}: ${message}` : capitalize(message)),
+    ...(heading === undefined || cause === '' ? {} : { more: endSentence(capitalize(cause)) }),
     ...(past?.log === undefined ? {} : { log: past.log }),
     ...(run.length === 0 ? {} : { run }),
   }
@@ -237,7 +247,7 @@ const SAID_BY_HEADING: ReadonlySet<string> = new Set<BlockerReason>([
  * the heading, or end with the same remedy as the command, in the form of an annotation or a field.
  */
 function causeOf(
-  { reason, message = '', blockedBy }: StatusBlocker,
+  { reason, message = '', blockedBy, endedBy }: StatusBlocker,
   { metadata, status }: Plan,
   node: NodeView | undefined,
   past: FailureRecord | undefined,
@@ -253,7 +263,26 @@ function causeOf(
       'and those that run it are not downgraded'
     )
   if (past === undefined) return message
-  return `attempt ${past.attempts} failed at ${past.at}: ${past.reason}: ${past.message}`
+  // Only the controller's message says under which conditions a lost node is retried.
+  if (endedBy === 'cluster') return message
+  const attempt = `attempt ${past.attempts} failed at ${past.at}: ${past.reason}`
+  return past.message === failureCause(past) || past.machine === 'RolledBack'
+    ? attempt
+    : `${attempt}: ${past.message}`
+}
+
+const isAboutFailure = ({ reason }: Pick<Notice, 'reason'>): boolean =>
+  reason === 'PreviousFailure' || reason === 'BackingOff'
+
+/** A failure's line is read and passed on by itself, without the heading of the view. */
+export function withClusterInFailures(view: View, nodes: readonly NodeView[]): View {
+  // RKE2 and K3s give this name to the context of every cluster.
+  const name = view.cluster === 'default' ? undefined : view.cluster
+  const label = clusterLabel(name, nodes.filter(isServer))
+  const labeled = (notice: Notice): Notice =>
+    isAboutFailure(notice) ? { ...notice, text: inCluster(label, notice.text) } : notice
+  const [first, ...others] = view.say
+  return { ...view, say: [labeled(first), ...others.map(labeled)] }
 }
 
 function withOtherNodes(notice: Notice): Notice {

@@ -11,13 +11,16 @@ export function defaultUnitOf(node: NodeView | undefined): string {
   return role === 'server' ? 'k3s' : 'k3s-agent'
 }
 
-/** Explains an outage by the upgrade of a server. Undefined if no server is being upgraded. */
-export function restartText(nodes: readonly NodeView[]): string | undefined {
-  const servers = nodes.filter(isServer)
-  const server = servers.find((node) => {
+export const restartingServer = (nodes: readonly NodeView[]): NodeView | undefined =>
+  nodes.filter(isServer).find((node) => {
     const { work } = recordOf(node)
     return work?.disruptive === true && work.startedAt !== undefined && work.provenAt === undefined
   })
+
+/** Explains an outage by the upgrade of a server. Undefined if no server is being upgraded. */
+export function restartText(nodes: readonly NodeView[]): string | undefined {
+  const servers = nodes.filter(isServer)
+  const server = restartingServer(nodes)
   if (server === undefined) return undefined
   const cause =
     servers.length === 1

@@ -212,7 +212,7 @@ function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodeRe
       rollout.key,
       'Normal',
       'UpgradeComplete',
-      `upgrade complete: the node recovered from a failure and runs ${node.kubeletVersion}`,
+      `${rollout.rollingBack === undefined ? 'upgrade' : 'rollback'} complete: the node recovered from a failure and runs ${node.kubeletVersion}`,
     ),
   ])
   return inPhase('Done')

@@ -43,7 +43,8 @@ export const requireMemberBackup: Stage<ClaimedNode> = (visit, reconcile) => {
   if (progress.is === 'running') return progress.report
   if (progress.is === 'failed') {
     const message = `${place}, ${progress.failure.message}`
-    return fail({ ...visit, job: progress.job }, { ...progress.failure, message }, reconcile)
+    const cause = progress.failure.cause && `${place}, ${progress.failure.cause}`
+    return fail({ ...visit, job: progress.job }, { ...progress.failure, message, cause }, reconcile)
   }
   const memberBackupAt = formatTime(reconcile.now.wall)
   visit.work = { ...work, memberBackupAt, snapshot: snapshotOf(progress.pods) }

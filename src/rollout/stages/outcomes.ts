@@ -1,4 +1,5 @@
 /** Finishes, fails or releases a claimed node. Each outcome is a single PATCH of the node. */
+import { MAX_CAUSE_LENGTH } from '../../api/failure-line.ts'
 import { planLabel } from '../../api/names.ts'
 import type { FailureReason } from '../../api/reasons.ts'
 import {
@@ -9,6 +10,7 @@ import {
   releasesLeftBy,
   type Work,
 } from '../../api/record.ts'
+import { operationOf } from '../../api/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
 import { excerptOf, shortenLine } from '../../base/log-excerpt.ts'
 import { doneLabels } from '../../suc/labels.ts'
@@ -59,7 +61,7 @@ export function finish(
       work.plan,
       'Normal',
       'UpgradeComplete',
-      `upgrade complete: the node runs ${node.kubeletVersion}`,
+      `${operationOf(rollout?.plan, work)} complete: the node runs ${node.kubeletVersion}`,
     ),
   ])
   return inPhase('Done')
@@ -92,6 +94,8 @@ export const requiredReadyMs = (
 export interface Failure {
   readonly reason: FailureReason
   readonly message: string
+  /** The error itself, where the message is about the Job. */
+  readonly cause?: string | undefined
   readonly log?: string | undefined
   /** No container of this attempt ever ran, so the node can be uncordoned. */
   readonly intact: boolean
@@ -125,7 +129,7 @@ export function fail(
   reconcile: Reconcile,
 ): NodeReport {
   const record = withoutPast(withoutWork(recordOf(node)), work.plan)
-  const { reason, message, log, intact, lost, supervision } = failure
+  const { reason, message, cause, log, intact, lost, supervision } = failure
   const machine = machineAfter(failure, node, work)
   const outcome: FailureRecord = {
     hash: work.hash,
@@ -134,6 +138,7 @@ export function fail(
     reason,
     // The remedy is at the end.
     message: shortenLine(message, 512),
+    ...(cause === undefined ? {} : { cause: shortenLine(cause, MAX_CAUSE_LENGTH) }),
     ...(log === undefined || !reconcile.cluster.settings.failureLog
       ? {}
       : { log: excerptOf(log, { characters: 1024 }) }),
@@ -170,8 +175,10 @@ export function fail(
   actions.push(
     uncordonIf(uncordons, node, { ...record, past: { ...record.past, [work.plan]: outcome } }),
   )
-  actions.push(nodeEvent(node, work.plan, 'Warning', reason, message))
-  if (rollout !== undefined) actions.push(planWarning(rollout.ref, node, reason, message))
+  const isRollback = operationOf(rollout?.plan, work) === 'rollback'
+  const text = isRollback ? `rollback failed: ${message}` : message
+  actions.push(nodeEvent(node, work.plan, 'Warning', reason, text))
+  if (rollout !== undefined) actions.push(planWarning(rollout.ref, node, reason, text))
   reconcile.step(node.name, actions)
   return inPhase('Failed')
 }
@@ -229,11 +236,12 @@ export function releaseUnstarted(
   why: string,
   reconcile: Reconcile,
 ): NodeReport {
+  const operation = operationOf(reconcile.planNamed(work.plan)?.plan, work)
   // A deleted upgrade Job may have changed the machine, even though the node is healthy.
   const when =
     work.deletions === undefined
-      ? 'before its upgrade started'
-      : 'after its upgrade Job was deleted'
+      ? `before its ${operation} started`
+      : `after its ${operation} Job was deleted`
   const failedBefore =
     recordOf(node).past?.[work.plan] !== undefined && !hasCordonOfClaim(node, work)
   reconcile.step(node.name, [
@@ -269,7 +277,7 @@ export function releaseUndrained(
   }
   const what =
     how === 'Release'
-      ? "the node's upgrade is postponed and will be retried later"
+      ? `the node's ${operationOf(rollout.plan, work)} is postponed and will be retried later`
       : 'the node stays cordoned, and the rollout continues without it'
   reconcile.step(node.name, [
     uncordonIf(how === 'Release', node, {

@@ -10,7 +10,7 @@ import type { NodeReport } from '../reconcile/decision.ts'
 import { hasEnded, jobRef, livePod, resultText } from '../reconcile/job.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { obstacleIn, pullErrorIn } from './jobs/check-verdict.ts'
-import { AFTER_DEADLINE_MS, withPodFailures } from './jobs/failing-pods.ts'
+import { AFTER_DEADLINE_MS, causeOfFailedJob, withPodFailures } from './jobs/failing-pods.ts'
 import { finalRefusal, refusalText } from './jobs/payload-result.ts'
 import type { Failure } from './outcomes.ts'
 import { type ClaimedNode, inPhase, isOfAttempt } from './stage.ts'
@@ -111,10 +111,10 @@ function progressOf(
   reconcile: Reconcile,
 ): JobProgress {
   const { job, pods } = run
-  const failed = (message: string, log?: string): JobProgress => ({
+  const failed = (message: string, cause?: string, log?: string): JobProgress => ({
     ...run,
     is: 'failed',
-    failure: { reason: 'PrepareFailed', message, log, intact: true },
+    failure: { reason: 'PrepareFailed', message, cause, log, intact: true },
   })
   const result = hasEnded(job) ? job : job.ending
   const left = livePod(pods, reconcile)
@@ -134,9 +134,13 @@ function progressOf(
   if (result?.complete === true) return { ...run, is: 'complete' }
   const refusal = finalRefusal(pods)
   const subject = `Job ${job.namespace}/${job.name} failed`
-  if (refusal !== undefined) return failed(`${subject}: ${refusalText(refusal)}`, refusal.log)
-  if (result?.failed !== undefined)
-    return failed(`${subject}: ${result.failed.reason}: ${result.failed.message}`)
+  if (refusal !== undefined)
+    return failed(`${subject}: ${refusalText(refusal)}`, refusal.message, refusal.log)
+  if (result?.failed !== undefined) {
+    const found = causeOfFailedJob(result.failed, { node: visit.node, pods }, reconcile)
+    if (found.state === 'Reading') return waiting(blocker('Preparing', found.message))
+    return failed(`${subject}: ${result.failed.reason}: ${result.failed.message}`, found.cause)
+  }
   const report = inPhase('Preflight', runningBlocker(visit, kind, run, reconcile))
   return { ...run, is: 'running', report }
 }

@@ -127,8 +127,9 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
   const seconds = job.deadlineSeconds
   const deadline = seconds === undefined ? 'no deadline' : `deadline ${seconds} s`
   const snapshot = work.snapshot === undefined ? '' : `, etcd snapshot ${work.snapshot}`
+  const verb = rollout.rollingBack === undefined ? 'upgrade' : 'roll back'
   const message =
-    `started Job ${name} to upgrade from ${node.kubeletVersion} to ${work.target}, ` +
+    `started Job ${name} to ${verb} from ${node.kubeletVersion} to ${work.target}, ` +
     `${deadline}${snapshot}${work.supervision?.state === 'Supervised' ? ', supervised' : ''}`
   const quorumWarning =
     `etcd has only ${plural(members, 'member')}, ` +

@@ -1,5 +1,6 @@
 /** Upgrading: the upgrade Job is running, and the node is not at the target yet. */
 import { type Blocker, blocker } from '../../api/reasons.ts'
+import { operationOf } from '../../api/rollback-request.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { isActive, jobRef, resultText } from '../reconcile/job.ts'
@@ -38,12 +39,14 @@ export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
   // Only a live kubelet reports how a container ended. A node that is not Ready may still come
   // back; its deadlines run.
   if (refusal !== undefined && node.ready === 'True') {
-    const message = `cannot upgrade node ${node.name}: ${refusalText(refusal)}`
+    const verb = operationOf(started.rollout?.plan, work) === 'rollback' ? 'roll back' : 'upgrade'
+    const message = `cannot ${verb} node ${node.name}: ${refusalText(refusal)}`
     return fail(
       started,
       {
         reason: 'JobFailed',
         message,
+        cause: refusal.message,
         log: refusal.log,
         intact: false,
         isRolledBack: refusal.result === 'RolledBack',

@@ -9,6 +9,8 @@ import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type StaticPodProblem, staticPodProblem } from '../reconcile/static-pods.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
+import { causeOfFailedJob } from './jobs/failing-pods.ts'
+import { finalRefusal } from './jobs/payload-result.ts'
 import { fail, type Failure } from './outcomes.ts'
 import { inPhase, HEARTBEAT_POLL_MS, hasTimeLeft, type StartedUpgrade } from './stage.ts'
 
@@ -89,7 +91,7 @@ export function failIfOverdue(
     isDown || node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined
   const lost = lostBeforeStart(started, reconcile)
   const failWith = (reason: FailureReason, message: string) =>
-    failWithLog(started, { reason, message, intact: !ran, lost }, reconcile)
+    failWithCause(started, { reason, message, intact: !ran, lost }, reconcile)
   if (job?.failed !== undefined && !atTarget) {
     const text =
       `Job ${job.namespace}/${job.name} failed on Node ${node.name}: ` +
@@ -218,6 +220,21 @@ export function hasHeartbeatSince(node: NodeView, reconcile: Reconcile, since: n
   if (after !== undefined && after >= since) return true
   reconcile.ask('heartbeat', node.name, HEARTBEAT_POLL_MS)
   return false
+}
+
+/** Adds what the payload or the pods of a failed Job have reported. */
+function failWithCause(
+  started: StartedUpgrade,
+  failure: Failure,
+  reconcile: Reconcile,
+): NodeReport {
+  const { job, pods } = started
+  const refusal = finalRefusal(pods)
+  if (refusal !== undefined || failure.reason !== 'JobFailed' || job?.failed === undefined)
+    return failWithLog(started, { ...failure, cause: refusal?.message }, reconcile)
+  const found = causeOfFailedJob(job.failed, started, reconcile)
+  if (found.state === 'Reading') return inPhase('Verifying', blocker('Verifying', found.message))
+  return failWithLog(started, { ...failure, cause: found.cause }, reconcile)
 }
 
 /**

@@ -4,12 +4,18 @@
  * The rollout does not wait for them.
  */
 import { adviceFor } from '../../api/advice.ts'
+import {
+  clusterLabel,
+  failureCause,
+  type FailureFacts,
+  failureLine,
+} from '../../api/failure-line.ts'
 import type { PlanState } from '../../api/memory.ts'
 import { slackText } from '../../api/notify-formats.ts'
 import { MAX_TEXT, summaryOf } from '../../api/notify-summary.ts'
 import type { NotifyEvent, NotifyMessage } from '../../api/notify.ts'
 import type { Blocker } from '../../api/reasons.ts'
-import { canUndo } from '../../api/rollback-request.ts'
+import { canUndo, operationOf } from '../../api/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
 import { wavesDone, waveToApprove } from '../guards/waves.ts'
 import type { Notification } from '../reconcile/decision.ts'
@@ -27,6 +33,13 @@ const STALL_MS = 60_000
 /** Failures of one hash that are reported one by one. Annotations of an object share 256 KiB. */
 const MAX_FAILURES = 100
 
+/** These may wake an operator, so they identify even a cluster that has no name. */
+const ALARMS: ReadonlySet<NotifyEvent> = new Set([
+  'NodeFailed',
+  'RolloutStalled',
+  'ClusterDegraded',
+])
+
 export interface Occurrence {
   /** Unique within the scope; ends up in the message's id. */
   readonly key: string
@@ -37,8 +50,10 @@ export interface Occurrence {
   readonly text: string
   readonly about?: Pick<
     NotifyMessage,
-    'node' | 'wave' | 'reason' | 'message' | 'release' | 'startsAt'
+    'node' | 'wave' | 'reason' | 'message' | 'release' | 'startsAt' | 'rollback'
   >
+  /** The node whose failure is the first line. */
+  readonly failedNode?: string | undefined
   /** What to give advice on. */
   readonly blocker?: (Blocker & { readonly node?: string | undefined }) | undefined
 }
@@ -59,7 +74,7 @@ export function notify(progress: Progress, reconcile: Reconcile): Delivered | un
   // Nothing is sent about a Plan that is complete when it is first seen.
   if (delivered === undefined)
     return isInProgress(progress) || stall !== undefined
-      ? { hash: rollout.hash, keys: [], stalls: 0 }
+      ? { hash: rollout.hash, keys: [], stalls: 0, ...(rollout.rollingBack && { rollback: true }) }
       : undefined
   const notes = notificationsOf(progress, delivered, stall, reconcile).filter(
     ({ event }) => !contested || event === 'RolloutStalled',
@@ -128,19 +143,23 @@ function notificationsOf(
   const found: Occurrence[] = []
   const { done, selected, inFlight, failed } = counts
   const { version, stepping } = rollout
+  // The request may count as served before the last notification is delivered.
+  const isRollback = rollout.rollingBack !== undefined || delivered.rollback === true
+  const subject = isRollback ? `rollback to ${version}` : `rollout of ${version}`
+  const tally = `${done} of ${selected} nodes ${isRollback ? 'done' : 'upgraded'}`
   if (done + inFlight + failed > 0)
     found.push({
       key: 'RolloutStarted',
       event: 'RolloutStarted',
       text:
-        `rollout of ${version}${stepping === undefined ? '' : ` (an intermediate version, target ${stepping.target})`} ` +
-        `started, ${done} of ${selected} nodes upgraded`,
+        `${subject}${stepping === undefined ? '' : ` (an intermediate version, target ${stepping.target})`} ` +
+        `started, ${tally}`,
     })
   for (const wave of wavesDone(rollout))
     found.push({
       key: `WaveDone/${wave}`,
       event: 'WaveDone',
-      text: `wave "${wave}" is complete, ${done} of ${selected} nodes upgraded`,
+      text: `wave "${wave}" is complete, ${tally}`,
       about: { wave },
     })
   const approval = waveToApprove(rollout, reconcile)
@@ -166,8 +185,9 @@ function notificationsOf(
     found.push({
       key: `RolloutStalled/${delivered.stalls + 1}`,
       event: 'RolloutStalled',
-      text: `rollout is stalled with ${done} of ${selected} nodes upgraded: ${reason}: ${message}`,
+      text: `${isRollback ? 'rollback' : 'rollout'} is stalled with ${tally}: ${reason}: ${message}`,
       about: { reason, message },
+      failedNode: failedNodeBehind(stall),
       blocker: stall,
     })
   }
@@ -176,12 +196,35 @@ function notificationsOf(
     found.push({
       key: 'RolloutComplete',
       event: 'RolloutComplete',
-      text: `rollout of ${version} is complete, ${done} of ${selected} nodes upgraded`,
+      text: `${subject} is complete, ${tally}`,
     })
-  return found
+  if (!isRollback) return found
+  return found.map((occurrence) => ({
+    ...occurrence,
+    about: { ...occurrence.about, rollback: true },
+  }))
 }
 
-function failuresOf({ key, hash }: Rollout, reconcile: Reconcile): readonly Occurrence[] {
+function failedNodeBehind(stall: NonNullable<Progress['stalled']>): string | undefined {
+  if (stall.reason === 'MaxFailuresExceeded') return stall.blockedBy?.replace('Node//', '')
+  return stall.reason === 'PreviousFailure' ? stall.node : undefined
+}
+
+function failureOn(
+  name: string,
+  { key, plan }: Rollout,
+  reconcile: Reconcile,
+): FailureFacts | undefined {
+  const node = reconcile.nodeNamed(name)
+  const past = node && recordOf(node).past?.[key]
+  if (node === undefined || past === undefined) return undefined
+  // The log may have been stored before the setting was turned off.
+  const hidesLog = past.log !== undefined && !reconcile.cluster.settings.failureLog
+  const failure = hidesLog ? { ...past, log: undefined, cause: undefined } : past
+  return { node, failure, operation: operationOf(plan, past) }
+}
+
+function failuresOf({ key, hash, plan }: Rollout, reconcile: Reconcile): readonly Occurrence[] {
   const found: Occurrence[] = []
   const report = reconcile.report(key)
   for (const node of reconcile.recorded) {
@@ -196,8 +239,9 @@ function failuresOf({ key, hash }: Rollout, reconcile: Reconcile): readonly Occu
     found.push({
       key: `NodeFailed/${node.name}/${at}`,
       event: 'NodeFailed',
-      text: `upgrade of node ${node.name} failed (attempt ${attempts}): ${reason}: ${message}`,
+      text: `${operationOf(plan, past)} of node ${node.name} failed (attempt ${attempts}): ${reason}: ${message}`,
       about: { node: node.name, reason, message },
+      failedNode: node.name,
       blocker: cause && { ...cause, node: node.name },
     })
   }
@@ -230,7 +274,7 @@ const hasRecovered = (progress: Progress, reconcile: Reconcile): boolean =>
   reconcile.timers.elapsed('notStalled', progress.rollout.key, STALL_MS)
 
 function contentOf(
-  { key, scope, event, text, about, blocker: cause }: Occurrence,
+  { key, scope, event, text, about, failedNode, blocker: cause }: Occurrence,
   { rollout, counts }: Progress,
   policy: string,
   reconcile: Reconcile,
@@ -245,6 +289,7 @@ function contentOf(
         namespace,
         plan: name,
         node: cause.node,
+        operation: about?.rollback === true ? 'rollback' : 'upgrade',
         canUndo: canUndo(rollout.plan),
         isRolledBack: reconcile
           .nodesInSlots(rollout.key)
@@ -252,7 +297,13 @@ function contentOf(
       },
     )
   const what = `Plan ${namespace}/${name}: ${text}`
-  const summary = summaryOf(reconcile.cluster.clusterName, what, advice)
+  const failed = failedNode === undefined ? undefined : failureOn(failedNode, rollout, reconcile)
+  const { clusterName } = reconcile.cluster
+  const summary = summaryOf(
+    ALARMS.has(event) ? clusterLabel(clusterName, reconcile.servers) : clusterName,
+    what,
+    failed === undefined ? advice : { ...advice, text: failureLine({ ...failed, retryAt }) },
+  )
   const message: NotifyMessage = {
     id: `${uid}/${scope ?? rollout.hash.slice(0, 8)}/${key}`,
     event,
@@ -265,6 +316,7 @@ function contentOf(
     hash: rollout.hash,
     nodes: counts,
     ...about,
+    ...(failed && { cause: failureCause(failed.failure) }),
     ...(about?.message === undefined ? {} : { message: about.message.slice(0, MAX_TEXT) }),
     ...(advice?.text === undefined && advice?.run === undefined ? {} : { advice }),
   }

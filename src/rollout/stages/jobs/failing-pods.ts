@@ -61,6 +61,28 @@ export function withPodFailures(running: Blocker, job: RunningJob, reconcile: Re
     : blocker('PodsFailing', message)
 }
 
+type JobCause =
+  | { readonly state: 'Reading'; readonly message: string }
+  | { readonly state: 'Read'; readonly cause: string | undefined }
+
+/** Why a Job has failed. Its own condition says only that it has run out of attempts or time. */
+export function causeOfFailedJob(
+  { reason }: { readonly reason: string },
+  { node, pods }: Pick<RunningJob, 'node' | 'pods'>,
+  reconcile: Reconcile,
+): JobCause {
+  const read = (cause: string | undefined): JobCause => ({ state: 'Read', cause })
+  const last = failedPods(pods).at(-1)
+  if (last === undefined)
+    return read(reason === 'DeadlineExceeded' ? 'its Job has exceeded the deadline' : undefined)
+  if (last.payloadResult !== undefined) return read(last.payloadResult.message)
+  const error = node.ready === 'True' ? errorOf(last, reconcile) : ''
+  if (error === undefined)
+    return { state: 'Reading', message: `reading the log of pod ${last.name}` }
+  const exit = `its pod failed ${exitText(last)}`
+  return read(error === '' ? exit : `${error} (${exit})`)
+}
+
 /** The oldest first. One signal is expected of a reboot, but several are not. */
 function failedPods(pods: readonly PodView[]): PodView[] {
   const ended = pods

@@ -4,9 +4,12 @@ import type { DroverError } from '../../../../src/base/errors.ts'
 import type { Request, Response } from '../../../../src/base/process.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
 import { type LogQuery, nodeLogs } from '../../../../src/commands/operations/node-logs.ts'
+import { NEW } from '../../../support/controller/harness.ts'
 import { agents, HOUR, MINUTE, type Story, story } from '../../../support/controller/story.ts'
+import { AUTO } from '../../../support/controller/supervision-kit.ts'
 
 const ONE = { cluster: { servers: 1, agents: 1 } }
+const SUPERVISED = { cluster: { ...ONE.cluster, serverVersion: NEW }, env: AUTO }
 const script = (text: string) => ({ image: 'busybox', command: ['sh', '-c', text] })
 const plan = (name: string, text: string, spec: object = {}) =>
   agents({ version: 'v1', upgrade: script(text), ...spec }, {}, name)
@@ -167,4 +170,21 @@ story('the log of a payload that was killed points to its standby', ONE, async (
     'restarting rke2-agent.service',
     expect.stringMatching(/^! .*journal\.json, and run: journalctl -u 'drover-standby-\*'$/),
   ])
+})
+
+story('after an automatic rollback, a deleted pod is not awaited', SUPERVISED, async (s) => {
+  await s.begin()
+  s.sandbox.releases.set(NEW, 'crash')
+  await s.apply(agents())
+  await failed(s, 'agents')
+  const noPods = ({ path }: Request): Response | undefined =>
+    path.endsWith('/pods') ? { status: 200, body: { metadata: {}, items: [] } } : undefined
+
+  for (const follow of [false, true])
+    expect((await logs(s, { follow }, noPods)).slice(-2)).toEqual([
+      expect.stringMatching(
+        /^LogUnavailable: the pod and its log were deleted .* failure: v1.* start/,
+      ),
+      'On the machine, read /var/lib/drover/journal.json and run: journalctl -u rke2-agent',
+    ])
 })

@@ -23,6 +23,7 @@ import {
   hashOf,
   NEW,
   NOW,
+  OLD,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -221,7 +222,7 @@ describe('a message is sent', () => {
     expect(messages(decision)).toMatchObject([
       {
         id: `uid-p/${SHORT}/NodeFailed/a/2026-03-02T11:00:00Z`,
-        text: `The upgrade of a failed
+        text: `The upgrade of a failed, and the node runs ${OLD}: Job failed on node &lt;a&gt; &amp; more
 Plan ${PLAN}: upgrade of node a failed (attempt 1): JobFailed: Job failed on node &lt;a&gt; &amp; more
 Fix the node, then retry: \`kubectl drover retry p\``,
         node: 'a',
@@ -262,7 +263,7 @@ Fix the node, then retry: \`kubectl drover retry p\``,
     const [{ text, message: sent } = { text: '' }] = messages(decision)
     const [first, second, third] = text.split('\n')
     expect([first, second?.length, third]).toEqual([
-      `The upgrade of ${node} failed`,
+      expect.stringContaining(`The upgrade of ${node} failed, and the node runs ${OLD}: x`),
       1_000,
       'Fix the node, then retry: `kubectl drover retry p`',
     ])
