@@ -9,7 +9,6 @@ import { agents, HOUR, MINUTE, type Story, story } from '../../../support/contro
 import { AUTO } from '../../../support/controller/supervision-kit.ts'
 
 const ONE = { cluster: { servers: 1, agents: 1 } }
-const SUPERVISED = { cluster: { ...ONE.cluster, serverVersion: NEW }, env: AUTO }
 const script = (text: string) => ({ image: 'busybox', command: ['sh', '-c', text] })
 const plan = (name: string, text: string, spec: object = {}) =>
   agents({ version: 'v1', upgrade: script(text), ...spec }, {}, name)
@@ -172,10 +171,10 @@ story('the log of a payload that was killed points to its standby', ONE, async (
   ])
 })
 
-story('after an automatic rollback, a deleted pod is not awaited', SUPERVISED, async (s) => {
-  await s.begin()
+story('after an automatic rollback, a deleted pod is not awaited', {}, async (s) => {
+  await s.begin(AUTO)
   s.sandbox.releases.set(NEW, 'crash')
-  await s.apply(agents())
+  await s.apply(agents({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } } }))
   await failed(s, 'agents')
   const noPods = ({ path }: Request): Response | undefined =>
     path.endsWith('/pods') ? { status: 200, body: { metadata: {}, items: [] } } : undefined
