@@ -131,7 +131,9 @@ test("hostile names stay text, and each opens its own cluster's page", async () 
     await open()
     const link = `[...document.links].find((one) => one.textContent.trim() === ${JSON.stringify(name)})`
     await tab.open(await tab.evaluate(`${link}.href`), DESK)
-    await tab.until("document.querySelector('h1')?.textContent === 'The upgrade of agent-2 failed'")
+    await tab.until(
+      "document.querySelector('h1')?.textContent.endsWith('] The upgrade of agent-2 failed')",
+    )
     expect((await texts('header b'))[0]).toBe(name)
   }
 }, 180_000)

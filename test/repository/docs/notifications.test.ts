@@ -7,7 +7,7 @@ import { decodePolicy } from '../../../src/api/decode-policy.ts'
 import { NOTIFY_EVENTS } from '../../../src/api/notify.ts'
 import type { FailureRecord } from '../../../src/api/record.ts'
 import { decide } from '../../../src/rollout/decide.ts'
-import { aNode, aPlan, aRecord, aWorld, hashOf } from '../../support/rollout/build.ts'
+import { aNode, aPlan, aRecord, aServer, aWorld, hashOf } from '../../support/rollout/build.ts'
 import { read, snippets } from '../../support/docs/snippets.ts'
 
 const page = read('docs/reference/notifications.md')
@@ -43,7 +43,10 @@ function sent(): Record<string, unknown> | undefined {
   if (policy?.ok !== true) throw new Error(policy?.error ?? 'no policy')
   const sent = { hash, keys: [], stalls: 0 }
   const memory = { v: 1 as const, adopt: [], policy: { name: 'told', uid: 'u', hash }, told: sent }
-  const nodes = [aNode(node, { record: aRecord(node, { past: { [view.key]: outcome } }) })]
+  const nodes = [
+    aServer('server-1'),
+    aNode(node, { ready: 'Unknown', record: aRecord(node, { past: { [view.key]: outcome } }) }),
+  ]
   const { notifications: notices } = decide(
     aWorld({ plans: [{ ...view, state: { ok: true, memory } }], policies: [policy], nodes }),
   )

@@ -172,10 +172,10 @@ story('the log of a payload that was killed points to its standby', ONE, async (
 })
 
 story('after an automatic rollback, a deleted pod is not awaited', {}, async (s) => {
-  await s.begin(AUTO)
+  await s.begin('drover-1', AUTO)
   s.sandbox.releases.set(NEW, 'crash')
   await s.apply(agents({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } } }))
-  await failed(s, 'agents')
+  await s.until('the failure is recorded', () => s.record('agent-1').past !== undefined)
   const noPods = ({ path }: Request): Response | undefined =>
     path.endsWith('/pods') ? { status: 200, body: { metadata: {}, items: [] } } : undefined
 
