@@ -98,7 +98,8 @@ function dataOf(
   }
 }
 
-const UNWRITTEN: ReadonlySet<UpgradeResult['outcome']> = new Set([
+/** The outcomes that leave the Plans' targets as they were. */
+export const UNWRITTEN: ReadonlySet<UpgradeResult['outcome']> = new Set([
   'UpToDate',
   'Declined',
   'ManagedElsewhere',

@@ -53,7 +53,11 @@ type CommandOn = (machine: RestoredMachine) => string
 const hasScript = ({ upgradedBy }: RestoredMachine): boolean => upgradedBy === 'Payload'
 
 const namesWithoutOldBinary = (machines: readonly RestoredMachine[]): string =>
-  machines.flatMap(({ name, upgradedBy }) => (upgradedBy === 'Script' ? name : [])).join(', ')
+  machines
+    .flatMap(({ name, upgradedBy }) =>
+      upgradedBy === 'Script' || upgradedBy === 'Unknown' ? name : [],
+    )
+    .join(', ')
 
 const calling =
   ({ to }: RollbackStep, verb: ScriptStep, argument?: string): CommandOn =>
@@ -66,16 +70,10 @@ const calling =
     )
 
 /** The payload's script knows a snapshot of its own. A shell rejects the placeholder. */
-function callingWithSnapshot(
-  { source, backup }: Restore,
-  step: RollbackStep,
-  verb: ScriptStep,
-): CommandOn {
+function callingWithSnapshot({ backup }: Restore, step: RollbackStep, verb: ScriptStep): CommandOn {
   const snapshot = backup.path ?? backup.name
   const call = calling(step, verb, snapshot)
-  return snapshot !== undefined || hasScript(source)
-    ? call
-    : (machine) => `${call(machine)} <SNAPSHOT>`
+  return backup.state !== 'Unknown' ? call : (machine) => `${call(machine)} <SNAPSHOT>`
 }
 
 function serverSteps(restore: Restore, step: RollbackStep): RestoreStep[] {
@@ -114,7 +112,7 @@ function checkStep(restore: Restore, step: RollbackStep): RestoreStep {
   const text =
     "Check that every server has what the restore needs, including its service's arguments. Continue only when all are ready."
   const unaided = namesWithoutOldBinary(servers)
-  const download = `The stock script has kept no binary of ${to.text} on ${unaided}, so the check says where to put one; see "With the upstream images" in docs/reference/manual-rollback.md.`
+  const download = `As far as Drover knows, the upgrade has kept no binary of ${to.text} on ${unaided}. If so, the check says where to put one; see "With the upstream images" in docs/reference/manual-rollback.md.`
   return {
     text: unaided === '' ? text : `${text} ${download}`,
     commands: [...commandsOn(servers, () => setup), ...checks],

@@ -55,8 +55,7 @@ function setupText(steps: readonly RestoreStep[]): string[] {
 
 function backupSentences({ datastore, source, backup }: Restore, now: number): string[] {
   const { name, at } = backup
-  const isKnown =
-    name !== undefined || (datastore !== 'External' && source.upgradedBy === 'Payload')
+  const isKnown = backup.state !== 'Unknown' && datastore !== 'External'
   const kind = datastore === 'Etcd' ? 'etcd snapshot' : 'backup'
   const time = at === undefined ? undefined : `${formatTime(at)} (${formatSpan(now - at)} ago)`
   if (!isKnown)
@@ -76,6 +75,11 @@ const cautions = ({ source }: Restore): string[] => [
   ...(source.upgradedBy === 'Payload'
     ? [
         `If only one server is down, first try the steps at the top of its ${INSTRUCTIONS_FILE}, which lose no data.`,
+      ]
+    : []),
+  ...(source.upgradedBy === 'Unknown'
+    ? [
+        `The record does not show how ${source.name} was upgraded. If it has ${INSTRUCTIONS_FILE}, read that first: it names the backup and the old binary.`,
       ]
     : []),
 ]

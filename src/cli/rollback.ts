@@ -1,6 +1,6 @@
 /** `drover rollback`: checks, rehearses, asks, sets the Plans back and watches. See src/commands/upgrade. */
 import type { Version } from '../api/version.ts'
-import { formatTime } from '../base/clock.ts'
+import { shellCommand } from '../base/shell.ts'
 import { createClient } from '../kube/client/client.ts'
 import {
   rollbackChangesText,
@@ -8,11 +8,12 @@ import {
   sourceChangeText,
 } from '../commands/upgrade/describe-rollback.ts'
 import { type Inventory, readInventory } from '../commands/upgrade/inventory.ts'
+import { decidingNodes } from '../commands/upgrade/odd-workers.ts'
 import { type UpgradeProposal, writesOf } from '../commands/upgrade/propose.ts'
 import {
   isRollbackServed,
   proposeRollback,
-  type RollbackProposal,
+  type RollbackWish,
 } from '../commands/upgrade/propose-rollback.ts'
 import {
   ownedWrites,
@@ -21,13 +22,13 @@ import {
   requireNoOtherManager,
   requireUsablePlans,
 } from '../commands/upgrade/refusals.ts'
-import { planRestore, reasonForRestore } from '../commands/upgrade/restore.ts'
+import { mayComeToRestore, reasonForRestore } from '../commands/upgrade/restore.ts'
 import { distributionOf, resolveTarget } from '../commands/upgrade/target.ts'
 import { resolveWanted } from '../commands/upgrade/wanted.ts'
 import { dryRunWrites } from '../commands/upgrade/write.ts'
 import { writeLines } from '../commands/view/write-lines.ts'
 import {
-  type UpgradeContext,
+  UNWRITTEN,
   printText,
   printPlans,
   type UpgradeResult,
@@ -37,15 +38,10 @@ import {
 } from './carry-out.ts'
 import type { CommandLine } from './command-line.ts'
 import { openSession, type Session } from './connect.ts'
-import { restoreSteps } from './restore-steps.ts'
-import { restoreText } from './restore-text.ts'
+import { adviceToStop, type RollbackContext, showRestore, stopRollout } from './guided-restore.ts'
 import { bullets, clusterName, ownTerminal, type Terminal } from './terminal.ts'
 import { type RollbackFlags, readRollbackFlags } from './upgrade-flags.ts'
 import { previewUpgrade } from './upgrade-preview.ts'
-
-interface RollbackContext extends UpgradeContext {
-  readonly proposal: RollbackProposal
-}
 
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
   const request = readRollbackFlags(line)
@@ -63,36 +59,82 @@ export async function rollback(
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<number> {
-  const { process, settings, output, flags } = session
-  const inventory = await readInventory(createClient(process, { signal }), settings.namespace)
+  const { process, settings, flags, command } = session
+  const read = (): Promise<Inventory> =>
+    readInventory(createClient(process, { signal }), settings.namespace)
+  const inventory = await read()
   const to = await resolveVersion(session, request, inventory, signal)
-  const wish = { ...request, to, serial: Math.floor(process.clock.wall() / 1000) }
-  const proposal = proposeRollback(inventory, wish, settings)
-  const context: RollbackContext = {
+  const wish = { ...request, to, command, serial: Math.floor(process.clock.wall() / 1000) }
+  const contextFor = (current: Inventory, wanted: RollbackWish): RollbackContext => ({
     session,
     terminal,
     signal,
-    inventory,
-    proposal,
+    inventory: current,
+    proposal: proposeRollback(current, wanted, settings),
     timeoutMs: request.timeoutMs,
-    proposeAgain: (current) => proposeRollback(current, wish, settings),
-    requireWritable: (wanted, current) => requireWritable(wanted, current, session),
+    proposeAgain: (later) => proposeRollback(later, wanted, settings),
+    requireWritable: (proposal, later) => requireWritable(proposal, later, session),
+  })
+  const context = contextFor(inventory, wish)
+  const { proposal } = context
+  const needsRestore =
+    request.showsRestore || reasonForRestore(proposal, inventory.nodes) !== undefined
+  const dependsOnJob = !flags['no-wait'] && mayComeToRestore(proposal, inventory)
+  if (flags['dry-run'] || !(needsRestore || dependsOnJob)) return goBack(context, request, [])
+  const stop = await stopRollout(context)
+  if (stop.state === 'Stopped')
+    return goBack(
+      contextFor(await read(), { ...wish, to: proposal.target.version }),
+      request,
+      stop.plans,
+    )
+  if (stop.state === 'Declined' && !needsRestore)
+    return report(context, {
+      outcome: 'Declined',
+      message: 'Nothing was changed. To confirm without a question, add --yes.',
+    })
+  return goBack(context, request, [])
+}
+
+/** @param stopped the Plans that this run has stopped */
+async function goBack(
+  context: RollbackContext,
+  { showsRestore }: RollbackFlags,
+  stopped: readonly string[],
+): Promise<number> {
+  const { session, proposal, inventory } = context
+  const { output, flags, command } = session
+  const reason = reasonForRestore(proposal, inventory.nodes)
+  const isRestore = reason !== undefined || showsRestore
+  if (!isRestore && flags['dry-run'] && output !== 'text') {
+    requireWritable(proposal, inventory, session)
+    return printPlans(context, output)
   }
-  const reason = reasonForRestore(proposal, inventory, proposal.target.rollback)
-  if (reason !== undefined || request.showsRestore)
-    return report(context, await showRestore(context, reason))
-  if (!flags['dry-run'] || output === 'text') return report(context, await carryOut(context))
-  requireWritable(proposal, inventory, session)
-  return printPlans(context, output)
+  const result = isRestore ? await showRestore(context, reason, stopped) : await carryOut(context)
+  const lines = [result.message]
+  if (result.outcome === 'CheckFailed' || result.outcome === 'ManagedElsewhere')
+    lines.push(...adviceToStop(context))
+  if (stopped.length > 0 && UNWRITTEN.has(result.outcome))
+    lines.push(
+      `To continue the stopped upgrade instead, run: ${shellCommand(command, ['resume', ...stopped])}`,
+    )
+  const skipped = proposal.target.skipped?.map(({ name }) => name) ?? []
+  const data = {
+    ...result.data,
+    ...(stopped.length > 0 && { stopped }),
+    ...(skipped.length > 0 && { skipped }),
+  }
+  return report(context, { ...result, message: lines.join('\n'), data })
 }
 
 async function resolveVersion(
   { process }: Session,
   { wanted }: RollbackFlags,
-  { nodes }: Inventory,
+  inventory: Inventory,
   signal: AbortSignal,
 ): Promise<Version | undefined> {
   if (wanted === undefined) return undefined
+  const nodes = decidingNodes(inventory.nodes)
   const version = await resolveWanted(wanted, nodes, process, signal)
   return (await resolveTarget(version, distributionOf(nodes), process.outside, signal)).version
 }
@@ -133,39 +175,11 @@ async function carryOut(context: RollbackContext): Promise<UpgradeResult> {
     ...(preview?.summary ?? []),
   ])
   if (isOwned) {
-    printVerbatim(context, sourceChangeText(proposal))
+    // Not wrapped, because a line break would change the YAML.
+    writeLines(textOutput(context), sourceChangeText(proposal))
     const message = `Nothing was changed, because a tool would undo it. Make the change above, for all Plans at once.\nThen watch the rollback with: ${command} rollback`
     return { outcome: 'ManagedElsewhere', message }
   }
   if (isDryRun) return { outcome: 'Started', message: 'Dry run. Nothing was changed.' }
   return writeAndWatch(context)
-}
-
-/** @param reason why a rollback cannot work; undefined if the user has asked for the steps */
-async function showRestore(
-  context: RollbackContext,
-  reason: string | undefined,
-): Promise<UpgradeResult> {
-  const { session, proposal, inventory, signal } = context
-  const step = proposal.target.rollback
-  const client = createClient(session.process, { signal })
-  const restore = await planRestore(client, proposal, inventory, step)
-  const steps = restoreSteps(restore, step, session.command)
-  const now = session.process.clock.wall()
-  printVerbatim(
-    context,
-    restoreText({ cluster: clusterName(session), reason, step, restore, steps, now }),
-  )
-  const { source, backup } = restore
-  const takenAt = backup.at === undefined ? undefined : formatTime(backup.at)
-  return {
-    outcome: 'RestoreRequired',
-    message: 'Nothing was changed. Keep these steps: the API is down while you follow them.',
-    data: { restore: { server: source.name, backup: backup.name, takenAt, steps } },
-  }
-}
-
-/** A line break would change a command or a line of YAML. */
-function printVerbatim(context: UpgradeContext, lines: readonly string[]): void {
-  writeLines(textOutput(context), lines)
 }

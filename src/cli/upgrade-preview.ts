@@ -46,7 +46,11 @@ export async function previewUpgrade(
       ? undefined
       : `${problem}, so nothing was changed. Fix that, or add --ignore-check-errors to ${verb} anyway.`
   const manifests = changes.map((change) => manifestOf(change, target))
-  const amend = (cluster: ClusterState): ClusterState => withManifests(cluster, manifests)
+  const skipped = new Set(target.skipped?.map(({ name }) => name))
+  const amend = (cluster: ClusterState): ClusterState => {
+    const nodes = cluster.nodes.filter(({ name }) => !skipped.has(name))
+    return withManifests({ ...cluster, nodes }, manifests)
+  }
   const checked = await checkCluster(
     process,
     settings,

@@ -6,6 +6,9 @@ import { decide } from '../../rollout/decide.ts'
 import type { Decision } from '../../rollout/reconcile/decision.ts'
 import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
 import { questionKey } from '../../rollout/reconcile/questions.ts'
+import { createReconcile } from '../../rollout/reconcile/reconcile.ts'
+import { hasOutdatedLabel } from '../../rollout/reconcile/rollout.ts'
+import { readPlans } from '../../rollout/plans/read.ts'
 import { selectNodes } from '../../rollout/plans/node-selector.ts'
 import { ClusterModel, type ModelOptions } from './cluster-model.ts'
 import type { Durations } from './durations.ts'
@@ -149,11 +152,10 @@ function approveWaves(
   return found
 }
 
-function unfinishedNodes({
-  plans,
-  nodes,
-  settings,
-}: ClusterState): Pick<LoopResult, 'left' | 'leftNodes'> {
+function unfinishedNodes(state: ClusterState): Pick<LoopResult, 'left' | 'leftNodes'> {
+  const { plans, nodes, settings } = state
+  const reconcile = createReconcile(state)
+  readPlans(reconcile)
   const left = new Map<PlanKey, number>()
   const leftNodes = new Map<PlanKey, readonly string[]>()
   for (const { key, plan } of plans) {
@@ -161,8 +163,13 @@ function unfinishedNodes({
     if (plan?.metadata.namespace !== settings.namespace || selected <= done) continue
     left.set(key, selected - done)
     const label = planLabel(plan.metadata.name)
+    const rollout = reconcile.rollouts.get(key)
     const names = [...selectNodes(plan, nodes).selected.values()]
-      .filter(({ labels }) => labels[label] !== plan.status.latestHash)
+      .filter(
+        (node) =>
+          node.labels[label] !== plan.status.latestHash ||
+          (rollout && hasOutdatedLabel(rollout, node)),
+      )
       .map(({ name }) => name)
     leftNodes.set(key, names)
   }

@@ -1,17 +1,23 @@
 /** The text that `drover rollback` shows before it asks. */
 import type { Prefixes } from '../../api/advice.ts'
-import { ANNOTATION_ROLLBACK } from '../../api/names.ts'
-import { compareVersionTexts, runsExactly } from '../../api/version.ts'
+import { ANNOTATION_PAUSED, ANNOTATION_ROLLBACK } from '../../api/names.ts'
+import type { RollbackStep } from '../../api/rollback-request.ts'
+import { compareVersionTexts } from '../../api/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { plural, upToFive } from '../../base/text.ts'
 import { isServer } from '../../rollout/reconcile/node.ts'
+import { keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
 import { disruptionText, isPaused, settingsText, unreadText } from './describe.ts'
 import type { Inventory } from './inventory.ts'
 import { type PlanChange, nodesInProgress, writesOf } from './propose.ts'
 import type { RollbackProposal } from './propose-rollback.ts'
+import { missingAnnotations, type SkippedWorker } from './target.ts'
 
-const nodesGoingBack = ({ nodes }: PlanChange, { target }: RollbackProposal): PlanChange['nodes'] =>
-  nodes.filter(({ kubeletVersion }) => runsExactly(kubeletVersion, target.rollback.from.text))
+const nodesGoingBack = (
+  { plan, nodes }: PlanChange,
+  { target }: RollbackProposal,
+): PlanChange['nodes'] =>
+  nodes.filter((node) => releaseToUndo(node, keyOfPlan(plan), target.rollback))
 
 /** Two lines for each Plan. */
 export function rollbackChangesText(proposal: RollbackProposal): string[] {
@@ -36,7 +42,7 @@ export function rollbackConsequences(
   { command }: Prefixes,
 ): string[] {
   const { changes, target, leftOut } = proposal
-  const { from, inWindow, skipsGates } = target.rollback
+  const { from, to, includesOlder, inWindow, skipsGates } = target.rollback
   const changing = changes.map((change) => ({ ...change, nodes: nodesGoingBack(change, proposal) }))
   const nodes = changing.flatMap((change) => change.nodes)
   const followers = changes.filter(({ plan }) => !plan.spec.version)
@@ -44,6 +50,10 @@ export function rollbackConsequences(
     .flatMap(({ plan: { status } }) => (status.upcoming ?? []).map(({ version }) => version))
     .findLast((version) => compareVersionTexts(version, from.text) === 1)
   const busy = nodesInProgress(changes).map(({ name }) => name)
+  const down = nodes
+    .filter(({ ready, name }) => ready !== 'True' && !busy.includes(name))
+    .map(({ name }) => name)
+  const { skipped = [], isUnrecorded } = target
   const hasWindows = changes.some(({ plan, rules }) => plan.spec.window || rules.windows.length > 0)
   const hasPolicy = changes.some(({ rules }) => rules.policy !== undefined)
   const sentences: readonly (readonly [applies: boolean, text: string])[] = [
@@ -51,7 +61,17 @@ export function rollbackConsequences(
       nodes.length > 0,
       'RKE2 and K3s do not promise that a downgrade works. The older charts are installed again. They undo no migration of data, and Helm deletes what only the newer ones contain.',
     ],
-    [nodes.length === 0, `No node runs ${from.text}, so only the Plans are set back.`],
+    [
+      nodes.length + busy.length + skipped.length + leftOut.length === 0,
+      `No node runs ${from.text}, so only the Plans are set back.`,
+    ],
+    [
+      includesOlder === true,
+      `Nodes with a release between ${to.text} and ${from.text} go back too.`,
+    ],
+    [isUnrecorded === true, `No record shows that this cluster has run ${to.text}.`],
+    [down.length > 0, `${manualRollbackText(down, target.rollback)}.`],
+    [skipped.length > 0, `${skippedText(skipped)}.`],
     [busy.length > 0, `An upgrade Job is still running on ${upToFive(busy)}. It finishes first.`],
     [
       followers.length > 0,
@@ -78,7 +98,7 @@ export function rollbackConsequences(
     ...sentences.flatMap(([applies, text]) => (applies ? text : [])),
     ...(nodes.length === 0 ? [] : disruptionText(changing, inventory, nodes.some(isServer))),
     ...changes.flatMap(({ plan }) =>
-      isPaused(plan)
+      isPaused(plan) && missingAnnotations(plan, target)[ANNOTATION_PAUSED] !== null
         ? `Plan ${plan.metadata.name} stays paused until you run: ${shellCommand(command, ['resume', plan.metadata.name])}`
         : [],
     ),
@@ -86,15 +106,31 @@ export function rollbackConsequences(
   ]
 }
 
+/** A sentence without its final period, for nodes that cannot run a Job. */
+export const manualRollbackText = (nodes: readonly string[], { from, to }: RollbackStep): string =>
+  `The binary of ${from.text} may be on ${upToFive(nodes)}, and a node that is not Ready cannot run a Job. ` +
+  `Log in, and follow /var/lib/drover/rollback.txt. If that file is missing or is about another upgrade, replace the ${to.distribution} binary with that of ${to.text} and restart the service, as docs/reference/manual-rollback.md shows`
+
+export const skippedText = (skipped: readonly SkippedWorker[]): string =>
+  `These nodes are skipped: ${upToFive(skipped.map(({ name, why }) => `${name} ${why}`))}`
+
 /** The change to commit, for Plans that a tool applies. */
 export function sourceChangeText(proposal: RollbackProposal): string[] {
-  const { to, value } = proposal.target.rollback
-  return writesOf(proposal).flatMap(({ plan: { metadata, spec }, owner }) => [
-    '',
-    `# Plan ${metadata.name}, ${owner === undefined ? 'with kubectl' : `${owner.where} (${owner.tool})`}`,
-    'metadata:',
-    '  annotations:',
-    `    ${ANNOTATION_ROLLBACK}: "${value}"`,
-    ...(spec.version ? ['spec:', `  version: ${to.text}`] : []),
-  ])
+  const { target } = proposal
+  return writesOf(proposal).flatMap(({ plan, owner }) => {
+    const annotations = {
+      [ANNOTATION_ROLLBACK]: target.rollback.value,
+      ...missingAnnotations(plan, target),
+    }
+    return [
+      '',
+      `# Plan ${plan.metadata.name}, ${owner === undefined ? 'with kubectl' : `${owner.where} (${owner.tool})`}`,
+      'metadata:',
+      '  annotations:',
+      ...Object.entries(annotations).flatMap(([key, value]) =>
+        value === null ? [] : `    ${key}: "${value}"`,
+      ),
+      ...(plan.spec.version ? ['spec:', `  version: ${target.version.text}`] : []),
+    ]
+  })
 }

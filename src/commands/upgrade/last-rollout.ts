@@ -1,105 +1,158 @@
-/** Finds the release that `drover rollback` undoes, and the one that it returns to. */
+/** Reads from the record which release `drover rollback` undoes, and which one it returns to. */
+import { OTHER_VERSIONS } from '../../api/history.ts'
 import type { Plan } from '../../api/plan.ts'
-import { parseRelease, type RollbackStep, rollbackRequestOf } from '../../api/rollback-request.ts'
-import { compareVersions, type Version } from '../../api/version.ts'
-import { selectNodes } from '../../rollout/plans/node-selector.ts'
+import { isSameVersion } from '../../api/release.ts'
+import {
+  parseRelease,
+  type RollbackRequest,
+  type RollbackStep,
+  rollbackRequestOf,
+} from '../../api/rollback-request.ts'
+import { compareVersions, runsExactly, type Version } from '../../api/version.ts'
+import { groupedBy } from '../../base/cached.ts'
+import { upToFive } from '../../base/text.ts'
+import { isCurrentServer } from '../../rollout/history/before.ts'
+import type { ClusterRollout } from '../../rollout/history/cluster-rollouts.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isLabeledServer, recordOf, workOn } from '../../rollout/reconcile/node.ts'
-import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
+import { workOn } from '../../rollout/reconcile/node.ts'
+import { hasCompleteCondition, keyOfPlan, mayHaveRelease } from '../../rollout/reconcile/rollout.ts'
 import { cannotRollBack } from './error.ts'
+import type { PlanChange } from './propose.ts'
 
-/** An upgrade of one node, whether it has finished, has failed or is in progress. */
-export interface RecordedUpgrade {
-  readonly node: NodeView
-  readonly release: Version
-  readonly previous: Version
-  /** When it started, or else about when. In milliseconds since the epoch. */
-  readonly at: number
+export interface RollbackScope {
+  /** The Plans to roll back. */
+  readonly chosen: readonly PlanChange[]
+  /** Those of the whole cluster that changed its version, oldest first. */
+  readonly rollouts: readonly ClusterRollout[]
+  /** The command that names the version to return to. */
+  readonly commandFor: (version: string) => string
 }
-
-export const keyOfPlan = ({ metadata }: Plan): string => `${metadata.namespace}/${metadata.name}`
-
-const nodesOf = (plan: Plan, nodes: readonly NodeView[]): NodeView[] => [
-  ...selectNodes(plan, nodes).selected.values(),
-]
 
 const isAbove = (a: Version, b: Version): boolean => compareVersions(a, b) > 0
 
-const highest = (versions: readonly Version[]): Version | undefined =>
-  versions.toSorted(compareVersions).at(-1)
+/** Lowest first. */
+const releasesIn = (texts: readonly string[]): Version[] =>
+  [...new Set(texts)].flatMap((text) => parseRelease(text) ?? []).toSorted(compareVersions)
 
-/** From the Plans' history and the node records, oldest first. */
-export function nodeUpgradesOf(
-  plans: readonly Plan[],
-  nodes: readonly NodeView[],
-): RecordedUpgrade[] {
-  const all = plans.flatMap((plan) =>
-    nodesOf(plan, nodes).flatMap((node) => {
+const serversOf = ({ chosen }: RollbackScope): NodeView[] =>
+  chosen.flatMap(({ nodes }) => nodes.filter(isCurrentServer))
+
+const runningOn = (nodes: readonly NodeView[]): Version[] =>
+  releasesIn(nodes.map(({ kubeletVersion }) => kubeletVersion))
+
+const isTargeted = ({ chosen }: RollbackScope, version: string): boolean =>
+  chosen.some(({ plan }) => isSameVersion(plan.status.latestVersion, version))
+
+function isOnANode({ chosen }: RollbackScope, release: Version): boolean {
+  return chosen.some(({ plan, nodes }) =>
+    nodes.some((node) => {
       const work = workOn(node, keyOfPlan(plan))
-      const failure = recordOf(node).past?.[keyOfPlan(plan)]
-      const entries = [
-        ...(plan.status.history ?? []).filter((entry) => entry.node === node.name),
-        ...(work === undefined ? [] : [{ ...work, version: work.target }]),
-        ...(failure === undefined
-          ? []
-          : [{ from: failure.from, version: failure.target, claimedAt: failure.at }]),
-      ]
-      return entries.flatMap((entry): RecordedUpgrade[] => {
-        const [release, previous] = [parseRelease(entry.version), parseRelease(entry.from ?? '')]
-        if (release === undefined || previous === undefined || !isAbove(release, previous))
-          return []
-        const startedAt = 'startedAt' in entry ? entry.startedAt : undefined
-        return [{ node, release, previous, at: Date.parse(startedAt ?? entry.claimedAt) }]
-      })
+      const isInstalling = work?.startedAt !== undefined && isSameVersion(work.target, release.text)
+      return isInstalling || mayHaveRelease(node, keyOfPlan(plan), release)
     }),
   )
-  return all.toSorted((a, b) => a.at - b.at)
 }
+
+const isInUse = (scope: RollbackScope, release: Version): boolean =>
+  isTargeted(scope, release.text) || isOnANode(scope, release)
+
+/** A worker can report any version, so only those of rollouts and of servers count. */
+const knownReleases = (scope: RollbackScope): Version[] =>
+  releasesIn([
+    ...scope.rollouts.map(({ target }) => target),
+    ...serversOf(scope).map(({ kubeletVersion }) => kubeletVersion),
+  ])
 
 /**
  * @param wanted the version to return to, if the user has named one
- * @returns undefined if nothing is newer than `wanted`
  * @throws DroverError `CannotRollBack`
  */
-export function findRollbackStep(
-  plans: readonly Plan[],
-  allNodes: readonly NodeView[],
-  wanted: Version | undefined,
-): RollbackStep | undefined {
-  const nodes = plans.flatMap((plan) => nodesOf(plan, allNodes))
-  const running = nodes.flatMap(({ kubeletVersion }) => parseRelease(kubeletVersion) ?? [])
-  const targets = plans.flatMap(({ status }) => parseRelease(status.latestVersion) ?? [])
-  const isInUse = ({ release }: RecordedUpgrade): boolean =>
-    [...running, ...targets].some(({ text }) => text === release.text)
-  const upgrades = nodeUpgradesOf(plans, allNodes).filter(isInUse)
-  const last = upgrades.at(-1)?.release
+export function findRollbackStep(scope: RollbackScope, wanted: Version | undefined): RollbackStep {
+  const last = scope.rollouts.findLast((rollout) => concerns(rollout, scope))
   // A second run continues the first, and never goes back further by itself.
-  const requested = plans
-    .flatMap((plan) => rollbackRequestOf(plan) ?? [])
-    .filter(({ to }) => wanted === undefined || wanted.text === to.text)
-    .find(({ from }) => [last ?? from, ...running].every((version) => !isAbove(version, from)))
-  if (requested !== undefined) return { from: requested.from, to: requested.to }
-  if (wanted !== undefined) {
-    const from = [last, highest(running), highest(targets)].find(
-      (version) => version !== undefined && isAbove(version, wanted),
-    )
-    return from && { from, to: wanted }
-  }
-  const newest = highest([...running, ...(last === undefined ? [] : [last])])
-  const unstarted = plans.find((plan) => newest !== undefined && hasNotStarted(plan, newest))
-  if (unstarted !== undefined && newest !== undefined) return setBack(unstarted, newest)
-  const to = last && versionBefore(upgrades.filter(({ release }) => release.text === last.text))
-  if (last !== undefined && to !== undefined) return { from: last, to }
+  const requested = currentRequests(scope, last).find(
+    ({ to }) => wanted === undefined || wanted.text === to.text,
+  )
+  const { from, to } = requested ?? (wanted ? stepTo(wanted, scope) : stepBefore(last, scope))
+  const includesOlder = knownReleases(scope).some(
+    (release) => isAbove(release, to) && isAbove(from, release) && isOnANode(scope, release),
+  )
+  return { from, to, includesOlder }
+}
+
+const concerns = ({ parts, target }: ClusterRollout, scope: RollbackScope): boolean =>
+  isTargeted(scope, target) ||
+  parts.some((part) => scope.chosen.some(({ plan }) => plan === part.plan))
+
+/** A request stays on its Plan, but no longer counts once the cluster has moved on. */
+function currentRequests(
+  scope: RollbackScope,
+  last: ClusterRollout | undefined,
+): RollbackRequest[] {
+  const servers = runningOn(serversOf(scope))
+  return scope.chosen.flatMap(({ plan }) => {
+    const request = rollbackRequestOf(plan)
+    if (request === undefined) return []
+    const isOther = (version: string | undefined): boolean =>
+      Boolean(version) &&
+      ![request.from, request.to].some(({ text }) => isSameVersion(version ?? '', text))
+    const hasMovedOn =
+      isOther(plan.spec.version) ||
+      (last?.kind === 'Upgrade' && isOther(last.target)) ||
+      servers.some((version) => isAbove(version, request.from))
+    return hasMovedOn ? [] : [request]
+  })
+}
+
+function stepTo(to: Version, scope: RollbackScope): RollbackStep {
+  const { chosen } = scope
+  const candidates = [
+    knownReleases(scope).filter((release) => isInUse(scope, release)),
+    releasesIn(chosen.map(({ plan }) => plan.spec.version || plan.status.latestVersion)),
+    runningOn(chosen.flatMap(({ nodes }) => nodes)),
+  ]
+  const from = candidates
+    .flatMap((releases) => releases.at(-1) ?? [])
+    .find((release) => isAbove(release, to))
+  if (from !== undefined) return { from, to }
   throw cannotRollBack(
-    'the Plans do not record which version the nodes ran before',
-    'Name that version with --to',
+    `no node or Plan has a version above ${to.text}`,
+    'Check the version, or omit --to',
   )
 }
 
+const NAME_IT = 'Name the version to return to with --to'
+
+function stepBefore(last: ClusterRollout | undefined, scope: RollbackScope): RollbackStep {
+  const servers = serversOf(scope)
+  const running = runningOn(
+    servers.length > 0 ? servers : scope.chosen.flatMap(({ nodes }) => nodes),
+  ).at(-1)
+  const from = last && parseRelease(last.target)
+  const unstarted = scope.chosen.find(({ plan }) => running && hasNotStarted(plan, running, last))
+  if (unstarted !== undefined && running !== undefined) return setBack(unstarted.plan, running)
+  const isOvertaken = from && runningOn(servers).some((version) => isAbove(version, from))
+  if (last === undefined || from === undefined || isOvertaken)
+    throw cannotRollBack('the Plans do not record which version the nodes ran before', NAME_IT)
+  if (last.kind === 'Rollback')
+    throw cannotRollBack(`the last rollout was a rollback to ${last.target}`, NAME_IT)
+  if (!isInUse(scope, from))
+    throw cannotRollBack(
+      `the last rollout was to ${last.target}, which no node or Plan has any more`,
+      NAME_IT,
+    )
+  return { from, to: versionBefore(last, from, scope) }
+}
+
 /** A release that waits in a channel says nothing about what the user wants to undo. */
-function hasNotStarted({ spec, status }: Plan, newest: Version): boolean {
+function hasNotStarted(
+  { spec, status }: Plan,
+  running: Version,
+  last: ClusterRollout | undefined,
+): boolean {
   const target = parseRelease(status.latestVersion)
-  if (target === undefined || !isAbove(target, newest)) return false
+  if (target === undefined || !isAbove(target, running) || target.text === last?.target)
+    return false
   return (
     !hasCompleteCondition(status.conditions) &&
     (Boolean(spec.version) || status.leadingHold?.reason === 'RestoredState')
@@ -117,8 +170,80 @@ function setBack({ metadata, status }: Plan, running: Version): RollbackStep {
   )
 }
 
-/** Any kubelet can report any version, so the servers decide. */
-function versionBefore(upgrades: readonly RecordedUpgrade[]): Version | undefined {
-  const ofServers = upgrades.filter(({ node }) => isLabeledServer(node))
-  return highest((ofServers.length > 0 ? ofServers : upgrades).map(({ previous }) => previous))
+/** Some or all of the nodes that ran one version when a rollout began. */
+interface Origin {
+  readonly version: string
+  readonly names: readonly string[]
+}
+
+/** The servers decide. For agents alone, their version counts if they agree, or else the servers'. */
+function versionBefore(last: ClusterRollout, bad: Version, scope: RollbackScope): Version {
+  const servers = serverOrigins(last, scope)
+  const agents = agentOrigins(last, scope)
+  const onlyOlder = (origins: readonly Origin[]): Version | undefined => {
+    const [first = '', ...others] = new Set(origins.map(({ version }) => version))
+    const release = parseRelease(first)
+    const isOlder = release?.distribution === bad.distribution && isAbove(bad, release)
+    return isOlder && others.length === 0 ? release : undefined
+  }
+  const ofServers = onlyOlder(servers)
+  const isForServers = servers.length > 0 && serversOf(scope).length > 0
+  const isShared = agents.length === 0 || agents.some(({ version }) => version === ofServers?.text)
+  const found = isForServers || isShared ? ofServers : onlyOlder(agents)
+  if (found !== undefined) return found
+  throw ambiguity(isForServers ? servers : [], agents, bad, scope)
+}
+
+/** A server that the rollout does not list had the release before it, unless it is younger. */
+function serverOrigins(last: ClusterRollout, scope: RollbackScope): Origin[] {
+  const recorded = last.servers.filter(({ joined }) => joined !== true)
+  const hasChangedServers = recorded.length > 0
+  const unlisted = serversOf(scope).filter(
+    ({ name, kubeletVersion, createdAt }) =>
+      runsExactly(kubeletVersion, last.target) &&
+      !last.servers.some((server) => server.name === name) &&
+      (!hasChangedServers || createdAt < Date.parse(last.startedAt)),
+  )
+  return [
+    ...recorded.map(({ name, from }) => ({ version: from, names: [name] })),
+    ...unlisted.map(({ name }) => ({ version: last.target, names: [name] })),
+  ]
+}
+
+function agentOrigins({ parts, target }: ClusterRollout, { chosen }: RollbackScope): Origin[] {
+  return chosen.flatMap(({ plan, nodes }): Origin[] => {
+    const recorded = parts.find((part) => part.plan === plan)?.record.details?.agents.from
+    if (recorded !== undefined)
+      return recorded.map(({ version, count, examples }) => ({
+        version,
+        names: count > examples.length ? [...examples, 'others'] : examples,
+      }))
+    return nodes
+      .filter((node) => !isCurrentServer(node) && runsExactly(node.kubeletVersion, target))
+      .map(({ name }) => ({ version: target, names: [name] }))
+  })
+}
+
+function ambiguity(
+  servers: readonly Origin[],
+  agents: readonly Origin[],
+  bad: Version,
+  scope: RollbackScope,
+): Error {
+  const groups = groupedBy([...servers, ...agents], ({ version }) => version)
+  if (groups.size < 2)
+    return cannotRollBack('the Plans do not record which version the nodes ran before', NAME_IT)
+  const parts = [...groups].map(([version, origins]) => {
+    const names = upToFive(origins.flatMap((origin) => origin.names))
+    if (version === bad.text) return `${names} already ran it`
+    return `${names} ran ${version === OTHER_VERSIONS || version === '' ? 'other versions' : version}`
+  })
+  // What only workers have reported is no advice for other nodes.
+  const [oldest] = releasesIn(servers.map(({ version }) => version))
+  return cannotRollBack(
+    `the rollout of ${bad.text} began from several versions: ${parts.join('; ')}`,
+    oldest !== undefined && isAbove(bad, oldest)
+      ? `${NAME_IT}. To take all nodes of the Plans to the servers' oldest, run: ${scope.commandFor(oldest.text)}`
+      : `${NAME_IT}. It applies to all nodes of the Plans, so name only the Plans that you mean`,
+  )
 }

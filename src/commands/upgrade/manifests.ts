@@ -7,14 +7,13 @@ import {
   ANNOTATION_PAUSED,
   ANNOTATION_POLICY,
   ANNOTATION_RETRY,
-  ANNOTATION_ROLLBACK,
   ANNOTATION_START,
   PLAN_API_VERSION,
 } from '../../api/names.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { isAddedByTool } from './owner.ts'
 import type { PlanChange } from './propose.ts'
-import { specHasTarget, type Target, targetField } from './target.ts'
+import { missingAnnotations, specHasTarget, type Target, targetField } from './target.ts'
 
 /** What the controller and the commands record about the current rollout. */
 const STATE: ReadonlySet<string> = new Set([
@@ -44,10 +43,10 @@ function manifestWith(
   const { name, namespace, labels } = plan.metadata
   const annotations = {
     ...plan.metadata.annotations,
-    ...(target.rollback && { [ANNOTATION_ROLLBACK]: target.rollback.value }),
+    ...missingAnnotations(plan, target),
   }
   const maps = Object.entries({ labels, annotations }).flatMap(([field, map]) => {
-    const entries = Object.entries(map).filter(([key]) => keep(key))
+    const entries = Object.entries(map).filter(([key, value]) => value !== null && keep(key))
     return entries.length === 0 ? [] : [[field, Object.fromEntries(entries)] as const]
   })
   // The stored spec, because decoding normalizes values and drops unknown fields.

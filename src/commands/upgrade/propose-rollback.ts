@@ -11,11 +11,19 @@ import {
 import { compareVersions, compareVersionTexts, type Version } from '../../api/version.ts'
 import { notFound } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
+import { shellCommand } from '../../base/shell.ts'
 import { phaseIn } from '../../rollout/plans/rollback.ts'
-import { mayHaveRelease } from '../../rollout/reconcile/rollout.ts'
+import {
+  type ClusterRollout,
+  clusterRolloutsOf,
+  hasClusterRun,
+} from '../../rollout/history/cluster-rollouts.ts'
+import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
+import { keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
 import { cannotRollBack } from './error.ts'
 import type { Inventory } from './inventory.ts'
-import { findRollbackStep, keyOfPlan } from './last-rollout.ts'
+import { findRollbackStep } from './last-rollout.ts'
+import { decidingNodes, oddWorkers } from './odd-workers.ts'
 import { type PlanChange, existingPlans, type UpgradeProposal } from './propose.ts'
 import { requireNotManagedByRancher } from './refusals.ts'
 import { distributionOf, hasTarget } from './target.ts'
@@ -27,10 +35,16 @@ export interface RollbackWish extends RollbackOptions {
   readonly plans: readonly string[]
   /** Tells a repeated request from an earlier one. */
   readonly serial: number
+  /** How a command for this cluster begins. */
+  readonly command: string
 }
 
 export interface RollbackProposal extends UpgradeProposal {
   readonly target: UpgradeProposal['target'] & { readonly rollback: RollbackRequest }
+  /** The Plans that upgrade this cluster, including those that the user has not named. */
+  readonly allPlans: readonly Plan[]
+  /** Their upgrades and rollbacks, oldest first. */
+  readonly rollouts: readonly ClusterRollout[]
 }
 
 /** @throws DroverError `CannotRollBack`, `NotFound` */
@@ -39,20 +53,18 @@ export function proposeRollback(
   wish: RollbackWish,
   settings: Settings,
 ): RollbackProposal {
-  const distribution = distributionOf(inventory.nodes)
-  const { existing, elsewhere } = existingPlans(inventory, distribution, settings)
-  requireNotManagedByRancher({ changes: existing, elsewhere }, inventory)
+  const deciding = decidingNodes(inventory.nodes)
+  const { existing, elsewhere } = existingPlans(inventory, distributionOf(deciding), settings)
+  const trusted = withNodes(existing, (node) => deciding.includes(node))
+  requireNotManagedByRancher({ changes: trusted, elsewhere }, inventory)
   const chosen = chosenPlans(existing, elsewhere, wish.plans, settings)
-  const step = findRollbackStep(
-    chosen.map(({ plan }) => plan),
-    inventory.nodes,
-    wish.to,
+  const allPlans = existing.map(({ plan }) => plan)
+  const rollouts = clusterRolloutsOf(allPlans, inventory.nodes).filter(
+    ({ kubernetes, kind }) => kubernetes && kind !== 'Restart',
   )
-  if (step === undefined)
-    throw cannotRollBack(
-      `no node or Plan has a version above ${wish.to?.text}`,
-      'Check the version, or omit --to',
-    )
+  const commandFor = (version: string): string =>
+    shellCommand(wish.command, ['rollback', ...wish.plans], { '--to': version })
+  const step = findRollbackStep({ chosen, rollouts, commandFor }, wish.to)
   // A Plan that is further behind has no part in the bad rollout, and must not be upgraded.
   const affected = chosen.filter(
     ({ plan }) => (compareVersionTexts(targetOf(plan), step.to.text) ?? 0) >= 0,
@@ -63,19 +75,31 @@ export function proposeRollback(
       'Name their version with --to',
     )
   requireEarlierRollbacksKept(affected, step)
-  const target = { version: step.to, rollback: requestFor(step, wish, affected, inventory) }
-  const changes = affected.map(
+  const skipped = deciding === inventory.nodes ? [] : oddWorkers(affected, step)
+  const target = {
+    version: step.to,
+    rollback: requestFor(step, wish, affected, inventory),
+    isUnrecorded: !hasClusterRun(step.to, allPlans, inventory.nodes),
+    skipped,
+  }
+  const skippedNames = new Set(skipped.map(({ name }) => name))
+  const changes = withNodes(affected, ({ name }) => !skippedNames.has(name)).map(
     (change): PlanChange => ({
       ...change,
       action: hasTarget(change.plan, target) ? 'none' : 'update',
     }),
   )
-  const selected = new Set(changes.flatMap(({ nodes }) => nodes))
+  const selected = new Set(affected.flatMap(({ nodes }) => nodes))
   const leftOut = inventory.nodes.filter(
-    (node) => !selected.has(node) && mayHaveRelease(node, '', step.from),
+    (node) => !selected.has(node) && releaseToUndo(node, '', step),
   )
-  return { target, changes, elsewhere, others: [], leftOut }
+  return { target, changes, elsewhere, others: [], leftOut, allPlans, rollouts }
 }
+
+const withNodes = (
+  changes: readonly PlanChange[],
+  keep: (node: NodeView) => boolean,
+): PlanChange[] => changes.map((change) => ({ ...change, nodes: change.nodes.filter(keep) }))
 
 const targetOf = ({ spec, status }: Plan): string => spec.version || status.latestVersion
 
@@ -124,6 +148,7 @@ function requestFor(
       : []
   })
   const isUsable = ({ request, phase, isOwned }: (typeof earlier)[number]): boolean => {
+    if (step.includesOlder === true && request.includesOlder !== true) return false
     if (phase === 'Served') return !hasNodesToRollBack(changes, step)
     const hasOptions = request.inWindow === wish.inWindow && request.skipsGates === wish.skipsGates
     return isOwned || (phase === 'Urgent' && hasOptions)
@@ -134,12 +159,9 @@ function requestFor(
   )
 }
 
-export const hasNodesToRollBack = (
-  changes: readonly PlanChange[],
-  { from }: RollbackStep,
-): boolean =>
+const hasNodesToRollBack = (changes: readonly PlanChange[], step: RollbackStep): boolean =>
   changes.some(({ plan, nodes }) =>
-    nodes.some((node) => mayHaveRelease(node, keyOfPlan(plan), from)),
+    nodes.some((node) => releaseToUndo(node, keyOfPlan(plan), step)),
   )
 
 /** The Plans have the request, and the controller has served it. */

@@ -228,14 +228,14 @@ const unsaved = (name: string, namespace: string, spec: PlanSpec): Plan => ({
 export const writesOf = ({ changes }: UpgradeProposal): readonly PlanChange[] =>
   changes.filter(({ action }) => action !== 'none')
 
+export function hasRunningJob(node: NodeView): boolean {
+  const { work } = recordOf(node)
+  return work?.startedAt !== undefined && work.provenAt === undefined
+}
+
 /** The nodes whose upgrade Job has started. Nothing can stop those. */
 export const nodesInProgress = (changes: readonly PlanChange[]): readonly NodeView[] =>
-  changes.flatMap(({ nodes }) =>
-    nodes.filter((node) => {
-      const { work } = recordOf(node)
-      return work?.startedAt !== undefined && work.provenAt === undefined
-    }),
-  )
+  changes.flatMap(({ nodes }) => nodes.filter(hasRunningJob))
 
 /** The Plan has failed to leave the version that the nodes run, or a restore has stopped it. */
 const isStuck = ({ status }: Plan): boolean =>

@@ -1,8 +1,8 @@
 /** Works out the restore of this cluster: from which backup, and each machine's part in it. */
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
-import type { RollbackStep } from '../../api/rollback-request.ts'
-import { runsOwnPayload, SUPERVISED } from '../../api/supervision.ts'
-import { runsExactly } from '../../api/version.ts'
+import { releasesLeftBy } from '../../api/record.ts'
+import { parseRelease } from '../../api/rollback-request.ts'
+import { compareToTarget, toReleaseForm, type Version } from '../../api/version.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { SNAPSHOTS_PATH, snapshotView } from '../../controller/gather/etcd-snapshots.ts'
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
@@ -10,25 +10,35 @@ import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { hasDatastoreEndpoint } from '../check/sqlite.ts'
 import { whyRestoreIsNeeded } from '../../rollout/guards/rollback.ts'
+import { isCurrentServer } from '../../rollout/history/before.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isLinuxMachine, isLabeledServer, runsRole } from '../../rollout/reconcile/node.ts'
-import type { SnapshotView } from '../../rollout/reconcile/questions.ts'
-import { mayHaveRelease } from '../../rollout/reconcile/rollout.ts'
-import { isFallbackNote } from '../../rollout/status/supervision.ts'
+import {
+  isLinuxMachine,
+  isLabeledServer,
+  recordOf,
+  runsRole,
+} from '../../rollout/reconcile/node.ts'
 import { listNodes } from '../cluster/read.ts'
 import { cannotRollBack } from './error.ts'
 import type { Inventory } from './inventory.ts'
-import { keyOfPlan, type RecordedUpgrade, nodeUpgradesOf } from './last-rollout.ts'
-import type { PlanChange, UpgradeProposal } from './propose.ts'
+import { hasRunningJob } from './propose.ts'
+import type { RollbackProposal } from './propose-rollback.ts'
+import {
+  agentUpgrader,
+  departureFrom,
+  isRestorePoint,
+  serverUpgrader,
+  type Upgrader,
+} from './restore-point.ts'
 
 export interface RestoredMachine {
   readonly name: string
-  /** `Payload` leaves the old binary and a script on the machine. `Script` leaves nothing. */
-  readonly upgradedBy: 'Nothing' | 'Payload' | 'Script'
+  readonly upgradedBy: 'Nothing' | Upgrader
 }
 
 export interface RestorePoint {
-  /** Undefined if only the machine knows it. */
+  /** `OnMachine`: only the restore script of the source can name it. */
+  readonly state: 'Named' | 'OnMachine' | 'Unknown'
   readonly name: string | undefined
   readonly path: string | undefined
   /** In milliseconds since the epoch. Without a name, this is when the upgrade started. */
@@ -45,85 +55,124 @@ export interface Restore {
   readonly agents: readonly RestoredMachine[]
 }
 
-/** A server that is Ready with the old release has not changed the datastore, even after a failure. */
-const hasRun = (node: NodeView, { plan }: PlanChange, { from }: RollbackStep): boolean =>
-  runsExactly(node.kubeletVersion, from.text) ||
-  (node.ready !== 'True' && mayHaveRelease(node, keyOfPlan(plan), from))
-
 const runsEtcd = (node: NodeView): boolean => runsRole(node, 'etcd')
 
-/** A former server with a leftover label is restored as the agent that it is. */
-const isCurrentServer = (node: NodeView): boolean =>
-  isLabeledServer(node) && (runsEtcd(node) || runsRole(node, 'controlPlane'))
+const releasesLeftOn = (node: NodeView): readonly string[] =>
+  Object.values(recordOf(node).past ?? {}).flatMap((failure) =>
+    failure.kubernetes ? releasesLeftBy(failure) : [],
+  )
+
+/** A server that is Ready with the old release has not changed the datastore, even after a failure. */
+const releasesRunBy = (node: NodeView): readonly string[] => [
+  node.kubeletVersion,
+  ...(node.ready === 'True' ? [] : releasesLeftOn(node)),
+]
+
+const isNewer = (release: string, { text }: Version): boolean =>
+  compareToTarget(toReleaseForm(release), text) === 1
+
+/** The node as it will be if its running Job succeeds. */
+function afterItsJob(node: NodeView): NodeView {
+  const { work } = recordOf(node)
+  if (work?.kubernetes !== true || !hasRunningJob(node)) return node
+  return { ...node, kubeletVersion: toReleaseForm(work.target) }
+}
 
 /** Why the proposed rollback needs a restore instead. Undefined if it does not. */
 export function reasonForRestore(
-  { changes }: UpgradeProposal,
-  { nodes }: Inventory,
-  step: RollbackStep,
+  { changes, target }: RollbackProposal,
+  nodes: readonly NodeView[],
 ): string | undefined {
-  const changed = changes.flatMap((change) =>
-    change.nodes.filter((node) => isLabeledServer(node) && hasRun(node, change, step)),
-  )
-  return changed.flatMap((server) => whyRestoreIsNeeded(step, server, nodes) ?? []).at(0)
+  const to = target.version
+  const chosen = new Set(changes.flatMap((change) => change.nodes.map(({ name }) => name)))
+  const reasonsOf = (server: NodeView): string[] =>
+    releasesRunBy(server)
+      .flatMap((release) => (isNewer(release, to) && parseRelease(release)) || [])
+      .flatMap((from) => whyRestoreIsNeeded({ from, to }, server, nodes) ?? [])
+  return nodes
+    .filter((node) => chosen.has(node.name) && isLabeledServer(node))
+    .flatMap(reasonsOf)
+    .at(0)
+}
+
+export const mayComeToRestore = (proposal: RollbackProposal, { nodes }: Inventory): boolean =>
+  reasonForRestore(proposal, nodes.map(afterItsJob)) !== undefined
+
+function machineOf(
+  node: NodeView,
+  { target, changes, rollouts }: RollbackProposal,
+): RestoredMachine {
+  const { name, kubeletVersion } = node
+  const to = target.version
+  const releases = [kubeletVersion, afterItsJob(node).kubeletVersion, ...releasesLeftOn(node)]
+  if (!releases.some((release) => isNewer(release, to))) return { name, upgradedBy: 'Nothing' }
+  if (isCurrentServer(node)) return { name, upgradedBy: serverUpgrader(name, to, rollouts) }
+  const plan = changes.find(({ nodes }) => nodes.includes(node))?.plan
+  return { name, upgradedBy: agentUpgrader(node, plan, to, rollouts) }
 }
 
 /** @throws DroverError `CannotRollBack` */
 export async function planRestore(
   client: Client,
-  { changes }: UpgradeProposal,
+  proposal: RollbackProposal,
   inventory: Inventory,
-  step: RollbackStep,
 ): Promise<Restore> {
+  const { from, to } = proposal.target.rollback
   const published = new Map(await listNodes(client, publishedBy))
   const nodes = inventory.nodes.filter(isLinuxMachine)
-  const machineOf = (node: NodeView): RestoredMachine => ({
-    name: node.name,
-    upgradedBy: upgraderOf(node, changes, inventory, step),
-  })
+  const describe = (node: NodeView): RestoredMachine => machineOf(node, proposal)
   const servers = nodes
     .filter(isCurrentServer)
     .toSorted((a, b) => Number(runsEtcd(b)) - Number(runsEtcd(a)) || a.createdAt - b.createdAt)
   const holders = servers.some(runsEtcd) ? servers.filter(runsEtcd) : servers
-  const upgrades = nodeUpgradesOf(
-    changes.map(({ plan }) => plan),
-    nodes,
-  ).filter(({ node, release }) => release.text === step.from.text && isLabeledServer(node))
-  const isUpgraded = (node: NodeView): boolean => machineOf(node).upgradedBy !== 'Nothing'
-  // A later backup contains what the new release has written.
-  const began = upgrades.find(({ node }) => isUpgraded(node))
-  const first = upgrades.find(({ node }) => holders.includes(node) && isUpgraded(node))?.node
-  const snapshots = holders.some(runsEtcd) ? await listLocalSnapshots(client) : []
-  const snapshot = snapshots.findLast(
-    (found) =>
-      began !== undefined &&
-      isFromBefore(found, began) &&
-      holders.some(({ name }) => name === found.node),
-  )
-  const source = holders.find(({ name }) => name === snapshot?.node) ?? first ?? holders[0]
-  if (source === undefined || !servers.some(isUpgraded))
+  const { holder: source = holders[0], backup } = await findBackup(client, holders, proposal)
+  if (source === undefined || servers.every((node) => describe(node).upgradedBy === 'Nothing'))
     throw cannotRollBack(
-      `no server runs ${step.from.text}, so there is nothing to restore`,
+      `no server runs ${from.text}, so there is nothing to restore`,
       'Run the command without --restore',
     )
   const { address = source.name, hasEndpoint = false } = published.get(source.name) ?? {}
-  const isSQLite = step.to.distribution === 'k3s' && servers.length === 1 && !hasEndpoint
+  const isSQLite = to.distribution === 'k3s' && servers.length === 1 && !hasEndpoint
   return {
     datastore: runsEtcd(source) ? 'Etcd' : isSQLite ? 'SQLite' : 'External',
-    source: { ...machineOf(source), address },
-    backup: { name: snapshot?.name, path: snapshot?.path, at: snapshot?.createdAt ?? began?.at },
-    otherServers: servers.filter((node) => node !== source).map(machineOf),
-    agents: nodes.filter((node) => !isCurrentServer(node)).map(machineOf),
+    source: { ...describe(source), address },
+    backup,
+    otherServers: servers.filter((node) => node !== source).map(describe),
+    agents: nodes.filter((node) => !isCurrentServer(node)).map(describe),
   }
 }
 
-/** How far a server's clock may be ahead of the controller's. */
-const AHEAD_MS = 300_000
-
-/** The payload takes its snapshot before the cordon, whatever the two clocks say. */
-function isFromBefore({ name, node, createdAt }: SnapshotView, upgrade: RecordedUpgrade): boolean {
-  const isOwn = node === upgrade.node.name && /^drover-[0-9a-f]{8}-/.test(name)
-  return createdAt <= upgrade.at + (isOwn ? AHEAD_MS : 0)
+/** @param holders the servers that can have a backup */
+async function findBackup(
+  client: Client,
+  holders: readonly NodeView[],
+  proposal: RollbackProposal,
+): Promise<{ readonly holder: NodeView | undefined; readonly backup: RestorePoint }> {
+  const departure = departureFrom(proposal.target.version, proposal.rollouts)
+  const unknown: RestorePoint = {
+    state: 'Unknown',
+    name: undefined,
+    path: undefined,
+    at: departure?.at,
+  }
+  if (departure === undefined) return { holder: undefined, backup: unknown }
+  const holderNamed = (name: string | undefined): NodeView | undefined =>
+    holders.find((node) => node.name === name)
+  const listed = holders.some(runsEtcd) ? await listLocalSnapshots(client) : undefined
+  const snapshot = listed?.findLast(
+    (found) => isRestorePoint(found, departure) && holderNamed(found.node),
+  )
+  if (snapshot !== undefined) {
+    const { node, name, path, createdAt: at } = snapshot
+    return { holder: holderNamed(node), backup: { state: 'Named', name, path, at } }
+  }
+  const [first] = departure.servers
+  const holder = holderNamed(first?.name)
+  if (holder === undefined) return { holder, backup: unknown }
+  // A snapshot that the cluster's list lacks has been deleted.
+  const hasBackup = runsEtcd(holder) ? listed === undefined && first?.backup !== undefined : true
+  const isOnMachine = hasBackup && machineOf(holder, proposal).upgradedBy === 'Payload'
+  return { holder, backup: isOnMachine ? { ...unknown, state: 'OnMachine' } : unknown }
 }
 
 function publishedBy(raw: JsonObject) {
@@ -136,30 +185,9 @@ function publishedBy(raw: JsonObject) {
   return [node.metadata?.name ?? '', facts] as const
 }
 
-function upgraderOf(
-  node: NodeView,
-  changes: readonly PlanChange[],
-  { plans }: Inventory,
-  step: RollbackStep,
-): RestoredMachine['upgradedBy'] {
-  const change = changes.find((candidate) => candidate.nodes.includes(node))
-  if (change === undefined)
-    return runsExactly(node.kubeletVersion, step.from.text) ? 'Script' : 'Nothing'
-  if (!hasRun(node, change, step)) return 'Nothing'
-  const { spec, status } = change.plan
-  if (runsOwnPayload(spec.upgrade)) return 'Payload'
-  const supervised = status.conditions.find(({ type }) => type === SUPERVISED)
-  if (supervised?.status !== 'False') return supervised === undefined ? 'Script' : 'Payload'
-  const view = plans.find((stored) => stored.view.key === keyOfPlan(change.plan))?.view
-  const state = view?.plan !== undefined && view.state.ok ? view.state.memory : undefined
-  const notes = state?.supervision?.notes.filter(isFallbackNote) ?? []
-  const isOthers = notes.length > 0 && notes.every(({ nodes }) => !nodes.includes(node.name))
-  return isOthers ? 'Payload' : 'Script'
-}
-
 const FILE_URL = 'file://'
 
-/** Oldest first. Empty if the cluster does not list them, or the user may not. */
+/** Oldest first. Undefined if the cluster does not list them, or the user may not. */
 async function listLocalSnapshots(client: Client) {
   const local = (raw: JsonObject) => {
     const { location = '' } = (raw['spec'] ?? {}) as { readonly location?: string }
@@ -172,7 +200,7 @@ async function listLocalSnapshots(client: Client) {
     const snapshots = await listReduced(client, SNAPSHOTS_PATH, local)
     return snapshots.toSorted((a, b) => a.createdAt - b.createdAt)
   } catch (error) {
-    if (isNotFound(error) || isForbidden(error)) return []
+    if (isNotFound(error) || isForbidden(error)) return undefined
     throw error
   }
 }

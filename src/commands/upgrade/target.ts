@@ -1,4 +1,9 @@
 /** Finds the cluster's distribution, and the version that `--to` or `--channel` stands for. */
+import {
+  ANNOTATION_ALLOW_VERSION,
+  ANNOTATION_PAUSED,
+  ANNOTATION_ROLLBACK,
+} from '../../api/names.ts'
 import type { Plan, PlanSpec } from '../../api/plan.ts'
 import { type RollbackRequest, rollbackRequestOf } from '../../api/rollback-request.ts'
 import {
@@ -16,6 +21,7 @@ import type { Outside } from '../../base/process.ts'
 import { upToFive } from '../../base/text.ts'
 import { withoutPassword } from '../../base/url.ts'
 import { parseTarget } from '../check/target.ts'
+import { namesVersion } from '../../rollout/guards/rollback.ts'
 import { channelOf, minorBehind } from '../../rollout/plans/ask-channel.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLinuxMachine, isServer } from '../../rollout/reconcile/node.ts'
@@ -28,7 +34,20 @@ export interface Target {
   readonly channel?: string
   /** For `drover rollback`. A Plan on a channel then keeps its spec. */
   readonly rollback?: RollbackRequest
+  /** For a rollback: no record shows that the cluster has run the version. */
+  readonly isUnrecorded?: boolean
+  /** For a rollback: the workers that the command neither checks nor waits for. */
+  readonly skipped?: readonly SkippedWorker[]
 }
+
+export interface SkippedWorker {
+  readonly name: string
+  /** Follows the name in a sentence. */
+  readonly why: string
+}
+
+/** The value of drover.io/paused that `drover rollback` sets, and that a rollback removes. */
+export const PAUSED_FOR_RESTORE = 'stopped by drover rollback'
 
 const CHANNEL_TIMEOUT_MS = 15_000
 
@@ -124,9 +143,22 @@ export function specHasTarget(spec: PlanSpec, { version, channel, rollback }: Ta
   return toTagForm(spec.version ?? '') === toTagForm(version.text)
 }
 
+/** The annotations that the Plan lacks for the target. Null removes one. */
+export function missingAnnotations(plan: Plan, target: Target): Record<string, string | null> {
+  const { rollback, version, isUnrecorded } = target
+  const missing: Record<string, string | null> = {}
+  if (rollback === undefined) return missing
+  if (rollback.value !== rollbackRequestOf(plan)?.value)
+    missing[ANNOTATION_ROLLBACK] = rollback.value
+  if (isUnrecorded === true && !namesVersion(plan, version))
+    missing[ANNOTATION_ALLOW_VERSION] = version.text
+  if (plan.metadata.annotations[ANNOTATION_PAUSED] === PAUSED_FOR_RESTORE)
+    missing[ANNOTATION_PAUSED] = null
+  return missing
+}
+
 export const hasTarget = (plan: Plan, target: Target): boolean =>
-  specHasTarget(plan.spec, target) &&
-  (target.rollback === undefined || target.rollback.value === rollbackRequestOf(plan)?.value)
+  specHasTarget(plan.spec, target) && Object.keys(missingAnnotations(plan, target)).length === 0
 
 /** The field of a Plan's spec that names the target. */
 export const targetField = ({ version, channel }: Target) =>

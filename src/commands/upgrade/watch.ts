@@ -5,12 +5,7 @@ import type { ComponentHealth, Plan } from '../../api/plan.ts'
 import type { BlockerReason } from '../../api/reasons.ts'
 import { isSameVersion } from '../../api/release.ts'
 import type { RollbackRequest } from '../../api/rollback-request.ts'
-import {
-  compareToTarget,
-  compareVersionTexts,
-  runsExactly,
-  toReleaseForm,
-} from '../../api/version.ts'
+import { compareToTarget, compareVersionTexts, toReleaseForm } from '../../api/version.ts'
 import { linkedController } from '../../base/abort.ts'
 import { CommandError, messageOf, TransportError } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
@@ -28,6 +23,7 @@ import { isVirtual } from '../../rollout/reconcile/node.ts'
 import { aftermathOf } from './aftermath.ts'
 import { storedPlan } from './inventory.ts'
 import { isWithdrawnIn, postponedIn } from './postponed.ts'
+import { nodesBeyondRollback, rolledBackText } from './rollback-result.ts'
 import { hasTarget, isBehind, type Target, targetText } from './target.ts'
 
 export interface Ending {
@@ -139,7 +135,11 @@ async function poll(
     ofNodes = isComplete ? (ofNodes ?? (await verifyNodes(client, target))) : undefined
     if (ofNodes?.outcome !== 'Upgraded') {
       onProgress(view, [])
-      return ofNodes ?? troubleOf(plans, view, rollback === undefined ? 'upgrade' : 'rollback')
+      const beyond = nodesBeyondRollback(plans, view, target)
+      if (beyond?.outcome === 'Incomplete') return beyond
+      return (
+        ofNodes ?? troubleOf(plans, view, rollback === undefined ? 'upgrade' : 'rollback') ?? beyond
+      )
     }
     const { notes, sentences, ...aftermath } = aftermathOf(plans)
     onProgress(view, notes)
@@ -323,7 +323,8 @@ function waitForController(
 /** Complete Plans say nothing about the nodes that they do not select. */
 async function verifyNodes(client: Client, target: Target): Promise<Verdict> {
   const nodes = (await readNodes(client)).filter((node) => !isVirtual(node))
-  if (target.rollback !== undefined) return verifyRollback(nodes, target.rollback)
+  if (target.rollback !== undefined)
+    return { outcome: 'Upgraded', message: rolledBackText(nodes, target.rollback), afterMs: 0 }
   const behind = nodes.filter((node) => isBehind(node, target))
   const namesOf = (windows: boolean): string =>
     upToFive(behind.flatMap((node) => (node.windows === windows ? node.name : [])))
@@ -342,18 +343,6 @@ async function verifyNodes(client: Client, target: Target): Promise<Verdict> {
     message: `The cluster is upgraded to ${text}${windows}${newer}`,
     afterMs: 0,
   }
-}
-
-/** The user has seen which nodes the Plans leave out, and may have named only the agents' Plan. */
-function verifyRollback(nodes: readonly NodeView[], { from, to }: RollbackRequest): Verdict {
-  const left = nodes.flatMap(({ name, kubeletVersion }) =>
-    runsExactly(kubeletVersion, from.text) ? name : [],
-  )
-  const message =
-    left.length === 0
-      ? `The cluster is back at ${to.text}`
-      : `The nodes of the Plans are back at ${to.text}. These others still run ${from.text}: ${upToFive(left)}`
-  return { outcome: 'Upgraded', message, afterMs: 0 }
 }
 
 /** Waits that an operator is expected to end. A node may stay on hold for weeks. */

@@ -1,5 +1,5 @@
 /** Writes the proposed Plans. */
-import { ANNOTATION_ROLLBACK, COMMAND_FIELD_MANAGER, plansPath } from '../../api/names.ts'
+import { COMMAND_FIELD_MANAGER, plansPath } from '../../api/names.ts'
 import { DroverError, messageOf } from '../../base/errors.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
@@ -7,7 +7,7 @@ import { refusalFor } from './error.ts'
 import { storedPlan } from './inventory.ts'
 import { manifestOf } from './manifests.ts'
 import { type PlanChange, type UpgradeProposal, writesOf } from './propose.ts'
-import { hasTarget, specHasTarget, type Target, targetField } from './target.ts'
+import { hasTarget, missingAnnotations, specHasTarget, type Target, targetField } from './target.ts'
 
 /** Asks the API server and its admission control about every write, without making any. */
 export async function dryRunWrites(client: Client, proposal: UpgradeProposal): Promise<void> {
@@ -95,11 +95,13 @@ function specEdits({ raw }: PlanChange, target: Target) {
   ]
 }
 
-function annotationEdits({ raw }: PlanChange, { rollback }: Target) {
-  if (rollback === undefined) return []
-  const { value } = rollback
-  const path = '/metadata/annotations'
-  return raw?.metadata.annotations === undefined
-    ? [{ op: 'add', path, value: { [ANNOTATION_ROLLBACK]: value } }]
-    : [{ op: 'add', path: `${path}/${ANNOTATION_ROLLBACK.replace('/', '~1')}`, value }]
+function annotationEdits({ plan, raw }: PlanChange, target: Target) {
+  const missing = missingAnnotations(plan, target)
+  const edits = Object.entries(missing).map(([key, value]) => {
+    const path = `/metadata/annotations/${key.replace('/', '~1')}`
+    return value === null ? { op: 'remove', path } : { op: 'add', path, value }
+  })
+  return raw?.metadata.annotations === undefined && edits.length > 0
+    ? [{ op: 'add', path: '/metadata/annotations', value: missing }]
+    : edits
 }

@@ -13,6 +13,7 @@ import { recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { JobView, NodeView, ClusterState } from '../reconcile/cluster-state.ts'
 import { needsManualRetry } from './failures.ts'
+import { releaseToUndo } from '../reconcile/rollout.ts'
 import { type NodeGuard, reasonGiven } from './guard.ts'
 import { overtakes } from './queue.ts'
 
@@ -130,12 +131,17 @@ export const sharedJobName = (node: string, owner: string): Blocker =>
     },
   )
 
-export const requireReady: NodeGuard = (rollout, node) =>
-  !rollout.disruptive || node.ready === 'True'
-    ? undefined
-    : blocker('NodeNotReady', `node ${node.name} is not Ready (Ready=${node.ready})`, {
-        blockedBy: `Node//${node.name}`,
-      })
+export const requireReady: NodeGuard = (rollout, node) => {
+  if (!rollout.disruptive || node.ready === 'True') return undefined
+  const bad = rollout.rollingBack && releaseToUndo(node, rollout.key, rollout.rollingBack)
+  const remedy =
+    bad === undefined
+      ? ''
+      : `, and may have the binary of ${bad.text}; if it does not recover, put the old one back as docs/reference/manual-rollback.md shows`
+  return blocker('NodeNotReady', `node ${node.name} is not Ready (Ready=${node.ready})${remedy}`, {
+    blockedBy: `Node//${node.name}`,
+  })
+}
 
 export const requireTaintsTolerated: NodeGuard = ({ plan, rules }, node) => {
   const taints = untoleratedTaints(node.taints, tolerationsOf(plan))

@@ -1,0 +1,68 @@
+/** What `drover rollback` says about the nodes when its watch ends. */
+import type { Plan } from '../../api/plan.ts'
+import { releasesLeftBy } from '../../api/record.ts'
+import { releaseUndoneBy, type RollbackStep } from '../../api/rollback-request.ts'
+import { runsExactly } from '../../api/version.ts'
+import { upToFive } from '../../base/text.ts'
+import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
+import { recordOf } from '../../rollout/reconcile/node.ts'
+import type { View } from '../view/view.ts'
+import { manualRollbackText, skippedText } from './describe-rollback.ts'
+import type { Target } from './target.ts'
+
+const UNCORDON_MS = 10_000
+
+/** Longer than a reboot. */
+const NOT_READY_MS = 600_000
+
+const namesOf = (nodes: readonly NodeView[]): string => upToFive(nodes.map(({ name }) => name))
+
+/** The user has seen which nodes the Plans leave out, and may have named only the agents' Plan. */
+export function rolledBackText(nodes: readonly NodeView[], step: RollbackStep): string {
+  const { from, to } = step
+  const others = nodes.filter(({ kubeletVersion }) => !runsExactly(kubeletVersion, to.text))
+  const bad = others.filter(({ kubeletVersion }) => runsExactly(kubeletVersion, from.text))
+  const doubtful = nodes.filter((node) =>
+    Object.values(recordOf(node).past ?? {})
+      .flatMap(releasesLeftBy)
+      .some((release) => releaseUndoneBy(step, release)),
+  )
+  const groups: readonly (readonly [text: string, nodes: readonly NodeView[]])[] = [
+    [`These others still run ${from.text}`, bad],
+    ['These run another version', others.filter((node) => !bad.includes(node))],
+    ['A failed upgrade may have left its binary on', doubtful],
+  ]
+  const exceptions = groups.flatMap(([text, found]) =>
+    found.length === 0 ? [] : `${text}: ${namesOf(found)}`,
+  )
+  return exceptions.length === 0
+    ? `The cluster is back at ${to.text}`
+    : [`The nodes of the Plans are back at ${to.text}`, ...exceptions].join('. ')
+}
+
+interface PartialResult {
+  readonly outcome: 'Incomplete' | 'Stalled'
+  readonly message: string
+  readonly afterMs: number
+}
+
+/** The Plans never complete while a node is skipped or down, but the command has to end. */
+export function nodesBeyondRollback(
+  plans: readonly Plan[],
+  view: View,
+  { rollback, skipped = [] }: Target,
+): PartialResult | undefined {
+  const open = view.nodes.filter(({ phase }) => phase !== 'Done')
+  if (rollback === undefined || open.length === 0) return undefined
+  if (open.some(({ phase }) => phase !== 'Pending' && phase !== 'Failed')) return undefined
+  if (open.every((row) => skipped.some(({ name }) => name === row.name))) {
+    const message = `${skippedText(skipped)}. The other nodes of the Plans are back at ${rollback.to.text}`
+    return { outcome: 'Incomplete', message, afterMs: UNCORDON_MS }
+  }
+  const down = plans
+    .flatMap(({ status }) => status.nodeStatuses ?? [])
+    .flatMap(({ name, reason }) => (reason === 'NodeNotReady' ? name : []))
+  if (down.length === 0) return undefined
+  const message = `The rollback is stalled. ${manualRollbackText(down, rollback)}`
+  return { outcome: 'Stalled', message, afterMs: NOT_READY_MS }
+}

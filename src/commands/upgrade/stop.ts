@@ -1,0 +1,100 @@
+/** Stops a rollout and waits for its Jobs, so that the steps of a restore stay true. */
+import { ANNOTATION_ABORT, ANNOTATION_PAUSED, plansPath } from '../../api/names.ts'
+import type { Plan } from '../../api/plan.ts'
+import { isSameVersion } from '../../api/release.ts'
+import { compareVersionTexts } from '../../api/version.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Process } from '../../base/process.ts'
+import { type Client, createClient } from '../../kube/client/client.ts'
+import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
+import { slotName } from '../../rollout/reconcile/node.ts'
+import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
+import { readNodes } from '../cluster/read.ts'
+import { isAborted } from '../operations/holds.ts'
+import { isPaused } from './describe.ts'
+import { cannotRollBack } from './error.ts'
+import { storedPlan } from './inventory.ts'
+import { hasRunningJob } from './propose.ts'
+import type { RollbackProposal } from './propose-rollback.ts'
+import { PAUSED_FOR_RESTORE } from './target.ts'
+
+/** Longer than the controller takes from its last read of the Plan to the start of a Job. */
+const POLL_MS = 5_000
+
+/** Longer than a server's restart, including its automatic rollback. */
+export const JOB_WAIT_MS = 1_800_000
+
+/** An abort applies to one version, so it does not hold a Plan that follows a channel or steps. */
+const canChangeVersion = ({ spec, status }: Plan): boolean =>
+  !isSameVersion(spec.version ?? '', status.latestVersion)
+
+/** The Plans that can still take a node to a release after the one to return to. */
+export function spreadingPlans({ allPlans, target }: RollbackProposal): Plan[] {
+  return allPlans.filter((plan) => {
+    const { metadata, status } = plan
+    if (compareVersionTexts(status.latestVersion, target.version.text) !== 1) return false
+    if (hasCompleteCondition(status.conditions) || isPaused(plan)) return false
+    return canChangeVersion(plan) || !isAborted(metadata.annotations, status.latestHash)
+  })
+}
+
+/** The abort also uncordons the nodes whose upgrade has not started. */
+export async function stopPlan(client: Client, plan: Plan): Promise<void> {
+  const { namespace, name, uid } = plan.metadata
+  const annotations = {
+    [ANNOTATION_ABORT]: plan.status.latestHash.slice(0, 8),
+    ...(canChangeVersion(plan) ? { [ANNOTATION_PAUSED]: PAUSED_FOR_RESTORE } : {}),
+  }
+  await client.mergePatch(`${plansPath(namespace)}/${name}`, { metadata: { uid, annotations } })
+}
+
+export interface JobWait {
+  readonly plans: readonly Plan[]
+  readonly timeoutMs: number
+  /** Called at each poll with the nodes whose Job is running. */
+  readonly onWaiting: (nodes: readonly string[]) => void
+}
+
+/**
+ * Returns when no Job of the Plans is running, or at the deadline.
+ * @throws DroverError `CannotRollBack` if the cluster cannot be read by then
+ */
+export async function waitForJobs(
+  process: Process,
+  { plans, timeoutMs, onWaiting }: JobWait,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock } = process
+  const client = createClient(process, { signal })
+  const deadline = clock.mono() + timeoutMs
+  for (;;) {
+    await clock.sleep(POLL_MS, signal)
+    try {
+      const busy = await readBusyNodes(client, plans)
+      if (busy.length === 0 || clock.mono() >= deadline) return
+      onWaiting(busy)
+    } catch (error) {
+      // The Job may be restarting the only API server.
+      signal.throwIfAborted()
+      if (clock.mono() >= deadline)
+        throw cannotRollBack(
+          `the rollout is stopped, but the cluster cannot be read: ${messageOf(error)}`,
+          'Follow /var/lib/drover/rollback.txt on the server that was upgraded first, or docs/reference/manual-rollback.md',
+        )
+    }
+  }
+}
+
+async function readBusyNodes(client: Client, plans: readonly Plan[]): Promise<string[]> {
+  const current = await Promise.all(
+    plans.map(({ metadata }) => client.get(`${plansPath(metadata.namespace)}/${metadata.name}`)),
+  )
+  const stored = current.flatMap(storedPlan).flatMap(({ view }) => view.plan ?? [])
+  return busyNodes(stored, await readNodes(client)).map(({ name }) => name)
+}
+
+/** A worker can write its own record, but cannot take a slot. */
+export function busyNodes(plans: readonly Plan[], nodes: readonly NodeView[]): NodeView[] {
+  const slots = new Set(plans.flatMap(({ status }) => status.applying))
+  return nodes.filter((node) => slots.has(slotName(node)) && hasRunningJob(node))
+}
