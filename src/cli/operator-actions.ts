@@ -26,14 +26,14 @@ import { planNodeRetries } from '../commands/operations/retry-node.ts'
 import type { Targets } from '../commands/operations/subjects.ts'
 import { writeLines } from '../commands/view/write-lines.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from './command-line.ts'
-import { confirm } from './confirm.ts'
 import { isFleet, openSession, type Session } from './connect.ts'
 import type { CommandModule } from './definitions/command.ts'
 import { RELEASE_ALL_FLAGS } from './definitions/shared-flags.ts'
 import { warnWithoutController } from './no-controller.ts'
-import { continueWithoutReader, printResult } from './output.ts'
+import { continueWithoutReader, serialize } from './output.ts'
 import { nameIn } from './references.ts'
 import { isReleaseAll, releaseAll } from './release-all.ts'
+import { ownTerminal, type Terminal } from './terminal.ts'
 
 /** Returns the command `drover NAME`. It exits with code 1 if the confirmation is declined. */
 export function actionCommand(name: ActionName): CommandModule {
@@ -41,13 +41,9 @@ export function actionCommand(name: ActionName): CommandModule {
     async run(line, signal) {
       continueWithoutReader()
       if (name === 'release' && isReleaseAll(line)) return releaseAll(line, signal)
-      if (name === 'retry' && line.lists['node'] !== undefined) return retryNodes(line, signal)
-      const targets = targetsOf(name, line)
-      // It would end every pause or hold, without a confirmation.
-      if (line.values['reason'] === NOT_SET && !('names' in targets))
-        throw invalidValue('reason', NOT_SET, 'another text')
-      const action: OperatorAction = ACTIONS[name]
-      if (action.kind === 'plan' && (await isFleet(line))) {
+      const operation = actionOperation(name, line)
+      if (ACTIONS[name].kind === 'plan' && !isNodeRetry(name, line) && (await isFleet(line))) {
+        const targets = targetsOf(name, line)
         const propose = (session: Session, some: Targets) => {
           const client = createClient(session.process, { signal })
           return planChanges(client, session.settings, name, some, inputOf(session))
@@ -55,29 +51,46 @@ export function actionCommand(name: ActionName): CommandModule {
         const { actOnFleet } = await import('./fleet/actions.ts')
         return actOnFleet(line, { verb: name, targets, propose }, signal)
       }
-      return performOperation(line, signal, {
-        name,
-        needsConfirmation: action.needsConfirmation === true,
-        ...('names' in targets ? {} : { bulk: targets }),
-        propose: async (client, settings, input) => ({
-          changes: await planChanges(client, settings, name, targets, input),
-        }),
-      })
+      return performOperation(line, signal, operation)
     },
   }
 }
 
-function retryNodes(line: CommandLine, signal: AbortSignal): Promise<number> {
+const isNodeRetry = (name: ActionName, { lists }: CommandLine): boolean =>
+  name === 'retry' && lists['node'] !== undefined
+
+/**
+ * What `drover NAME` does in one cluster.
+ * @throws UsageError
+ */
+export function actionOperation(name: ActionName, line: CommandLine): Operation {
+  if (isNodeRetry(name, line)) return nodeRetry(line)
+  const targets = targetsOf(name, line)
+  // It would end every pause or hold, without a confirmation.
+  if (line.values['reason'] === NOT_SET && !('names' in targets))
+    throw invalidValue('reason', NOT_SET, 'another text')
+  const action: OperatorAction = ACTIONS[name]
+  return {
+    name,
+    needsConfirmation: action.needsConfirmation === true,
+    ...('names' in targets ? {} : { bulk: targets }),
+    propose: async (client, settings, input) => ({
+      changes: await planChanges(client, settings, name, targets, input),
+    }),
+  }
+}
+
+function nodeRetry(line: CommandLine): Operation {
   if (line.positionals.length > 0)
     throw new UsageError('flag --node cannot be used with Plans', seeHelp('retry'))
   const names = (line.lists['node'] ?? []).map((argument) => nameIn(argument, 'node'))
-  return performOperation(line, signal, {
+  return {
     name: 'retry',
     needsConfirmation: true,
     propose: async (client, _settings, input) => ({
       changes: await planNodeRetries(client, names, input),
     }),
-  })
+  }
 }
 
 function targetsOf(name: ActionName, { positionals, flags, lists }: CommandLine): Targets {
@@ -118,7 +131,7 @@ export async function performOperation(
 ): Promise<number> {
   const session = await openSession(line, signal)
   try {
-    return await performIn(session, operation, signal)
+    return await performInSession(session, operation, ownTerminal(), signal)
   } finally {
     session.close()
   }
@@ -131,9 +144,10 @@ const inputOf = ({ command, values, process }: Session): Input => ({
   wave: values['wave'],
 })
 
-async function performIn(
+export async function performInSession(
   session: Session,
   { name, needsConfirmation, bulk, propose }: Operation,
+  terminal: Terminal,
   signal: AbortSignal,
 ): Promise<number> {
   const { settings, flags, command } = session
@@ -143,8 +157,9 @@ async function performIn(
   const dryRun = flags['dry-run'] === true
   const isEmpty = planned.every(({ outcome }) => outcome === 'Unchanged')
   const previewed = dryRun || needsConfirmation || isEmpty
-  const printer = createPrinter(session, bulk !== undefined, notes)
-  writeLines(process.stderr, warningsOf(planned))
+  const printer = createPrinter(session, terminal, bulk !== undefined, notes)
+  const warn = (text: string): void => writeLines(terminal.stderr, [text])
+  writeLines(terminal.stderr, warningsOf(planned))
   if (previewed) {
     for (const entry of planned) printer.entry(entry, true)
     printer.bulkKubectl(planned, 'Planned')
@@ -153,19 +168,19 @@ async function performIn(
   if (dryRun || isEmpty) {
     await printer.data(planned)
     if (isEmpty && bulk && needsConfirmation) throw new UsageError(`nothing to ${name}`)
-    if (!dryRun) await warnWithoutController(session, signal)
+    if (!dryRun) await warnWithoutController(session, signal, warn)
     return 0
   }
-  if (needsConfirmation && flags['yes'] !== true && !(await confirm(signal))) {
+  if (needsConfirmation && flags['yes'] !== true && !(await terminal.confirm(signal))) {
     await printer.data(planned)
-    writeLines(process.stderr, ['Canceled. Nothing was changed.'])
+    warn('Canceled. Nothing was changed.')
     return 1
   }
   const results: ChangeResult[] = []
   for await (const result of applyChanges(client, planned, signal)) {
     results.push(result)
     if (isMissed(result)) {
-      if (planned.length > 1) writeLines(process.stderr, [result.message])
+      if (planned.length > 1) warn(result.message)
     } else if (!previewed || result.outcome === 'Changed') printer.entry(result, !previewed)
   }
   const hasChanged = results.some(({ outcome }) => outcome === 'Changed')
@@ -177,7 +192,7 @@ async function performIn(
   }
   await printer.data(results)
   if (results.some(isMissed)) throw notApplied(results)
-  await warnWithoutController(session, signal)
+  await warnWithoutController(session, signal, warn)
   return 0
 }
 
@@ -205,8 +220,13 @@ function notApplied(results: readonly ChangeResult[]): unknown {
 }
 
 /** With `-o`, text goes to standard error, so that a confirmation still shows what it is about. */
-function createPrinter(session: Session, bulk: boolean, notes: ActionProposal['notes']) {
-  const stream = session.output === 'text' ? process.stdout : process.stderr
+function createPrinter(
+  session: Session,
+  terminal: Terminal,
+  bulk: boolean,
+  notes: ActionProposal['notes'],
+) {
+  const stream = session.output === 'text' ? terminal.stdout : terminal.stderr
   const line = (text: string): void => writeLines(stream, [text])
   return {
     line,
@@ -223,14 +243,15 @@ function createPrinter(session: Session, bulk: boolean, notes: ActionProposal['n
       const names = changes.map(({ name }) => name)
       if (bulk && changes[0] !== undefined) line(`  ${kubectl(session, changes[0], names)}`)
     },
-    data(results: readonly ChangeResult[]): Promise<void> {
+    async data(results: readonly ChangeResult[]): Promise<void> {
+      if (session.output === 'text') return
       const changes = results.map(({ change, outcome, message }) => {
         const { kind, name, annotations } = change
         const write =
           outcome === 'Unchanged' ? {} : { annotations, kubectl: kubectl(session, change) }
         return { kind, name, outcome, message, ...write }
       })
-      return printResult(session.output, { changes, ...(notes && { notes }) }, () => [])
+      terminal.stdout.write(await serialize(session.output, { changes, ...(notes && { notes }) }))
     },
   }
 }
