@@ -19,6 +19,7 @@ import { runController } from '../../src/controller/run.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
 import { type Counters, missing, RARE, required, sumCounters } from './counters.ts'
 import { CRASHES, crashPoints, crashWorld, tellCrash } from './every-crash.ts'
+import { runOperatorSeeds } from './operators/series.ts'
 import { type ControllerUnderTest, type RunResult, runScenario } from './run.ts'
 import type { Scenario } from './scenario.ts'
 import { playFleet } from './rings.ts'
@@ -176,10 +177,11 @@ const ROLLBACKS: Series = {
   ],
 }
 
-const USAGE = `Usage: npm run simulate -- [--every-crash | --rollbacks | --fleets] [--seeds N] [--seed FIRST] [--also FIRST] [--jobs N] [--keep-going] [--trace]
+const USAGE = `Usage: npm run simulate -- [--every-crash | --rollbacks | --fleets | --operators] [--seeds N] [--seed FIRST] [--also FIRST] [--jobs N] [--keep-going] [--trace]
   --every-crash   no random worlds, but one rollout, whose controller is killed before and after each of its writes; each crash has a seed
   --rollbacks     random worlds in which an operator rolls the release back at some moment
   --fleets        rings of clusters that follow each other's channel, one fleet after the other (default 20)
+  --operators     an operator runs the real commands over several releases, and their results are compared with the machines (default 100)
   --seeds N       how many worlds (default 300, or every crash)
   --seed FIRST    seed of the first (default 1)
   --also FIRST    as many worlds again, from this seed on
@@ -206,6 +208,7 @@ async function run(argv: readonly string[]): Promise<number> {
   const options = parse(argv)
   if (options === undefined) return 2
   if (options.fleets) return playFleets(options)
+  if (options.operators) return runOperatorSeeds(options, self({ options: ['--operators'] }), say)
   const series = options.everyCrash ? EVERY_CRASH : options.rollbacks ? ROLLBACKS : RANDOM
   if (options.worker) return work(series)
   if (options.world !== undefined)
@@ -425,7 +428,7 @@ async function work({ make }: Series): Promise<number> {
 }
 
 /** The command line that starts this program as a worker. */
-function self({ options }: Series): readonly [string, ...string[]] {
+function self({ options }: Pick<Series, 'options'>): readonly [string, ...string[]] {
   return [process.execPath, ...V8_OPTIONS, process.argv[1] ?? '', '--worker', ...options]
 }
 
@@ -433,6 +436,7 @@ interface Options {
   readonly everyCrash: boolean
   readonly rollbacks: boolean
   readonly fleets: boolean
+  readonly operators: boolean
   readonly first: number | undefined
   readonly count: number | undefined
   readonly also: readonly number[]
@@ -454,6 +458,7 @@ function parse(argv: readonly string[]): Options | undefined {
         'every-crash': { type: 'boolean', default: false },
         rollbacks: { type: 'boolean', default: false },
         fleets: { type: 'boolean', default: false },
+        operators: { type: 'boolean', default: false },
         seeds: { type: 'string' },
         seed: { type: 'string' },
         also: { type: 'string' },
@@ -477,6 +482,7 @@ function parse(argv: readonly string[]): Options | undefined {
       everyCrash: values['every-crash'],
       rollbacks: values.rollbacks,
       fleets: values.fleets,
+      operators: values.operators,
       first: values.seed === undefined ? undefined : number('seed'),
       count: values.seeds === undefined ? undefined : number('seeds'),
       also: values.also === undefined ? [] : [number('also')],

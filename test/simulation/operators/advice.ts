@@ -1,0 +1,56 @@
+/** The command that a message recommends makes progress. */
+import { isMachineUnwell, type OperatedCluster, plansMarked } from './cluster.ts'
+import { type FinishedCommand, type OperatorCommand, typedAs } from './commands.ts'
+import { hasFailingJobs } from './events.ts'
+
+const ARGUMENT = /--[a-z-]+|v1\.\d+\.\d+\+\w+|(?:server|agent)-\w+/
+const COMMAND = new RegExp(
+  `drover (upgrade|rollback|retry|abort|resume)((?: (?:${ARGUMENT.source}))*)`,
+  'g',
+)
+const MISSING_FLAG = /add (--to v1\.\d+\.\d+\+\w+)/g
+const RETRY_SECONDS = 180
+
+/** What a command that has not succeeded tells the operator to run. */
+export function recommendedBy({ verb, code, message }: FinishedCommand): OperatorCommand[] {
+  if (code === 0) return []
+  const text = message.replaceAll(MISSING_FLAG, `drover ${verb} $1`)
+  return [...text.matchAll(COMMAND)].map(([, recommended, args = '']) => ({
+    verb: recommended as OperatorCommand['verb'],
+    args: args.split(' ').slice(1),
+  }))
+}
+
+/**
+ * Whether a recommended command has achieved something, or has named what prevents that. This may
+ * let time pass.
+ */
+export async function awaitProgress(
+  cluster: OperatedCluster,
+  command: FinishedCommand,
+): Promise<boolean> {
+  const { verb, code, reply, hasWritten, changesBefore } = command
+  if (verb === 'retry') return hasWritten && (await awaitAttempt(cluster))
+  if (verb === 'abort' || verb === 'resume') return hasWritten
+  if (code === 0 || reply.restore !== undefined) return true
+  return cluster.ledger.changes.length > changesBefore || namesObstacle(cluster, command)
+}
+
+async function awaitAttempt(cluster: OperatedCluster): Promise<boolean> {
+  const isStopped = plansMarked(cluster, 'paused').length + plansMarked(cluster, 'abort').length > 0
+  if (isStopped || cluster.machines().some(isMachineUnwell)) return true
+  const cordons = (): number => cluster.nodes().filter(({ spec }) => spec.unschedulable).length
+  const before = cordons()
+  return cluster.wait(RETRY_SECONDS, () => cluster.ledger.busy.size > 0 || cordons() < before)
+}
+
+/** No command repairs a machine, or ends the operator's pause unasked. */
+function namesObstacle(cluster: OperatedCluster, { screen }: FinishedCommand): boolean {
+  const broken = cluster
+    .machines()
+    .filter((machine) => isMachineUnwell(machine) || hasFailingJobs(machine))
+  const resumes = plansMarked(cluster, 'paused').map((plan) =>
+    typedAs({ verb: 'resume', args: [plan] }),
+  )
+  return [...broken.map(({ name }) => name), ...resumes].some((text) => screen.includes(text))
+}

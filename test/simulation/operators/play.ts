@@ -1,0 +1,130 @@
+/**
+ * One seed: an operator runs 5 to 15 commands. The invariants compare what each command says with
+ * the machines, and read neither Drover's status nor its records.
+ */
+import { awaitProgress, recommendedBy } from './advice.ts'
+import { chooseCommand } from './choices.ts'
+import { createOperatedCluster, describeMachines, type OperatedCluster } from './cluster.ts'
+import {
+  type FinishedCommand,
+  type OperatorCommand,
+  runOperatorCommand,
+  typedAs,
+} from './commands.ts'
+import { findWrongDowngrades } from './downgrades.ts'
+import { passTime, regainQuorum, saveScheduledSnapshot } from './events.ts'
+import { awaitLateBinaries, findMissingScripts, findWrongBackup } from './restores.ts'
+import { findFalseSuccess } from './success.ts'
+
+const MIN_COMMANDS = 5
+const MAX_COMMANDS = 15
+/** How many recommendations in a row may only lead to the next one. */
+const MAX_REFERRALS = 3
+
+interface Violation {
+  readonly invariant: 'success' | 'downgrade' | 'backup' | 'stop first' | 'advice' | 'no crash'
+  readonly message: string
+}
+
+export interface OperatorResult {
+  readonly violations: readonly Violation[]
+  /** Empty if it was traced. */
+  readonly transcript: readonly string[]
+  /** One entry for each time that something happened. */
+  readonly exercised: readonly string[]
+}
+
+interface Play {
+  readonly cluster: OperatedCluster
+  readonly isTraced: boolean
+  readonly commands: FinishedCommand[]
+  readonly violations: Violation[]
+  readonly exercised: string[]
+}
+
+/** @param trace gets the transcript as it is written, with each command's whole output */
+export async function playOperator(
+  seed: number,
+  trace?: (line: string) => void,
+): Promise<OperatorResult> {
+  const transcript: string[] = []
+  const cluster = await createOperatedCluster(seed, trace ?? ((line) => transcript.push(line)))
+  const play: Play = {
+    cluster,
+    isTraced: trace !== undefined,
+    commands: [],
+    violations: [],
+    exercised: [],
+  }
+  try {
+    await operate(play)
+  } catch (error) {
+    report(play, 'no crash', [String(error instanceof Error ? error.stack : error)])
+  } finally {
+    await cluster.stop()
+  }
+  return { violations: play.violations, transcript, exercised: play.exercised }
+}
+
+function report(
+  { violations }: Play,
+  invariant: Violation['invariant'],
+  messages: readonly string[],
+): void {
+  violations.push(...messages.map((message) => ({ invariant, message })))
+}
+
+async function operate(play: Play): Promise<void> {
+  const { cluster, commands, violations } = play
+  const count = cluster.dice.int(MIN_COMMANDS, MAX_COMMANDS - MAX_REFERRALS)
+  saveScheduledSnapshot(cluster)
+  while (commands.length < count) {
+    await passTime(cluster)
+    const finished = await runAndCheck(play, chooseCommand(cluster, commands.at(-1)))
+    if (violations.length === 0 && cluster.dice.chance(0.6)) await followAdvice(play, finished)
+    if (violations.length > 0) return
+  }
+  // The last command may have left a rollback running.
+  await cluster.wait(60)
+  report(play, 'downgrade', findWrongDowngrades(cluster.ledger.changes, commands))
+}
+
+async function runAndCheck(play: Play, command: OperatorCommand): Promise<FinishedCommand> {
+  const { cluster, commands, exercised } = play
+  const { ledger, note } = cluster
+  note(`$ ${typedAs(command)}`)
+  const finished = await runOperatorCommand(cluster, command)
+  const { code, reply, message, screen } = finished
+  commands.push(finished)
+  exercised.push(`${command.verb} ${reply.outcome ?? `exit ${code}`}`)
+  if (reply.restore?.backup !== undefined) exercised.push('backup named')
+  for (const line of (play.isTraced ? screen : message).trim().split('\n')) note(`  | ${line}`)
+  const { outcome, from, version } = reply
+  note(`  ${JSON.stringify({ code, outcome, from, version, backup: reply.restore?.backup })}`)
+  note(`  ${describeMachines(cluster)}`)
+
+  report(play, 'success', findFalseSuccess(cluster, finished))
+  report(play, 'downgrade', findWrongDowngrades(ledger.changes, commands))
+  report(play, 'backup', findWrongBackup(ledger, finished))
+  report(play, 'backup', findMissingScripts(ledger, finished))
+  report(play, 'stop first', await awaitLateBinaries(cluster, finished))
+  return finished
+}
+
+/** Runs what the message recommends, and what that recommends in turn, until there is progress. */
+async function followAdvice(play: Play, first: FinishedCommand): Promise<void> {
+  const { cluster, violations } = play
+  const tried: string[] = []
+  let choices = recommendedBy(first)
+  if (choices.length === 0) return
+  play.exercised.push('advice followed')
+  while (choices.length > 0 && tried.length < MAX_REFERRALS) {
+    await regainQuorum(cluster)
+    cluster.note('the operator follows the advice')
+    const finished = await runAndCheck(play, cluster.dice.pick(choices))
+    if (violations.length > 0 || (await awaitProgress(cluster, finished))) return
+    tried.push(typedAs(finished))
+    choices = recommendedBy(finished).filter((command) => !tried.includes(typedAs(command)))
+  }
+  report(play, 'advice', [`no progress after the recommended ${tried.join(', then ')}`])
+}

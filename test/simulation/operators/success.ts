@@ -1,0 +1,59 @@
+/** Success means that the binaries on disk are the ones named, and that no failed node is hidden. */
+import type { Machine } from '../../../src/sandbox/machines/model.ts'
+import { describeMachine, isMachineUnwell, type OperatedCluster } from './cluster.ts'
+import type { FinishedCommand } from './commands.ts'
+import { isServerMachine } from './ledger.ts'
+import { isLaterRelease } from './versions.ts'
+
+const SUCCESSES = ['Upgraded', 'RolledBack', 'UpToDate']
+
+export function findFalseSuccess(cluster: OperatedCluster, command: FinishedCommand): string[] {
+  const { outcome, version = '' } = command.reply
+  if (outcome === undefined) return []
+  const isSuccess = SUCCESSES.includes(outcome)
+  if ((command.code === 0) !== (isSuccess || outcome === 'Started'))
+    return [`the outcome ${outcome} has exit code ${command.code}`]
+  if (!isSuccess) return []
+  return cluster
+    .machines()
+    .filter((machine) => !(isServerMachine(machine) && command.args.includes('agent-plan')))
+    .filter(
+      (machine) =>
+        !hasNamedBinary(cluster, machine, command) || isHiddenFailure(cluster, machine, command),
+    )
+    .map(
+      (machine) =>
+        `${command.verb} reports ${outcome} at ${version}, but ${describeMachine(machine)}`,
+    )
+}
+
+function hasNamedBinary(
+  cluster: OperatedCluster,
+  machine: Machine,
+  command: FinishedCommand,
+): boolean {
+  const { verb, message, reply } = command
+  const { version = '', from } = reply
+  const isNamed = (release: string): boolean => {
+    if (release === version) return true
+    // An upgrade takes no node back, and names those that are ahead.
+    if (verb === 'upgrade')
+      return isLaterRelease(release, version) && message.includes(machine.name)
+    // An agent may have joined since the rollback that is said to be done.
+    if (isLaterRelease(version, release)) return reply.outcome === 'UpToDate'
+    // After a rollback, the Plans take their channel's next release.
+    return cluster.followsChannel && release !== from && message.includes(release)
+  }
+  return isNamed(machine.onDisk) && isNamed(machine.running)
+}
+
+/** A machine that has only lost power has not failed its upgrade. */
+function isHiddenFailure(
+  { sandbox }: OperatedCluster,
+  machine: Machine,
+  { message }: FinishedCommand,
+): boolean {
+  const isBrokenByRelease =
+    sandbox.releases.has(machine.onDisk) && machine.power === 'on' && isMachineUnwell(machine)
+  return isBrokenByRelease && !message.includes(machine.name)
+}
