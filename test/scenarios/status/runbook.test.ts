@@ -38,7 +38,7 @@ for (const line of [readFileSync('docs/runbook.md', 'utf8'), ...ofGuide].join('\
 
 /** Returns what the command prints. */
 async function type(s: Story, command: string, fails = false): Promise<string> {
-  const { code, out, err } = await inShell(s, command)
+  const { code, out, err } = await inShell(s, command, 'Stopped')
   if ((code !== 0) !== fails) throw new Error(`${command}: ${out}${err}`)
   return out + err
 }
@@ -498,7 +498,8 @@ test('each command is typed below', () => {
 for (const { in: sections, command, cluster = agentsOnly, fails, before, after } of CASES)
   story(
     `${sections.join(', ')}: ${command}`,
-    { cluster, outside, sandbox: { startWallMs: Date.now() } },
+    // The commands compare the controller's Lease with the real time, which does not stop.
+    { cluster, outside, sandbox: { startWallMs: Date.now() + HOUR / 6 } },
     async (s) => {
       await s.begin()
       await before(s)

@@ -12,8 +12,12 @@ interface Ended {
   readonly err: string
 }
 
-/** Runs the command while the time of the cluster goes on. */
-export async function inShell(s: Story, command: string): Promise<Ended> {
+/** With the cluster's time stopped, the result does not depend on how fast the process starts. */
+export async function inShell(
+  s: Story,
+  command: string,
+  time: 'Passes' | 'Stopped' = 'Passes',
+): Promise<Ended> {
   const folder = mkdtempSync(join(tmpdir(), 'drover-shell-'))
   const program = `#!/bin/sh\nexec "${process.execPath}" dist/main.js "$@"\n`
   writeFileSync(join(folder, 'drover'), program, { mode: 0o755 })
@@ -25,7 +29,7 @@ export async function inShell(s: Story, command: string): Promise<Ended> {
     ended = { code: error === null ? 0 : (error.code ?? 'killed'), out, err }
   })
   while (ended === undefined) {
-    await s.wait(100)
+    await s.wait(time === 'Passes' ? 100 : 0)
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
   await server.close()
