@@ -156,6 +156,7 @@ const ROLLOUT = [
   'supervision',
   'health',
   'plans',
+  'history',
   'guards',
   'stages',
   'status',

@@ -12,6 +12,7 @@ import { compareVersions, compareVersionTexts, type Version } from '../../api/ve
 import { notFound } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
 import { shellCommand } from '../../base/shell.ts'
+import { namesVersion } from '../../rollout/guards/rollback.ts'
 import { phaseIn } from '../../rollout/plans/rollback.ts'
 import {
   type ClusterRollout,
@@ -75,11 +76,20 @@ export function proposeRollback(
       'Name their version with --to',
     )
   requireEarlierRollbacksKept(affected, step)
+  const isUnrecorded = !hasClusterRun(step.to, allPlans, inventory.nodes)
+  // Anyone who may annotate the Plans can have written the request that this run would continue.
+  const isUnauthorized = ({ plan, rules }: PlanChange): boolean =>
+    isSameStep(step, rules.rollback) && !namesVersion(plan, step.to)
+  if (isUnrecorded && wish.to === undefined && affected.some(isUnauthorized))
+    throw cannotRollBack(
+      `the Plans request a rollback to ${step.to.text}, but no record shows that this cluster has run it`,
+      'Name the version to return to with --to, or remove the annotation drover.io/rollback',
+    )
   const skipped = deciding === inventory.nodes ? [] : oddWorkers(affected, step)
   const target = {
     version: step.to,
     rollback: requestFor(step, wish, affected, inventory),
-    isUnrecorded: !hasClusterRun(step.to, allPlans, inventory.nodes),
+    isUnrecorded,
     skipped,
   }
   const skippedNames = new Set(skipped.map(({ name }) => name))

@@ -1,14 +1,15 @@
 /** What `drover rollback` says about the nodes when its watch ends. */
-import type { Plan } from '../../api/plan.ts'
+import type { NodeCounts, Plan } from '../../api/plan.ts'
 import { releasesLeftBy } from '../../api/record.ts'
 import { releaseUndoneBy, type RollbackStep } from '../../api/rollback-request.ts'
 import { runsExactly } from '../../api/version.ts'
 import { upToFive } from '../../base/text.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { recordOf } from '../../rollout/reconcile/node.ts'
-import type { View } from '../view/view.ts'
 import { manualRollbackText, skippedText } from './describe-rollback.ts'
 import type { Target } from './target.ts'
+
+const AT_REST: ReadonlySet<string> = new Set(['Pending', 'Failed', 'Done'])
 
 const UNCORDON_MS = 10_000
 
@@ -49,19 +50,22 @@ interface PartialResult {
 /** The Plans never complete while a node is skipped or down, but the command has to end. */
 export function nodesBeyondRollback(
   plans: readonly Plan[],
-  view: View,
   { rollback, skipped = [] }: Target,
 ): PartialResult | undefined {
-  const open = view.nodes.filter(({ phase }) => phase !== 'Done')
-  if (rollback === undefined || open.length === 0) return undefined
-  if (open.some(({ phase }) => phase !== 'Pending' && phase !== 'Failed')) return undefined
-  if (open.every((row) => skipped.some(({ name }) => name === row.name))) {
+  const total = (count: keyof NodeCounts): number =>
+    plans.reduce((sum, { status }) => sum + (status.nodeCounts?.[count] ?? 0), 0)
+  const unfinished = total('selected') - total('done')
+  if (rollback === undefined || unfinished === 0) return undefined
+  const statuses = plans.flatMap(({ status }) => status.nodeStatuses ?? [])
+  if (statuses.some(({ phase }) => !AT_REST.has(phase))) return undefined
+  const open = skipped.filter(({ name }) =>
+    statuses.some((node) => node.name === name && node.phase !== 'Done'),
+  )
+  if (open.length === unfinished) {
     const message = `${skippedText(skipped)}. The other nodes of the Plans are back at ${rollback.to.text}`
     return { outcome: 'Incomplete', message, afterMs: UNCORDON_MS }
   }
-  const down = plans
-    .flatMap(({ status }) => status.nodeStatuses ?? [])
-    .flatMap(({ name, reason }) => (reason === 'NodeNotReady' ? name : []))
+  const down = statuses.flatMap(({ name, reason }) => (reason === 'NodeNotReady' ? name : []))
   if (down.length === 0) return undefined
   const message = `The rollback is stalled. ${manualRollbackText(down, rollback)}`
   return { outcome: 'Stalled', message, afterMs: NOT_READY_MS }

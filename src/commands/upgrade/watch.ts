@@ -135,7 +135,7 @@ async function poll(
     ofNodes = isComplete ? (ofNodes ?? (await verifyNodes(client, target))) : undefined
     if (ofNodes?.outcome !== 'Upgraded') {
       onProgress(view, [])
-      const beyond = nodesBeyondRollback(plans, view, target)
+      const beyond = nodesBeyondRollback(plans, target)
       if (beyond?.outcome === 'Incomplete') return beyond
       return (
         ofNodes ?? troubleOf(plans, view, rollback === undefined ? 'upgrade' : 'rollback') ?? beyond

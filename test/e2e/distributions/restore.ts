@@ -40,7 +40,7 @@ export async function restoreAsPrinted(
   ...flags: readonly string[]
 ): Promise<string> {
   await cluster.kubectl('create', 'namespace', 'after-the-backup')
-  const text = await cluster.drover('rollback', ...flags).exitsWith(3)
+  const text = await cluster.drover('rollback', '--yes', ...flags).exitsWith(3)
   const [setup = ''] = /^# -+ Setup.*^# -+ End of the setup/ms.exec(text) ?? []
   for (const [, place = '', command = ''] of text.matchAll(/^ {3}On ([^:]+):\n {5}(.+)$/gm)) {
     if (place === 'your computer') {

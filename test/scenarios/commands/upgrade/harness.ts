@@ -63,12 +63,17 @@ export async function createCluster({
     ...options,
     cluster: { servers: 1, agents: 2, ...options.cluster },
   })
-  worlds.push(world)
-  const { sandbox } = world
   if (installed) {
     world.controller()
-    await sandbox.run(() => false, 5_000)
+    await world.sandbox.run(() => false, 5_000)
   }
+  return withCommands(world)
+}
+
+/** The cluster is stopped after the test. */
+export function withCommands(world: World): Cluster {
+  worlds.push(world)
+  const { sandbox } = world
   const start = (
     args: string,
     { confirm, send, server, isInteractive = false }: RunOptions = {},

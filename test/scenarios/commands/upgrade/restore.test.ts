@@ -53,7 +53,10 @@ test('three servers: all stop, the first upgraded one restores, and the founder 
 
   const { code, out, err } = await cluster.run('rollback --yes -o json')
 
-  expect([code, cluster.writes()]).toEqual([3, writes])
+  expect([code, cluster.writes()]).toEqual([
+    3,
+    [...writes, 'patch server-plan', 'patch agent-plan'],
+  ])
   const { outcome, restore } = JSON.parse(out)
   expect([outcome, restore.server, restore.backup]).toEqual([
     'RestoreRequired',

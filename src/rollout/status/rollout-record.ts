@@ -9,11 +9,11 @@ import {
 import { ANNOTATION_HISTORY } from '../../api/names.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Progress } from '../status/progress.ts'
-import { beginRecord, continuesRecord, hasBegun } from './begin.ts'
-import { crdsToRecord } from './crds.ts'
-import { hasFinished, type Observation, withNodesObserved } from './observe.ts'
-import { rolloutRecordsOf } from './unrecorded.ts'
+import type { Progress } from './progress.ts'
+import { beginRecord, continuesRecord, hasBegun } from '../history/begin.ts'
+import { crdsToRecord } from '../history/crds.ts'
+import { hasFinished, type Observation, withNodesObserved } from '../history/observe.ts'
+import { rolloutRecordsOf } from '../history/unrecorded.ts'
 
 type Outcome = RolloutRecord['outcome']
 
