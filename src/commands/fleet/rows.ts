@@ -11,6 +11,12 @@ import { formatTime } from '../../base/clock.ts'
 import { bounded } from '../../base/plain-text.ts'
 import type { Settings } from '../../base/settings.ts'
 import { isComplete } from '../../rollout/reconcile/rollout.ts'
+import {
+  currentUpgradesOf,
+  mainRolloutOf,
+  recordedRollouts,
+  type Rollouts,
+} from '../view/current-rollout.ts'
 import { createLeaderCheck } from '../view/leader.ts'
 import { isOutdated, type ReadPlan } from '../view/node-rows.ts'
 import { capitalize } from '../view/notices.ts'
@@ -86,8 +92,17 @@ function rowOf(found: Plans, context: Context): Omit<ClusterRow, 'cluster'> {
     failed: sum('failed'),
   }
   const [state, notice] = stateOf(found, read, nodes.inFlight, context)
-  const versions = versionsOf(upgrades, context.version)
-  return { state, complete: plans.every(isComplete), ...versions, nodes, ...detailsOf(notice) }
+  const recorded = recordedRollouts(found.all ?? plans, [])
+  const kind = mainRolloutOf(counted, recorded, context.now)?.kind
+  const versions = versionsOf(upgrades, context.version, recorded)
+  return {
+    state,
+    kind,
+    complete: plans.every(isComplete),
+    ...versions,
+    nodes,
+    ...detailsOf(notice),
+  }
 }
 
 /** A faulty cluster must not swell the view of all. A command that was cut would be another one. */
@@ -104,7 +119,7 @@ function detailsOf(
 }
 
 /** `version` is the oldest that a node is known to run. */
-function versionsOf(plans: readonly ReadPlan[], ofServer: string | undefined) {
+function versionsOf(plans: readonly ReadPlan[], ofServer: string | undefined, recorded: Rollouts) {
   const sorted = (versions: readonly (string | undefined)[]): string[] =>
     versions
       .flatMap((version) =>
@@ -113,11 +128,9 @@ function versionsOf(plans: readonly ReadPlan[], ofServer: string | undefined) {
       .toSorted((a, b) => (isOlder(a, b) ? -1 : 1))
   const target = sorted(plans.map(({ plan }) => plan.status.latestVersion)).at(-1)
   const isDone = plans.every(isComplete)
-  const origins = plans.flatMap(({ plan: { status } }) =>
-    (status.history ?? []).map((upgrade) =>
-      upgrade.version === status.latestVersion ? upgrade.from : undefined,
-    ),
-  )
+  const origins = plans
+    .flatMap(({ plan }) => currentUpgradesOf(plan, recorded))
+    .map(({ from }) => from)
   const running = sorted([ofServer, ...(isDone ? [] : origins)])[0]
   return { version: running ?? (isDone ? target : undefined), target }
 }

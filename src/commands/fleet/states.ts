@@ -25,6 +25,8 @@ export interface ClusterRow {
   /** All the contexts that reach the cluster, if there are several. */
   readonly contexts?: readonly string[]
   readonly state: FleetState
+  /** Of the current or last rollout. A rollback has the same states as an upgrade. */
+  readonly kind?: 'Upgrade' | 'Rollback' | 'Restart' | undefined
   readonly namespace?: string
   /** All its Plans are complete. */
   readonly complete?: boolean
@@ -48,12 +50,26 @@ export interface FleetView {
   readonly versions: Readonly<Record<string, number>>
 }
 
-/** Such as `2 failed, 498 done`. */
-export const statesText = ({ states }: FleetView): string =>
+const ROLLBACK_WORDS: Readonly<Partial<Record<FleetState, string>>> = {
+  Failed: 'Rollback failed',
+  Stalled: 'Rollback stalled',
+  Upgrading: 'Rolling back',
+  Done: 'Rolled back',
+}
+
+export function stateInWords({ state, kind }: ClusterRow): string {
+  const { words } = STATES[state]
+  return kind === 'Rollback' ? (ROLLBACK_WORDS[state] ?? `${words} (rollback)`) : words
+}
+
+/** Such as `2 failed, 498 done (1 rollback)`. */
+export const statesText = ({ states, clusters }: FleetView): string =>
   Object.entries(states)
     .map(([state, count]) => {
       const { words } = STATES[state as FleetState]
-      return `${count} ${words.replace(/^No /, 'with no ').replace(/^./, (first) => first.toLowerCase())}`
+      const text = `${count} ${words.replace(/^No /, 'with no ').replace(/^./, (first) => first.toLowerCase())}`
+      const { length } = clusters.filter((row) => row.state === state && row.kind === 'Rollback')
+      return length === 0 ? text : `${text} (${length} ${length === 1 ? 'rollback' : 'rollbacks'})`
     })
     .join(', ')
 

@@ -9,7 +9,14 @@ import {
   wrap,
 } from '../view/terminal-format.ts'
 import { timeFormatAt } from '../view/time-format.ts'
-import { type ClusterRow, type FleetView, STATES, statesText, versionsText } from './states.ts'
+import {
+  type ClusterRow,
+  type FleetView,
+  stateInWords,
+  STATES,
+  statesText,
+  versionsText,
+} from './states.ts'
 
 const STYLES: Readonly<Record<string, Style>> = {
   failed: 'red',
@@ -51,14 +58,11 @@ export function drawTable(
   })
 }
 
-export const cellsOf = ({ cluster, state, version, target, nodes, text }: ClusterRow): string[] => [
-  cluster,
-  STATES[state].words,
-  version ?? '-',
-  target ?? '-',
-  nodes?.selected ? `${nodes.done}/${nodes.selected}` : '-',
-  text,
-]
+export function cellsOf(row: ClusterRow): string[] {
+  const { cluster, version = '-', target = '-', nodes, text } = row
+  const progress = nodes?.selected ? `${nodes.done}/${nodes.selected}` : '-'
+  return [cluster, stateInWords(row), version, target, progress, text]
+}
 
 export function drawFleet(view: FleetView, format: TerminalFormat): string[] {
   const time = timeFormatAt(Date.parse(view.now))

@@ -8,10 +8,21 @@ import { BLOCKER_REASONS, isRoutine } from '../../api/reasons.ts'
 import { compareToTarget, compareVersionTexts, parseCore } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { upToFive } from '../../base/text.ts'
+import { workOn } from '../../rollout/reconcile/node.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
 import { isComplete } from '../../rollout/reconcile/rollout.ts'
 import { nodesAwaitingLabel } from '../../rollout/status/rancher-labels.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
+import {
+  involvesAny,
+  isAfterCompletion,
+  isReconstructed,
+  mainRolloutOf,
+  recordedRollouts,
+  type Rollouts,
+  summarizeRollout,
+  withEarlierSteps,
+} from './current-rollout.ts'
 import { type Estimate, leftOutOf, scheduleOf, isDown } from './estimate.ts'
 import { type HealthInput, healthNotices } from './health.ts'
 import { urgencyOf } from './notices.ts'
@@ -26,6 +37,8 @@ import { reconcileOf } from './pending-nodes.ts'
 
 /** With more nodes, rows would not fit on a screen. */
 const MAX_ROWS = 40
+
+const MAX_LISTED_ROLLOUTS = 10
 
 const ZONE = 'topology.kubernetes.io/zone'
 
@@ -50,8 +63,11 @@ export function viewOf(input: ViewInput): View {
   )
   const policies = input.policiesUnknown === true ? undefined : (input.policies ?? [])
   const reconcile = reconcileOf({ ...input, plans: input.allPlans ?? plans, policies })
+  const inNamespace = reconcile.cluster.plans.filter((view) => view.namespace === namespace)
+  const recorded = recordedRollouts(inNamespace, nodes)
+  const rollout = mainRolloutOf(own, recorded, now)
   const read = own
-    .map((view) => ({ view, rows: rowsOf(view, reconcile) }))
+    .map((view) => ({ view, rows: rowsOf(view, reconcile, recorded) }))
     .map((plan) => ({ ...plan, order: planOrder(plan, byName) }))
     .toSorted((a, b) => a.order - b.order || a.view.name.localeCompare(b.view.name))
   const rows = read.flatMap((plan) => plan.rows)
@@ -73,7 +89,7 @@ export function viewOf(input: ViewInput): View {
   )
   const progress =
     rancherNotice(open, nodeCounts, reconcile) ??
-    summary(nodeCounts, finished, allRunTarget ? versions.to : undefined, namespace)
+    summary(nodeCounts, finished, allRunTarget ? versions.to : undefined, namespace, rollout?.kind)
   const health = healthNotices({ ...input, plans: own })
   const problems = [
     ...(warning === undefined ? [] : [warning]),
@@ -101,7 +117,8 @@ export function viewOf(input: ViewInput): View {
     estimate === undefined || open.length === 0 || endUnknown
       ? undefined
       : scheduleOf(estimate, keys, say, now)
-  const end = finished ? endOf(rows) : schedule?.end
+  const steps = rollout === undefined ? [] : withEarlierSteps(rollout, recorded)
+  const end = finished ? endOf(timesOf(rows, steps, own)) : schedule?.end
   const skipped = rows.flatMap(asSkipped)
   const leftOut =
     estimate === undefined || schedule === undefined ? 0 : leftOutOf(estimate, keys, skipped, say)
@@ -118,6 +135,8 @@ export function viewOf(input: ViewInput): View {
     ...(cluster === undefined ? {} : { cluster }),
     command: prefixes.command,
     ...withoutBuild(versions),
+    ...(rollout && { rollout: rollout.id, kind: rollout.kind }),
+    ...(rollout?.kind === 'Rollback' && hasEarlierJob(own, nodes) && { stillUpgrading: true }),
     say: [first, ...(first.situation === 'Unreachable' ? others.map(withoutCommands) : others)],
     ...(end === undefined ? {} : { end }),
     ...(endUnknown ? { endUnknown } : {}),
@@ -135,7 +154,21 @@ export function viewOf(input: ViewInput): View {
         }
       : { nodes: rows.map(withEstimate) }),
     ...(skipped.length === 0 ? {} : { skipped }),
+    ...lastRollouts(own, recorded),
   }
+}
+
+const hasEarlierJob = (plans: readonly ReadPlan[], nodes: readonly NodeView[]): boolean =>
+  plans.some(({ key, plan }) =>
+    nodes.some((node) => {
+      const work = workOn(node, key)
+      return work?.startedAt !== undefined && work.hash !== plan.status.latestHash
+    }),
+  )
+
+function lastRollouts(plans: readonly ReadPlan[], recorded: Rollouts): Pick<View, 'history'> {
+  const last = recorded.filter((rollout) => involvesAny(rollout, plans)).slice(-MAX_LISTED_ROLLOUTS)
+  return last.length === 0 ? {} : { history: last.map(summarizeRollout) }
 }
 
 const asSkipped = ({
@@ -234,11 +267,13 @@ function summary(
   complete: boolean,
   to: string | undefined,
   namespace: string,
+  kind: View['kind'],
 ): Notice {
   if (selected === 0) return { text: `No Plan in namespace ${namespace} selects any node` }
   if (!complete) {
     const inProgress = inFlight === 0 ? '' : `, ${inFlight} in progress`
-    return { text: `${done} of ${selected} nodes upgraded${inProgress}` }
+    const verb = kind === 'Rollback' ? 'rolled back' : 'upgraded'
+    return { text: `${done} of ${selected} nodes ${verb}${inProgress}` }
   }
   if (selected === 1) return { text: `The selected node ${to ? `runs ${to}` : 'is up to date'}` }
   return { text: `All ${selected} nodes ${to ? `run ${to}` : 'are up to date'}` }
@@ -281,9 +316,25 @@ function withoutBuild(versions: Pick<View, 'from' | 'to'>): Pick<View, 'from' | 
     : Object.fromEntries(short)
 }
 
+/**
+ * The known times of a complete rollout, in order. The rows lack earlier attempts and steps, and
+ * the records cannot tell the shown Plans from others.
+ */
+function timesOf(rows: readonly NodeRow[], steps: Rollouts, shown: readonly ReadPlan[]): string[] {
+  const rollout = steps.at(-1)
+  const ofRows = rows.map((row) => row.steps.map(([, at]) => at))
+  if (rollout === undefined || isReconstructed(rollout)) return ofRows.flat().toSorted()
+  const belongs = (times: readonly string[]): boolean =>
+    times.some((at) => at >= rollout.startedAt) && !isAfterCompletion(times[0] ?? '', rollout)
+  const names = new Set(shown.map(({ name }) => name))
+  const ofRecords = steps
+    .filter(({ parts }) => parts.every(({ plan }) => names.has(plan.metadata.name)))
+    .flatMap(({ startedAt, endedAt = startedAt }) => [startedAt, endedAt])
+  return [...ofRows.filter(belongs).flat(), ...ofRecords].toSorted()
+}
+
 /** When the last node was done, and how long after the first one was claimed. */
-function endOf(rows: readonly NodeRow[]): End | undefined {
-  const times = rows.flatMap(({ steps }) => steps.map(([, at]) => at)).toSorted()
+function endOf(times: readonly string[]): End | undefined {
   const [first, last] = [times[0], times.at(-1)]
   if (first === undefined || last === undefined) return undefined
   const seconds = Math.round((Date.parse(last) - Date.parse(first)) / 1000)

@@ -84,6 +84,24 @@ export function headlineOf(
     : HEADLINES.progressing
 }
 
+const ROLLBACK_WORDS: ReadonlyMap<Headline, string> = new Map([
+  [SITUATIONS.ServerUpgrading, 'Rolling back a server'],
+  [SITUATIONS.NotUpgraded, 'Not rolled back'],
+  [HEADLINES.progressing, 'Rolling back'],
+  [HEADLINES.done, 'Rolled back'],
+])
+
+const isGoingBack = ({ kind, stillUpgrading }: View): boolean =>
+  kind === 'Rollback' && stillUpgrading !== true
+
+export function headlineWords(notice: Notice, view: View): string {
+  const headline = headlineOf(notice, view)
+  return (isGoingBack(view) && ROLLBACK_WORDS.get(headline)) || headline.words
+}
+
+export const phaseInWords = (phase: string, view: View): string =>
+  isGoingBack(view) && phase === 'Upgrading' ? 'Rolling back' : phase
+
 /** The nodes that a notice is about. Empty when it is about a whole Plan. */
 export const nodesOf = ({ node, alsoNodes = [] }: Notice): readonly string[] =>
   node === undefined ? alsoNodes : [node, ...alsoNodes]
@@ -93,3 +111,7 @@ export const versionsShown = ({ from, to }: View): readonly string[] =>
   to !== undefined && parseCore(to) === undefined
     ? []
     : [...new Set([from, to])].filter((version) => version !== undefined)
+
+/** Such as `v1.33.3 → v1.33.4` or `rollback to v1.33.3`. */
+export const changeInWords = (view: View, arrow: string): string =>
+  view.kind === 'Rollback' ? `rollback to ${view.to}` : versionsShown(view).join(` ${arrow} `)

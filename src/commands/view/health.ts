@@ -216,8 +216,10 @@ function duringUpgrade(
   // Kubernetes notices a dead machine only after 40 s or more, so a server is not reported as
   // healthy at any time during its upgrade.
   if (!isServer(node) || (!work.disruptive && outage === undefined)) return undefined
+  const goesBack = work.kubernetes && compareToTarget(work.from ?? '', work.target) === 1
+  const change = goesBack ? 'rolled back' : 'upgraded'
   const text =
-    outage === undefined ? `${node.name} is being upgraded` : `${node.name} is restarting`
+    outage === undefined ? `${node.name} is being ${change}` : `${node.name} is restarting`
   return { situation: 'ServerUpgrading', text, since: startedAt }
 }
 

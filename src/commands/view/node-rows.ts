@@ -14,13 +14,18 @@ import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.t
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
 import { hasOutdatedLabel } from '../../rollout/reconcile/rollout.ts'
 import { selectNodes } from '../../rollout/plans/node-selector.ts'
+import { currentUpgradesOf, recordedRollouts } from './current-rollout.ts'
 import type { NodeRow } from './view.ts'
 import { type Wait, waitsOf } from './pending-nodes.ts'
 
 /** A Plan that could be read. */
 export type ReadPlan = Extract<PlanView, { plan: Plan }>
 
-export function rowsOf(view: ReadPlan, reconcile: Reconcile): NodeRow[] {
+export function rowsOf(
+  view: ReadPlan,
+  reconcile: Reconcile,
+  recorded = recordedRollouts(reconcile.cluster.plans, reconcile.cluster.nodes),
+): NodeRow[] {
   const { plan } = view
   const { status, metadata } = plan
   // A Plan that is being deleted has no rollout.
@@ -31,11 +36,7 @@ export function rowsOf(view: ReadPlan, reconcile: Reconcile): NodeRow[] {
     wavesOf(view).flatMap(({ name, members }) => members.map((member) => [member, name] as const)),
   )
   const statuses = new Map(status.nodeStatuses?.map((entry) => [entry.name, entry]))
-  const upgrades = new Map(
-    status.history?.flatMap((entry) =>
-      entry.version === status.latestVersion ? [[entry.node, entry]] : [],
-    ),
-  )
+  const upgrades = new Map(currentUpgradesOf(plan, recorded).map((entry) => [entry.node, entry]))
   const label = planLabel(metadata.name)
   const isDone = (node: NodeView): boolean =>
     status.latestHash !== '' &&

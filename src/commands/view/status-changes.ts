@@ -6,7 +6,7 @@ import { stripControlCharacters } from '../../base/plain-text.ts'
 import { endText } from './status-text.ts'
 import { endSentence } from './terminal-format.ts'
 import { formatSpan, timeFormatAt } from './time-format.ts'
-import { HEADLINES, headlineOf, versionsShown } from './headline.ts'
+import { changeInWords, HEADLINES, headlineOf, headlineWords, phaseInWords } from './headline.ts'
 import type { Notice, NodeRow, View } from './view.ts'
 
 const GROUP_STATES: Readonly<Record<string, string>> = {
@@ -26,7 +26,7 @@ export function changes(before: View | undefined, after: View, timeZone?: string
   const times = timeFormatAt(now, timeZone)
   const { selected, done } = after.nodeCounts
   const count = `${done} of ${selected} nodes done`
-  const versions = versionsShown(after).join(' to ')
+  const versions = changeInWords(after, 'to')
   const heading =
     before?.to === after.to && before !== undefined
       ? []
@@ -36,7 +36,7 @@ export function changes(before: View | undefined, after: View, timeZone?: string
   const notices = after.say.flatMap((notice, index) => {
     if (known.has(keyOf(notice, after))) return []
     const sentences = [
-      `${headlineOf(notice, after).words}: ${notice.text}`,
+      `${headlineWords(notice, after)}: ${notice.text}`,
       notice.more ?? '',
       index === 0 ? endText(after, times) : '',
     ]
@@ -59,7 +59,9 @@ export function changes(before: View | undefined, after: View, timeZone?: string
         ? was !== undefined
         : state !== 'Pending' || (was !== undefined && was !== 'Done')
     if (state === was || !isNews) return []
-    return [`${name}: ${state}${state === 'Done' ? `${durationOf(name, after)}, ${count}` : ''}`]
+    return [
+      `${name}: ${phaseInWords(state, after)}${state === 'Done' ? `${durationOf(name, after)}, ${count}` : ''}`,
+    ]
   })
   return [...heading, ...notices, ...nodes].map((line) =>
     stripControlCharacters(`${timestampOf(after, timeZone)}  ${line}`),
@@ -79,7 +81,7 @@ export const timestampOf = ({ now }: View, timeZone?: string): string =>
 function keyOf(notice: Notice, view: View): string {
   const headline = headlineOf(notice, view)
   return JSON.stringify([
-    headline.words,
+    headlineWords(notice, view),
     notice.reason,
     notice.plan,
     notice.node,

@@ -20,7 +20,7 @@ import {
   wrap,
 } from './terminal-format.ts'
 import { formatSpan, type TimeFormat, timeFormatAt } from './time-format.ts'
-import { HEADLINES, headlineOf, versionsShown } from './headline.ts'
+import { changeInWords, HEADLINES, headlineOf, headlineWords } from './headline.ts'
 import type { Notice, View } from './view.ts'
 
 export interface StatusFormat extends TerminalFormat {
@@ -96,7 +96,7 @@ const withoutRepeatedCommands = ([first, ...others]: View['say']): View['say'] =
 /** The cluster, the versions, the progress and the current time. */
 function heading(view: View, times: TimeFormat, width: number): Line {
   const { selected, done } = view.nodeCounts
-  const versions = versionsShown(view).join(' → ')
+  const versions = changeInWords(view, '→')
   const right = `${done.toLocaleString('en')} of ${selected.toLocaleString('en')} nodes done  ${times.clock(Date.parse(view.now))}${times.zone}`
   const name = view.cluster ?? ''
   const cluster = fit(
@@ -109,7 +109,7 @@ function heading(view: View, times: TimeFormat, width: number): Line {
 function drawMainNotice(notice: Notice, view: View, times: TimeFormat, width: number): Line[] {
   const headline = headlineOf(notice, view)
   const title: Piece = [
-    `${headline.sign} ${headline.words}${durationNote(notice, view)}`,
+    `${headline.sign} ${headlineWords(notice, view)}${durationNote(notice, view)}`,
     headline.style,
   ]
   const end = endText(view, times)

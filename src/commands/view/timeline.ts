@@ -5,7 +5,14 @@
 import { type Axis, foldedAxis, type Interval } from './time-axis.ts'
 import { columns, cut, fit, type Piece, type Style } from './terminal-format.ts'
 import { formatSpan, type TimeFormat } from './time-format.ts'
-import { type Headline, headlineOf, HEADLINES, nodesOf, reasonInWords } from './headline.ts'
+import {
+  type Headline,
+  headlineOf,
+  HEADLINES,
+  nodesOf,
+  phaseInWords,
+  reasonInWords,
+} from './headline.ts'
 import type { Group, NodeRow, View } from './view.ts'
 
 /** The symbol of each phase. Any other step is a blocker. */
@@ -22,7 +29,6 @@ const SIGNS: Readonly<Record<string, string>> = {
 const BLOCKED = '!'
 const EXPECTED = '·'
 const LEGEND = {
-  '=': 'upgrading',
   [BLOCKED]: 'blocked',
   '✗': 'failed',
   [EXPECTED]: 'expected',
@@ -176,10 +182,11 @@ function drawNodes(
   const prepares = nodes.some(({ steps }) => steps[0]?.[0] === 'Preflight')
   const drains = nodes.some(({ steps }) => steps.some(([what]) => what === 'Draining'))
   const before = !drains ? 'preparing' : prepares ? 'preparing or draining' : 'draining'
+  const meanings = { '-': before, '=': phaseInWords('Upgrading', view).toLowerCase(), ...LEGEND }
   return [
     [' '.repeat(left), labels(axis, view, times, room)],
     ...lines,
-    ...(signs.size + more === 0 ? [] : [[], legend({ '-': before, ...LEGEND }, signs, left, more)]),
+    ...(signs.size + more === 0 ? [] : [[], legend(meanings, signs, left, more)]),
   ]
 }
 
@@ -217,9 +224,10 @@ function headlineOfNode({ name, plan, phase, skipped, endedBy }: NodeRow, view: 
 /** The text at the end of a row: the duration, the current phase, or the expected start. */
 function noteOn(
   { phase, steps, since, expected, skipped, reason = '' }: NodeRow,
-  { now, end }: View,
+  view: View,
   times: TimeFormat,
 ): string {
+  const { now, end } = view
   if (phase === 'Done') {
     const [first, last] = [steps[0], steps.at(-1)]
     return first === undefined || last === undefined
@@ -228,8 +236,8 @@ function noteOn(
   }
   if (phase !== 'Pending')
     return since === undefined
-      ? phase
-      : `${phase}, ${formatSpan(Date.parse(now) - Date.parse(since))}`
+      ? phaseInWords(phase, view)
+      : `${phaseInWords(phase, view)}, ${formatSpan(Date.parse(now) - Date.parse(since))}`
   if (skipped === true) return reasonInWords(reason)
   // The start is unknown until the current blocker ends.
   if (expected === undefined || (end !== undefined && 'after' in end)) return ''

@@ -2,6 +2,7 @@
  * The state of a cluster's rollouts, as `drover status -o json` prints it. The terminal and the
  * page draw this and nothing else. All keys are released names. Times are RFC 3339, in UTC.
  */
+import type { RolloutRecord } from '../../api/history.ts'
 import type { NodeCounts } from '../../api/plan.ts'
 import type { EndedBy } from '../../api/reasons.ts'
 import type { Phase } from '../../rollout/reconcile/decision.ts'
@@ -17,6 +18,13 @@ export interface View {
   /** The oldest version that an unfinished node runs, and the target version, such as `v1.33.4`. */
   readonly from?: string
   readonly to?: string
+  /** The ID and the kind of the rollout that is shown. Missing until it has begun. */
+  readonly rollout?: string
+  readonly kind?: RolloutSummary['kind']
+  /** During a rollback: a node is still finishing the upgrade that is to be undone. */
+  readonly stillUpgrading?: true
+  /** The last rollouts, oldest first. Missing when there are none. */
+  readonly history?: readonly RolloutSummary[]
   /** The notices, the most important first. Never empty. */
   readonly say: readonly [Notice, ...Notice[]]
   readonly end?: End
@@ -40,6 +48,21 @@ export interface View {
    * there are none.
    */
   readonly skipped?: readonly SkippedNode[]
+}
+
+export interface RolloutSummary
+  extends Pick<
+    RolloutRecord,
+    'id' | 'kind' | 'target' | 'outcome' | 'startedAt' | 'endedAt' | 'requestedBy'
+  > {
+  readonly from: readonly string[]
+  readonly plans: readonly string[]
+  /** The number of nodes that have failed, also if a retry has fixed them. */
+  readonly failed: number
+  /** More nodes have failed than the record counts. */
+  readonly moreFailed?: true | undefined
+  /** A release without records began it, so it may have gaps. */
+  readonly reconstructed?: true | undefined
 }
 
 export interface SkippedNode {

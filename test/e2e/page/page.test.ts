@@ -353,3 +353,41 @@ test('a skipped node shows its reason in its row or on its tile, and the end say
     await tab.evaluate<string>("document.querySelector('[role=listitem] .H').title"),
   ).toContain(held.message)
 })
+
+test('a rollback is named, and the history lists the newest rollout first, as text', async () => {
+  const requestedBy = '<img src=x>'
+  const rollout = { plans: ['p'], startedAt: example.now, requestedBy, failed: 0 }
+  const [good, bad] = ['v1.33.4+rke2r1', 'v1.33.5+rke2r1']
+  const history: View['history'] = [
+    {
+      ...rollout,
+      id: '5d0c9a41',
+      kind: 'Upgrade',
+      from: [good],
+      target: bad,
+      outcome: 'Failed',
+      failed: 1,
+    },
+    {
+      ...rollout,
+      id: 'b7e2f803',
+      kind: 'Rollback',
+      from: [bad],
+      target: good,
+      outcome: 'InProgress',
+    },
+  ]
+  await open({ ...example, say: [{ text: 'In progress' }], kind: 'Rollback', history }, PHONE)
+  const texts = (query: string) =>
+    tab.evaluate<string[]>(
+      `[...document.querySelectorAll('${query}')].map((each) => each.textContent.trim())`,
+    )
+  expect(await texts('.who')).toEqual(['Rolling back'])
+  expect(await texts('#history li span')).toEqual([
+    `Rollback from ${bad} to ${good}, requested by ${requestedBy}`,
+    `Upgrade from ${good} to ${bad}, requested by ${requestedBy}, 1 node failed`,
+  ])
+  expect(await tab.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(
+    PHONE.width,
+  )
+})

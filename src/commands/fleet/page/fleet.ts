@@ -87,11 +87,12 @@ function row(cluster: ClusterRow): HTMLElement {
   const { version = 'unknown', target = version, nodes, text, since, state } = cluster
   const { selected = 0, done = 0, inFlight = 0, failed = 0 } = nodes ?? {}
   const rest = selected - done - inFlight - failed
+  const versions = target === version ? version : `${version} → ${target}`
   return h(
     'div',
     'member',
     link(cluster),
-    h('span', '', target === version ? version : `${version} → ${target}`),
+    h('span', '', cluster.kind === 'Rollback' ? `Rollback to ${target}` : versions),
     bar([[done, '--past-work'], [inFlight, '--work'], [failed, '--failed-fill'], [rest]]),
     h('small', '', selected > 0 ? `${done} of ${selected} nodes` : ''),
     h('span', '', local(state === 'Unreachable' ? `Since ${since}: ${text}` : text)),
