@@ -4,8 +4,9 @@ import { createClient } from '../kube/client/client.ts'
 import { readHoldSources } from '../commands/operations/holds.ts'
 import { type Report, reportOf } from '../commands/operations/report.ts'
 import { reportMarkdown } from '../commands/operations/report-markdown.ts'
+import { reportOfRollout } from '../commands/operations/report-rollout.ts'
 import { createLeaderCheck } from '../commands/view/leader.ts'
-import { type CommandLine, invalidValue } from './command-line.ts'
+import { type CommandLine, invalidValue, UsageError } from './command-line.ts'
 import { isFleet, openSession, type Session } from './connect.ts'
 import { printResult } from './output.ts'
 
@@ -15,6 +16,10 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   if (!['markdown', 'json', 'yaml'].includes(output))
     throw invalidValue('output', output, 'markdown, json or yaml')
   const values = { ...line.values, output: output === 'markdown' ? undefined : output }
+  await rejectConflicts(line)
+  const file = line.values['bundle']
+  if (file !== undefined)
+    return (await import('./bug-report.ts')).writeBugReport({ ...line, values }, file, signal)
   const read = (session: Session) => readReport(session, signal)
   if (await isFleet(line))
     return (await import('./fleet/results.ts')).reportFleet({ ...line, values }, read, signal)
@@ -26,6 +31,17 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   } finally {
     session.close()
   }
+}
+
+async function rejectConflicts(line: CommandLine): Promise<void> {
+  const [flag, other] = ['rollout', 'bundle'].filter((name) => line.values[name] !== undefined)
+  if (flag === undefined) return
+  if (other !== undefined) throw new UsageError(`--${flag} cannot be combined with --${other}`)
+  if (line.values[flag] === '') throw new UsageError(`flag --${flag} needs a value`)
+  if (line.positionals.length > 0)
+    throw new UsageError(`--${flag} cannot be combined with names of Plans`)
+  if (await isFleet(line))
+    throw new UsageError(`--${flag} takes one cluster`, 'Name one with --context')
 }
 
 async function readReport(session: Session, signal: AbortSignal): Promise<Report> {
@@ -46,5 +62,7 @@ async function readReport(session: Session, signal: AbortSignal): Promise<Report
   signal.throwIfAborted()
   if (inventory.plans.length === 0 && plans.length === 0)
     throw new CommandError('NotFound', `no Plans found in namespace ${settings.namespace}`)
-  return reportOf(inventory, { settings, plans, cluster, now: clock.wall(), warning })
+  const options = { settings, plans, cluster, now: clock.wall(), warning }
+  const id = session.values['rollout']
+  return id === undefined ? reportOf(inventory, options) : reportOfRollout(id, inventory, options)
 }

@@ -78,8 +78,22 @@ const PACKAGES: Readonly<Record<string, Rules>> = {
     ],
     node: 'pure',
   },
+  'commands/history': { imports: ['api', 'base', 'rollout', 'commands/view'], node: 'pure' },
+  'commands/bug-report': {
+    imports: [
+      'api',
+      'base',
+      'commands/cluster',
+      'commands/history',
+      'commands/install',
+      'controller',
+      'kube/client',
+    ],
+    node: 'pure',
+  },
   'commands/operations': {
     imports: [
+      'commands/history',
       'api',
       'base',
       'commands/cluster',

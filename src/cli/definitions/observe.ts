@@ -64,13 +64,30 @@ export const OBSERVE = {
     arguments: 'node',
     load: () => import('../logs.ts'),
   },
+  history: {
+    about: 'List past upgrades and rollbacks',
+    usage: ['history [PLAN…]'],
+    description: [
+      'Lists the recorded rollouts, oldest first, with their versions, outcomes and failures. Each Plan keeps about 30. For the details of one, run "drover report --rollout ID".',
+    ],
+    flags: FLEET_FLAGS,
+    arguments: 'plan',
+    load: () => import('../history.ts'),
+  },
   report: {
-    about: 'Print a report of the current or last rollout, for a change ticket',
-    usage: ['report [PLAN…]'],
+    about: 'Report a rollout, for a change ticket or a bug report',
+    usage: ['report [PLAN…]', 'report --rollout ID', 'report --bundle FILE'],
     description: [
       'Prints the versions, outcome and times of the current or last rollout, with each node, failure and hold. The report says what the cluster no longer records. The default format is Markdown, which you can also request with "-o markdown".',
     ],
-    flags: FLEET_FLAGS,
+    flags: [
+      flag('--rollout ID', 'Report this rollout. "drover history" lists the IDs.'),
+      flag(
+        '--bundle FILE',
+        "Write a new JSON file for a bug report instead: builds, Plans, policies, records, events and logs, without Secrets' values or passwords. Read it before you share it.",
+      ),
+      ...FLEET_FLAGS,
+    ],
     arguments: 'plan',
     load: () => import('../report.ts'),
   },

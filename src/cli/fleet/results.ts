@@ -1,9 +1,12 @@
-/** `drover check` and `drover report` for several clusters. */
+/** `drover check`, `report` and `history` for several clusters. */
 import { groupedBy } from '../../base/cached.ts'
 import { messageOf } from '../../base/errors.ts'
+import { stripControlCharacters } from '../../base/plain-text.ts'
 import { plural } from '../../base/text.ts'
 import type { Reading } from '../../commands/fleet/members.ts'
 import { drawTable } from '../../commands/fleet/table.ts'
+import type { RolloutList } from '../../commands/history/list.ts'
+import { drawHistory } from '../../commands/history/table.ts'
 import type { Report } from '../../commands/operations/report.ts'
 import { fleetMarkdown } from '../../commands/operations/report-markdown.ts'
 import type { CheckResult } from '../../commands/check/result.ts'
@@ -73,5 +76,23 @@ export async function reportFleet(
     error: failure && messageOf(failure.error),
   }))
   await printResult(output, { clusters: results.map(asData) }, () => fleetMarkdown(entries))
+  return exitCodeOf(results.filter(({ failure }) => failure).length, results.length)
+}
+
+export async function historyOfFleet(
+  line: CommandLine,
+  history: (session: Session) => Promise<RolloutList>,
+  signal: AbortSignal,
+): Promise<number> {
+  const output = outputFormat(line)
+  const results = await inEachCluster(openFleet(line, signal), history, signal)
+  const draw = ({ name, value, failure }: Reading<RolloutList>): string[] => [
+    '',
+    `Cluster ${name}`,
+    ...(value === undefined ? [`Error: ${messageOf(failure?.error)}`] : drawHistory(value)),
+  ]
+  await printResult(output, { clusters: results.map(asData) }, () =>
+    results.flatMap(draw).slice(1).map(stripControlCharacters),
+  )
   return exitCodeOf(results.filter(({ failure }) => failure).length, results.length)
 }

@@ -5,12 +5,15 @@
 import type { Rollback } from '../../api/rollback.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
+import type { ListedRollout } from '../history/list.ts'
 import { plainLogLine } from '../view/terminal-format.ts'
 import type { Hold } from './holds.ts'
-import type { ReportedNode, Period, ReportedPlan, Report } from './report.ts'
+import type { Period } from './report-period.ts'
+import type { ReportedNode, ReportedPlan, Report } from './report.ts'
 
 const WORDS: Readonly<Record<string, string>> = {
   InProgress: 'In progress',
+  RolledBack: 'Rolled back',
   NoNodes: 'No nodes selected',
 }
 
@@ -19,9 +22,19 @@ const word = (name: string): string => WORDS[name] ?? name
 type Block = readonly string[]
 
 export function reportMarkdown(report: Report): string[] {
-  const { cluster, namespace, now, outcome, plans, holds, notes } = report
+  const {
+    cluster,
+    namespace,
+    now,
+    kind = 'Upgrade',
+    outcome,
+    rollouts,
+    plans,
+    holds,
+    notes,
+  } = report
   const blocks: Block[] = [
-    ['# Upgrade report'],
+    [`# ${kind} report`],
     fields({
       Cluster: cluster && code(cluster),
       Namespace: code(namespace),
@@ -29,6 +42,7 @@ export function reportMarkdown(report: Report): string[] {
       ...periodFields(report),
       Generated: now,
     }),
+    ...rollouts.flatMap(rolloutBlocks),
     ...plans.flatMap(planBlocks),
     ...section('## Holds and pauses', holds.map(holdItem)),
     ...section(
@@ -48,11 +62,14 @@ export function fleetMarkdown(
     '',
     ...entries.map(
       ({ cluster, report, error = '' }) =>
-        `- ${code(cluster)}: ${report ? word(report.outcome) : `no report: ${code(error)}`}`,
+        `- ${code(cluster)}: ${report ? outcomeText(report) : `no report: ${code(error)}`}`,
     ),
     ...entries.flatMap(({ report }) => (report ? ['', ...reportMarkdown(report)] : [])),
   ]
 }
+
+const outcomeText = ({ outcome, kind }: Report): string =>
+  kind === 'Rollback' ? `${word(outcome)} (rollback)` : word(outcome)
 
 const section = (heading: string, lines: Block): Block[] =>
   lines.length === 0 ? [] : [[heading], lines]
@@ -76,6 +93,47 @@ function periodFields({ start, end, seconds, partial, outcome }: Period & Pick<R
 }
 
 const span = (seconds: number): string => formatMs(seconds * 1000)
+
+function rolloutBlocks(rollout: ListedRollout): Block[] {
+  const { id, kind, from, target, request, requestedBy, servers, agents, failures } = rollout
+  return [
+    [`## ${kind} ${code(id)}`],
+    fields({
+      Result: word(rollout.outcome),
+      Replaces: from.map(code).join(', '),
+      Target: code(target),
+      'Step towards': request && request.target !== target ? code(request.target) : undefined,
+      'Requested by': requestedBy && code(requestedBy),
+      Plans: rollout.plans.map(code).join(', '),
+      Began: rollout.startedAt,
+      Ended: rollout.endedAt,
+      'Agents before': agents.map((group) => `${group.count} on ${code(group.from)}`).join(', '),
+    }),
+    ...(servers.length === 0 ? [] : [table(SERVER_COLUMNS, servers.map(serverRow))]),
+    ...section('### Failures, including those that were fixed', failures.map(failureItem)),
+  ]
+}
+
+const SERVER_COLUMNS = ['Server', 'Before', 'State', 'Kubelet then', 'Supervised', 'Backup']
+
+function serverRow(server: ListedRollout['servers'][number]): Block {
+  const { name, from, state, runs, supervised, backup = '' } = server
+  const answer = supervised ? 'yes' : 'no'
+  return [
+    code(name),
+    code(from),
+    word(state),
+    code(runs),
+    supervised === undefined ? '' : answer,
+    code(backup),
+  ]
+}
+
+function failureItem(failure: ListedRollout['failures'][number]): string {
+  const { node, at, attempts, reason, message, machine } = failure
+  const state = `machine ${word(machine).toLowerCase()}`
+  return `- ${code(node)}, attempt ${attempts} at ${at}, ${state}: ${code(`${reason}: ${message}`)}`
+}
 
 function planBlocks(plan: ReportedPlan): Block[] {
   const { nodes, earlier } = plan

@@ -5,7 +5,6 @@
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
 import type { NodeUpgrade } from '../../api/plan.ts'
 import { formatTime } from '../../base/clock.ts'
-import { notFound } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
 import { withoutPassword } from '../../base/url.ts'
 import { isVerifiedByKubelet } from '../../rollout/plans/target-version.ts'
@@ -14,11 +13,33 @@ import { recordOf, workOn } from '../../rollout/reconcile/node.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
 import { isComplete } from '../../rollout/reconcile/rollout.ts'
 import { MAX_UPGRADES } from '../../rollout/status/history.ts'
+import {
+  type ListedRollout,
+  listedRollout,
+  notesOnRecords,
+  plansWithNames,
+} from '../history/list.ts'
+import {
+  currentRolloutOf,
+  currentRolloutsOf,
+  currentUpgradesOf,
+  mainRolloutOf,
+  recordedRollouts,
+  type Rollouts,
+  withEarlierSteps,
+} from '../view/current-rollout.ts'
 import { isInProgress, type ReadPlan, rowsOf, withPlus } from '../view/node-rows.ts'
 import { type Outlook, outlookOf } from '../view/outlook.ts'
 import { reconcileOf } from '../view/pending-nodes.ts'
 import type { NodeRow } from '../view/view.ts'
 import { type Hold, holdsOf, type HoldSources } from './holds.ts'
+import {
+  type Period,
+  periodSpanning,
+  secondsBetween,
+  timesOfPlan,
+  timesOfReport,
+} from './report-period.ts'
 
 /** If Plans differ, the first of these that one of them has is the outcome of the report. */
 const OUTCOMES = [
@@ -35,21 +56,15 @@ const OUTCOMES = [
 
 type Outcome = (typeof OUTCOMES)[number]
 
-export interface Period {
-  /** The first recorded claim of a node. */
-  readonly start: string | undefined
-  /** When the last recorded node finished. Only for a complete rollout. */
-  readonly end: string | undefined
-  readonly seconds: number | undefined
-  /** Some nodes that have run have no times, so the real period may be longer. */
-  readonly partial: true | undefined
-}
-
 export interface Report extends Period {
   readonly now: string
   readonly cluster: string | undefined
   readonly namespace: string
-  readonly outcome: Outcome
+  readonly kind: ListedRollout['kind'] | undefined
+  /** Only an earlier rollout can be `Superseded`. */
+  readonly outcome: Outcome | 'Superseded'
+  /** The records of the Plans' rollouts, with earlier steps through minor versions. */
+  readonly rollouts: readonly ListedRollout[]
   readonly plans: readonly ReportedPlan[]
   readonly holds: readonly Hold[]
   /** What the report cannot know, as sentences. */
@@ -59,6 +74,8 @@ export interface Report extends Period {
 export interface ReportedPlan extends Period, Outlook {
   readonly name: string
   readonly outcome: Outcome
+  /** The ID of its rollout, once that has begun. */
+  readonly rollout: string | undefined
   /** The earlier versions of those nodes for which the cluster still has them. */
   readonly from: readonly string[]
   readonly to: string | undefined
@@ -70,7 +87,7 @@ export interface ReportedPlan extends Period, Outlook {
   readonly approvals: readonly string[]
   readonly blocker: string | undefined
   readonly nodes: readonly ReportedNode[]
-  /** The history's finished upgrades to other versions. */
+  /** The history's finished upgrades of earlier rollouts. */
   readonly earlier: readonly { readonly name: string; readonly to: string; readonly end: string }[]
 }
 
@@ -111,14 +128,16 @@ export interface ReportOptions {
 export function reportOf(inventory: HoldSources, options: ReportOptions): Report {
   const { settings, plans: names, cluster, now, warning } = options
   const { namespace, policies, nodes } = inventory
-  const unknown = names.find((name) => !inventory.plans.some((view) => view.name === name))
-  if (unknown !== undefined) throw notFound('plan', unknown, namespace, inventory.plans)
-  const views = inventory.plans.filter(({ name }) => names.length === 0 || names.includes(name))
+  const views = plansWithNames(inventory, names)
+  const recorded = recordedRollouts(inventory.plans, nodes)
+  const current = currentRolloutsOf(views, recorded)
+  const steps = [...new Set(current.flatMap((rollout) => withEarlierSteps(rollout, recorded)))]
+  const rollouts = steps.map(listedRollout)
   const reconcile = reconcileOf({ settings, plans: inventory.plans, nodes, policies, now })
   const { holds, notes } = holdsOf({ ...inventory, plans: views })
   const readable = views.filter((view): view is ReadPlan => view.plan !== undefined)
   const plans = readable
-    .map((view) => planReport(view, reconcile, holds))
+    .map((view) => planReport(view, reconcile, holds, recorded))
     .toSorted(
       (a, b) => Number(!a.start) - Number(!b.start) || (a.start ?? '').localeCompare(b.start ?? ''),
     )
@@ -131,8 +150,10 @@ export function reportOf(inventory: HoldSources, options: ReportOptions): Report
     now: formatTime(now),
     cluster,
     namespace,
+    kind: mainRolloutOf(views, recorded, now)?.kind,
     outcome,
-    ...periodOf(all, outcome),
+    ...periodSpanning(timesOfReport(plans, steps), outcome === 'Complete'),
+    rollouts,
     plans,
     holds: holds.filter(({ kind, name }) => kind !== 'Node' || selected.has(name)),
     notes: [
@@ -143,6 +164,7 @@ export function reportOf(inventory: HoldSources, options: ReportOptions): Report
           ? `The record of node ${name} cannot be read.`
           : [],
       ),
+      ...notesOnRecords(views, rollouts),
       ...plans.flatMap(notesOn),
       LIMITS,
     ],
@@ -150,27 +172,33 @@ export function reportOf(inventory: HoldSources, options: ReportOptions): Report
 }
 
 const LIMITS =
-  "Times are those of each node's last attempt. The cluster does not keep failures that a retry has fixed, pauses and holds that have ended, or nodes that a Plan no longer selects."
+  "A node's times are those of its last attempt, and only its last failure is recorded. The cluster does not keep pauses and holds that have ended, or nodes that a Plan no longer selects."
 
 function notesOn({ name, outcome, nodes, earlier }: ReportedPlan): string[] {
   const untimed = nodes.filter(lacksTimes).length
   return [
     outcome === 'Unknown' && `The controller has not reported on the current spec of Plan ${name}.`,
     earlier.length > 0 &&
-      `The times of Plan ${name} exclude its upgrades to earlier versions, including intermediate ones.`,
+      `The times of Plan ${name} exclude its earlier rollouts, including those to intermediate versions.`,
     untimed > 0 &&
       `Plan ${name} has no start time for ${untimed} of its ${nodes.length} nodes. Its history keeps only the last ${MAX_UPGRADES} upgrades, and omits nodes that were already up to date, were repaired by hand, or were started by another controller.`,
   ].filter((note) => note !== false)
 }
 
-function planReport(view: ReadPlan, reconcile: Reconcile, holds: readonly Hold[]): ReportedPlan {
+function planReport(
+  view: ReadPlan,
+  reconcile: Reconcile,
+  holds: readonly Hold[],
+  recorded: Rollouts,
+): ReportedPlan {
   const { name, key, plan, state } = view
   const { latestHash, latestVersion, history = [], leadingHold } = plan.status
   const rules = reconcile.rollouts.get(key)?.rules
   const kubernetes = rules !== undefined && isVerifiedByKubelet(plan, latestVersion, rules)
-  const current = history.filter(({ version }) => version === latestVersion)
+  const rollout = currentRolloutOf(plan, recorded)
+  const current = currentUpgradesOf(plan, recorded)
   const upgrades = new Map(current.map((entry) => [entry.node, entry]))
-  const nodes = rowsOf(view, reconcile).flatMap((row) => {
+  const nodes = rowsOf(view, reconcile, recorded).flatMap((row) => {
     const node = reconcile.nodeNamed(row.name)
     return node === undefined ? [] : nodeReport(view, row, node, upgrades.get(row.name), kubernetes)
   })
@@ -179,14 +207,20 @@ function planReport(view: ReadPlan, reconcile: Reconcile, holds: readonly Hold[]
   const { policy, step } = (state.ok && state.memory) || {}
   const isStep =
     step?.version === latestVersion && withPlus(latestVersion) !== withPlus(plan.spec.version ?? '')
+  const times = nodes.map((node) => ({
+    start: node.start,
+    end: node.end,
+    partial: lacksTimes(node),
+  }))
   return {
     name,
     outcome,
+    rollout: rollout?.id,
     from: [...new Set(nodes.flatMap(({ from }) => from ?? []))].toSorted(),
     to: withPlus(latestVersion) || undefined,
     finalTarget: isStep ? plan.spec.version || withoutPassword(plan.spec.channel ?? '') : undefined,
     hash: latestHash || undefined,
-    ...periodOf(nodes, outcome),
+    ...periodSpanning(timesOfPlan(name, times, rollout), outcome === 'Complete'),
     policy: policy?.hash === latestHash ? policy.name : undefined,
     approvals: (plan.metadata.annotations[ANNOTATION_APPROVE] ?? '')
       .split(',')
@@ -194,11 +228,11 @@ function planReport(view: ReadPlan, reconcile: Reconcile, holds: readonly Hold[]
       .filter((value) => latestHash !== '' && value.startsWith(latestHash.slice(0, 8))),
     blocker: leadingHold && `${leadingHold.reason}: ${leadingHold.message}`,
     nodes,
-    earlier: history.flatMap(({ node, version, doneAt }) =>
-      version === latestVersion || doneAt === undefined
-        ? []
-        : { name: node, to: withPlus(version), end: doneAt },
-    ),
+    earlier: history
+      .filter((entry) => !current.includes(entry))
+      .flatMap(({ node, version, doneAt }) =>
+        doneAt === undefined ? [] : { name: node, to: withPlus(version), end: doneAt },
+      ),
     ...outlookOf(view),
   }
 }
@@ -278,22 +312,5 @@ function normalized(time: string | undefined): string | undefined {
   return Number.isNaN(ms) ? undefined : formatTime(ms)
 }
 
-const secondsBetween = (start: string | undefined, end: string | undefined): number | undefined =>
-  start === undefined || end === undefined || end < start
-    ? undefined
-    : (Date.parse(end) - Date.parse(start)) / 1000
-
 const lacksTimes = ({ result, start }: ReportedNode): boolean =>
   result !== 'Pending' && result !== 'Skipped' && start === undefined
-
-function periodOf(nodes: readonly ReportedNode[], outcome: Outcome): Period {
-  const start = nodes.flatMap((node) => node.start ?? []).toSorted()[0]
-  const ends = outcome === 'Complete' ? nodes.flatMap((node) => node.end ?? []) : []
-  const end = ends.toSorted().at(-1)
-  return {
-    start,
-    end,
-    seconds: secondsBetween(start, end),
-    partial: nodes.some(lacksTimes) || undefined,
-  }
-}

@@ -91,6 +91,7 @@ const COMMANDS = [
   'explain node agent-2',
   'explain plan follows -o yaml',
   'holds',
+  'history',
   'report',
   'rehearse',
   'logs agent-2',
