@@ -47,7 +47,7 @@ const CHOSEN: ReadonlySet<string> = new Set(['Off', 'CustomCommand', 'Disabled']
 
 /** SUC has a Lease of the same name, and the CRDs can be there without a controller. */
 async function awaitsInstall(client: Client, { reconcile }: CheckedUpgrade): Promise<boolean> {
-  const { settings, policies } = reconcile.cluster
+  const { settings, policies = [] } = reconcile.cluster
   // A policy may turn supervision off, whatever the installation does.
   if (policies.length > 0) return false
   const lacksLease = await client
