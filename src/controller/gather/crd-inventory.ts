@@ -3,6 +3,7 @@ import type { CustomResourceDefinition } from 'kubernetes-types/apiextensions/v1
 import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import pLimit from 'p-limit'
 import type { CrdInventory, SimilarCrds } from '../../api/crd-inventory.ts'
+import { messageOf } from '../../base/errors.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { bundledChartOfJob, listChartJobs } from './add-ons.ts'
@@ -14,7 +15,7 @@ import {
   MAX_CONCURRENT_CRD_READS,
   METADATA_LIST,
 } from './bundled-crds.ts'
-import type { Reader, Sources } from './reader.ts'
+import { isRefusal, type Reader, type Sources } from './reader.ts'
 
 /** Each costs a request. */
 const MAX_CRDS = 200
@@ -31,9 +32,21 @@ interface ListedCrd {
 /** By name. A schema is downloaded again only after its CRD has changed. */
 type KnownCrds = Map<string, { readonly resourceVersion: string; readonly entry: SimilarCrds }>
 
-export function crdInventoryReader({ client }: Sources): Reader<'crdInventory'> {
+export function crdInventoryReader({ client, process }: Sources): Reader<'crdInventory'> {
   const known: KnownCrds = new Map()
-  return { maxPauseMs: 60_000, read: () => readCrdInventory(client, known) }
+  return {
+    maxPauseMs: 60_000,
+    async read() {
+      try {
+        return await readCrdInventory(client, known)
+      } catch (error) {
+        // An upgrade continues without the answer, so no status shows this.
+        if (isRefusal(error))
+          process.log.warn('cannot read the bundled CRDs', { error: messageOf(error) })
+        throw error
+      }
+    },
+  }
 }
 
 /** @throws unless all of them can be read, because a gap would later look like a new CRD */
