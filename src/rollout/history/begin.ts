@@ -10,7 +10,6 @@ import { releasesLeftBy } from '../../api/record.ts'
 import { isSameVersion } from '../../api/release.ts'
 import { compareVersionTexts, toReleaseForm } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
-import { rollbackPhaseOf } from '../plans/rollback.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -32,11 +31,11 @@ const recordedTarget = (rollout: Rollout): string =>
 
 /** The release that the Plan goes back from. In a cluster that never had it, this is an upgrade. */
 function undoneRelease(rollout: Rollout, last: RolloutRecord | undefined): string | undefined {
-  const { rollingBack, rules, state, version } = rollout
+  const { rollingBack, rules, version } = rollout
   const request = rules.rollback
   if (request === undefined || !isSameVersion(version, request.to.text)) return undefined
-  if (rollbackPhaseOf(request, state) === 'Served') return undefined
   const bad = request.from.text
+  // A request that changes no node can be served before its record is written.
   return rollingBack !== undefined || last?.target === bad ? bad : undefined
 }
 
