@@ -8,7 +8,7 @@ import type {
   RolloutRecord,
   ServerRecord,
 } from '../../api/history.ts'
-import { machineStateOf, releasesLeftBy, type Work } from '../../api/record.ts'
+import { type FailureRecord, machineStateOf, releasesLeftBy, type Work } from '../../api/record.ts'
 import { runsOwnPayload } from '../../api/supervision.ts'
 import { formatTime } from '../../base/clock.ts'
 import { shortenLine } from '../../base/log-excerpt.ts'
@@ -24,13 +24,13 @@ const MAX_FAILURES = 10
 const MAX_MESSAGE_LENGTH = 300
 const MAX_BACKUP_LENGTH = 256
 
-export interface Observation {
+export interface RecordInReconcile {
   readonly record: RolloutRecord
   readonly rollout: Rollout
   readonly reconcile: Reconcile
 }
 
-export function withNodesObserved(observation: Observation): RolloutRecord {
+export function withNodesObserved(observation: RecordInReconcile): RolloutRecord {
   const { record, rollout, reconcile } = observation
   const { details } = record
   if (details === undefined) return record
@@ -59,7 +59,7 @@ export function withNodesObserved(observation: Observation): RolloutRecord {
   }
 }
 
-function startedWork(node: NodeView, { record, rollout }: Observation): Work | undefined {
+function startedWork(node: NodeView, { record, rollout }: RecordInReconcile): Work | undefined {
   const work = workOn(node, rollout.key)
   return work?.hash === record.hash && work.startedAt !== undefined ? work : undefined
 }
@@ -67,7 +67,7 @@ function startedWork(node: NodeView, { record, rollout }: Observation): Work | u
 const isSupervised = ({ supervision }: Work, { plan }: Rollout): boolean =>
   supervision?.state === 'Supervised' || runsOwnPayload(plan.spec.upgrade)
 
-function observeServer(entry: ServerRecord, observation: Observation): ServerRecord {
+function observeServer(entry: ServerRecord, observation: RecordInReconcile): ServerRecord {
   const { record, rollout, reconcile } = observation
   const node = reconcile.nodeNamed(entry.name)
   if (node === undefined) return entry
@@ -83,13 +83,22 @@ function observeServer(entry: ServerRecord, observation: Observation): ServerRec
   return { ...entry, state, runs: boundedText(node.kubeletVersion), doneAt }
 }
 
-function restingState(node: NodeView, observation: Observation): ServerRecord['state'] {
+function restingState(node: NodeView, observation: RecordInReconcile): ServerRecord['state'] {
   if (hasFinished(node, observation)) return 'Done'
-  const past = recordOf(node).past?.[observation.rollout.key]
-  return past?.hash === observation.record.hash ? machineStateOf(past) : 'Pending'
+  const past = ownFailure(node, observation)
+  return past === undefined ? 'Pending' : machineStateOf(past)
 }
 
-export const hasFinished = (node: NodeView, { record, rollout }: Observation): boolean =>
+/** An earlier rollout of the same version had the same hash. */
+function ownFailure(
+  node: NodeView,
+  { record, rollout }: RecordInReconcile,
+): FailureRecord | undefined {
+  const past = recordOf(node).past?.[rollout.key]
+  return past?.hash === record.hash && boundedTime(past.at) >= record.startedAt ? past : undefined
+}
+
+export const hasFinished = (node: NodeView, { record, rollout }: RecordInReconcile): boolean =>
   record.hash === rollout.hash
     ? isDone(rollout, node)
     : node.labels[rollout.label] === record.hash &&
@@ -119,7 +128,7 @@ function withAttempt(
 function observeAgents(
   agents: AgentsRecord,
   claimed: readonly NodeView[],
-  observation: Observation,
+  observation: RecordInReconcile,
 ): AgentsRecord {
   let { supervised } = agents
   if (supervised === 'Unknown') return agents
@@ -132,9 +141,9 @@ function observeAgents(
   return { ...agents, supervised }
 }
 
-function failureOf(node: NodeView, { record, rollout }: Observation): RecordedFailure | undefined {
-  const past = recordOf(node).past?.[rollout.key]
-  if (past?.hash !== record.hash) return undefined
+function failureOf(node: NodeView, observation: RecordInReconcile): RecordedFailure | undefined {
+  const past = ownFailure(node, observation)
+  if (past === undefined) return undefined
   return {
     node: node.name,
     at: boundedTime(past.at),

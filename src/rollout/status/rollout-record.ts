@@ -12,7 +12,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Progress } from './progress.ts'
 import { beginRecord, continuesRecord, hasBegun } from '../history/begin.ts'
 import { crdsToRecord } from '../history/crds.ts'
-import { hasFinished, type Observation, withNodesObserved } from '../history/observe.ts'
+import { hasFinished, type RecordInReconcile, withNodesObserved } from '../history/observe.ts'
 import { rolloutRecordsOf } from '../history/unrecorded.ts'
 
 type Outcome = RolloutRecord['outcome']
@@ -85,7 +85,7 @@ function currentOutcome({ counts, applying, awaitingLabel, failure, report }: Pr
 }
 
 /** A complete rollout stays open, because the Plan may return to it without changing a node. */
-function leftBehind(observation: Observation): RolloutRecord {
+function leftBehind(observation: RecordInReconcile): RolloutRecord {
   const { record: before, rollout, reconcile } = observation
   if (before.outcome === 'Complete') return before
   if (before.closed === true && before.hash === rollout.hash) return before

@@ -83,6 +83,24 @@ describe('the step', () => {
     expect(idsOf(agents)).toEqual([...new Set(idsOf(servers))])
   })
 
+  test('a second rollout of a release does not inherit the failure of the first', async () => {
+    const cluster = await supervisedCluster({ cluster: { agents: 0 } })
+    await upgraded(cluster)
+    cluster.sandbox.releases.set(V5, 'crash')
+    await cluster.run(`--to ${V5} --yes`)
+    await cluster.run('rollback --yes')
+    cluster.sandbox.releases.delete(V5)
+    const annotations = { 'drover.io/rollback': null, 'drover.io/retry': '1' }
+    await patchPlans(cluster, { metadata: { annotations } }, ['server-plan'])
+    await upgraded(cluster, `--to ${V5}`)
+
+    expect(recordsOf(cluster, 'server-plan').slice(1)).toMatchObject([
+      { target: V5, outcome: 'Failed', failed: 1 },
+      { kind: 'Rollback', outcome: 'Complete' },
+      { target: V5, outcome: 'Complete', failed: 0 },
+    ])
+  })
+
   test('an agent that has caught up does not take the others to its old version', async () => {
     const cluster = await supervisedCluster({
       cluster: { machine: (spec) => ({ ...spec, version: spec.name === 'agent-2' ? V1 : V5 }) },
