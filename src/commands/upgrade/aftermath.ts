@@ -44,7 +44,7 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
   if (reports.length === 0) return { afterMs: 0, notes: [], sentences, unhealthy }
   return {
     afterMs: settling.length > 0 || isRecovering ? SETTLE_MS : OBSERVE_MS,
-    notes: ["All nodes are upgraded. Checking the cluster's health"],
+    notes: ["All nodes are done. Checking the cluster's health"],
     sentences,
     unhealthy,
   }

@@ -60,7 +60,7 @@ export function departureFrom(
 
 /** The first server's own backup was taken before its cordon, whatever the two clocks say. */
 export function isRestorePoint(snapshot: SnapshotView, departure: Departure): boolean {
-  const { name, node = '', createdAt } = snapshot
+  const { name, node, createdAt } = snapshot
   const [first, ...later] = departure.servers
   if (!departure.writers.includes(node)) return false
   if (name === first?.backup) return true

@@ -144,8 +144,8 @@ function steppedRequest(
 ): RolloutRecord['request'] {
   const { stepping, version } = rollout
   const target = toReleaseForm(stepping?.target ?? version)
-  const isNextStep = last?.request !== undefined && last.request.target !== last.target
-  if (isNextStep) return { id: last.request?.id ?? id, target }
+  const isNextStep = last?.request?.target === target && last.target !== target
+  if (isNextStep) return last.request
   return stepping && { id, target }
 }
 

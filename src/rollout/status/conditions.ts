@@ -212,7 +212,12 @@ function steppingText(
 }
 
 const nodesDone = ({ done, selected }: NodeCounts, rollout: Rollout): string =>
-  [`${done} of ${selected} nodes upgraded`, leftOut(rollout)].filter(Boolean).join(', ')
+  [
+    `${done} of ${selected} nodes ${rollout.rollingBack ? 'rolled back' : 'upgraded'}`,
+    leftOut(rollout),
+  ]
+    .filter(Boolean)
+    .join(', ')
 
 function leftOut({ leftOut: nodes }: Rollout): string {
   const windows = nodes.filter((node) => node.windows).length

@@ -133,7 +133,7 @@ describe('the step', () => {
     })
     await cluster.apply(serverPlan(spec))
     await cluster.apply(agentPlan(spec))
-    await cluster.wait(() => BOTH.every(cluster.complete))
+    await cluster.wait(() => BOTH.every((plan) => cluster.complete(plan)))
     await patchPlans(cluster, requesting(`${V3}>${V1}/skip-gates`))
     await idle(cluster, 3)
     expect([installs(cluster), stored(cluster).status.leadingHold?.reason]).toEqual([

@@ -74,7 +74,11 @@ describe.each([
     '%s: %s',
     async (_role, _name, one) => {
       const subject = await create(one)
-      await play(subject, one.steps, one.version).finally(() => subject.stop())
+      try {
+        await play(subject, one.steps, one.version)
+      } finally {
+        await subject.stop()
+      }
       expect(subject.backups()).toHaveLength(one.backups)
     },
   )
