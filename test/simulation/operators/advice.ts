@@ -9,16 +9,43 @@ const COMMAND = new RegExp(
   'g',
 )
 const MISSING_FLAG = /add (--to v1\.\d+\.\d+\+\w+)/g
+const RETRY = /drover retry [\w -]+/g
+const UNBLOCK = /kubectl .* annotate plan (.+) drover\.io\/rollback-/
+const PLANS = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans'
 const RETRY_SECONDS = 180
 
 /** What a command that has not succeeded tells the operator to run. */
-export function recommendedBy({ verb, code, message }: FinishedCommand): OperatorCommand[] {
+export function recommendedBy({
+  verb,
+  code,
+  reply,
+  message,
+  screen,
+}: FinishedCommand): OperatorCommand[] {
   if (code === 0) return []
-  const text = message.replaceAll(MISSING_FLAG, `drover ${verb} $1`)
+  // After a failure, the watch has shown how to retry.
+  const retry = reply.outcome === 'Failed' ? screen.match(RETRY)?.at(-1) : undefined
+  const text = [message, retry].join('\n').replaceAll(MISSING_FLAG, `drover ${verb} $1`)
   return [...text.matchAll(COMMAND)].map(([, recommended, args = '']) => ({
     verb: recommended as OperatorCommand['verb'],
     args: args.split(' ').slice(1),
   }))
+}
+
+/** Runs the kubectl command that allows a release again. False if the message has none. */
+export async function unblockAsAdvised(
+  cluster: OperatedCluster,
+  { message }: FinishedCommand,
+): Promise<boolean> {
+  const [kubectl, plans] = UNBLOCK.exec(message) ?? []
+  if (plans === undefined) return false
+  cluster.note(`$ ${kubectl}`)
+  for (const plan of plans.split(' '))
+    await cluster.patch(`${PLANS}/${plan}`, {
+      metadata: { annotations: { 'drover.io/rollback': null } },
+    })
+  await cluster.wait(5)
+  return true
 }
 
 /**

@@ -32,7 +32,8 @@ export function chooseCommand(
     return { verb, args: dice.chance(0.7) ? OPERATED_PLANS : [dice.pick(OPERATED_PLANS)] }
   const args = verb === 'upgrade' ? upgradeTarget(cluster) : rollbackTarget(cluster)
   const isPaused = plansMarked(cluster, 'paused').length > 0
-  if (isPaused || dice.chance(verb === 'upgrade' ? 0.35 : 0.15)) args.push('--no-wait')
+  if (isPaused || dice.chance(verb === 'upgrade' ? cluster.odds.noWait : 0.15))
+    args.push('--no-wait')
   if (previous?.reply.outcome === 'CheckFailed' && dice.chance(0.5))
     args.push('--ignore-check-errors')
   return { verb, args }
@@ -43,6 +44,7 @@ function verbsAfter({ verb, reply }: FinishedCommand): Verb[] {
   if (reply.outcome === 'Started')
     return ['rollback', 'rollback', 'rollback', 'pause', 'abort', 'upgrade']
   if (reply.outcome === 'Failed') return ['retry', 'retry', 'rollback', 'upgrade', 'abort']
+  if (verb === 'retry') return ['rollback', 'rollback', 'upgrade']
   if (verb === 'rollback') return ['upgrade', 'upgrade', 'upgrade', 'rollback', 'retry']
   return ['upgrade', 'upgrade', 'upgrade', 'rollback', 'rollback', 'rollback', 'retry', 'pause']
 }
@@ -58,7 +60,7 @@ function upgradeTarget(cluster: OperatedCluster): string[] {
   const { dice, published, followsChannel } = cluster
   const current = serversRelease(cluster)
   const hasLaggard = cluster.machines().some(({ running }) => isLaterRelease(current, running))
-  const isRepeated = dice.chance(hasLaggard ? 0.45 : 0.15)
+  const isRepeated = dice.chance(hasLaggard ? 0.55 : 0.1)
   const version = isRepeated
     ? dice.pick([current, ...published.slice(-1)])
     : publishRelease(cluster)
@@ -68,7 +70,7 @@ function upgradeTarget(cluster: OperatedCluster): string[] {
 function publishRelease(cluster: OperatedCluster): string {
   const { dice, published, followsChannel, sandbox } = cluster
   const current = serversRelease(cluster)
-  const isMinorStep = minorNumber(current) < LAST_MINOR && dice.chance(0.3)
+  const isMinorStep = minorNumber(current) < LAST_MINOR && dice.chance(cluster.odds.minorStep)
   let version = isMinorStep ? firstOfNextMinor(current) : current
   // A channel does not return to an earlier minor version.
   if (followsChannel) version = latestRelease([version, ...published])
@@ -77,7 +79,7 @@ function publishRelease(cluster: OperatedCluster): string {
   const faults: BadRelease[] = version.includes('k3s')
     ? ['crash']
     : ['crash', 'crash', 'apiServer', 'kube-scheduler']
-  if (dice.chance(0.3)) sandbox.releases.set(version, dice.pick(faults))
+  if (dice.chance(cluster.odds.badRelease)) sandbox.releases.set(version, dice.pick(faults))
   published.push(version)
   cluster.note(`${version} is published, with fault: ${sandbox.releases.get(version) ?? 'none'}`)
   return version
@@ -90,6 +92,7 @@ function rollbackTarget(cluster: OperatedCluster): string[] {
       ({ machine, wasRunning }) => isServerMachine(machine) && !sandbox.releases.has(wasRunning),
     )
     .map(({ wasRunning }) => wasRunning)
-  if (earlier.length > 0 && dice.chance(0.25)) return ['--to', dice.pick(earlier)]
+  if (earlier.length > 0 && dice.chance(cluster.odds.namedVersion))
+    return ['--to', dice.pick(earlier)]
   return dice.pick([[], [], [], [], [], [], [], [], ['agent-plan'], ['--restore']])
 }

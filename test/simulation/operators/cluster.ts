@@ -6,6 +6,7 @@ import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import { createWorld, type World } from '../../support/controller/harness.ts'
 import { type Dice, dice as diceFrom } from '../dice.ts'
 import { type MachineLedger, startLedger } from './ledger.ts'
+import { oddsOfSeed, type SeedOdds } from './odds.ts'
 import { addPatches } from './versions.ts'
 
 export const OPERATED_PLANS = ['server-plan', 'agent-plan']
@@ -13,12 +14,20 @@ export const OPERATED_PLANS = ['server-plan', 'agent-plan']
 /** Idle time is most of a seed's cost, so waits are shorter than by default. */
 const SETTINGS = {
   DROVER_SUPERVISE_IMAGE: 'drover:1',
-  DROVER_VERIFY_TIMEOUT: '2m',
+  DROVER_VERIFY_TIMEOUT: '90s',
   SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '61s',
 }
 
+const SIZES = [
+  { servers: 1, agents: 1 },
+  { servers: 1, agents: 1 },
+  { servers: 1, agents: 2 },
+  { servers: 3, agents: 1 },
+]
+
 export interface OperatedCluster extends World {
   readonly dice: Dice
+  readonly odds: SeedOdds
   readonly ledger: MachineLedger
   readonly isSupervised: boolean
   readonly followsChannel: boolean
@@ -35,18 +44,18 @@ export async function createOperatedCluster(
   print: (line: string) => void,
 ): Promise<OperatedCluster> {
   const dice = diceFrom(seededRandom(seed ^ 0x09e7a709))
+  const odds = oddsOfSeed(seed)
   const isSupervised = seed % 2 === 0
   // The stock script of K3s refuses every rollback.
   const version = isSupervised && dice.chance(0.3) ? 'v1.30.4+k3s1' : 'v1.30.4+rke2r1'
   const followsChannel = dice.chance(0.25)
-  const laggard = dice.chance(0.25) ? 'agent-1' : undefined
+  const laggard = dice.chance(odds.laggard) ? 'agent-1' : undefined
   const published = [version]
   const world = await createWorld({
     seed,
     outside: channelOf(published),
     cluster: {
-      servers: dice.pick([1, 1, 3]),
-      agents: dice.int(1, 2),
+      ...dice.pick(SIZES),
       machine: (spec) => ({
         ...spec,
         version: spec.name === laggard ? addPatches(version, -2) : version,
@@ -60,6 +69,7 @@ export async function createOperatedCluster(
   const cluster: OperatedCluster = {
     ...world,
     dice,
+    odds,
     ledger: startLedger(sandbox, note),
     isSupervised,
     followsChannel,

@@ -20,7 +20,7 @@ export interface OperatorCommand {
   readonly args: readonly string[]
 }
 
-/** The released keys of the JSON output that the invariants read. */
+/** The keys of the JSON output that the invariants read. */
 interface Reply {
   readonly outcome?: string
   readonly message?: string
@@ -29,6 +29,7 @@ interface Reply {
   readonly restore?: {
     readonly server: string
     readonly backup?: string
+    readonly final?: boolean
     readonly steps: readonly {
       readonly commands: readonly {
         readonly machines?: readonly string[]

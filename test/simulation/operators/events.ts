@@ -9,13 +9,13 @@ import { addPatches } from './versions.ts'
 const MAX_AGENTS = 3
 
 export async function passTime(cluster: OperatedCluster): Promise<void> {
-  const { dice } = cluster
-  if (dice.chance(0.4)) await repairMachines(cluster)
+  const { dice, odds } = cluster
+  if (dice.chance(odds.repair)) await repairMachines(cluster)
   if (dice.chance(0.3)) saveScheduledSnapshot(cluster)
-  if (dice.chance(0.2)) breakMachine(cluster)
-  if (dice.chance(0.08)) await joinAgent(cluster)
-  if (dice.chance(0.03)) await turnSupervisionOn(cluster)
-  await cluster.wait(dice.int(2, dice.pick([10, 40, 90])))
+  if (dice.chance(odds.machineFault)) breakMachine(cluster)
+  if (dice.chance(odds.join)) await joinAgent(cluster)
+  if (dice.chance(0.06)) await turnSupervisionOn(cluster)
+  await cluster.wait(dice.int(2, dice.pick([10, 30, 60])))
   await regainQuorum(cluster)
 }
 
@@ -37,7 +37,7 @@ export function saveScheduledSnapshot({ dice, ledger, machines }: OperatedCluste
 function breakMachine({ dice, machines, note }: OperatedCluster): void {
   const machine = dice.pick(machines())
   const { name, trouble } = machine
-  const fault = dice.pick(['JobsFail', 'JobsFail', 'JobDies', 'JobDies', 'Slow', 'Off'])
+  const fault = dice.pick(['JobsFail', 'JobDies', 'JobDies', 'JobDies', 'Slow', 'Off'])
   if (fault === 'JobsFail') {
     note(`${name}: Jobs fail from now on`)
     failJobs(machine)

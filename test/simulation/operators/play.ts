@@ -2,7 +2,7 @@
  * One seed: an operator runs 5 to 15 commands. The invariants compare what each command says with
  * the machines, and read neither Drover's status nor its records.
  */
-import { awaitProgress, recommendedBy } from './advice.ts'
+import { awaitProgress, recommendedBy, unblockAsAdvised } from './advice.ts'
 import { chooseCommand } from './choices.ts'
 import { createOperatedCluster, describeMachines, type OperatedCluster } from './cluster.ts'
 import {
@@ -115,7 +115,7 @@ async function runAndCheck(play: Play, command: OperatorCommand): Promise<Finish
 async function followAdvice(play: Play, first: FinishedCommand): Promise<void> {
   const { cluster, violations } = play
   const tried: string[] = []
-  let choices = recommendedBy(first)
+  let choices = (await unblockAsAdvised(cluster, first)) ? [first] : recommendedBy(first)
   if (choices.length === 0) return
   play.exercised.push('advice followed')
   while (choices.length > 0 && tried.length < MAX_REFERRALS) {
@@ -124,7 +124,9 @@ async function followAdvice(play: Play, first: FinishedCommand): Promise<void> {
     const finished = await runAndCheck(play, cluster.dice.pick(choices))
     if (violations.length > 0 || (await awaitProgress(cluster, finished))) return
     tried.push(typedAs(finished))
-    choices = recommendedBy(finished).filter((command) => !tried.includes(typedAs(command)))
+    choices = (await unblockAsAdvised(cluster, finished))
+      ? [finished]
+      : recommendedBy(finished).filter((command) => !tried.includes(typedAs(command)))
   }
   report(play, 'advice', [`no progress after the recommended ${tried.join(', then ')}`])
 }

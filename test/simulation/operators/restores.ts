@@ -4,7 +4,7 @@ import type { FinishedCommand } from './commands.ts'
 import type { MachineLedger } from './ledger.ts'
 import { minorNumber } from './versions.ts'
 
-const READING_SECONDS = 120
+const READING_SECONDS = 60
 const SCRIPT = '/var/lib/drover/restore.sh'
 
 export function findWrongBackup(
@@ -48,13 +48,17 @@ export function findMissingScripts(
 /** Lets time pass if the command has printed a restore. */
 export async function awaitLateBinaries(
   { ledger, wait }: OperatedCluster,
-  { reply }: FinishedCommand,
+  { reply, message }: FinishedCommand,
 ): Promise<string[]> {
   if (reply.restore === undefined) return []
+  // After --no-wait or a timeout, the steps are marked as not final, and running Jobs are named.
+  const isAnnounced = (name: string): boolean =>
+    reply.restore?.final === false && message.includes(name)
   const before = ledger.changes.length
   await wait(READING_SECONDS)
   await wait(300, () => ledger.busy.size === 0)
   return ledger.changes
     .slice(before)
+    .filter(({ machine }) => !isAnnounced(machine.name))
     .map(({ machine, version }) => `${machine.name} got ${version} after the restore was printed`)
 }
