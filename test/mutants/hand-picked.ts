@@ -111,7 +111,15 @@ async function simulate(
   const program = join(folder, 'simulation.mjs')
   await bundle('test/simulation/main.ts', program, changed)
   await runWorkers<RunResult>({
-    worker: [process.execPath, ...V8_OPTIONS, program, '--worker'],
+    // The payload has safeguards of its own, which would hide some that a mutant lacks.
+    worker: [
+      'env',
+      'DROVER_TEST_SUPERVISE=Off',
+      process.execPath,
+      ...V8_OPTIONS,
+      program,
+      '--worker',
+    ],
     jobs: 1,
     numbers: seeds,
     limitMs: GIVE_UP_MS,

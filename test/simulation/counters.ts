@@ -107,6 +107,7 @@ const EVENTS = [
 
 /** Situations that must have come up. */
 const SEEN = [
+  'own snapshot',
   'drain complete',
   'drain complete without a spare node',
   'drained node rebooted during its Job',

@@ -7,24 +7,31 @@ import { PHASES } from './phases.ts'
 import { ACK_AFTER, ACK_BEFORE, OPS } from './policy-surroundings.ts'
 import type { RunResult } from './run.ts'
 import { NAMESPACE, type Scenario } from './scenario.ts'
+import { SUPERVISED_ENV } from './supervision.ts'
 
 const OLD = 'v1.33.3+rke2r1'
 const NEW = 'v1.33.4+rke2r1'
 const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane'
+/** The first server of the supervised rollout, so that a backup Job runs on a member. */
+const WITHOUT_ETCD = 'server-3'
+
+/** From this seed on, the same crashes strike a supervised rollout. */
+const FIRST_SUPERVISED = 10_000
 
 /**
  * Four seeds for each write, which is counted from 1, as `crashAroundWrite` does. So with the seeds
  * 0 to 3, nobody is killed.
  */
 const crashOf = (seed: number) => ({
-  write: Math.floor(seed / 4),
+  write: Math.floor((seed % FIRST_SUPERVISED) / 4),
+  isSupervised: seed >= FIRST_SUPERVISED,
   side: seed % 2 === 0 ? ('crashBefore' as const) : ('crashAfter' as const),
   /** A second controller takes over the lead. Else the killed one comes back. */
   relieved: seed % 4 >= 2,
 })
 
-/** One seed without and one with a second controller. */
-const UNDISTURBED = [0, 2] as const
+/** For each rollout, one seed without and one with a second controller. */
+const UNDISTURBED = [0, 2, FIRST_SUPERVISED, FIRST_SUPERVISED + 2] as const
 
 /** What an undisturbed rollout consists of. Without it, there would be nothing to crash at. */
 const ROLLOUT = [
@@ -37,6 +44,8 @@ const ROLLOUT = [
   'seen hook before',
   'seen hook after',
 ]
+
+const SUPERVISED_ROLLOUT = [...ROLLOUT, 'seen own snapshot', 'seen snapshot on a member']
 
 /** What all crash points together have to exercise. */
 export const CRASHES = [
@@ -56,9 +65,10 @@ export async function crashPoints(
   const seeds: number[] = []
   for (const first of UNDISTURBED) {
     const { violations, counters } = await play(crashWorld(first))
+    const expected = crashOf(first).isSupervised ? SUPERVISED_ROLLOUT : ROLLOUT
     const wrong = [
       ...violations.map(({ message }) => message),
-      ...missing(counters, ROLLOUT).map((what) => `never: ${what}`),
+      ...missing(counters, expected).map((what) => `never: ${what}`),
     ]
     if (wrong.length > 0)
       return {
@@ -73,17 +83,18 @@ export async function crashPoints(
 }
 
 export function tellCrash(seed: number): string {
-  const { write, side, relieved } = crashOf(seed)
+  const { write, side, relieved, isSupervised } = crashOf(seed)
   const killed =
     write === 0
       ? 'nobody is killed'
       : `killed ${side === 'crashBefore' ? 'before' : 'after'} write ${write}`
-  return relieved ? `${killed}, with a second controller` : killed
+  const crash = relieved ? `${killed}, with a second controller` : killed
+  return isSupervised ? `supervised, ${crash}` : crash
 }
 
 /** The same rollout for every seed, up to the write that the controller does not survive. */
 export function crashWorld(seed: number): Scenario {
-  const { write, side, relieved } = crashOf(seed)
+  const { write, side, relieved, isSupervised } = crashOf(seed)
   return {
     seed: 1,
     // Machines and drains take so long that the next leader often finds them in the middle of it.
@@ -94,6 +105,9 @@ export function crashWorld(seed: number): Scenario {
         version: OLD,
         pullMs: 20_000,
         restartMs: [20_000, 70_000] as const,
+        ...(isSupervised && `${role}-${i}` === WITHOUT_ETCD
+          ? { roles: ['control-plane' as const] }
+          : {}),
       })),
     ),
     workloads: [
@@ -142,6 +156,7 @@ export function crashWorld(seed: number): Scenario {
       DROVER_LEASE_RENEW_DEADLINE: '20s',
       DROVER_LEASE_RETRY: '5s',
       DROVER_METRICS_ADDRESS: '',
+      ...(isSupervised ? SUPERVISED_ENV : {}),
     },
     rates: {},
     crashRate: 0,

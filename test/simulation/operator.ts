@@ -1,6 +1,6 @@
 import { noTrouble } from '../../src/sandbox/machines/machine.ts'
 import { powerOn } from './act.ts'
-import { installsKubernetes } from './checkers/classify.ts'
+import { replacesBinary } from './checkers/classify.ts'
 import type { Mirror } from './checkers/mirror.ts'
 import { keyOf, recordOf, type SeenJob, type SeenPlan, type SeenPod } from './checkers/seen.ts'
 import { NAMESPACE } from './scenario.ts'
@@ -55,7 +55,7 @@ function deleteHungPods(stage: Stage, node: string): void {
     if (
       spec?.nodeName !== node ||
       status?.phase !== 'Running' ||
-      !installsKubernetes(spec.containers?.[0])
+      !replacesBinary(spec.containers?.[0])
     )
       continue
     const job = server.peek(

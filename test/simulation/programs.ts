@@ -2,12 +2,15 @@ import type { Machine, ImageProgram } from '../../src/sandbox/machines/model.ts'
 import { BATCH } from './batches.ts'
 import type { Reboot } from './checkers/fact.ts'
 import { OS_PATCH, REBOOT } from './plans.ts'
+import { troubledPayload } from './supervision.ts'
 
 /**
- * Registers what the scenarios' other images do: operating system patches, reboots and batch Jobs.
+ * Registers what the scenarios' other images do: the payload, operating system patches,
+ * reboots and batch Jobs.
  */
 export function registerPrograms(programs: Map<string, ImageProgram>): void {
   const rebooted = new Map<string, string>()
+  programs.set('drover', troubledPayload)
   programs.set(OS_PATCH, async (_pod, machine, io) => {
     const slowMs = io.env['SLOW_NODE'] === machine.name ? Number(io.env['SLOW_MS']) : 0
     await io.clock.sleep(slowMs + 2_000 + io.random() * 20_000, io.killed)

@@ -6,6 +6,7 @@ import { faultsOf } from '../../src/rollout/policy/rules.ts'
 import { objectsIn, read, snippets } from '../support/docs/snippets.ts'
 import { LIKENESS, makeWorld } from './realistic.ts'
 import type { Scenario } from './scenario.ts'
+import { withSupervisionOfSeed } from './supervision.ts'
 import { makeScenario } from './world.ts'
 
 const WORLDS = Array.from({ length: 600 }, (_, seed) => makeWorld(seed))
@@ -19,7 +20,13 @@ test('every kind has a modest share of the worlds, and half of them stay as they
   }
   const same = WORLDS.filter(({ likeness }) => likeness === undefined)
   expect(same.length).toBeGreaterThan(250)
-  for (const world of same) expect(world).toEqual(makeScenario(world.seed))
+  for (const world of same) expect(world).toEqual(withSupervisionOfSeed(makeScenario(world.seed)))
+})
+
+test('half of the worlds are supervised', () => {
+  expect(WORLDS.filter(({ env }) => env['DROVER_SUPERVISE'] === 'Auto')).toHaveLength(
+    WORLDS.length / 2,
+  )
 })
 
 test('Plans and policies decode, and names stay unique and are valid as labels', () => {

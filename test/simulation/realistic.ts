@@ -14,6 +14,7 @@ import {
   withOwnCommand,
   withScheduledReboot,
 } from './script-plans.ts'
+import { withSupervisionOfSeed } from './supervision.ts'
 import { makeScenario } from './world.ts'
 
 const MINUTE = 60_000
@@ -54,7 +55,7 @@ export function makeWorld(seed: number): Scenario {
     return made === before ? before : { ...made, likeness: [...(before.likeness ?? []), name] }
   }, plain)
   // Releases come only on top of another kind, so that enough worlds stay plain.
-  return world.likeness?.join() === 'releases' ? plain : world
+  return withSupervisionOfSeed(world.likeness?.join() === 'releases' ? plain : world)
 }
 
 /** The clocks of some machines are wrong by up to ten minutes. */

@@ -22,6 +22,7 @@ import { virtualClock } from '../../src/sandbox/clock.ts'
 import { apply } from '../../src/sandbox/standard-cluster.ts'
 import { recordOf, type SeenNode } from './checkers/seen.ts'
 import { rankOf } from './checkers/versions.ts'
+import { isSupervisedSeed, SUPERVISED_ENV } from './supervision.ts'
 
 const MINUTE = 60_000
 /** One poll of the ring and one of its channel, with time for the writes between them. */
@@ -30,14 +31,11 @@ const STOP_MS = 100_000
 const BACKOFF_MS = 6 * MINUTE
 const PLANS = ['server-plan', 'agent-plan']
 
-const { settings } = parseSettings(
-  {
-    SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: NAMESPACE,
-    SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '61s',
-    DROVER_SELF_CHECK: 'false',
-  },
-  [],
-)
+const ENV = {
+  SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: NAMESPACE,
+  SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '61s',
+  DROVER_SELF_CHECK: 'false',
+}
 
 const GATE = {
   name: 'alerts',
@@ -69,6 +67,10 @@ export interface FleetResult {
 }
 
 export async function playFleet(seed: number, trace = (_line: string) => {}): Promise<FleetResult> {
+  const { settings } = parseSettings(
+    isSupervisedSeed(seed) ? { ...ENV, ...SUPERVISED_ENV } : ENV,
+    [],
+  )
   const random = seededRandom(seed ^ 0xf1ee7)
   const pick = <T>(...all: readonly T[]): T => all[Math.floor(random() * all.length)] as T
   const minutes = (from: number, to: number): number => (from + random() * (to - from)) * MINUTE

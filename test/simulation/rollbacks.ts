@@ -13,6 +13,7 @@ import {
 } from './scenario.ts'
 import { withoutMachines } from './shrink.ts'
 import { person, type Stage } from './stage.ts'
+import { withSupervisionOfSeed } from './supervision.ts'
 import { makeScenario } from './world.ts'
 
 const MINUTE = 60_000
@@ -60,7 +61,7 @@ export function makeRollbackWorld(seed: number): Scenario {
   const calmMs = Math.max(world.calmMs, d.int(12, 25) * MINUTE)
   // The operator also gives up on a rollout that has not got that far.
   const latestMs = Math.floor(calmMs * (0.3 + 0.5 * d.random()))
-  return {
+  return withSupervisionOfSeed({
     ...world,
     seed,
     machines: world.machines.map((spec) => ({ ...spec, version: to })),
@@ -77,10 +78,10 @@ export function makeRollbackWorld(seed: number): Scenario {
       ...request.map((action) => ({ atMs: latestMs, action })),
       ...world.happenings.filter(({ action }) => !choosesVersion(action)),
     ],
-  }
+  })
 }
 
-/** Mostly RKE2, because K3s's script cannot go back, and these worlds have no supervision. */
+/** Mostly RKE2, because K3s can go back only with supervision. */
 function worldWithUpgrade(d: Dice): Scenario {
   const mayBeK3s = d.chance(0.2)
   for (;;) {

@@ -350,6 +350,7 @@ function truthOf(sandbox: Sandbox, scenario: Scenario): Truth {
   const ahead = sandbox.clock.wall() - sandbox.clock.mono()
   return {
     ...(maxUnavailable === undefined ? {} : { maxUnavailable }),
+    isSupervised: scenario.env['DROVER_SUPERVISE'] === 'Auto',
     clocksApartMs: clocksApart(scenario),
     severalLead: scenario.splitBrain && scenario.controllers.length > 1,
     wall: (user, mono) =>

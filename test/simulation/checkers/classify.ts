@@ -23,6 +23,16 @@ export function installsKubernetes({
     : INSTALLS.test([...command, ...args].join(' '))
 }
 
+/** The container of a supervised Job. Its init container has the release. */
+export const runsPayload = (
+  container: SeenContainer | undefined,
+  verb: 'prepare' | 'upgrade',
+): boolean => container?.command?.at(-1) === 'payload' && container.args?.[0] === verb
+
+/** For the container of a Job or pod, supervised or not. */
+export const replacesBinary = (container: SeenContainer | undefined): boolean =>
+  installsKubernetes(container) || runsPayload(container, 'upgrade')
+
 export const rebootsFromUpgradeImage = ({
   image = '',
   command = [],

@@ -140,7 +140,7 @@ function ownExcuse(
   if (drainImpossible(node, plan, mirror)) return 'drain'
   if (refusedPod(node, plan, mirror) !== undefined) return 'refused'
   return (
-    versionExcuse(node, plan, mirror) ??
+    versionExcuse(node, plan, mirror, truth) ??
     quorumExcuse(node, plan, mirror, truth) ??
     budgetExcuse(node, plan, mirror, truth)
   )
@@ -167,12 +167,17 @@ function keptByFailure(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Tr
   return held !== undefined
 }
 
-function versionExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror): Excuse | undefined {
+function versionExcuse(
+  node: SeenNode,
+  plan: SeenPlan,
+  mirror: Mirror,
+  truth: Truth,
+): Excuse | undefined {
   const target = readVersion(plan.status?.latestVersion ?? '')
   const from = readVersion(kubeletOf(node))
   if (target === undefined || from === undefined || !installsKubernetes(plan.spec.upgrade))
     return undefined
-  if (mayGoBack(node, rollbackOf(plan)))
+  if (mayGoBack(node, rollbackOf(plan), truth))
     return !isServer(node) && hasServerToRollBack(mirror) ? 'aboveServer' : undefined
   if (target.rank < from.rank) return 'downgrade'
   const servers = [...mirror.nodes.values()].filter(

@@ -1,4 +1,4 @@
-import { installsKubernetes } from './classify.ts'
+import { replacesBinary, runsPayload } from './classify.ts'
 import { etcdTooOld, leftTooFarBehind } from './excuses.ts'
 import type { Checker } from './fact.ts'
 import { isOffForWeeks, type Mirror } from './mirror.ts'
@@ -39,7 +39,7 @@ export function forwardOnly(mirror: Mirror): Checker {
           node === undefined ||
           target === undefined ||
           from === undefined ||
-          !installsKubernetes(container)
+          !replacesBinary(container)
         )
           continue
         checks += 1
@@ -79,12 +79,16 @@ export function forwardOnly(mirror: Mirror): Checker {
   }
 
   /** By the Job's own Plan, in any version that the controller may know. */
-  function isRequested(node: SeenNode, { metadata }: SeenJob, mono: number): boolean {
+  function isRequested(node: SeenNode, { metadata, spec }: SeenJob, mono: number): boolean {
     const { 'upgrade.cattle.io/plan': name, 'upgrade.cattle.io/version': version = '' } =
       metadata.labels ?? {}
+    const isSupervised = runsPayload(spec.template.spec?.containers?.[0], 'upgrade')
     return knownVersions(mirror, `${metadata.namespace}/${name}`, mirror.policies.known(mono))
       .map(requestOf)
-      .some((request) => mayGoBack(node, request) && sameVersion(request?.to ?? '', version))
+      .some(
+        (request) =>
+          mayGoBack(node, request, { isSupervised }) && sameVersion(request?.to ?? '', version),
+      )
   }
 
   /** For agents, the controller knows the servers from a watch. */

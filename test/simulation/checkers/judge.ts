@@ -47,6 +47,7 @@ import { boundedState, noFalseWithdrawal, noWayBack } from './release-status.ts'
 import { rollbacks } from './rollback.ts'
 import { saysSo } from './says-so.ts'
 import { soaks } from './soak.ts'
+import { supervision } from './supervision.ts'
 import { type Witness, witnessing } from './witness.ts'
 
 /** All checkers over one mirror. Pass it every fact in order. */
@@ -81,6 +82,7 @@ export function createJudge(truth: Truth, { releases = false } = {}): Judge {
     quorum(mirror, truth),
     forwardOnly(mirror),
     lookBeforeCordon(mirror),
+    supervision(mirror, truth, witness),
     drainedAtReboot(mirror, witness),
     noDeadline(mirror, truth, witness),
     neverEmpty(mirror, truth),
@@ -105,7 +107,7 @@ export function createJudge(truth: Truth, { releases = false } = {}): Judge {
           boundedState(witness),
           noFalseAlarm(mirror, witness),
           stopsWhenDegraded(mirror),
-          rollbacks(mirror, witness),
+          rollbacks(mirror, truth, witness),
           ...soaks(mirror, truth, witness),
         ]
       : []),

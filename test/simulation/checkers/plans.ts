@@ -40,6 +40,8 @@ export interface Truth {
   lastKill?(): number
   /** Several controllers lead at once, for some seconds in each minute. */
   readonly severalLead?: boolean
+  /** The controllers run the payload in place of the stock scripts. */
+  readonly isSupervised?: boolean
   /** DROVER_CLUSTER_MAX_UNAVAILABLE, if it is set. */
   readonly maxUnavailable?: string
 }

@@ -4,7 +4,7 @@ import type { Mirror } from './mirror.ts'
 import { disrupts, type Truth } from './plans.ts'
 import { WATCH_LAG_MS } from './policy-past.ts'
 import { lengthOf } from './policy-seen.ts'
-import { isEtcd, isServer } from './seen.ts'
+import { isEtcd, isServer, recordOf } from './seen.ts'
 import { type Witness, witnessing } from './witness.ts'
 
 /**
@@ -20,7 +20,8 @@ interface Snapshot {
 
 /**
  * `etcdSnapshot.policy: Require`. No server is admitted without a usable snapshot that is young
- * enough by the clock of the controller that admits it.
+ * enough by the clock of the controller that admits it. A supervised upgrade of a member takes its
+ * own snapshot after the admission, which the checker `supervision` requires.
  */
 export function policySnapshots(
   mirror: Mirror,
@@ -40,6 +41,8 @@ export function policySnapshots(
       )
         return null
       if (![...mirror.nodes.values()].some(isEtcd)) return null
+      const goal = mirror.version(key, recordOf(node)?.work?.hash ?? '')
+      if (truth.isSupervised === true && goal?.installs === true && isEtcd(node)) return null
       witness.add('snapshot required')
       const now = truth.wall?.(write.user, write.mono) ?? 0
       const maxAge =

@@ -32,9 +32,13 @@ export function isServed(plan: SeenPlan | undefined): boolean {
 }
 
 /** The request covers exactly this node's version, and the node can take the step. */
-export function mayGoBack(node: SeenNode, request: SeenRollback | undefined): boolean {
+export function mayGoBack(
+  node: SeenNode,
+  request: SeenRollback | undefined,
+  { isSupervised = false }: { readonly isSupervised?: boolean },
+): boolean {
   if (request === undefined || !sameVersion(kubeletOf(node), request.from)) return false
-  // These worlds use the stock scripts, and that of K3s refuses.
-  if (request.to.includes('k3s')) return false
+  // The stock script of K3s refuses.
+  if (request.to.includes('k3s') && !isSupervised) return false
   return !isServer(node) || minorOf(request.from) === minorOf(request.to)
 }

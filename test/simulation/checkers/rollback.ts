@@ -1,7 +1,8 @@
 import { admissionOf } from './admission.ts'
 import { type Checker, type HistoryWrite, took } from './fact.ts'
 import type { Mirror } from './mirror.ts'
-import { knownVersions, selectedBy } from './plans.ts'
+import { knownVersions, selectedBy, type Truth } from './plans.ts'
+import { preparations } from './preparations.ts'
 import { upgradeBegunBy } from './release-seen.ts'
 import { isServed, mayGoBack, requestOf, rollbackOf } from './rollback-seen.ts'
 import { isEtcd, isServer, keyOf, kubeletOf, recordOf, type SeenPlan } from './seen.ts'
@@ -13,7 +14,8 @@ import type { Witness } from './witness.ts'
  * is not even claimed, and a server goes back only after an etcd snapshot. That only requested steps
  * go back is promise 6, and that they all do is promise 11.
  */
-export function rollbacks(mirror: Mirror, witness: Witness): Checker {
+export function rollbacks(mirror: Mirror, truth: Truth, witness: Witness): Checker {
+  const prepared = preparations(mirror)
   let hasSnapshot = false
   let checks = 0
   return {
@@ -22,6 +24,7 @@ export function rollbacks(mirror: Mirror, witness: Witness): Checker {
     see(fact) {
       if (fact.kind !== 'write' || !took(fact.write)) return []
       const { write } = fact
+      prepared.see(write)
       if (write.ref.resource === 'etcdsnapshotfiles')
         hasSnapshot ||=
           (write.after as { status?: { readyToUse?: boolean } }).status?.readyToUse === true
@@ -34,7 +37,7 @@ export function rollbacks(mirror: Mirror, witness: Witness): Checker {
         const isBack =
           sameVersion(kubeletOf(node), step.from) &&
           sameVersion(recordOf(node)?.work?.target ?? '', step.to)
-        if (isBack && !mayGoBack(node, step) && !mirror.policies.allows(step.from, step.to))
+        if (isBack && !mayGoBack(node, step, truth) && !mirror.policies.allows(step.from, step.to))
           return [`${node.metadata.name} is taken, although it cannot go back`]
       }
       const upgrade = upgradeBegunBy(write, mirror)
@@ -50,6 +53,7 @@ export function rollbacks(mirror: Mirror, witness: Witness): Checker {
       witness.add(`${isServer(node) ? 'server' : 'agent'} rolled back`)
       if (recordOf(node)?.past?.[keyOf(plan.metadata)] !== undefined)
         witness.add('failed node rolled back')
+      if (prepared.hasSnapshot(node, version) || prepared.wasInstalled(node, version)) return []
       return isEtcd(node) && !hasSnapshot && !mirror.policies.allows(kubeletOf(node), version)
         ? [`server ${node.metadata.name} goes back without an etcd snapshot`]
         : []

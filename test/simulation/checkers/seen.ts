@@ -116,13 +116,19 @@ export interface SeenPod {
   readonly metadata: Meta
   readonly spec?: {
     readonly nodeName?: string
+    readonly initContainers?: readonly SeenContainer[]
     readonly containers?: readonly SeenContainer[]
     readonly affinity?: unknown
     readonly tolerations?: readonly Toleration[]
   }
   readonly status?: {
     readonly phase?: string
-    readonly containerStatuses?: readonly { readonly imageID?: string }[]
+    readonly containerStatuses?: readonly {
+      readonly imageID?: string
+      readonly state?: {
+        readonly terminated?: { readonly exitCode: number; readonly message?: string }
+      }
+    }[]
   }
 }
 

@@ -56,6 +56,7 @@ export interface Story {
       hash?: string
       version?: string
       image?: string
+      isSupervised?: boolean
       end?: 'Complete' | 'Failed'
       user?: string
       attempt?: string
@@ -317,6 +318,7 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
         hash = HASH,
         version = TARGET,
         image = `rancher/rke2-upgrade:${version}`,
+        isSupervised = false,
         end,
         user = 'drover-1',
         attempt,
@@ -333,6 +335,9 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
         role === 'prepare'
           ? { 'drover.io/role': role, 'drover.io/plan': plan, 'drover.io/node': node }
           : suc
+      const container = isSupervised
+        ? { image: 'drover:1', command: ['payload'], args: ['upgrade'] }
+        : { image }
       const after: SeenJob = {
         metadata: {
           name,
@@ -343,7 +348,7 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
         },
         spec: {
           parallelism,
-          template: { metadata: { labels }, spec: { containers: [{ image }] } },
+          template: { metadata: { labels }, spec: { containers: [container] } },
         },
         status: { conditions: end === undefined ? [] : [{ type: end, status: 'True' }] },
       }
