@@ -2,6 +2,7 @@ import { noTrouble } from '../../src/sandbox/machines/machine.ts'
 import { powerOn } from './act.ts'
 import { replacesBinary } from './checkers/classify.ts'
 import type { Mirror } from './checkers/mirror.ts'
+import { mayHaveOtherBinary } from './checkers/plans.ts'
 import { keyOf, recordOf, type SeenJob, type SeenPlan, type SeenPod } from './checkers/seen.ts'
 import { NAMESPACE } from './scenario.ts'
 import { person, type Stage } from './stage.ts'
@@ -89,13 +90,14 @@ export function failedPlans(mirror: Mirror): readonly string[] {
       (plan) =>
         failed.has(keyOf(plan.metadata)) &&
         plan.metadata.namespace === NAMESPACE &&
-        stillFailed(mirror, keyOf(plan.metadata)),
+        stillFailed(mirror, plan),
     )
     .map((plan) => plan.metadata.name)
 }
 
-function stillFailed(mirror: Mirror, key: string): boolean {
-  const hash = mirror.plans.get(key)?.status?.latestHash
+function stillFailed(mirror: Mirror, plan: SeenPlan): boolean {
+  const key = keyOf(plan.metadata)
+  const hash = plan.status?.latestHash
   return [...mirror.nodes.values()].some((node) => {
     const record = recordOf(node)
     const outcome = record?.past?.[key]
@@ -110,7 +112,7 @@ function stillFailed(mirror: Mirror, key: string): boolean {
     return (
       outcome?.result === 'Failed' &&
       outcome.hash === hash &&
-      label !== hash &&
+      (label !== hash || mayHaveOtherBinary(node, plan)) &&
       recordOf(node)?.work === undefined
     )
   })

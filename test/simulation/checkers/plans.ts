@@ -8,6 +8,7 @@ import {
   hostnameOf,
   isCordoned,
   isServer,
+  keyOf,
   kubeletOf,
   recordOf,
   type SeenNode,
@@ -112,11 +113,18 @@ export function isDone(node: SeenNode, plan: SeenPlan): boolean {
   // After a failed upgrade, the label is that of the version before. A request counts only once, so
   // it does not cover a node that another Plan upgrades later.
   if (sameVersion(kubeletOf(node), rollbackOf(plan)?.from ?? '') && !isServed(plan)) return false
+  if (mayHaveOtherBinary(node, plan)) return false
   return (
     hash !== undefined &&
     hash !== '' &&
     node.metadata.labels?.[`plan.upgrade.cattle.io/${plan.metadata.name}`] === hash
   )
+}
+
+/** A failed upgrade may have left a release on the machine that the Plan no longer asks for. */
+export function mayHaveOtherBinary(node: SeenNode, { metadata, status }: SeenPlan): boolean {
+  const left = recordOf(node)?.past?.[keyOf(metadata)]?.releasesLeft ?? []
+  return left.some((release) => !sameVersion(release, status?.latestVersion ?? ''))
 }
 
 export function isDisruptive(plan: SeenPlan): boolean {

@@ -65,9 +65,13 @@ export const noWayBack = (mirror: Mirror): Checker =>
     return upgraded && `goes back to ${to}, although ${upgraded.metadata.name} runs ${from}`
   })
 
+const MOST_HISTORY_BYTES = 32 * 1024
+
 /** Reads the persisted state only for its size. */
 export const boundedState = (witness: Witness): Checker =>
   planChecker('release state bounded', (plan) => {
+    const historyBytes = Buffer.byteLength(plan.metadata.annotations?.['drover.io/history'] ?? '')
+    if (historyBytes > MOST_HISTORY_BYTES) return `stores a history of ${historyBytes} bytes`
     if (channelOf(plan) === undefined) return null
     const text = plan.metadata.annotations?.['drover.io/rollout'] ?? '{}'
     const { channel } = JSON.parse(text) as { readonly channel?: unknown }

@@ -193,6 +193,7 @@ export interface SeenRecord {
         readonly hash?: string
         readonly from?: string
         readonly result?: string
+        readonly releasesLeft?: readonly string[]
         readonly reason?: string
         readonly message?: string
       }
