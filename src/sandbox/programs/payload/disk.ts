@@ -2,7 +2,7 @@
 import type { Machine } from '../../machines/model.ts'
 import type { ModelRequest } from './request.ts'
 
-export interface ModelBackup {
+interface ModelBackup {
   readonly kind: 'Etcd' | 'SQLite'
   readonly name: string
   /** The release that the machine ran. */
