@@ -108,6 +108,11 @@ export const ANNOTATION_START = 'drover.io/start'
 /** Set by operators on a Plan to go back by one release: see api/rollback-request.ts. */
 export const ANNOTATION_ROLLBACK = 'drover.io/rollback'
 /**
+ * With the request's `FROM>TO`, it also takes back the releases between them. It is no option of the
+ * request, because older controllers reject a Plan with an unknown one.
+ */
+export const ANNOTATION_ROLLBACK_ALL = 'drover.io/rollback-all'
+/**
  * Lets a Plan on a channel roll back to a version that the cluster is not known to have run. The
  * prefix keeps it from those who may write only drover.io/ annotations.
  */

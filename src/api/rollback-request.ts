@@ -1,6 +1,6 @@
 /** The value of the annotation drover.io/rollback, which takes a Plan back to an older release. */
 import { classify } from './classify.ts'
-import { ANNOTATION_ROLLBACK } from './names.ts'
+import { ANNOTATION_ROLLBACK, ANNOTATION_ROLLBACK_ALL } from './names.ts'
 import type { Plan } from './plan.ts'
 import {
   compareToTarget,
@@ -32,8 +32,7 @@ export interface RollbackRequest extends RollbackStep, RollbackOptions {
   readonly value: string
 }
 
-const FORMAT =
-  /^([^\s>/@]{1,63}) *> *([^\s>/@]{1,63})(\/all)?(\/window)?(\/skip-gates)?(?:@\d{1,20})?$/
+const FORMAT = /^([^\s>/@]{1,63}) *> *([^\s>/@]{1,63})(\/window)?(\/skip-gates)?(?:@\d{1,20})?$/
 const MAX_QUOTED = 160
 
 /** @param serial makes the value differ from an earlier one for the same step */
@@ -44,7 +43,6 @@ export function createRollbackRequest(
 ): RollbackRequest {
   const value = [
     `${from.text}>${to.text}`,
-    includesOlder === true ? '/all' : '',
     inWindow ? '/window' : '',
     skipsGates ? '/skip-gates' : '',
     serial === undefined ? '' : `@${serial}`,
@@ -57,24 +55,18 @@ export const parseRelease = (text: string): Version | undefined => parseVersion(
 /** Undefined unless the text names two releases of one distribution, the newer one first. */
 export function parseRollbackRequest(text: string): RollbackRequest | undefined {
   const value = text.trim()
-  const [, first = '', second = '', all, window, gates] = FORMAT.exec(value) ?? []
+  const [, first = '', second = '', window, gates] = FORMAT.exec(value) ?? []
   const [from, to] = [parseRelease(first), parseRelease(second)]
   if (from === undefined || to === undefined) return undefined
   if (from.distribution !== to.distribution || compareVersions(to, from) >= 0) return undefined
-  const includesOlder = all === undefined ? undefined : true
-  return {
-    from,
-    to,
-    includesOlder,
-    inWindow: window !== undefined,
-    skipsGates: gates !== undefined,
-    value,
-  }
+  return { from, to, inWindow: window !== undefined, skipsGates: gates !== undefined, value }
 }
 
 export function rollbackRequestOf({ metadata }: Plan): RollbackRequest | undefined {
   const text = metadata.annotations[ANNOTATION_ROLLBACK]
-  return text === undefined ? undefined : parseRollbackRequest(text)
+  const request = text === undefined ? undefined : parseRollbackRequest(text)
+  const range = parseRollbackRequest(metadata.annotations[ANNOTATION_ROLLBACK_ALL] ?? '')
+  return request && isSameStep(request, range) ? { ...request, includesOlder: true } : request
 }
 
 /** A mistyped request makes the Plan invalid, because it would otherwise install the bad release. */

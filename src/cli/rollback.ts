@@ -22,7 +22,11 @@ import {
   requireNoOtherManager,
   requireUsablePlans,
 } from '../commands/upgrade/refusals.ts'
-import { mayComeToRestore, reasonForRestore } from '../commands/upgrade/restore.ts'
+import {
+  hasChangedServer,
+  mayComeToRestore,
+  reasonForRestore,
+} from '../commands/upgrade/restore.ts'
 import { distributionOf, resolveTarget } from '../commands/upgrade/target.ts'
 import { resolveWanted } from '../commands/upgrade/wanted.ts'
 import { dryRunWrites } from '../commands/upgrade/write.ts'
@@ -75,26 +79,42 @@ export async function rollback(
     proposeAgain: (later) => proposeRollback(later, wanted, settings),
     requireWritable: (proposal, later) => requireWritable(proposal, later, session),
   })
-  const context = contextFor(inventory, wish)
-  const { proposal } = context
-  const needsRestore =
-    request.showsRestore || reasonForRestore(proposal, inventory.nodes) !== undefined
-  const dependsOnJob = !flags['no-wait'] && mayComeToRestore(proposal, inventory)
-  if (flags['dry-run'] || !(needsRestore || dependsOnJob)) return goBack(context, request, [])
-  const stop = await stopRollout(context)
-  if (stop.state === 'Stopped')
-    return goBack(
-      contextFor(await read(), { ...wish, to: proposal.target.version }),
-      request,
-      stop.plans,
-    )
-  if (stop.state === 'Declined' && !needsRestore)
-    return report(context, {
-      outcome: 'Declined',
-      message: 'Nothing was changed. To confirm without a question, add --yes.',
-    })
-  return goBack(context, request, [])
+  const needsRestore = ({ proposal, inventory: current }: RollbackContext): boolean =>
+    (request.showsRestore && hasChangedServer(proposal, current)) ||
+    reasonForRestore(proposal, current.nodes) !== undefined
+  const mustStopFirst = (context: RollbackContext): boolean =>
+    needsRestore(context) ||
+    (!flags['no-wait'] && mayComeToRestore(context.proposal, context.inventory))
+
+  async function stopAndGoBack(context: RollbackContext): Promise<number> {
+    const stop = await stopRollout(context)
+    if (stop.state === 'Stopped') {
+      const sameTarget = { ...wish, to: context.proposal.target.version }
+      return goBack(contextFor(await read(), sameTarget), request, stop.plans)
+    }
+    if (stop.state === 'AlreadyStill' || needsRestore(context)) return goBack(context, request, [])
+    const message = 'Nothing was changed. To confirm without a question, add --yes.'
+    return report(context, { outcome: 'Declined', message })
+  }
+
+  const first = contextFor(inventory, wish)
+  if (!flags['dry-run'] && mustStopFirst(first)) return stopAndGoBack(first)
+  // A server can take a one-way step while the question is on the screen.
+  const proposeAgain = (later: Inventory): UpgradeProposal => {
+    const context = contextFor(later, wish)
+    if (mustStopFirst(context)) throw new BecameOneWay()
+    return context.proposal
+  }
+  try {
+    return await goBack({ ...first, proposeAgain }, request, [])
+  } catch (error) {
+    if (!(error instanceof BecameOneWay)) throw error
+    printText(first, ['A server has begun a one-way upgrade in the meantime.', ''])
+    return stopAndGoBack(contextFor(await read(), wish))
+  }
 }
+
+class BecameOneWay extends Error {}
 
 /** @param stopped the Plans that this run has stopped */
 async function goBack(

@@ -5,6 +5,7 @@
  */
 import {
   ANNOTATION_HOOK,
+  ANNOTATION_HISTORY,
   ANNOTATION_MEMORY,
   ANNOTATION_RECORD,
   FIELD_MANAGER,
@@ -281,14 +282,15 @@ async function cleanUpPlan(
       )
   }
   if (view.plan === undefined) return
-  const writeState = (text: string | null) =>
+  const writeState = (annotations: Record<string, string | null>) =>
     client.mergePatch(
       path,
-      { metadata: { uid: view.uid, annotations: { [ANNOTATION_MEMORY]: text } } },
+      { metadata: { uid: view.uid, annotations } },
       { fieldManager: FIELD_MANAGER },
     )
   if (!keepFailures && view.plan.metadata.annotations[ANNOTATION_MEMORY] !== undefined) {
-    await writeState(null)
+    // SUC would copy both to every Job.
+    await writeState({ [ANNOTATION_MEMORY]: null, [ANNOTATION_HISTORY]: null })
     done.push(`Plan ${view.key}: annotation ${ANNOTATION_MEMORY} removed`)
   }
   const state = view.state.ok ? view.state.memory : undefined
@@ -296,7 +298,7 @@ async function cleanUpPlan(
     // SUC may lead from now on. If Drover is reinstalled, it must check again which nodes SUC was
     // upgrading.
     const { adopt: _before, ...rest } = state
-    await writeState(formatPlanState(rest))
+    await writeState({ [ANNOTATION_MEMORY]: formatPlanState(rest) })
   }
 }
 

@@ -31,3 +31,12 @@ test.each([
   const binaries = (agents.length > 0 ? agents : machines).map(({ onDisk }) => onDisk)
   expect([new Set(binaries), cordoned(cluster)]).toEqual([new Set([OLD]), []])
 })
+
+test('the restore of a supervised upgrade uses the script on the machine', async () => {
+  const snapshot = readSnapshot(join(FOLDER, 'supervised-upgrading.jsonl'))
+  const cluster = withCommands(await restore(snapshot, structuredClone(snapshot.observed)))
+
+  const { out } = await cluster.run('rollback --restore --dry-run')
+
+  expect(out).toContain(`sh /var/lib/drover/restore.sh ${OLD} restore\n`)
+})

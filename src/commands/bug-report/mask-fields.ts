@@ -1,6 +1,6 @@
 /** Masks the fields of Kubernetes objects in which people put credentials. */
 import { isObject, type Json, type JsonObject, parseJson } from '../../base/json.ts'
-import { isSensitiveName, MASK } from './mask-text.ts'
+import { isSensitiveName, MASK } from '../../base/mask-text.ts'
 
 /** Gets each value that is masked, because a log or a message may repeat it. */
 export type OnMasked = (value: string, isSensitive: boolean) => void

@@ -2,7 +2,7 @@
 import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { Json } from '../../base/json.ts'
 import { stringsAt } from './mask-fields.ts'
-import { isSensitiveName } from './mask-text.ts'
+import { isSensitiveName } from '../../base/mask-text.ts'
 import type { BugReportReader } from './reader.ts'
 
 const SECRET_NAME = /(?:\bsecrets?\.name|[sS]ecret(?:Key)?Ref\.name|\bsecretName)$/

@@ -80,9 +80,17 @@ export function findRollbackStep(scope: RollbackScope, wanted: Version | undefin
   return { from, to, includesOlder }
 }
 
-const concerns = ({ parts, target }: ClusterRollout, scope: RollbackScope): boolean =>
-  isTargeted(scope, target) ||
-  parts.some((part) => scope.chosen.some(({ plan }) => plan === part.plan))
+/** A rollback of only the agents says nothing about where the servers go. */
+function decidingPlans({ chosen }: RollbackScope): readonly PlanChange[] {
+  const ofServers = chosen.filter(({ nodes }) => nodes.some(isCurrentServer))
+  return ofServers.length > 0 ? ofServers : chosen
+}
+
+function concerns({ kind, parts, target }: ClusterRollout, scope: RollbackScope): boolean {
+  const hasPart = ({ plan }: PlanChange): boolean => parts.some((part) => part.plan === plan)
+  if (kind === 'Rollback') return decidingPlans(scope).some(hasPart)
+  return isTargeted(scope, target) || scope.chosen.some(hasPart)
+}
 
 /** A request stays on its Plan, but no longer counts once the cluster has moved on. */
 function currentRequests(
@@ -90,16 +98,14 @@ function currentRequests(
   last: ClusterRollout | undefined,
 ): RollbackRequest[] {
   const servers = runningOn(serversOf(scope))
-  return scope.chosen.flatMap(({ plan }) => {
+  return decidingPlans(scope).flatMap(({ plan }) => {
     const request = rollbackRequestOf(plan)
     if (request === undefined) return []
-    const isOther = (version: string | undefined): boolean =>
-      Boolean(version) &&
-      ![request.from, request.to].some(({ text }) => isSameVersion(version ?? '', text))
+    const { from, to } = request
     const hasMovedOn =
-      isOther(plan.spec.version) ||
-      (last?.kind === 'Upgrade' && isOther(last.target)) ||
-      servers.some((version) => isAbove(version, request.from))
+      !isSameVersion(plan.spec.version || to.text, to.text) ||
+      (last?.kind === 'Upgrade' && last.target !== from.text && last.target !== to.text) ||
+      servers.some((version) => isAbove(version, from))
     return hasMovedOn ? [] : [request]
   })
 }

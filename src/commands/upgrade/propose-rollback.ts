@@ -76,7 +76,9 @@ export function proposeRollback(
       'Name their version with --to',
     )
   requireEarlierRollbacksKept(affected, step)
-  const isUnrecorded = !hasClusterRun(step.to, allPlans, inventory.nodes)
+  const isUnrecorded = affected.some(
+    ({ plan }) => !hasClusterRun(step.to, plan, allPlans, inventory.nodes),
+  )
   // Anyone who may annotate the Plans can have written the request that this run would continue.
   const isUnauthorized = ({ plan, rules }: PlanChange): boolean =>
     isSameStep(step, rules.rollback) && !namesVersion(plan, step.to)

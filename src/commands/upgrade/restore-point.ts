@@ -17,9 +17,17 @@ export interface Departure {
   readonly at: number
   /** When the last server had got the version, as far as the record shows. */
   readonly arrivedAt: number
+  /** False for a reconstructed record. */
+  readonly namesBackups: boolean
   /** The names of the servers that ran exactly that version. */
   readonly writers: readonly string[]
 }
+
+/** Without a record of the version's arrival, an older snapshot may be from any release. */
+const RECENT_MS = 24 * 3_600_000
+
+/** How far a server's clock may be ahead of the controller's. */
+const AHEAD_MS = 300_000
 
 const hasChanged = ({ state }: ServerRecord): boolean =>
   state === 'InProgress' || state === 'Done' || state === 'Changed'
@@ -42,20 +50,27 @@ export function departureFrom(
   const startOf = (server: ServerRecord | undefined): number =>
     Date.parse(server?.startedAt ?? rollout.startedAt)
   const servers = rollout.servers.filter(hasChanged).toSorted((a, b) => startOf(a) - startOf(b))
-  const arrivals = rollouts
-    .slice(0, rollouts.indexOf(rollout))
-    .flatMap((earlier) =>
-      earlier.servers.filter(({ from, joined }) => !joined && from !== earlier.target),
-    )
-    .flatMap(({ doneAt }) => (doneAt === undefined ? [] : Date.parse(doneAt)))
+  const at = startOf(servers[0])
   return {
     servers,
-    at: startOf(servers[0]),
-    arrivedAt: Math.max(0, ...arrivals),
+    at,
+    arrivedAt: arrivalAt(version, rollouts.slice(0, rollouts.indexOf(rollout))) ?? at - RECENT_MS,
+    namesBackups: rollout.parts.every(({ record }) => record.reconstructed !== true),
     writers: rollout.servers.flatMap(({ name, from }) =>
       runsExactly(from, version.text) ? name : [],
     ),
   }
+}
+
+function arrivalAt({ text }: Version, earlier: readonly ClusterRollout[]): number | undefined {
+  const endsOf = ({ servers, target }: ClusterRollout): number[] =>
+    servers
+      .filter(({ from, joined, wasChanged }) => !joined && (wasChanged || from !== target))
+      .flatMap(({ doneAt }) => (doneAt === undefined ? [] : Date.parse(doneAt)))
+  const last = earlier.findLast((rollout) => endsOf(rollout).length > 0)
+  if (last === undefined) return undefined
+  // Otherwise the servers got the version without Drover, at an unknown time.
+  return last.target === text ? Math.max(...endsOf(last)) : Number.POSITIVE_INFINITY
 }
 
 /** The first server's own backup was taken before its cordon, whatever the two clocks say. */
@@ -65,7 +80,8 @@ export function isRestorePoint(snapshot: SnapshotView, departure: Departure): bo
   if (!departure.writers.includes(node)) return false
   if (name === first?.backup) return true
   if (later.some(({ backup }) => backup === name)) return false
-  return createdAt >= departure.arrivedAt && createdAt <= departure.at
+  const isOwn = !departure.namesBackups && node === first?.name && /^drover-[0-9a-f]{8}-/.test(name)
+  return createdAt >= departure.arrivedAt && createdAt <= departure.at + (isOwn ? AHEAD_MS : 0)
 }
 
 /** Each supervised attempt replaces the script and the binary that the one before has left. */

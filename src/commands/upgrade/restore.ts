@@ -111,6 +111,9 @@ function machineOf(
   return { name, upgradedBy: agentUpgrader(node, plan, to, rollouts) }
 }
 
+export const hasChangedServer = (proposal: RollbackProposal, { nodes }: Inventory): boolean =>
+  nodes.some((node) => isCurrentServer(node) && machineOf(node, proposal).upgradedBy !== 'Nothing')
+
 /** @throws DroverError `CannotRollBack` */
 export async function planRestore(
   client: Client,
@@ -126,7 +129,7 @@ export async function planRestore(
     .toSorted((a, b) => Number(runsEtcd(b)) - Number(runsEtcd(a)) || a.createdAt - b.createdAt)
   const holders = servers.some(runsEtcd) ? servers.filter(runsEtcd) : servers
   const { holder: source = holders[0], backup } = await findBackup(client, holders, proposal)
-  if (source === undefined || servers.every((node) => describe(node).upgradedBy === 'Nothing'))
+  if (source === undefined || !hasChangedServer(proposal, inventory))
     throw cannotRollBack(
       `no server runs ${from.text}, so there is nothing to restore`,
       'Run the command without --restore',
@@ -170,7 +173,9 @@ async function findBackup(
   const holder = holderNamed(first?.name)
   if (holder === undefined) return { holder, backup: unknown }
   // A snapshot that the cluster's list lacks has been deleted.
-  const hasBackup = runsEtcd(holder) ? listed === undefined && first?.backup !== undefined : true
+  const mayHaveSnapshot =
+    listed === undefined && (first?.backup !== undefined || !departure.namesBackups)
+  const hasBackup = !runsEtcd(holder) || mayHaveSnapshot
   const isOnMachine = hasBackup && machineOf(holder, proposal).upgradedBy === 'Payload'
   return { holder, backup: isOnMachine ? { ...unknown, state: 'OnMachine' } : unknown }
 }

@@ -1,13 +1,16 @@
 /** Finds the cluster's distribution, and the version that `--to` or `--channel` stands for. */
 import {
+  ANNOTATION_ABORT,
   ANNOTATION_ALLOW_VERSION,
   ANNOTATION_PAUSED,
   ANNOTATION_ROLLBACK,
+  ANNOTATION_ROLLBACK_ALL,
 } from '../../api/names.ts'
 import type { Plan, PlanSpec } from '../../api/plan.ts'
 import { type RollbackRequest, rollbackRequestOf } from '../../api/rollback-request.ts'
 import {
   compareToTarget,
+  compareVersionTexts,
   DISTRIBUTION_NAMES,
   type Distribution,
   minorName,
@@ -146,14 +149,23 @@ export function specHasTarget(spec: PlanSpec, { version, channel, rollback }: Ta
 /** The annotations that the Plan lacks for the target. Null removes one. */
 export function missingAnnotations(plan: Plan, target: Target): Record<string, string | null> {
   const { rollback, version, isUnrecorded } = target
+  const { annotations } = plan.metadata
   const missing: Record<string, string | null> = {}
   if (rollback === undefined) return missing
   if (rollback.value !== rollbackRequestOf(plan)?.value)
     missing[ANNOTATION_ROLLBACK] = rollback.value
+  const range = `${rollback.from.text}>${version.text}`
+  if (rollback.includesOlder === true && annotations[ANNOTATION_ROLLBACK_ALL] !== range)
+    missing[ANNOTATION_ROLLBACK_ALL] = range
+  // The request blocks the bad release from now on. An abort of the rollback itself stays.
+  if (
+    ANNOTATION_ABORT in annotations &&
+    compareVersionTexts(plan.status.latestVersion, version.text) === 1
+  )
+    missing[ANNOTATION_ABORT] = null
   if (isUnrecorded === true && !namesVersion(plan, version))
     missing[ANNOTATION_ALLOW_VERSION] = version.text
-  if (plan.metadata.annotations[ANNOTATION_PAUSED] === PAUSED_FOR_RESTORE)
-    missing[ANNOTATION_PAUSED] = null
+  if (annotations[ANNOTATION_PAUSED] === PAUSED_FOR_RESTORE) missing[ANNOTATION_PAUSED] = null
   return missing
 }
 

@@ -33,11 +33,11 @@ export const requireKnownRollbackTarget: PlanGuard = ({ plan, rollingBack }, rec
   const to = rollingBack?.to
   if (to === undefined || namesVersion(plan, to)) return undefined
   const plans = [...reconcile.rollouts.values()].map((rollout) => rollout.plan)
-  if (hasClusterRun(to, plans, reconcile.cluster.nodes)) return undefined
+  if (hasClusterRun(to, plan, plans, reconcile.cluster.nodes)) return undefined
   return blocker(
     'CannotRollBack',
     `cannot roll back to ${to.text}, because no record shows that this cluster has run it; ` +
-      `to install it anyway, run "drover rollback --to ${to.text}", which sets ${ANNOTATION_ALLOW_VERSION}`,
+      `to install it anyway, run "drover rollback ${plan.metadata.name} --to ${to.text}", which sets ${ANNOTATION_ALLOW_VERSION}`,
   )
 }
 

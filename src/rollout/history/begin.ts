@@ -48,6 +48,19 @@ export function continuesRecord(rollout: Rollout, last: RolloutRecord | undefine
   return last.hash === rollout.hash && (bad === undefined || bad === last.undoes)
 }
 
+/** A Plan that returns to its target continues that rollout, unless another has begun since. */
+export function withLastReopened(
+  records: readonly RolloutRecord[],
+  rollout: Rollout,
+  reconcile: Reconcile,
+): readonly RolloutRecord[] {
+  const last = records.at(-1)
+  if (last?.closed !== true || last.target !== recordedTarget(rollout)) return records
+  const plans = peersOf(rollout, reconcile).map(({ plan }) => plan)
+  const newest = clusterRolloutsOf(plans, reconcile.cluster.nodes).at(-1)
+  return newest?.id === last.id ? records.with(-1, { ...last, closed: undefined }) : records
+}
+
 /**
  * A rollout begins with the first claim of any of its Plans, so that it is not complete between the
  * servers and the agents. A rollback may need no claim.

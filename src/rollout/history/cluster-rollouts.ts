@@ -78,17 +78,22 @@ function joinParts(parts: readonly RolloutPart[]): ClusterRollout[] {
   ]
 }
 
-/** A server runs the version, or a rollout has begun with it on a server or on all of its agents. */
+/**
+ * A server runs the version, or a rollout has begun with it on a server. For a Plan without servers,
+ * it is enough that all of its own agents began with it.
+ */
 export function hasClusterRun(
   { text }: Version,
+  plan: Plan,
   plans: readonly Plan[],
   nodes: readonly NodeView[],
 ): boolean {
   const isIt = (version: string): boolean => runsExactly(version, text)
   if (nodes.some((node) => isCurrentServer(node) && isIt(node.kubeletVersion))) return true
   return clusterRolloutsOf(plans, nodes).some(({ servers, parts }) => {
-    if (servers.length > 0) return servers.some(({ from }) => isIt(from))
-    const agents = parts.flatMap(({ record }) => record.details?.agents.from ?? [])
-    return agents.length > 0 && agents.every(({ version }) => isIt(version))
+    if (servers.some(({ from }) => isIt(from))) return true
+    const own = parts.find((part) => part.plan === plan)?.record.details
+    if (own === undefined || own.servers.length > 0) return false
+    return own.agents.from.length > 0 && own.agents.from.every(({ version }) => isIt(version))
   })
 }

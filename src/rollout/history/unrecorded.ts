@@ -11,6 +11,7 @@ import {
 import type { NodeUpgrade, Plan } from '../../api/plan.ts'
 import { machineStateOf } from '../../api/record.ts'
 import { parseRelease } from '../../api/rollback-request.ts'
+import { runsOwnPayload, SUPERVISED } from '../../api/supervision.ts'
 import { compareVersionTexts, toReleaseForm } from '../../api/version.ts'
 import { selectNodes } from '../plans/node-selector.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
@@ -46,11 +47,13 @@ function unrecordedRuns(
   nodes: readonly NodeView[],
 ): Run[] {
   const last = stored.at(-1)
-  const isUnrecorded = ({ version, claimedAt }: NodeUpgrade): boolean =>
-    last === undefined ||
-    (claimedAt > last.startedAt && !stored.some(({ target }) => target === toReleaseForm(version)))
   const runs: Run[] = []
-  for (const upgrade of startedUpgrades(plan, nodes).filter(isUnrecorded)) {
+  for (const upgrade of startedUpgrades(plan, stored, nodes)) {
+    const isRecorded =
+      last !== undefined &&
+      (upgrade.claimedAt <= last.startedAt ||
+        (runs.length === 0 && toReleaseForm(upgrade.version) === last.target))
+    if (isRecorded) continue
     const run = runs.at(-1)
     if (run?.[0].version === upgrade.version) run.push(upgrade)
     else runs.push([upgrade])
@@ -58,14 +61,18 @@ function unrecordedRuns(
   return runs
 }
 
-function startedUpgrades(plan: Plan, nodes: readonly NodeView[]): NodeUpgrade[] {
+function startedUpgrades(
+  plan: Plan,
+  stored: readonly RolloutRecord[],
+  nodes: readonly NodeView[],
+): NodeUpgrade[] {
   const listed = (plan.status.history ?? []).filter(
     ({ startedAt, doneAt }) => startedAt !== undefined || doneAt !== undefined,
   )
   // The list drops a failed node when the Plan changes. Only servers are trusted to fill that gap.
   const failed = nodes.filter(isCurrentServer).flatMap((node): NodeUpgrade[] => {
     const past = recordOf(node).past?.[keyOfPlan(plan)]
-    if (past?.from === undefined) return []
+    if (past?.from === undefined || stored.some(({ hash }) => hash === past.hash)) return []
     if (listed.some((entry) => entry.node === node.name && entry.version === past.target)) return []
     const claimedAt = boundedTime(past.at)
     return [{ node: node.name, from: past.from, version: past.target, claimedAt }]
@@ -89,11 +96,18 @@ function reconstruct(
   // Today's version says something about a node only if no other rollout has followed.
   const known = nodes.filter((node) => isLast || upgradeOf(node) !== undefined)
   const agents = known.filter((node) => !isCurrentServer(node))
+  const supervised = wasSupervised(run, plan, isCurrent) || undefined
+  const ofAgents = supervised ? 'All' : 'Unknown'
   const details: RolloutDetails = {
-    servers: known.filter(isCurrentServer).map((node) => serverOf(node, upgradeOf(node), plan)),
+    servers: known
+      .filter(isCurrentServer)
+      .map((node) => ({
+        ...serverOf(node, upgradeOf(node), plan),
+        supervised: upgradeOf(node) && supervised,
+      })),
     agents: {
       from: countByVersion(agents, (node) => upgradeOf(node)?.from ?? node.kubeletVersion),
-      supervised: agents.some(upgradeOf) ? 'Unknown' : 'NotStarted',
+      supervised: agents.some(upgradeOf) ? ofAgents : 'NotStarted',
     },
     failures: [],
   }
@@ -123,6 +137,14 @@ function reconstruct(
     reconstructed: true,
     details,
   }
+}
+
+/** The condition turns false when a node falls back, so it is evidence only since its last change. */
+function wasSupervised([first]: Run, { spec, status }: Plan, isCurrent: boolean): boolean {
+  if (runsOwnPayload(spec.upgrade)) return isCurrent
+  const condition = status.conditions.find(({ type }) => type === SUPERVISED)
+  const since = condition?.lastTransitionTime ?? condition?.lastUpdateTime
+  return condition?.status === 'True' && since !== undefined && since <= first.claimedAt
 }
 
 function currentOutcome({ status }: Plan): RolloutRecord['outcome'] {

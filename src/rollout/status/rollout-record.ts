@@ -10,7 +10,7 @@ import { ANNOTATION_HISTORY } from '../../api/names.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Progress } from './progress.ts'
-import { beginRecord, continuesRecord, hasBegun } from '../history/begin.ts'
+import { beginRecord, continuesRecord, hasBegun, withLastReopened } from '../history/begin.ts'
 import { crdsToRecord } from '../history/crds.ts'
 import { hasFinished, type RecordInReconcile, withNodesObserved } from '../history/observe.ts'
 import { rolloutRecordsOf } from '../history/unrecorded.ts'
@@ -37,7 +37,11 @@ function changedHistory(
   const stored = storedHistoryOf(plan)
   if (!stored.ok || hash === '') return undefined
   const before = stored.history.rollouts
-  const rollouts = updatedRecords(before, progress, reconcile)
+  const rollouts = updatedRecords(
+    withLastReopened(before, progress.rollout, reconcile),
+    progress,
+    reconcile,
+  )
   const isSame = (record: RolloutRecord, index: number): boolean =>
     record === before[index] || JSON.stringify(record) === JSON.stringify(before[index])
   const addsCrds = crds !== undefined && continuesRecord(progress.rollout, rollouts.at(-1))

@@ -33,8 +33,8 @@ const annotate = (cluster: Cluster, node: string, annotations: object) =>
 const recordsOf = (cluster: Cluster, plan: string) =>
   JSON.parse(stored(cluster, plan).metadata.annotations['drover.io/history'] ?? '').rollouts
 
-async function snapshot(cluster: Cluster, name: string): Promise<void> {
-  const object = etcdSnapshot(name, formatTime(cluster.sandbox.clock.wall()))
+async function snapshot(cluster: Cluster, name: string, minutesAgo = 0): Promise<void> {
+  const object = etcdSnapshot(name, formatTime(cluster.sandbox.clock.wall() - minutesAgo * MINUTE))
   await cluster.apply({ ...object, spec: { ...object.spec, nodeName: 'server-1' } })
   await idle(cluster, 0.1)
 }
@@ -111,6 +111,36 @@ describe('the step', () => {
       expect([code, err]).toEqual([1, expect.stringContaining(`agent-2 ran ${V1}`)])
     }
     expect(onDisk(cluster)).toEqual([V5, V5, V5])
+  })
+
+  test('neither a rollback of the agents nor an annotation chooses the version of the servers', async () => {
+    const cluster = await supervisedCluster({
+      cluster: {
+        agents: 1,
+        machine: (spec) => ({ ...spec, version: spec.role === 'agent' ? V1 : V3 }),
+      },
+    })
+    await upgraded(cluster)
+    await cluster.run('rollback agent-plan --yes')
+    await patchPlans(cluster, requesting(`${V4}>${V1}`), ['server-plan'])
+
+    const { code } = await cluster.run('rollback --yes')
+
+    expect([code, onDisk(cluster)]).toEqual([0, [V3, V1]])
+  })
+
+  test('a typo that is corrected does not split the rollout', async () => {
+    const cluster = await supervisedCluster()
+    await annotate(cluster, 'agent-2', { 'drover.io/hold': 'true' })
+    await cluster.run(`--to ${V4} --yes --ignore-check-errors`)
+    for (const version of [V5, V4]) {
+      await patchPlans(cluster, { spec: { version } }, ['agent-plan'])
+      await idle(cluster, 0.5)
+    }
+    await annotate(cluster, 'agent-2', { 'drover.io/hold': null })
+    await upgraded(cluster)
+
+    expect(recordsOf(cluster, 'agent-plan')).toMatchObject([{ from: [V3], outcome: 'Complete' }])
   })
 
   test('--to takes back two releases that are both on nodes', async () => {
@@ -208,6 +238,31 @@ describe('a restore', () => {
     expect([installs(cluster), cordoned(cluster)]).toEqual([[`${restore.server} ${V4}`], []])
   })
 
+  test('follows if a server takes the step while the question is on the screen', async () => {
+    const cluster = await supervisedCluster({
+      cluster: { version: OLD_MINOR, servers: 3, agents: 0 },
+    })
+    await cluster.run(`--to ${V4} --yes --no-wait`)
+    await cluster.wait(() => 'drover.io/history' in (stored(cluster).metadata.annotations ?? {}))
+    const confirm = async () => {
+      while (installs(cluster).length === 0) await cluster.sandbox.clock.sleep(1000)
+      return true
+    }
+
+    const { out, err } = await cluster.run('rollback -o json', { confirm })
+
+    expect(err).toContain('in the meantime')
+    expect([JSON.parse(out).outcome, installs(cluster).length]).toEqual(['RestoreRequired', 1])
+  })
+
+  test('names no old snapshot of an unknown version', async () => {
+    const cluster = await createCluster({ cluster: { version: OLD_MINOR, agents: 0 } })
+    await cluster.apply(snapshotDefinition)
+    await snapshot(cluster, 'ancient', 365 * 24 * 60)
+    await upgraded(cluster, `--to ${V4} --ignore-check-errors`)
+    expect(flat((await cluster.run('rollback')).out)).toContain('Drover knows no etcd snapshot')
+  })
+
   test('becomes a rollback if that Job puts the old release back', async () => {
     const cluster = await supervisedCluster({
       cluster: { version: OLD_MINOR, servers: 3, agents: 0 },
@@ -224,7 +279,7 @@ describe('a restore', () => {
       new Set([OLD_MINOR]),
       [],
     ])
-    expect(Object.keys(stored(cluster).metadata.annotations)).not.toContain('drover.io/paused')
+    expect(Object.keys(stored(cluster).metadata.annotations).join()).not.toMatch(/paused|abort/)
   })
 
   test('is not final if the stop is declined, and keeps its backup after a failed retry', async () => {

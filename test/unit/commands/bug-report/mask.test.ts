@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { createTextMask } from '../../../../src/commands/bug-report/mask-text.ts'
+import { createTextMask } from '../../../../src/base/mask-text.ts'
 import { secretPartsOf } from '../../../../src/commands/bug-report/secret-values.ts'
 import { fitSection, lastLinesThatFit } from '../../../../src/commands/bug-report/size.ts'
 
