@@ -55,7 +55,7 @@ async function confirmStop(context: RollbackContext, plans: readonly Plan[]): Pr
   const { session, proposal, terminal, signal } = context
   printText(context, [
     `Stop the rollout of ${proposal.target.rollback.from.text} in ${clusterName(session)}:`,
-    ...namesOf(plans).map((name) => `  Abort Plan ${name}`),
+    ...namesOf(plans).map((name) => `  Stop Plan ${name}`),
     '',
     ...bullets([
       'No more nodes are upgraded. Running Jobs finish first, because the way back depends on their result.',
@@ -79,9 +79,9 @@ async function stopPlans(context: RollbackContext, plans: readonly Plan[]): Prom
     try {
       await stopPlan(client, plan)
       stopped.push(name)
-      printText(context, [`Plan ${name} aborted.`])
+      printText(context, [`Plan ${name} stopped.`])
     } catch (error) {
-      printText(context, [`Warning: cannot abort Plan ${name}: ${messageOf(error)}`])
+      printText(context, [`Warning: cannot stop Plan ${name}: ${messageOf(error)}`])
     }
   }
   return stopped
@@ -92,9 +92,7 @@ export function adviceToStop({ proposal, session }: RollbackContext): string[] {
   const names = namesOf(spreadingPlans(proposal))
   if (names.length === 0) return []
   const pause = shellCommand(session.command, ['pause', ...names])
-  return [
-    `The rollout of ${proposal.target.rollback.from.text} can still continue. Stop it with: ${pause}`,
-  ]
+  return [`The Plans can still upgrade nodes. Stop them with: ${pause}`]
 }
 
 /**

@@ -136,7 +136,7 @@ async function goBack(
     lines.push(...adviceToStop(context))
   if (stopped.length > 0 && UNWRITTEN.has(result.outcome))
     lines.push(
-      `To continue the stopped upgrade instead, run: ${shellCommand(command, ['resume', ...stopped])}`,
+      `The Plans stay stopped. To continue the upgrade instead, run: ${shellCommand(command, ['resume', ...stopped])}`,
     )
   const skipped = proposal.target.skipped?.map(({ name }) => name) ?? []
   const data = {

@@ -36,7 +36,7 @@ test('the restore of a supervised upgrade uses the script on the machine', async
   const snapshot = readSnapshot(join(FOLDER, 'supervised-upgrading.jsonl'))
   const cluster = withCommands(await restore(snapshot, structuredClone(snapshot.observed)))
 
-  const { out } = await cluster.run('rollback --restore --dry-run')
+  const { out, err } = await cluster.run('rollback --restore --dry-run')
 
-  expect(out).toContain(`sh /var/lib/drover/restore.sh ${OLD} restore\n`)
+  expect(out + err).toContain(`sh /var/lib/drover/restore.sh ${OLD} restore\n`)
 })

@@ -11,6 +11,7 @@ import { disruptionText, isPaused, settingsText, unreadText } from './describe.t
 import type { Inventory } from './inventory.ts'
 import { type PlanChange, nodesInProgress, writesOf } from './propose.ts'
 import type { RollbackProposal } from './propose-rollback.ts'
+import { spreadingPlans } from './stop.ts'
 import { missingAnnotations, type SkippedWorker } from './target.ts'
 
 const nodesGoingBack = (
@@ -54,6 +55,14 @@ export function rollbackConsequences(
     .filter(({ ready, name }) => ready !== 'True' && !busy.includes(name))
     .map(({ name }) => name)
   const { skipped = [], isUnrecorded } = target
+  const behind = changes
+    .flatMap((change) => change.nodes)
+    .flatMap(({ name, kubeletVersion }) =>
+      compareVersionTexts(kubeletVersion, to.text) === -1 ? name : [],
+    )
+  const continuing = spreadingPlans(proposal)
+    .filter((plan) => !changes.some((change) => change.plan === plan))
+    .map(({ metadata }) => metadata.name)
   const hasWindows = changes.some(({ plan, rules }) => plan.spec.window || rules.windows.length > 0)
   const hasPolicy = changes.some(({ rules }) => rules.policy !== undefined)
   const sentences: readonly (readonly [applies: boolean, text: string])[] = [
@@ -62,12 +71,20 @@ export function rollbackConsequences(
       'RKE2 and K3s do not promise that a downgrade works. The older charts are installed again. They undo no migration of data, and Helm deletes what only the newer ones contain.',
     ],
     [
-      nodes.length + busy.length + skipped.length + leftOut.length === 0,
+      nodes.length + behind.length + busy.length + skipped.length + leftOut.length === 0,
       `No node runs ${from.text}, so only the Plans are set back.`,
     ],
     [
       includesOlder === true,
       `Nodes with a release between ${to.text} and ${from.text} go back too.`,
+    ],
+    [
+      behind.length > 0,
+      `These nodes lag behind, and are upgraded to ${to.text}: ${upToFive(behind)}.`,
+    ],
+    [
+      continuing.length > 0,
+      `The other Plans can still upgrade nodes. Stop them with: ${shellCommand(command, ['pause', ...continuing])}`,
     ],
     [isUnrecorded === true, `No record shows that this cluster has run ${to.text}.`],
     [down.length > 0, `${manualRollbackText(down, target.rollback)}.`],

@@ -1,6 +1,6 @@
 /** Decides which Plans `drover rollback` changes, and how. It performs no I/O. */
 import type { Plan } from '../../api/plan.ts'
-import { isBlocked } from '../../api/release.ts'
+import { isBlocked, isSameVersion } from '../../api/release.ts'
 import {
   createRollbackRequest,
   isSameStep,
@@ -20,14 +20,20 @@ import {
   hasClusterRun,
 } from '../../rollout/history/cluster-rollouts.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
+import { hasCompleteCondition, keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
 import { cannotRollBack } from './error.ts'
 import type { Inventory } from './inventory.ts'
 import { findRollbackStep } from './last-rollout.ts'
 import { decidingNodes, oddWorkers } from './odd-workers.ts'
 import { type PlanChange, existingPlans, type UpgradeProposal } from './propose.ts'
 import { requireNotManagedByRancher } from './refusals.ts'
-import { distributionOf, hasTarget } from './target.ts'
+import {
+  distributionOf,
+  hasTarget,
+  missingAnnotations,
+  specHasTarget,
+  type Target,
+} from './target.ts'
 
 export interface RollbackWish extends RollbackOptions {
   /** Defaults to the version that the last rollout came from. */
@@ -99,6 +105,7 @@ export function proposeRollback(
     (change): PlanChange => ({
       ...change,
       action: hasTarget(change.plan, target) ? 'none' : 'update',
+      owner: onlyLiftsStop(change.plan, target) ? undefined : change.owner,
     }),
   )
   const selected = new Set(affected.flatMap(({ nodes }) => nodes))
@@ -107,6 +114,11 @@ export function proposeRollback(
   )
   return { target, changes, elsewhere, others: [], leftOut, allPlans, rollouts }
 }
+
+/** A stop was not made in Git, so no tool would put it back. */
+const onlyLiftsStop = (plan: Plan, target: Target): boolean =>
+  specHasTarget(plan.spec, target) &&
+  Object.values(missingAnnotations(plan, target)).every((value) => value === null)
 
 const withNodes = (
   changes: readonly PlanChange[],
@@ -176,6 +188,9 @@ const hasNodesToRollBack = (changes: readonly PlanChange[], step: RollbackStep):
     nodes.some((node) => releaseToUndo(node, keyOfPlan(plan), step)),
   )
 
+const isLeftUnfinished = ({ status }: Plan, { version }: Target): boolean =>
+  isSameVersion(status.latestVersion, version.text) && !hasCompleteCondition(status.conditions)
+
 /** The Plans have the request, and the controller has served it. */
 export const isRollbackServed = (
   { changes, target }: RollbackProposal,
@@ -184,6 +199,7 @@ export const isRollbackServed = (
   changes.every(
     ({ action, plan }) =>
       action === 'none' &&
+      !isLeftUnfinished(plan, target) &&
       plans.some(
         ({ view }) => view.key === keyOfPlan(plan) && phaseIn(target.rollback, view) === 'Served',
       ),

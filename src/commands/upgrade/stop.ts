@@ -10,7 +10,6 @@ import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { slotName } from '../../rollout/reconcile/node.ts'
 import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { readNodes } from '../cluster/read.ts'
-import { isAborted } from '../operations/holds.ts'
 import { isPaused } from './describe.ts'
 import { cannotRollBack } from './error.ts'
 import { storedPlan } from './inventory.ts'
@@ -24,6 +23,8 @@ const POLL_MS = 5_000
 /** Longer than a server's restart, including its automatic rollback. */
 export const JOB_WAIT_MS = 1_800_000
 
+const abortValueOf = ({ status }: Plan): string => status.latestHash.slice(0, 8)
+
 /** An abort applies to one version, so it does not hold a Plan that follows a channel or steps. */
 const canChangeVersion = ({ spec, status }: Plan): boolean =>
   !isSameVersion(spec.version ?? '', status.latestVersion)
@@ -33,8 +34,12 @@ export function spreadingPlans({ allPlans, target }: RollbackProposal): Plan[] {
   return allPlans.filter((plan) => {
     const { metadata, status } = plan
     if (compareVersionTexts(status.latestVersion, target.version.text) !== 1) return false
-    if (hasCompleteCondition(status.conditions) || isPaused(plan)) return false
-    return canChangeVersion(plan) || !isAborted(metadata.annotations, status.latestHash)
+    if (isPaused(plan)) return false
+    if (canChangeVersion(plan)) return true
+    return (
+      !hasCompleteCondition(status.conditions) &&
+      metadata.annotations[ANNOTATION_ABORT] !== abortValueOf(plan)
+    )
   })
 }
 
@@ -42,7 +47,9 @@ export function spreadingPlans({ allPlans, target }: RollbackProposal): Plan[] {
 export async function stopPlan(client: Client, plan: Plan): Promise<void> {
   const { namespace, name, uid } = plan.metadata
   const annotations = {
-    [ANNOTATION_ABORT]: plan.status.latestHash.slice(0, 8),
+    ...(hasCompleteCondition(plan.status.conditions)
+      ? {}
+      : { [ANNOTATION_ABORT]: abortValueOf(plan) }),
     ...(canChangeVersion(plan) ? { [ANNOTATION_PAUSED]: PAUSED_FOR_RESTORE } : {}),
   }
   await client.mergePatch(`${plansPath(namespace)}/${name}`, { metadata: { uid, annotations } })

@@ -100,7 +100,7 @@ function ownFailure(
 
 export const hasFinished = (node: NodeView, { record, rollout }: RecordInReconcile): boolean =>
   record.hash === rollout.hash
-    ? isDone(rollout, node)
+    ? isDone(rollout, node) && workOn(node, rollout.key) === undefined
     : node.labels[rollout.label] === record.hash &&
       recordOf(node).past?.[rollout.key]?.hash !== record.hash
 
@@ -119,6 +119,8 @@ function withAttempt(
   if (entry.state !== 'Pending' && !isIntact) return running
   return {
     ...running,
+    // The Job of an earlier rollout may have ended since this one began.
+    from: entry.wasChanged === true ? boundedText(work.from) : entry.from,
     startedAt: boundedTime(work.startedAt ?? work.claimedAt),
     supervised: isSupervised(work, rollout),
     backup: work.snapshot && boundedText(work.snapshot, MAX_BACKUP_LENGTH),

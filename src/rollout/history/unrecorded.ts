@@ -15,7 +15,7 @@ import { runsOwnPayload, SUPERVISED } from '../../api/supervision.ts'
 import { compareVersionTexts, toReleaseForm } from '../../api/version.ts'
 import { selectNodes } from '../plans/node-selector.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { recordOf } from '../reconcile/node.ts'
+import { recordOf, workOn } from '../reconcile/node.ts'
 import { hasCompleteCondition, keyOfPlan } from '../reconcile/rollout.ts'
 import {
   boundedText,
@@ -66,9 +66,16 @@ function startedUpgrades(
   stored: readonly RolloutRecord[],
   nodes: readonly NodeView[],
 ): NodeUpgrade[] {
-  const listed = (plan.status.history ?? []).filter(
-    ({ startedAt, doneAt }) => startedAt !== undefined || doneAt !== undefined,
-  )
+  // The status can lag behind the start of a Job.
+  const withStart = (entry: NodeUpgrade): NodeUpgrade => {
+    const node =
+      entry.doneAt === undefined ? nodes.find(({ name }) => name === entry.node) : undefined
+    const startedAt = entry.startedAt ?? (node && workOn(node, keyOfPlan(plan))?.startedAt)
+    return startedAt === undefined ? entry : { ...entry, startedAt }
+  }
+  const listed = (plan.status.history ?? [])
+    .map(withStart)
+    .filter(({ startedAt, doneAt }) => startedAt !== undefined || doneAt !== undefined)
   // The list drops a failed node when the Plan changes. Only servers are trusted to fill that gap.
   const failed = nodes.filter(isCurrentServer).flatMap((node): NodeUpgrade[] => {
     const past = recordOf(node).past?.[keyOfPlan(plan)]
@@ -78,7 +85,9 @@ function startedUpgrades(
     return [{ node: node.name, from: past.from, version: past.target, claimedAt }]
   })
   return [...listed, ...failed]
-    .filter(({ version }) => parseRelease(version) !== undefined)
+    .filter(
+      ({ version, from }) => parseRelease(version) !== undefined && from !== toReleaseForm(version),
+    )
     .toSorted((a, b) => a.claimedAt.localeCompare(b.claimedAt))
 }
 
@@ -99,12 +108,10 @@ function reconstruct(
   const supervised = wasSupervised(run, plan, isCurrent) || undefined
   const ofAgents = supervised ? 'All' : 'Unknown'
   const details: RolloutDetails = {
-    servers: known
-      .filter(isCurrentServer)
-      .map((node) => ({
-        ...serverOf(node, upgradeOf(node), plan),
-        supervised: upgradeOf(node) && supervised,
-      })),
+    servers: known.filter(isCurrentServer).map((node) => ({
+      ...serverOf(node, upgradeOf(node), plan),
+      supervised: upgradeOf(node) && supervised,
+    })),
     agents: {
       from: countByVersion(agents, (node) => upgradeOf(node)?.from ?? node.kubeletVersion),
       supervised: agents.some(upgradeOf) ? ofAgents : 'NotStarted',

@@ -43,7 +43,8 @@ export function historyOf(
       {
         node: node.name,
         ...(from === '' ? {} : { from }),
-        version,
+        // A running Job keeps its target when the Plan changes.
+        version: work === undefined || work.hash === hash ? version : (known?.version ?? version),
         claimedAt,
         ...started,
         ...(work?.drainSkipped === true ? { drainSkipped: true } : {}),

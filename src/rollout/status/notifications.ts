@@ -16,6 +16,7 @@ import { MAX_TEXT, summaryOf } from '../../api/notify-summary.ts'
 import type { NotifyEvent, NotifyMessage } from '../../api/notify.ts'
 import type { Blocker } from '../../api/reasons.ts'
 import { canUndo, operationOf } from '../../api/rollback-request.ts'
+import { createTextMask } from '../../base/mask-text.ts'
 import { formatTime } from '../../base/clock.ts'
 import { wavesDone, waveToApprove } from '../guards/waves.ts'
 import type { Notification } from '../reconcile/decision.ts'
@@ -221,7 +222,9 @@ function failureOn(
   // The log may have been stored before the setting was turned off.
   const hidesLog = past.log !== undefined && !reconcile.cluster.settings.failureLog
   const failure = hidesLog ? { ...past, log: undefined, cause: undefined } : past
-  return { node, failure, operation: operationOf(plan, past) }
+  // The cause can be a line of any script's log, and it leaves the cluster.
+  const cause = createTextMask([])(failureCause(failure))
+  return { node, failure: { ...failure, cause }, operation: operationOf(plan, past) }
 }
 
 function failuresOf({ key, hash, plan }: Rollout, reconcile: Reconcile): readonly Occurrence[] {

@@ -69,6 +69,15 @@ test.each([
   }
 })
 
+test('a token in the error does not reach the webhook', async () => {
+  const { cluster, sent } = await notifying({})
+  const prepare = { image: 'busybox', command: ['sh', '-c', 'echo rejected token=hunter2; exit 7'] }
+  await cluster.apply(serverPlan({ prepare }))
+  await cluster.wait(() => sent('NodeFailed').length > 0)
+  expect(sent('NodeFailed')[0]?.cause).toContain('token=***')
+  expect(JSON.stringify(sent('NodeFailed'))).not.toContain('hunter2')
+})
+
 test('a failed prepare Job gives its error too', async () => {
   const { cluster, sent } = await notifying({ DROVER_CLUSTER_NAME: 'shop' })
   const prepare = { image: 'busybox', command: ['sh', '-c', 'echo no space; exit 7'] }

@@ -129,6 +129,20 @@ describe('the step', () => {
     expect([code, onDisk(cluster)]).toEqual([0, [V3, V1]])
   })
 
+  test('a rollback during a Job is one rollback in both Plans', async () => {
+    const cluster = await supervisedCluster({ cluster: { agents: 1 } })
+    await cluster.run(`--to ${V4} --yes --no-wait`)
+    await cluster.wait(() => installs(cluster).includes(`agent-1 ${V4}`))
+
+    await cluster.run('rollback --yes')
+
+    const [upgrade, rollback] = recordsOf(cluster, 'server-plan')
+    expect(recordsOf(cluster, 'agent-plan')).toMatchObject([
+      { id: upgrade.id },
+      { id: rollback.id, kind: 'Rollback', outcome: 'Complete' },
+    ])
+  })
+
   test('a typo that is corrected does not split the rollout', async () => {
     const cluster = await supervisedCluster()
     await annotate(cluster, 'agent-2', { 'drover.io/hold': 'true' })
@@ -211,6 +225,24 @@ describe('nodes that do not go back', () => {
     expect(flat(cluster.status())).toContain(`may have the binary of ${V5}`)
   })
 
+  test.each(['v1.99.0+rke2r1', 'v1.20.0+rke2r1'])(
+    'a worker that reports %s neither stops the others nor is hidden',
+    async (kubeletVersion) => {
+      const cluster = await upgraded(await supervisedCluster())
+      Object.defineProperty(cluster.sandbox.machines.get('agent-2'), 'running', {
+        value: kubeletVersion,
+      })
+      await cluster.patch('/api/v1/nodes/agent-2/status', {
+        status: { nodeInfo: { kubeletVersion } },
+      })
+
+      const first = await cluster.run('rollback --yes --ignore-check-errors')
+      const second = await cluster.run('rollback --yes')
+
+      expect([first.code, second.code, onDisk(cluster).slice(0, 2)]).toEqual([3, 3, [V3, V3]])
+    },
+  )
+
   test('a worker that claims another manager is named and skipped', async () => {
     const cluster = await upgraded(await supervisedCluster({ cluster: { servers: 3 } }))
     await annotate(cluster, 'agent-2', { 'cluster.x-k8s.io/machine': 'x' })
@@ -253,6 +285,29 @@ describe('a restore', () => {
 
     expect(err).toContain('in the meantime')
     expect([JSON.parse(out).outcome, installs(cluster).length]).toEqual(['RestoreRequired', 1])
+  })
+
+  test('pauses a complete Plan that follows a channel', async () => {
+    const cluster = await supervisedCluster({
+      cluster: { version: OLD_MINOR, agents: 0 },
+      outside: channels({ stable: V4 }),
+    })
+    await upgraded(cluster, '--channel stable')
+    await cluster.run('rollback --yes')
+    expect(Object.keys(stored(cluster).metadata.annotations)).toContain('drover.io/paused')
+  })
+
+  test('leaves no pause that keeps a request from Git from being served', async () => {
+    const cluster = await upgraded(await supervisedCluster({ cluster: { agents: 0 } }))
+    const metadata = {
+      labels: { 'kustomize.toolkit.fluxcd.io/name': 'plans' },
+      annotations: {
+        'drover.io/paused': 'stopped by drover rollback',
+        'drover.io/rollback': `${V4}>${V3}`,
+      },
+    }
+    await patchPlans(cluster, { metadata, spec: { version: V3 } }, ['server-plan'])
+    expect([(await cluster.run('rollback --yes')).code, onDisk(cluster)]).toEqual([0, [V3]])
   })
 
   test('names no old snapshot of an unknown version', async () => {
