@@ -15,7 +15,7 @@ import type { Blocker, BlockerReason } from '../../api/reasons.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
 import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { inSucOrder, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { awaitsRollback, inSucOrder, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { drainTimeoutOf, occupiesSlotAfterFailure } from './failures.ts'
 import { isCordonedByOthers, whenCordoned } from './node-in-use.ts'
@@ -38,6 +38,7 @@ interface Candidate {
   readonly wave: number
   readonly hasTimedOut: boolean
   readonly isInUse: boolean
+  readonly hasBadRelease: boolean
 }
 
 const QUEUE_ORDER = inOrder<Candidate>(
@@ -45,6 +46,8 @@ const QUEUE_ORDER = inOrder<Candidate>(
   ascending(({ wave }) => wave),
   lastIf(({ hasTimedOut }) => hasTimedOut),
   lastIf(({ hasTimedOut, isInUse }) => isInUse && !hasTimedOut),
+  // A node that only lags behind could fail, and keep these on the bad release.
+  firstIf(({ hasBadRelease }) => hasBadRelease),
 )
 
 /** The nodes that the Plan has yet to claim, the next one first. Equal nodes keep SUC's order. */
@@ -62,6 +65,7 @@ export function queueOf(
     (node): Candidate => ({
       node,
       leadsAgents: hasOldServer && isServer(node),
+      hasBadRelease: awaitsRollback(rollout, node),
       wave: waveIndex(rollout, node),
       hasTimedOut: drainTimeoutOf(rollout, node) !== undefined,
       isInUse: isCordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include',
