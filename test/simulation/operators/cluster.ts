@@ -14,9 +14,11 @@ export const OPERATED_PLANS = ['server-plan', 'agent-plan']
 /** Idle time is most of a seed's cost, so waits are shorter than by default. */
 const SETTINGS = {
   DROVER_SUPERVISE_IMAGE: 'drover:1',
-  DROVER_VERIFY_TIMEOUT: '90s',
   SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '61s',
 }
+
+/** Like the default, it outlasts the payload's wait for a start and its rollback. */
+export const SUPERVISED_VERIFY_TIMEOUT = '5m'
 
 const SIZES = [
   { servers: 1, agents: 1 },
@@ -33,10 +35,10 @@ export interface OperatedCluster extends World {
   readonly followsChannel: boolean
   /** In the order of publication. The channel offers the last one. */
   readonly published: string[]
-  machines(): Machine[]
+  readonly machines: () => Machine[]
   /** Adds a line to the transcript. */
-  note(text: string): void
-  wait(seconds: number, until?: () => boolean): Promise<boolean>
+  readonly note: (text: string) => void
+  readonly wait: (seconds: number, until?: () => boolean) => Promise<boolean>
 }
 
 export async function createOperatedCluster(
@@ -82,7 +84,11 @@ export async function createOperatedCluster(
     `seed ${seed}, ${isSupervised ? 'supervised' : 'stock script'}: ${describeMachines(cluster)}`,
   )
   await world.apply(snapshotDefinition)
-  world.controller('drover-1', { ...SETTINGS, DROVER_SUPERVISE: isSupervised ? 'Auto' : 'Off' })
+  world.controller('drover-1', {
+    ...SETTINGS,
+    DROVER_SUPERVISE: isSupervised ? 'Auto' : 'Off',
+    DROVER_VERIFY_TIMEOUT: isSupervised ? SUPERVISED_VERIFY_TIMEOUT : '90s',
+  })
   await cluster.wait(5)
   return cluster
 }

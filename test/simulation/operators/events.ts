@@ -2,7 +2,7 @@
 import { noTrouble } from '../../../src/sandbox/machines/machine.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import { policy } from '../../support/controller/supervision-kit.ts'
-import { isMachineDown, type OperatedCluster } from './cluster.ts'
+import { isMachineDown, type OperatedCluster, SUPERVISED_VERIFY_TIMEOUT } from './cluster.ts'
 import { isServerMachine } from './ledger.ts'
 import { addPatches } from './versions.ts'
 
@@ -60,7 +60,8 @@ function failJobs({ trouble }: Machine): void {
 
 /** The stock script then leaves the new binary on disk, and the old one running. */
 function failAfterNextBinary(machine: Machine): void {
-  const { replaceBinary, trouble } = machine
+  const { trouble } = machine
+  const replaceBinary = machine.replaceBinary.bind(machine)
   trouble.dieAfterReplace = 1
   machine.replaceBinary = (version) => {
     machine.replaceBinary = replaceBinary
@@ -117,5 +118,5 @@ async function joinAgent(cluster: OperatedCluster): Promise<void> {
 async function turnSupervisionOn(cluster: OperatedCluster): Promise<void> {
   if (cluster.isSupervised) return
   cluster.note('a RolloutPolicy turns supervision on')
-  await cluster.apply(policy({ supervise: 'Auto' }))
+  await cluster.apply(policy({ supervise: 'Auto', verify: { timeout: SUPERVISED_VERIFY_TIMEOUT } }))
 }

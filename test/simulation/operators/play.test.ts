@@ -31,7 +31,11 @@ function restoreOf(version: string, backup: string): FinishedCommand {
 const inCluster = (body: (cluster: OperatedCluster) => Promise<void>) => async () => {
   const cluster = await createOperatedCluster(UNSUPERVISED_SEED, () => undefined)
   cluster.ledger.saveSnapshot(cluster.sandbox.machines.get('server-1')!, 'first')
-  await body(cluster).finally(() => cluster.stop())
+  try {
+    await body(cluster)
+  } finally {
+    await cluster.stop()
+  }
 }
 
 test('a seed gives the same transcript again', async () => {
