@@ -73,7 +73,8 @@ export function findRollbackStep(scope: RollbackScope, wanted: Version | undefin
   const requested = currentRequests(scope, last).find(
     ({ to }) => wanted === undefined || wanted.text === to.text,
   )
-  const { from, to } = requested ?? (wanted ? stepTo(wanted, scope) : stepBefore(last, scope))
+  const { from, to } =
+    requested ?? (wanted ? stepTo(wanted, scope) : fromHighest(stepBefore(last, scope), scope))
   const includesOlder = knownReleases(scope).some(
     (release) => isAbove(release, to) && isAbove(from, release) && isOnANode(scope, release),
   )
@@ -90,6 +91,14 @@ function concerns({ kind, parts, target }: ClusterRollout, scope: RollbackScope)
   const hasPart = ({ plan }: PlanChange): boolean => parts.some((part) => part.plan === plan)
   if (kind === 'Rollback') return decidingPlans(scope).some(hasPart)
   return isTargeted(scope, target) || scope.chosen.some(hasPart)
+}
+
+/** An earlier rollout that failed may have left a release above the last one's on a machine. */
+function fromHighest({ from, to }: RollbackStep, scope: RollbackScope): RollbackStep {
+  const left = knownReleases(scope).findLast(
+    (release) => isAbove(release, from) && isOnANode(scope, release),
+  )
+  return { from: left ?? from, to }
 }
 
 /** A request stays on its Plan, but no longer counts once the cluster has moved on. */
