@@ -245,6 +245,9 @@ const isStuck = ({ status }: Plan): boolean =>
 export const isSetBack = ({ changes, target }: UpgradeProposal, { nodes }: Inventory): boolean =>
   changes.some(({ action, plan }) => action === 'update' && isStuck(plan)) && allRun(nodes, target)
 
+const isInstalling = ({ plan, nodes }: PlanChange): boolean =>
+  plan.status.applying.length > 0 && nodes.some(hasRunningJob)
+
 const allRun = (nodes: readonly NodeView[], { version }: Target): boolean =>
   nodes.every(
     (node) => !isLinuxMachine(node) || compareToTarget(node.kubeletVersion, version.text) === 0,
@@ -262,6 +265,8 @@ export function isUpToDate(proposal: UpgradeProposal, inventory: Inventory): boo
       : target.channel !== undefined || (owner === undefined && !spec.version && !!spec.channel)
   return (
     !changes.some(isUnfinished) &&
+    // A node reports its old version until the new binary has started.
+    !changes.some(isInstalling) &&
     !isSetBack(proposal, inventory) &&
     allRun(inventory.nodes, target)
   )

@@ -22,3 +22,14 @@ test('a rollback also removes the later release that an earlier failure left on 
 
   expect({ code, onDisk: server.onDisk }).toEqual({ code: 0, onDisk: OLD })
 })
+
+test('the cluster is not up to date while a Job installs another release', async () => {
+  const cluster = await supervisedCluster({ cluster: { agents: 0 } })
+  cluster.sandbox.releases.set(NEW, 'crash')
+  await cluster.run(`--to ${NEW} --yes --no-wait`)
+  await cluster.wait(() => cluster.sandbox.machines.get('server-1')?.onDisk === NEW)
+
+  const { code, err } = await cluster.run(`--to ${OLD} --yes`)
+
+  expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('is upgrading server-1') })
+})
