@@ -39,8 +39,9 @@ function hasNamedBinary(
     // An upgrade takes no node back, and names those that are ahead.
     if (verb === 'upgrade')
       return isLaterRelease(release, version) && message.includes(machine.name)
-    // An agent may have joined since the rollback that is said to be done.
-    if (isLaterRelease(version, release)) return reply.outcome === 'UpToDate'
+    // An older node is named, or has joined since the rollback that is said to be done.
+    if (isLaterRelease(version, release))
+      return message.includes(machine.name) || reply.outcome === 'UpToDate'
     // After a rollback, the Plans take their channel's next release.
     return cluster.followsChannel && release !== from && message.includes(release)
   }
