@@ -1,4 +1,5 @@
 /** Answers questions about the CRD rows of the known risks. */
+import { cachedByObject } from '../base/cached.ts'
 import { CRD_CHARTS, type CrdChart, type CrdSet, type FirstReleases } from './known-crds.ts'
 import { compareVersions, parseCore, parseVersion, type Version } from './version.ts'
 
@@ -19,12 +20,16 @@ export interface KnownChartChange extends ChartChange {
   readonly chart: CrdChart
 }
 
-/** A release candidate counts as its release. */
-export function isAtLeast(version: Version, since: FirstReleases): boolean {
-  const releases = since.flatMap((text) => {
+const parsedReleases = cachedByObject((since: FirstReleases) =>
+  since.flatMap((text) => {
     const core = parseCore(text)
     return core === undefined ? [] : { ...core, revision: parseVersion(text)?.revision ?? 1 }
-  })
+  }),
+)
+
+/** A release candidate counts as its release. */
+export function isAtLeast(version: Version, since: FirstReleases): boolean {
+  const releases = parsedReleases(since)
   const first = releases.find(({ minor }) => minor === version.minor)
   if (first === undefined) return releases.every(({ minor }) => minor < version.minor)
   if (version.patch !== first.patch) return version.patch > first.patch

@@ -7,6 +7,7 @@ import {
   rollbackConsequences,
   sourceChangeText,
 } from '../commands/upgrade/describe-rollback.ts'
+import { cannotRollBack } from '../commands/upgrade/error.ts'
 import { type Inventory, readInventory } from '../commands/upgrade/inventory.ts'
 import { decidingNodes } from '../commands/upgrade/odd-workers.ts'
 import { type UpgradeProposal, writesOf } from '../commands/upgrade/propose.ts'
@@ -90,7 +91,13 @@ export async function rollback(
     const stop = await stopRollout(context)
     if (stop.state === 'Stopped') {
       const sameTarget = { ...wish, to: context.proposal.target.version }
-      return goBack(contextFor(await read(), sameTarget), request, stop.plans)
+      const still = contextFor(await read(), sameTarget)
+      if (request.showsRestore && !needsRestore(still))
+        throw cannotRollBack(
+          'the server has kept its old release, so there is nothing to restore, but the Plans stay stopped',
+          'Run the command without --restore',
+        )
+      return goBack(still, request, stop.plans)
     }
     if (stop.state === 'AlreadyStill' || needsRestore(context)) return goBack(context, request, [])
     const message = 'Nothing was changed. To confirm without a question, add --yes.'

@@ -6,12 +6,13 @@ import { checkText, concernsText, rollbackSentences, verdictText } from '../comm
 import { type Rehearsal, rehearse } from '../commands/rehearsal/rehearse.ts'
 import { readSnapshot } from '../commands/rehearsal/snapshot.ts'
 import { withManifests } from '../commands/rehearsal/unapplied-manifests.ts'
-import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
+import type { ClusterState, PlanView } from '../rollout/reconcile/cluster-state.ts'
 import { cannotStart, needsManualAction } from '../commands/upgrade/blocked.ts'
 import { stepsText } from '../commands/upgrade/describe.ts'
 import { refusalFor } from '../commands/upgrade/error.ts'
 import { manifestOf } from '../commands/upgrade/manifests.ts'
 import { nodesInProgress, type UpgradeProposal } from '../commands/upgrade/propose.ts'
+import { missingAnnotations, type Target } from '../commands/upgrade/target.ts'
 import type { Session } from './connect.ts'
 import { withDefaultSignals } from './default-signals.ts'
 import { rehearsalSummary, rehearsalText } from './rehearsal-text.ts'
@@ -32,6 +33,23 @@ const refusalToLoseObjects = ({ findings }: CheckResult): string | undefined =>
     ? 'Helm could delete your objects, so nothing was changed. Apply the fix for CrdsAtRisk, and run this command again.'
     : undefined
 
+/** Applying a manifest keeps the annotations that it omits, but a rollback removes some. */
+function withoutLifted(
+  view: PlanView,
+  changes: UpgradeProposal['changes'],
+  target: Target,
+): PlanView {
+  const change = changes.find(({ plan }) => plan.metadata.uid === view.uid)
+  if (view.plan === undefined || change === undefined) return view
+  const { metadata } = view.plan
+  const edits = missingAnnotations(change.plan, target)
+  const kept = Object.entries(metadata.annotations).filter(([key]) => edits[key] !== null)
+  return {
+    ...view,
+    plan: { ...view.plan, metadata: { ...metadata, annotations: Object.fromEntries(kept) } },
+  }
+}
+
 export async function previewUpgrade(
   { process, settings, flags, kubectl }: Session,
   { changes, target }: UpgradeProposal,
@@ -49,7 +67,8 @@ export async function previewUpgrade(
   const skipped = new Set(target.skipped?.map(({ name }) => name))
   const amend = (cluster: ClusterState): ClusterState => {
     const nodes = cluster.nodes.filter(({ name }) => !skipped.has(name))
-    return withManifests({ ...cluster, nodes }, manifests)
+    const plans = cluster.plans.map((view) => withoutLifted(view, changes, target))
+    return withManifests({ ...cluster, nodes, plans }, manifests)
   }
   const checked = await checkCluster(
     process,

@@ -157,12 +157,11 @@ export function missingAnnotations(plan: Plan, target: Target): Record<string, s
   const range = `${rollback.from.text}>${version.text}`
   if (rollback.includesOlder === true && annotations[ANNOTATION_ROLLBACK_ALL] !== range)
     missing[ANNOTATION_ROLLBACK_ALL] = range
-  // The request blocks the bad release from now on. An abort of the rollback itself stays.
-  if (
-    ANNOTATION_ABORT in annotations &&
+  // The request blocks the bad release from now on. Only an abort of this very rollback stays.
+  const isNew =
+    ANNOTATION_ROLLBACK in missing ||
     compareVersionTexts(plan.status.latestVersion, version.text) === 1
-  )
-    missing[ANNOTATION_ABORT] = null
+  if (isNew && ANNOTATION_ABORT in annotations) missing[ANNOTATION_ABORT] = null
   if (isUnrecorded === true && !namesVersion(plan, version))
     missing[ANNOTATION_ALLOW_VERSION] = version.text
   if (annotations[ANNOTATION_PAUSED] === PAUSED_FOR_RESTORE) missing[ANNOTATION_PAUSED] = null

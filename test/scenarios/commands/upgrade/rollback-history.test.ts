@@ -143,6 +143,14 @@ describe('the step', () => {
     ])
   })
 
+  test('an old abort of the version to return to does not block a new request', async () => {
+    const cluster = await upgraded(await supervisedCluster({ cluster: { agents: 0 } }))
+    const annotations = { 'drover.io/abort': recordsOf(cluster, 'server-plan')[0].hash.slice(0, 8) }
+    await patchPlans(cluster, { metadata: { annotations } }, ['server-plan'])
+    await upgraded(cluster, `--to ${V5}`)
+    expect([(await cluster.run('rollback --yes')).code, onDisk(cluster)]).toEqual([0, [V4]])
+  })
+
   test('a typo that is corrected does not split the rollout', async () => {
     const cluster = await supervisedCluster()
     await annotate(cluster, 'agent-2', { 'drover.io/hold': 'true' })
@@ -327,6 +335,7 @@ describe('a restore', () => {
     await cluster.run('--channel stable --yes --no-wait')
     await cluster.wait(() => installs(cluster).length > 0)
 
+    expect((await cluster.run('rollback --restore --yes')).err).toContain('the Plans stay stopped')
     const { code } = await cluster.run('rollback --yes')
 
     expect([code, new Set(onDisk(cluster)), cordoned(cluster)]).toEqual([
