@@ -12,13 +12,21 @@ export function findWrongDowngrades(
     if (by === 'Revert' || !isLaterRelease(wasOnDisk, version)) return []
     const earlier = commands.filter(({ changesBefore }) => changesBefore <= index)
     const isAllowed = requestsFor(version, earlier).some(
-      ({ args, changesBefore }) =>
-        args.includes('--to') || isOrigin(change, changes.slice(0, changesBefore)),
+      (command) =>
+        command.args.includes('--to') ||
+        isOrigin(change, changesUndoneBy(command, changes.slice(0, index))),
     )
     if (isAllowed) return []
     return `${machine.name} went from ${wasOnDisk} back to ${version}, which the rollout did not come from`
   })
 }
+
+/** A Job that was running at the time of the command installs the bad release after it. */
+const changesUndoneBy = (
+  { changesBefore, reply }: FinishedCommand,
+  changes: readonly BinaryChange[],
+): BinaryChange[] =>
+  changes.filter(({ version }, index) => index < changesBefore || version === reply.from)
 
 /** The last request for the version, and the rollbacks before it that it only continues. */
 function requestsFor(version: string, commands: readonly FinishedCommand[]): FinishedCommand[] {
