@@ -10,7 +10,7 @@ import { planRestore } from '../commands/upgrade/restore.ts'
 import {
   busyNodes,
   JOB_WAIT_MS,
-  spreadingPlans,
+  movingPlans,
   stopPlan,
   waitForJobs,
 } from '../commands/upgrade/stop.ts'
@@ -33,13 +33,12 @@ const namesOf = (plans: readonly Plan[]): string[] => plans.map(({ metadata }) =
 
 export async function stopRollout(context: RollbackContext): Promise<StopResult> {
   const { session, proposal, inventory, signal, timeoutMs = JOB_WAIT_MS } = context
-  const spreading = spreadingPlans(proposal)
-  if (spreading.length + busyNodes(proposal.allPlans, inventory.nodes).length === 0)
+  const moving = movingPlans(proposal)
+  if (moving.length + busyNodes(proposal.allPlans, inventory.nodes).length === 0)
     return { state: 'AlreadyStill' }
-  if (spreading.length > 0 && !(await confirmStop(context, spreading))) return { state: 'Declined' }
-  const plans = await stopPlans(context, spreading)
-  if (session.flags['no-wait'] || plans.length < spreading.length)
-    return { state: 'Stopped', plans }
+  if (moving.length > 0 && !(await confirmStop(context, moving))) return { state: 'Declined' }
+  const plans = await stopPlans(context, moving)
+  if (session.flags['no-wait'] || plans.length < moving.length) return { state: 'Stopped', plans }
   let shown = ''
   const onWaiting = (nodes: readonly string[]): void => {
     const line = `Waiting for the upgrade of ${upToFive(nodes)} to end. Ctrl-C leaves the rollout stopped.`
@@ -77,7 +76,7 @@ async function stopPlans(context: RollbackContext, plans: readonly Plan[]): Prom
   for (const plan of plans) {
     const { name } = plan.metadata
     try {
-      await stopPlan(client, plan)
+      await stopPlan(client, plan, context.proposal)
       stopped.push(name)
       printText(context, [`Plan ${name} stopped.`])
     } catch (error) {
@@ -89,10 +88,10 @@ async function stopPlans(context: RollbackContext, plans: readonly Plan[]): Prom
 
 /** For a command that ends without having stopped the bad release. */
 export function adviceToStop({ proposal, session }: RollbackContext): string[] {
-  const names = namesOf(spreadingPlans(proposal))
+  const names = namesOf(movingPlans(proposal))
   if (names.length === 0) return []
   const pause = shellCommand(session.command, ['pause', ...names])
-  return [`The Plans can still upgrade nodes. Stop them with: ${pause}`]
+  return [`The Plans can still change nodes. Stop them with: ${pause}`]
 }
 
 /**

@@ -193,7 +193,10 @@ interface Origin {
 
 /** The servers decide. For agents alone, their version counts if they agree, or else the servers'. */
 function versionBefore(last: ClusterRollout, bad: Version, scope: RollbackScope): Version {
-  const servers = serverOrigins(last, scope)
+  // The agents may have followed the servers in a rollout of their own.
+  const withServers = scope.rollouts.findLast((rollout) => rollout.servers.length > 0)
+  const isSameUpgrade = withServers?.kind === 'Upgrade' && withServers.target === last.target
+  const servers = serverOrigins(isSameUpgrade ? withServers : last, scope)
   const agents = agentOrigins(last, scope)
   const onlyOlder = (origins: readonly Origin[]): Version | undefined => {
     const [first = '', ...others] = new Set(origins.map(({ version }) => version))
@@ -205,6 +208,15 @@ function versionBefore(last: ClusterRollout, bad: Version, scope: RollbackScope)
   const isForServers = servers.length > 0 && serversOf(scope).length > 0
   const isShared = agents.length === 0 || agents.some(({ version }) => version === ofServers?.text)
   const found = isForServers || isShared ? ofServers : onlyOlder(agents)
+  // The record only counts the agents that were there, so it says nothing about a younger one.
+  const younger = scope.chosen
+    .flatMap(({ nodes }) => nodes)
+    .filter(({ createdAt }) => createdAt > Date.parse(last.startedAt))
+  if (found !== undefined && found !== ofServers && younger.length > 0)
+    throw cannotRollBack(
+      `the agents ran ${found.text} before, but these have joined since: ${upToFive(younger.map(({ name }) => name))}`,
+      `${NAME_IT}. To take all of them there, run: ${scope.commandFor(found.text)}`,
+    )
   if (found !== undefined) return found
   throw ambiguity(isForServers ? servers : [], agents, bad, scope)
 }

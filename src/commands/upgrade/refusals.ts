@@ -27,7 +27,7 @@ import { createLeaderCheck, isInstalled, listReplicasCommand } from '../view/lea
 import type { Inventory } from './inventory.ts'
 import type { NewPlanOptions } from './new-plans.ts'
 import { RANCHER } from './owner.ts'
-import { type PlanChange, type UpgradeProposal, writesOf } from './propose.ts'
+import { nodesInProgress, type PlanChange, type UpgradeProposal, writesOf } from './propose.ts'
 import { cannotRollBack, cannotUpgrade } from './error.ts'
 import { isBehind, type Target } from './target.ts'
 
@@ -200,10 +200,13 @@ export function requireEditable(proposal: UpgradeProposal, { command }: Prefixes
       status.leadingHold?.reason !== 'RestoredState' &&
       status.latestVersion !== toTagForm(target.version.text),
   )?.plan
+  // Agents may only be catching up, which `drover rollback` does not undo.
+  const isServerBusy = nodesInProgress(changes).some(isServer)
+  const undo = isServerBusy ? `undo it with "${command} rollback", ` : ''
   if (busy !== undefined)
     throw cannotUpgrade(
       `Plan ${busy.metadata.name} is upgrading ${upToFive(busy.status.applying)} to ${toReleaseForm(busy.status.latestVersion)}`,
-      `Wait until it has finished, undo it with "${command} rollback", or stop it first with: ${shellCommand(command, ['abort', busy.metadata.name])}`,
+      `Wait until it has finished, ${undo}or stop it first with: ${shellCommand(command, ['abort', busy.metadata.name])}`,
     )
   const skipped = leftOut.filter(isLinuxMachine).map(({ name }) => name)
   const hasWork = changes.some(

@@ -28,10 +28,14 @@ export function rolledBackText(nodes: readonly NodeView[], step: RollbackStep): 
       .flatMap(releasesLeftBy)
       .some((release) => releaseUndoneBy(step, release)),
   )
+  const installing = nodes.filter((node) =>
+    releaseUndoneBy(step, recordOf(node).work?.target ?? ''),
+  )
   const groups: readonly (readonly [text: string, nodes: readonly NodeView[]])[] = [
     [`These others still run ${from.text}`, bad],
     ['These run another version', others.filter((node) => !bad.includes(node))],
     ['A failed upgrade may have left its binary on', doubtful],
+    ['Another Plan is still upgrading', installing],
   ]
   const exceptions = groups.flatMap(([text, found]) =>
     found.length === 0 ? [] : `${text}: ${namesOf(found)}`,

@@ -29,28 +29,37 @@ const abortValueOf = ({ status }: Plan): string => status.latestHash.slice(0, 8)
 const canChangeVersion = ({ spec, status }: Plan): boolean =>
   !isSameVersion(spec.version ?? '', status.latestVersion)
 
-/** The Plans that can still take a node to a release after the one to return to. */
-export function spreadingPlans({ allPlans, target }: RollbackProposal): Plan[] {
+const isAhead = ({ status }: Plan, { target }: RollbackProposal): boolean =>
+  compareVersionTexts(status.latestVersion, target.version.text) === 1
+
+/** The Plans that can still change a node, in either direction. */
+export function movingPlans({ allPlans }: RollbackProposal): Plan[] {
   return allPlans.filter((plan) => {
-    const { metadata, status } = plan
-    if (compareVersionTexts(status.latestVersion, target.version.text) !== 1) return false
     if (isPaused(plan)) return false
     if (canChangeVersion(plan)) return true
-    return (
-      !hasCompleteCondition(status.conditions) &&
-      metadata.annotations[ANNOTATION_ABORT] !== abortValueOf(plan)
-    )
+    const isAborted = plan.metadata.annotations[ANNOTATION_ABORT] === abortValueOf(plan)
+    return !isAborted && !hasCompleteCondition(plan.status.conditions)
   })
 }
 
-/** The abort also uncordons the nodes whose upgrade has not started. */
-export async function stopPlan(client: Client, plan: Plan): Promise<void> {
+/** Those that can take a node to a release after the one to return to. */
+export const spreadingPlans = (proposal: RollbackProposal): Plan[] =>
+  movingPlans(proposal).filter((plan) => isAhead(plan, proposal))
+
+/**
+ * An abort also uncordons the nodes whose upgrade has not started. A rollback is only paused, so
+ * that the next `drover rollback` continues it.
+ */
+export async function stopPlan(
+  client: Client,
+  plan: Plan,
+  proposal: RollbackProposal,
+): Promise<void> {
   const { namespace, name, uid } = plan.metadata
+  const aborts = isAhead(plan, proposal) && !hasCompleteCondition(plan.status.conditions)
   const annotations = {
-    ...(hasCompleteCondition(plan.status.conditions)
-      ? {}
-      : { [ANNOTATION_ABORT]: abortValueOf(plan) }),
-    ...(canChangeVersion(plan) ? { [ANNOTATION_PAUSED]: PAUSED_FOR_RESTORE } : {}),
+    ...(aborts ? { [ANNOTATION_ABORT]: abortValueOf(plan) } : {}),
+    ...(!aborts || canChangeVersion(plan) ? { [ANNOTATION_PAUSED]: PAUSED_FOR_RESTORE } : {}),
   }
   await client.mergePatch(`${plansPath(namespace)}/${name}`, { metadata: { uid, annotations } })
 }

@@ -1,8 +1,9 @@
 /** Histories in which the simulation of an operator has found a fault. */
 import { expect, test } from '@jest/globals'
+import type { MachineSpec } from '../../../../src/sandbox/machines/model.ts'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { policy } from '../../../support/controller/supervision-kit.ts'
-import { supervisedCluster } from './rollback-kit.ts'
+import { installs, patchPlans, requesting, supervisedCluster, upgraded } from './rollback-kit.ts'
 
 const LATER = 'v1.33.5+rke2r1'
 
@@ -32,4 +33,28 @@ test('the cluster is not up to date while a Job installs another release', async
   const { code, err } = await cluster.run(`--to ${OLD} --yes`)
 
   expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('is upgrading server-1') })
+})
+
+test('a rollback of the agents neither hides the Job of a server nor its earlier version', async () => {
+  const cluster = await supervisedCluster({ cluster: { agents: 1 } })
+  await cluster.run(`--to ${NEW} --yes --no-wait`)
+  await cluster.wait(() => installs(cluster).length > 0)
+  expect((await cluster.run('rollback agent-plan --yes')).out).not.toContain('The cluster is back')
+  await patchPlans(cluster, requesting(null), ['agent-plan'])
+  await upgraded(cluster)
+
+  expect([(await cluster.run('rollback --yes')).code, cluster.versions()]).toEqual([0, [OLD]])
+})
+
+test('an agent that has joined is not taken to the old version of another', async () => {
+  const machine = (spec: MachineSpec) =>
+    spec.role === 'server' ? { ...spec, version: LATER } : spec
+  const cluster = await supervisedCluster({ cluster: { agents: 1, machine } })
+  await upgraded(cluster, `--to ${LATER}`)
+  cluster.sandbox.machine({ name: 'agent-2', role: 'agent', version: NEW })
+  await cluster.wait(() => installs(cluster).includes(`agent-2 ${LATER}`))
+
+  const { code, err } = await cluster.run('rollback agent-plan --yes')
+
+  expect([code, err]).toEqual([1, expect.stringContaining('joined since: agent-2')])
 })

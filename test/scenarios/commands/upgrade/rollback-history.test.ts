@@ -105,6 +105,11 @@ describe('the step', () => {
     const cluster = await supervisedCluster({
       cluster: { machine: (spec) => ({ ...spec, version: spec.name === 'agent-2' ? V1 : V5 }) },
     })
+    await cluster.run(`--to ${V5} --yes --no-wait`)
+    await cluster.wait(() => installs(cluster).length > 0)
+    expect((await cluster.run('--to v1.33.6+rke2r1 --yes')).err).toContain(
+      'Wait until it has finished, or stop',
+    )
     await upgraded(cluster, `--to ${V5}`)
     for (const command of ['rollback --yes', 'rollback agent-plan --yes']) {
       const { code, err } = await cluster.run(command)
@@ -315,6 +320,16 @@ describe('a restore', () => {
       },
     }
     await patchPlans(cluster, { metadata, spec: { version: V3 } }, ['server-plan'])
+    expect([(await cluster.run('rollback --yes')).code, onDisk(cluster)]).toEqual([0, [V3]])
+  })
+
+  test('also stops a rollback, which the next run continues', async () => {
+    const cluster = await upgraded(await supervisedCluster({ cluster: { agents: 0 } }))
+    await cluster.run('rollback --yes --no-wait')
+    await idle(cluster, 0.02)
+    await cluster.run('rollback --restore --yes')
+    await idle(cluster, 2)
+    expect(onDisk(cluster)).toEqual([V4])
     expect([(await cluster.run('rollback --yes')).code, onDisk(cluster)]).toEqual([0, [V3]])
   })
 
