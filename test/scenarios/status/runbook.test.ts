@@ -38,7 +38,7 @@ for (const line of [readFileSync('docs/runbook.md', 'utf8'), ...ofGuide].join('\
 
 /** Returns what the command prints. */
 async function type(s: Story, command: string, fails = false): Promise<string> {
-  const { code, out, err } = await inShell(s, command, 'Stopped')
+  const { code, out, err } = await inShell(s, command, 'OnlyInRequests')
   if ((code !== 0) !== fails) throw new Error(`${command}: ${out}${err}`)
   return out + err
 }
@@ -442,7 +442,9 @@ const CASES: readonly Case[] = [
       await waitsFor(s, 'CannotRollBack')
     },
     after: (_s, said) =>
-      expect(said).toMatch(/^Only a restore[^]*1\. Check that[^]*2\. Stop every server/),
+      expect(said).toMatch(
+        /^Stop the rollout[^]*Only a restore[^]*1\. Check that[^]*2\. Stop every server/,
+      ),
   },
   {
     in: ['A node has failed'],

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { listen } from '../../../src/sandbox/listen.ts'
+import type { ApiServer } from '../../../src/sandbox/server/server.ts'
 import type { Story } from '../../support/controller/story.ts'
 
 interface Ended {
@@ -12,24 +13,44 @@ interface Ended {
   readonly err: string
 }
 
-/** With the cluster's time stopped, the result does not depend on how fast the process starts. */
+/** Keeps the requests that the server has not answered yet in `open`. */
+function tracking(server: ApiServer, open: Set<unknown>): ApiServer {
+  function track<T>(request: Promise<T>): Promise<T> {
+    open.add(request)
+    return request.finally(() => void open.delete(request))
+  }
+  return {
+    ...server,
+    as(...user) {
+      const transport = server.as(...user)
+      return {
+        send: (request, signal) => track(transport.send(request, signal)),
+        watch: (request, signal) => track(transport.watch(request, signal)),
+      }
+    },
+  }
+}
+
+/** If time passes only in requests, the result does not depend on how fast the process starts. */
 export async function inShell(
   s: Story,
   command: string,
-  time: 'Passes' | 'Stopped' = 'Passes',
+  time: 'Passes' | 'OnlyInRequests' = 'Passes',
 ): Promise<Ended> {
   const folder = mkdtempSync(join(tmpdir(), 'drover-shell-'))
   const program = `#!/bin/sh\nexec "${process.execPath}" dist/main.js "$@"\n`
   writeFileSync(join(folder, 'drover'), program, { mode: 0o755 })
   const config = join(folder, 'config')
-  const server = await listen(s.sandbox.server, { kubeconfigPath: config })
+  const open = new Set()
+  const server = await listen(tracking(s.sandbox.server, open), { kubeconfigPath: config })
   const env = { PATH: `${folder}:${process.env['PATH']}`, KUBECONFIG: config, LANG: 'C.UTF-8' }
   let ended: Ended | undefined
   execFile('sh', ['-c', command], { env, timeout: 30_000 }, (error, out, err) => {
     ended = { code: error === null ? 0 : (error.code ?? 'killed'), out, err }
   })
   while (ended === undefined) {
-    await s.wait(time === 'Passes' ? 100 : 0)
+    if (time === 'Passes') await s.wait(100)
+    else if (open.size > 0) await s.wait(10)
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
   await server.close()
