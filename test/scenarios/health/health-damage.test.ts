@@ -112,13 +112,22 @@ releaseStory(
 for (const rbac of ['current', 'older']) {
   const times: number[] = []
   let now = (): number => 0
+  let isRecordingCrds = false
   const allow = (
     user: string,
-    { resource, namespace }: { resource: string; namespace?: string | undefined },
+    {
+      verb,
+      resource,
+      namespace,
+    }: { verb: string; resource: string; namespace?: string | undefined },
   ) => {
     const isWorkload = ['deployments', 'daemonsets', 'statefulsets'].includes(resource)
     if (user !== CONTROLLER) return true
-    if (isWorkload || (resource === 'jobs' && namespace === 'kube-system')) times.push(now())
+    // The record of the bundled CRDs lists the charts' Jobs once too, which is no health check.
+    const isChartJobs = resource === 'jobs' && namespace === 'kube-system'
+    if (verb === 'list' && resource === 'customresourcedefinitions') isRecordingCrds = true
+    else if (isChartJobs && isRecordingCrds) isRecordingCrds = false
+    else if (isWorkload || isChartJobs) times.push(now())
     return rbac === 'current' || !isWorkload || namespace === 'kube-system'
   }
   releaseStory(

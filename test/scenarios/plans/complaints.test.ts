@@ -207,7 +207,13 @@ describe('an upgrade that fails repeatedly', () => {
     expect(s.events('JobFailed').reduce((sum, event) => sum + event.count, 0)).toBeLessThanOrEqual(
       2,
     )
-    expect(s.writes({ since: before }).length).toBeLessThanOrEqual(3)
+    const writes = s.writes({ since: before })
+    // The rollout's record notes the failure once.
+    const ofRecord = writes.filter(
+      ({ ref }) => ref.name === 'agents' && ref.subresource === undefined,
+    )
+    expect(ofRecord).toHaveLength(1)
+    expect(writes.length - ofRecord.length).toBeLessThanOrEqual(3)
   })
 })
 

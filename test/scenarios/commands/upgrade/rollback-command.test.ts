@@ -166,6 +166,10 @@ test('the step is allowed once, and the release stays blocked', async () => {
   await cluster.wait(() => false, 30 * MINUTE)
   expect(agent.running).toBe(NEW)
 
+  // The payload does not undo a manual change of the binary without a retry.
+  await patchPlans(cluster, { metadata: { annotations: { 'drover.io/retry': '1' } } })
+  await cluster.wait(() => false, MINUTE)
+  expect(agent.running).toBe(NEW)
   expect((await cluster.run('rollback --yes')).code).toBe(0)
   expect(cluster.versions()).toEqual([OLD])
 })
@@ -368,7 +372,7 @@ describe('after a node has rolled itself back', () => {
   ])('with %d agents, these nodes stay cordoned: %j', async (agents, names) => {
     const cluster = await failed(agents)
     expect(cordoned(cluster)).toEqual(names)
-    expect(cluster.status()).toMatch(/RolledBack.*drover rollback.*drover retry/s)
+    expect(cluster.status()).toMatch(/is back on v1\.33\.3.*drover rollback.*drover retry/s)
   })
 
   test.each(['rollback', `--to ${OLD}`])(
