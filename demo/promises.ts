@@ -32,6 +32,7 @@ export const OTHER_CHECKS: Readonly<Record<string, string>> = {
   '10 drained at reboot': 'nodes are drained before they reboot',
   '10 no deadline': 'a Job without a deadline is never stopped',
   '11 says who ends it': 'the status names a pod that can never be evicted',
+  supervision: 'a supervised node is checked and backed up first, and runs no stock script',
 }
 
 export const checkPromises = (sandbox: Sandbox, complete: boolean): readonly Verdict[] =>

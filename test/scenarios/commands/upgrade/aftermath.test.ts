@@ -34,7 +34,7 @@ test('it waits for at most 15 minutes if the cluster never settles', async () =>
   const controller = cluster.controller()
   await cluster.wait(() => false, 5000)
   const run = cluster.start(`--to ${TARGET} --yes`)
-  await cluster.wait(() => run.out.includes('All nodes are upgraded'))
+  await cluster.wait(() => run.out.includes('All nodes are done'))
   const upgradedAt = clock.mono()
 
   controller.crash()

@@ -81,6 +81,6 @@ test.each([
   await patchPlans(cluster, { ...requesting(`${etcd36}>${etcd35}`), spec: { version: etcd35 } })
   await cluster.wait(() => false, 5 * MINUTE)
 
-  expect(out).toMatch(/^Only a restore/)
+  expect(out).toMatch(/^Stop the rollout[^]*Only a restore/)
   expect(installs(cluster)).not.toContain(`server-1 ${etcd35}`)
 })
