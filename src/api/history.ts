@@ -8,6 +8,7 @@ import { type ReleaseCrds, releaseCrdsSchema } from './crd-inventory.ts'
 import { MAX_ANNOTATION_BYTES } from './memory.ts'
 import { ANNOTATION_HISTORY } from './names.ts'
 import type { Plan } from './plan.ts'
+import { parseStoredJson } from './stored-json.ts'
 
 export const MAX_ROLLOUTS = 30
 export const MAX_DETAILED_ROLLOUTS = 8
@@ -135,17 +136,10 @@ export function storedHistoryOf({ metadata: { uid, annotations } }: Plan): Parse
 function parseHistory(text: string | undefined, planUID: string): ParsedHistory {
   const empty: ParsedHistory = { ok: true, history: { v: 1, planUID, rollouts: [] } }
   if (text === undefined) return empty
-  let raw: unknown
-  try {
-    raw = JSON.parse(text)
-  } catch {
-    return { ok: false, error: 'invalid JSON' }
-  }
-  const { data, error } = history.safeParse(raw)
-  if (data === undefined)
-    return { ok: false, error: z.prettifyError(error).replaceAll('\n', ' ').slice(0, 200) }
+  const stored = parseStoredJson(text, history)
+  if (!stored.ok) return { ok: false, error: stored.error.slice(0, 200) }
   // A Plan that was copied from another cluster says nothing about this one.
-  return data.planUID === planUID ? { ok: true, history: data } : empty
+  return stored.value.planUID === planUID ? { ok: true, history: stored.value } : empty
 }
 
 export function withReleaseCrds(value: PlanHistory, added: ReleaseCrds): PlanHistory {

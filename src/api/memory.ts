@@ -4,6 +4,7 @@
  */
 import * as z from 'zod'
 import { ANNOTATION_MEMORY } from './names.ts'
+import { parseStoredJson } from './stored-json.ts'
 
 /**
  * Seconds from the claim to the start of the upgrade Job, and from then until the node became Ready
@@ -284,16 +285,9 @@ export type ParsedPlanState =
 /** Parses the annotation's text. Without the annotation, `memory` is undefined. */
 export function parseMemory(text: string | undefined): ParsedPlanState {
   if (text === undefined) return { ok: true, memory: undefined }
-  let raw: unknown
-  try {
-    raw = JSON.parse(text)
-  } catch {
-    return { ok: false, error: 'invalid JSON' }
-  }
-  const parsed = planState.safeParse(raw)
-  if (!parsed.success)
-    return { ok: false, error: z.prettifyError(parsed.error).replaceAll('\n', ' ') }
-  return { ok: true, memory: parsed.data }
+  const parsed = parseStoredJson(text, planState)
+  if (!parsed.ok) return parsed
+  return { ok: true, memory: parsed.value }
 }
 
 /**

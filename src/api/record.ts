@@ -4,6 +4,7 @@
  * is never overwritten.
  */
 import * as z from 'zod'
+import { parseStoredJson } from './stored-json.ts'
 
 /** `namespace/name` of a Plan. */
 export type PlanKey = string
@@ -280,17 +281,10 @@ export type ParsedRecord =
  */
 export function parseRecord(text: string | undefined, nodeUID: string): ParsedRecord | undefined {
   if (text === undefined) return undefined
-  let raw: unknown
-  try {
-    raw = JSON.parse(text)
-  } catch {
-    return { ok: false, error: 'invalid JSON' }
-  }
-  const parsed = record.safeParse(raw)
-  if (!parsed.success)
-    return { ok: false, error: z.prettifyError(parsed.error).replaceAll('\n', ' ') }
-  if (parsed.data.nodeUID !== nodeUID) return undefined
-  return { ok: true, record: parsed.data as NodeRecord }
+  const parsed = parseStoredJson(text, record)
+  if (!parsed.ok) return parsed
+  if (parsed.value.nodeUID !== nodeUID) return undefined
+  return { ok: true, record: parsed.value as NodeRecord }
 }
 
 /**
