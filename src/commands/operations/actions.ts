@@ -2,6 +2,7 @@
  * What `drover pause`, `resume`, `approve`, `retry` and `abort` change on a Plan, and `hold` and
  * `release` on a node. Each sets or removes annotations.
  */
+import { abortPatch, isAborted } from '../../api/abort.ts'
 import { toReleaseForm } from '../../api/version.ts'
 import { parseMemory } from '../../api/memory.ts'
 import {
@@ -19,7 +20,7 @@ import { DroverError } from '../../base/errors.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { plural } from '../../base/text.ts'
-import { isAborted, isSet, NO_REASON, NOT_SET, reasonOf } from './holds.ts'
+import { isSet, NO_REASON, NOT_SET, reasonOf } from './holds.ts'
 
 /** The Plan or node that an action applies to. */
 export interface Subject {
@@ -298,7 +299,6 @@ function abort({ name, annotations, status }: Subject, { command }: Input): Acti
       `cannot abort Plan ${name}: its target version has not been resolved yet`,
       'Pause it instead',
     )
-  // The requested release may not have a hash yet, and a later resume must respect the windows.
   const isRequested = annotations[ANNOTATION_START] !== undefined
   const consequence =
     'Nodes that Drover has cordoned but not started to upgrade will be uncordoned.' +
@@ -306,10 +306,7 @@ function abort({ name, annotations, status }: Subject, { command }: Input): Acti
   return {
     effect: `Plan ${name} will be aborted. ${consequence}`,
     result: `Plan ${name} is aborted. ${consequence} To continue upgrading, change the Plan's spec or run: ${shellCommand(command, ['resume', name])}`,
-    annotations: {
-      [ANNOTATION_ABORT]: hash.slice(0, 8),
-      ...(isRequested ? { [ANNOTATION_START]: null } : {}),
-    },
+    annotations: abortPatch(annotations, hash),
   }
 }
 

@@ -1,5 +1,6 @@
 /** Lists what operators have stopped: nodes, Plans, or a whole namespace. */
-import { ANNOTATION_ABORT, ANNOTATION_PAUSED } from '../../api/names.ts'
+import { isAborted } from '../../api/abort.ts'
+import { ANNOTATION_PAUSED } from '../../api/names.ts'
 import type { PolicyView } from '../../api/policy.ts'
 import { namespaceView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'
@@ -45,9 +46,6 @@ export const isSet = (value: string | undefined): boolean => (value ?? NOT_SET) 
 
 export const reasonOf = (value: string | undefined): string | undefined =>
   isSet(value) && value !== NO_REASON && value !== '' ? value : undefined
-
-export const isAborted = (annotations: Readonly<Record<string, string>>, hash = ''): boolean =>
-  hash !== '' && annotations[ANNOTATION_ABORT] === hash.slice(0, 8)
 
 export async function readHoldSources(client: Client, namespace: string): Promise<HoldSources> {
   const [plans, nodes, policies, namespaces] = await Promise.all([

@@ -1,7 +1,8 @@
 /** The text that `drover upgrade` shows before it asks. */
 import type { Prefixes } from '../../api/advice.ts'
 import { isOwnImage } from '../../api/classify.ts'
-import { ANNOTATION_ABORT, ANNOTATION_PAUSED } from '../../api/names.ts'
+import { isAborted } from '../../api/abort.ts'
+import { ANNOTATION_PAUSED } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import { isKubernetesVersion, toReleaseForm, toTagForm } from '../../api/version.ts'
 import { shellCommand } from '../../base/shell.ts'
@@ -156,7 +157,7 @@ function aboutPlan(
   const { name, annotations } = metadata
   const isRetargeted =
     action === 'update' && status.latestVersion !== toTagForm(target.version.text)
-  const isAborted = annotations[ANNOTATION_ABORT] === status.latestHash.slice(0, 8)
+  const wasAborted = isAborted(annotations, status.latestHash)
   const isUnfinished = status.latestVersion !== '' && !hasCompleteCondition(status.conditions)
   const failed = status.nodeCounts?.failed ?? 0
   const tolerated = (spec.tolerations ?? []).flatMap(({ key = '' }) =>
@@ -164,13 +165,13 @@ function aboutPlan(
   )
   const sentences: readonly (readonly [applies: boolean, text: string])[] = [
     [
-      isPaused(plan) || (isAborted && !isRetargeted),
-      `Plan ${name} stays ${isAborted && !isRetargeted ? 'aborted' : 'paused'} until you run: ${shellCommand(command, ['resume', name])}`,
+      isPaused(plan) || (wasAborted && !isRetargeted),
+      `Plan ${name} stays ${wasAborted && !isRetargeted ? 'aborted' : 'paused'} until you run: ${shellCommand(command, ['resume', name])}`,
     ],
     [rules.paused, `Plan ${name} is paused by RolloutPolicy ${rules.policy?.name}.`],
-    [isRetargeted && isAborted, `Plan ${name} was aborted. The new version starts it again.`],
+    [isRetargeted && wasAborted, `Plan ${name} was aborted. The new version starts it again.`],
     [
-      isRetargeted && isUnfinished && !isAborted,
+      isRetargeted && isUnfinished && !wasAborted,
       `Plan ${name} has not finished its rollout of ${toReleaseForm(status.latestVersion)}, which this one replaces.`,
     ],
     [

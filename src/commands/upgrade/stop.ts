@@ -1,5 +1,6 @@
 /** Stops a rollout and waits for its Jobs, so that the steps of a restore stay true. */
-import { ANNOTATION_ABORT, ANNOTATION_PAUSED, plansPath } from '../../api/names.ts'
+import { abortPatch, isAborted } from '../../api/abort.ts'
+import { ANNOTATION_PAUSED, plansPath } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import { isSameVersion } from '../../api/release.ts'
 import { compareVersionTexts } from '../../api/version.ts'
@@ -23,8 +24,6 @@ const POLL_MS = 5_000
 /** Longer than a server's restart, including its automatic rollback. */
 export const JOB_WAIT_MS = 1_800_000
 
-const abortValueOf = ({ status }: Plan): string => status.latestHash.slice(0, 8)
-
 /** An abort applies to one version, so it does not hold a Plan that follows a channel or steps. */
 const canChangeVersion = ({ spec, status }: Plan): boolean =>
   !isSameVersion(spec.version ?? '', status.latestVersion)
@@ -37,8 +36,8 @@ export function movingPlans({ allPlans }: RollbackProposal): Plan[] {
   return allPlans.filter((plan) => {
     if (isPaused(plan)) return false
     if (canChangeVersion(plan)) return true
-    const isAborted = plan.metadata.annotations[ANNOTATION_ABORT] === abortValueOf(plan)
-    return !isAborted && !hasCompleteCondition(plan.status.conditions)
+    if (isAborted(plan.metadata.annotations, plan.status.latestHash)) return false
+    return !hasCompleteCondition(plan.status.conditions)
   })
 }
 
@@ -58,7 +57,7 @@ export async function stopPlan(
   const { namespace, name, uid } = plan.metadata
   const aborts = isAhead(plan, proposal) && !hasCompleteCondition(plan.status.conditions)
   const annotations = {
-    ...(aborts ? { [ANNOTATION_ABORT]: abortValueOf(plan) } : {}),
+    ...(aborts ? abortPatch(plan.metadata.annotations, plan.status.latestHash) : {}),
     ...(!aborts || canChangeVersion(plan) ? { [ANNOTATION_PAUSED]: PAUSED_FOR_RESTORE } : {}),
   }
   await client.mergePatch(`${plansPath(namespace)}/${name}`, { metadata: { uid, annotations } })

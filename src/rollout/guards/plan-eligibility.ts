@@ -2,6 +2,7 @@
  * Guards for a whole Plan, run once per reconcile. A blocked Plan claims no nodes, but upgrades
  * that have started continue.
  */
+import { isAborted } from '../../api/abort.ts'
 import { faultText } from '../../api/fault.ts'
 import {
   LABEL_RANCHER_DISABLE,
@@ -146,12 +147,11 @@ export const requireNotPaused: PlanGuard = ({ plan, rules }) => {
 }
 
 export const requireNotAborted: PlanGuard = (rollout) => {
-  const value = rollout.plan.metadata.annotations[ANNOTATION_ABORT]
-  if (value === undefined || rollout.hash === '' || value !== rollout.hash.slice(0, 8))
-    return undefined
+  const { annotations } = rollout.plan.metadata
+  if (!isAborted(annotations, rollout.hash)) return undefined
   return blocker(
     'Aborted',
-    `rollout ${value} was aborted; remove annotation drover.io/abort or change the Plan to continue`,
+    `rollout ${annotations[ANNOTATION_ABORT]} was aborted; remove annotation drover.io/abort or change the Plan to continue`,
   )
 }
 
