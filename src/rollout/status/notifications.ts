@@ -307,8 +307,10 @@ function contentOf(
     what,
     failed === undefined ? advice : { ...advice, text: failureLine({ ...failed, retryAt }) },
   )
+  // A rollback returns to the hash of an earlier rollout, and must not pass for its duplicate.
+  const suffix = about?.rollback === true ? '/rollback' : ''
   const message: NotifyMessage = {
-    id: `${uid}/${scope ?? rollout.hash.slice(0, 8)}/${key}`,
+    id: `${uid}/${scope ?? rollout.hash.slice(0, 8)}/${key}${suffix}`,
     event,
     text: slackText(summary),
     at: formatTime(reconcile.now.wall),

@@ -153,3 +153,14 @@ test('before the installation, check does not ask for what install does', async 
 
   expect(rollback).toMatchObject([{ reason: 'Off', fix: '"drover install" turns it on.' }])
 })
+
+test('a webhook that drops duplicates hears of a rollback to an earlier target', async () => {
+  const { cluster, sent } = await notifying(AUTO)
+  await upgraded(cluster)
+  await upgraded(cluster, '--to v1.33.9+rke2r1')
+
+  await cluster.run('rollback --yes')
+
+  const ofServers = sent('RolloutComplete').filter(({ plan }) => plan?.name === 'server-plan')
+  expect(new Set(ofServers.map(({ id }) => id)).size).toBe(3)
+})
