@@ -133,7 +133,7 @@ function noticeOn(
   const next =
     failsAt === undefined
       ? undefined
-      : `If nothing changes, Drover will mark the upgrade as failed by ${failsAt}`
+      : `If nothing changes, Drover will mark the ${upgrade?.operation ?? 'upgrade'} as failed by ${failsAt}`
   return {
     ...about,
     ...lasting,
@@ -183,7 +183,7 @@ function duringUpgrade(
   outage: Outage | undefined,
   now: number,
 ): Finding | undefined {
-  const { work, status, startedAt, usualMs, restartMs, allowedMs } = upgrade
+  const { operation, work, status, startedAt, usualMs, restartMs, allowedMs } = upgrade
   // A mirror pod is missing for a moment while the kubelet replaces it. If it stays missing, the
   // upgrade becomes overdue.
   if (outage?.since !== undefined && now - outage.since > restartMs)
@@ -198,32 +198,32 @@ function duringUpgrade(
     return {
       situation: 'NotUpgraded',
       text:
-        `The upgrade Job has run on ${node.name}, ` +
+        `The ${operation} Job has run on ${node.name}, ` +
         `but the node still runs ${node.kubeletVersion}`,
       since: endedAt,
     }
   // Gates and hooks have their own notices and timeouts.
   const blocked = status?.reason === undefined ? work.gated === true : !isRoutine(status.reason)
   if (!blocked && now - startedAt > allowedMs) {
-    const text = `The upgrade of ${node.name} is taking longer than expected`
+    const text = `The ${operation} of ${node.name} is taking longer than expected`
     return {
       situation: 'Overdue',
       text,
       since: startedAt,
-      detail: `The upgrade was expected to take about ${formatSpan(usualMs)}`,
+      detail: `The ${operation} was expected to take about ${formatSpan(usualMs)}`,
     }
   }
   // Kubernetes notices a dead machine only after 40 s or more, so a server is not reported as
   // healthy at any time during its upgrade.
   if (!isServer(node) || (!work.disruptive && outage === undefined)) return undefined
-  const goesBack = work.kubernetes && compareToTarget(work.from ?? '', work.target) === 1
-  const change = goesBack ? 'rolled back' : 'upgraded'
+  const change = operation === 'rollback' ? 'rolled back' : 'upgraded'
   const text =
     outage === undefined ? `${node.name} is being ${change}` : `${node.name} is restarting`
   return { situation: 'ServerUpgrading', text, since: startedAt }
 }
 
 interface Upgrade {
+  readonly operation: 'upgrade' | 'rollback'
   readonly work: Work
   readonly status: NodeStatus | undefined
   readonly startedAt: number
@@ -241,7 +241,9 @@ function upgradeOf(
   expectations: Expectations,
 ): Upgrade {
   const usualMs = expectations.upgradeMs(work.plan, node)
+  const goesBack = work.kubernetes && compareToTarget(work.from ?? '', work.target) === 1
   return {
+    operation: goesBack ? 'rollback' : 'upgrade',
     work,
     status,
     startedAt: Date.parse(work.startedAt),
