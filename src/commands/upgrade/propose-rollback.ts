@@ -1,5 +1,6 @@
 /** Decides which Plans `drover rollback` changes, and how. It performs no I/O. */
 import type { Plan } from '../../api/plan.ts'
+import { releasesLeftBy } from '../../api/record.ts'
 import { isBlocked, isSameVersion } from '../../api/release.ts'
 import {
   createRollbackRequest,
@@ -20,12 +21,13 @@ import {
   hasClusterRun,
 } from '../../rollout/history/cluster-rollouts.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
+import { recordOf } from '../../rollout/reconcile/node.ts'
 import { hasCompleteCondition, keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
 import { cannotRollBack } from './error.ts'
 import type { Inventory } from './inventory.ts'
 import { findRollbackStep } from './last-rollout.ts'
 import { decidingNodes, oddWorkers } from './odd-workers.ts'
-import { type PlanChange, existingPlans, type UpgradeProposal } from './propose.ts'
+import { type PlanChange, existingPlans, hasRunningJob, type UpgradeProposal } from './propose.ts'
 import { requireNotManagedByRancher } from './refusals.ts'
 import {
   distributionOf,
@@ -99,6 +101,7 @@ export function proposeRollback(
     rollback: requestFor(step, wish, affected, inventory),
     isUnrecorded,
     skipped,
+    unverified: affected.flatMap(unverifiedNodes),
   }
   const skippedNames = new Set(skipped.map(({ name }) => name))
   const changes = withNodes(affected, ({ name }) => !skippedNames.has(name)).map(
@@ -113,6 +116,12 @@ export function proposeRollback(
     (node) => !selected.has(node) && releaseToUndo(node, '', step),
   )
   return { target, changes, elsewhere, others: [], leftOut, allPlans, rollouts }
+}
+
+function unverifiedNodes({ plan, nodes }: PlanChange): string[] {
+  const hasFailed = (node: NodeView): boolean =>
+    releasesLeftBy(recordOf(node).past?.[keyOfPlan(plan)]).length > 0
+  return nodes.filter((node) => hasFailed(node) || hasRunningJob(node)).map(({ name }) => name)
 }
 
 /** A stop was not made in Git, so no tool would put it back. */

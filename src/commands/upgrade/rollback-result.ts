@@ -51,10 +51,13 @@ interface PartialResult {
   readonly afterMs: number
 }
 
-/** The Plans never complete while a node is skipped or down, but the command has to end. */
+/**
+ * The Plans never complete while a node is skipped, or down since its upgrade. A node that is down
+ * for another reason may return, and is awaited as in an upgrade.
+ */
 export function nodesBeyondRollback(
   plans: readonly Plan[],
-  { rollback, skipped = [] }: Target,
+  { rollback, skipped = [], unverified = [] }: Target,
 ): PartialResult | undefined {
   const total = (count: keyof NodeCounts): number =>
     plans.reduce((sum, { status }) => sum + (status.nodeCounts?.[count] ?? 0), 0)
@@ -69,7 +72,9 @@ export function nodesBeyondRollback(
     const message = `${skippedText(skipped)}. The other nodes of the Plans are back at ${rollback.to.text}`
     return { outcome: 'Incomplete', message, afterMs: UNCORDON_MS }
   }
-  const down = statuses.flatMap(({ name, reason }) => (reason === 'NodeNotReady' ? name : []))
+  const down = statuses
+    .filter(({ name, reason }) => reason === 'NodeNotReady' && unverified.includes(name))
+    .map(({ name }) => name)
   if (down.length === 0) return undefined
   const message = `The rollback is stalled. ${manualRollbackText(down, rollback)}`
   return { outcome: 'Stalled', message, afterMs: NOT_READY_MS }

@@ -41,6 +41,8 @@ export interface Target {
   readonly isUnrecorded?: boolean
   /** For a rollback: the workers that the command neither checks nor waits for. */
   readonly skipped?: readonly SkippedWorker[]
+  /** For a rollback: the nodes whose upgrade has failed after a change, or has not ended yet. */
+  readonly unverified?: readonly string[]
 }
 
 export interface SkippedWorker {

@@ -136,9 +136,9 @@ async function poll(
       onProgress(view, [])
       const beyond = nodesBeyondRollback(plans, target)
       if (beyond?.outcome === 'Incomplete') return beyond
-      return (
-        ofNodes ?? troubleOf(plans, view, rollback === undefined ? 'upgrade' : 'rollback') ?? beyond
-      )
+      const trouble = troubleOf(plans, view, rollback === undefined ? 'upgrade' : 'rollback')
+      const wasAskedToWait = options.timeoutMs !== undefined || plans.some(waitsOnPurpose)
+      return ofNodes ?? trouble ?? (wasAskedToWait ? undefined : beyond)
     }
     const { notes, sentences, ...aftermath } = aftermathOf(plans)
     onProgress(view, notes)

@@ -24,6 +24,7 @@ const [V1, V3, V4, V5] = [
   'v1.33.5+rke2r1',
 ] as const
 const OLD_MINOR = 'v1.32.9+rke2r1'
+const FORBIDDEN = { status: 403, body: { kind: 'Status', message: 'forbidden' } }
 
 const onDisk = ({ sandbox }: Cluster) =>
   [...sandbox.machines.values()].map((machine) => machine.onDisk)
@@ -238,6 +239,46 @@ describe('nodes that do not go back', () => {
     expect(flat(cluster.status())).toContain(`may have the binary of ${V5}`)
   })
 
+  test('--timeout decides how long a dead server is awaited', async () => {
+    const cluster = await upgraded(await createCluster({ cluster: { servers: 3, agents: 0 } }))
+    for (const { trouble } of cluster.sandbox.machines.values()) trouble.badRelease = true
+    await cluster.run(`--to ${V5} --yes`)
+    await takeSnapshot(cluster)
+
+    const { code, out } = await cluster.run('rollback --yes --timeout 15m -o json')
+
+    expect([code, JSON.parse(out).outcome]).toEqual([1, 'TimedOut'])
+  })
+
+  test('a node that was switched off after its upgrade is awaited', async () => {
+    const cluster = await upgraded(await supervisedCluster({ cluster: { agents: 1 } }))
+    const machine = cluster.sandbox.machines.get('agent-1')!
+    machine.powerOff()
+    await idle(cluster, 2)
+
+    const run = cluster.start('rollback --yes')
+    await idle(cluster, 15)
+    machine.powerOn()
+
+    expect([(await run.done()).code, onDisk(cluster)]).toEqual([0, [V3, V3]])
+  })
+
+  test('an edit that sets the Plan back replaces the binary that a failed Job has left', async () => {
+    const cluster = await upgraded(await createCluster({ cluster: { agents: 0 } }))
+    const { trouble } = cluster.sandbox.machines.get('server-1')!
+    trouble.dieAfterReplace = 1
+    const upgrade = cluster.start(`--to ${V5} --yes`)
+    await cluster.wait(() => installs(cluster).includes(`server-1 ${V5}`))
+    trouble.programFailures = Number.POSITIVE_INFINITY
+    await upgrade.done()
+    trouble.programFailures = 0
+
+    await patchPlans(cluster, { spec: { version: V4 } }, ['server-plan'])
+    await idle(cluster, 5)
+
+    expect([onDisk(cluster), cordoned(cluster)]).toEqual([[V4], []])
+  })
+
   test.each(['v1.99.0+rke2r1', 'v1.20.0+rke2r1'])(
     'a worker that reports %s neither stops the others nor is hidden',
     async (kubeletVersion) => {
@@ -281,6 +322,53 @@ describe('a restore', () => {
     const { restore, stopped } = JSON.parse(out)
     expect([stopped, restore.final]).toEqual([BOTH, true])
     expect([installs(cluster), cordoned(cluster)]).toEqual([[`${restore.server} ${V4}`], []])
+  })
+
+  async function duringMinorStep() {
+    const cluster = await supervisedCluster({
+      cluster: { version: OLD_MINOR, servers: 3, agents: 0 },
+    })
+    await cluster.run(`--to ${V4} --yes --no-wait`)
+    await cluster.wait(() => installs(cluster).length > 0)
+    return cluster
+  }
+
+  test('withdraws "drover start", so that a resume respects the windows', async () => {
+    const cluster = await duringMinorStep()
+    await patchPlans(cluster, { metadata: { annotations: { 'drover.io/start': V4 } } }, [
+      'server-plan',
+    ])
+
+    await cluster.run('rollback --yes')
+
+    const keys = Object.keys(stored(cluster).metadata.annotations)
+    expect(keys.filter((key) => /abort|start/.test(key))).toEqual(['drover.io/abort'])
+  })
+
+  test('is not final if a Job outlasts --timeout', async () => {
+    const cluster = await duringMinorStep()
+
+    const { out } = await cluster.run('rollback --yes --timeout 1s -o json')
+
+    expect(JSON.parse(out)).toMatchObject({
+      restore: { final: false },
+      message: expect.stringContaining('An upgrade Job is still running on server-'),
+    })
+  })
+
+  test('is shown, but not as final, to a user who may only read', async () => {
+    const cluster = await duringMinorStep()
+    await cluster.wait(() => cluster.versions().includes(V4))
+
+    const { out, err } = await cluster.run('rollback --yes -o json', {
+      send: (request, send) => (request.method === 'GET' ? send() : Promise.resolve(FORBIDDEN)),
+    })
+
+    expect(err).toContain('cannot stop Plan server-plan')
+    expect(JSON.parse(out)).toMatchObject({
+      restore: { final: false },
+      message: expect.stringContaining('pause server-plan'),
+    })
   })
 
   test('follows if a server takes the step while the question is on the screen', async () => {
