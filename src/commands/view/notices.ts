@@ -266,9 +266,11 @@ function causeOf(
   // Only the controller's message says under which conditions a lost node is retried.
   if (endedBy === 'cluster') return message
   const attempt = `attempt ${past.attempts} failed at ${past.at}: ${past.reason}`
-  return past.message === failureCause(past) || past.machine === 'RolledBack'
-    ? attempt
-    : `${attempt}: ${past.message}`
+  const cause = failureCause(past)
+  if (past.message === cause) return attempt
+  // The heading has the long cause of a rollback, but not the payload's reason.
+  const rest = past.machine === 'RolledBack' ? past.message.replace(`: ${cause}`, '') : past.message
+  return `${attempt}: ${rest}`
 }
 
 const isAboutFailure = ({ reason }: Pick<Notice, 'reason'>): boolean =>

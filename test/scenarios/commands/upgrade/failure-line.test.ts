@@ -98,6 +98,7 @@ test('a node that has rolled back says so, and is no finding after the rollback'
   expect(flat(out)).toContain(
     `[prod] The upgrade of server-1 failed, and the node is back on ${NEW}: ${next}`,
   )
+  expect(flat(cluster.status())).toContain('the upgrade image reported RolledBack.')
   expect(found(await check(cluster, { to: next }), 'nodes')).toEqual([
     'warning NodeFailed Node/server-1',
   ])
