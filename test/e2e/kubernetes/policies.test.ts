@@ -837,8 +837,8 @@ scenario(
     await s.apply({ drain: { force: true } })
     await s.done()
     expect((await web())?.uid).toBe(before?.uid)
-    expect((await s.events('DrainIncomplete')).map(({ message }) => message).join('\n')).toContain(
-      `${s.id}/web-`,
+    await s.until('an event names the pod', async () =>
+      (await s.events('DrainIncomplete')).some(({ message }) => message?.includes(`${s.id}/web-`)),
     )
     await s.kubectl('delete', 'validatingadmissionpolicybinding,validatingadmissionpolicy', name)
   },
