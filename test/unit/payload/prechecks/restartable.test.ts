@@ -125,6 +125,7 @@ describe('files', () => {
     [CONFIG, `token: a\n---\n${WITH_TAB}`],
     [`${CONFIG}.d/a.yaml.bak`, WITH_TAB],
     [REGISTRIES, 'mirrors:\n  "*":\nconfigs: {a: {auth: {password: 1}, other: []}}\n'],
+    [REGISTRIES, 'mirrors:\n  a: &all\n    endpoint: [https://mirror.test]\n  b: *all\n'],
     [DROP_IN, '{"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}'],
   ])('%s with %j is accepted', async (path, text) => {
     expect(await resultOf(edited({ [path]: text }))).toBe('Prepared')

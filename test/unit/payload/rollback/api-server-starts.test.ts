@@ -123,6 +123,15 @@ test.each([
   expect((await run(machine)).result.result).toBe(result)
 })
 
+test('the old API server keeps running, although its image does not show its version', async () => {
+  const machine = server({ behaviour: 'crash' })
+  const manifest = machine.inodeAt(MANIFEST)!
+  manifest.data = manifest.data.replace(OLD_API_SERVER, 'mirror.test/api-server:approved')
+
+  expect((await run(machine)).result.result).toBe('RolledBack')
+  expect(machine.state.steps).not.toContain(`remove ${MANIFEST}`)
+})
+
 describe('K3s', () => {
   const REJECTED = 'apiserver exited: unknown flag\n'
 

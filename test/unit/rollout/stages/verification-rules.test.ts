@@ -849,3 +849,55 @@ describe('gates at NodeEnd', () => {
     expect(decision.timers).not.toContain('waitsForEnd k')
   })
 })
+
+describe('the cause of a failure, after the Job has failed', () => {
+  const exited = (createdAt: number, message: string, reason = 'Error'): Partial<PodView> => ({
+    phase: 'Failed',
+    ranContainer: true,
+    createdAt,
+    exit: { code: 1, reason, message },
+  })
+  const reporting = (createdAt: number, result: string, message: string): Partial<PodView> => ({
+    ...exited(createdAt, ''),
+    payloadResult: { result, message, final: true },
+  })
+
+  function judged(pods: readonly Partial<PodView>[], ready: NodeView['ready'] = 'True') {
+    const { started, pass } = begun({
+      node: { kubeletVersion: OLD, ready },
+      job: { complete: false, failed: { reason: 'BackoffLimitExceeded', message: '' } },
+      facts: { 'silent k': timeoutMs, 'jobEnded k': timeoutMs },
+      beat: true,
+      pods,
+    })
+    // Only the log of the last pod has been read.
+    const log = { ok: true, value: '', at: NOW.mono }
+    const ask = (_: string, uid: string) => (uid === started.pods.at(-1)?.uid ? log : undefined)
+    const report = failIfOverdue(started, Object.assign(pass, { ask }))
+    const [failure] = pass
+      .decision()
+      .steps.flatMap(({ actions }) => actions)
+      .flatMap((action) => (action.do === 'patchNode' ? (action.record.past?.[P] ?? []) : []))
+    return failure === undefined ? report?.blockers[0]?.message : [failure.reason, failure.cause]
+  }
+
+  test('is the error of the last pod', () => {
+    expect(judged([exited(1, 'no space')])).toEqual([
+      'JobFailed',
+      'no space (its pod failed with exit code 1)',
+    ])
+  })
+
+  test("is the payload's verdict, not a later pod's reference to it", () => {
+    const pods = [reporting(1, 'RolledBack', 'unknown flag'), reporting(2, 'AlreadyTried', 'tried')]
+    expect(judged(pods)).toEqual(['JobFailed', 'unknown flag'])
+  })
+
+  test('is not the exit code of a pod if the node is lost', () => {
+    expect(judged([exited(1, 'no space')], 'Unknown')).toEqual(['NodeLost', undefined])
+  })
+
+  test('is awaited if it is in the log of an earlier pod', () => {
+    expect(judged([exited(1, ''), exited(2, '', 'Unknown')])).toBe('reading the log of pod pod-0')
+  })
+})
