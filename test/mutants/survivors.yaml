@@ -62,6 +62,11 @@
   kind: equivalent
   reason: The separator is never the second word, because supervise-daemon's name and options come first.
 
+- file: src/payload/find/find-service.ts
+  name: "openRcCommand: never true: parent === undefined"
+  kind: gap
+  reason: No test asks for the OpenRC command of a service without a parent process.
+
 - file: src/payload/find/service-config.ts
   name: "fromEnvironment: never true: value === undefined"
   kind: equivalent
@@ -72,10 +77,20 @@
   kind: gap
   reason: No test asks for the process of a static pod that has no manifest.
 
+- file: src/payload/find/static-pods.ts
+  name: "logFolderOf: always true: folder"
+  kind: gap
+  reason: No test tells a missing log folder from an empty one.
+
 - file: src/payload/find/target.ts
   name: "findTarget: always true: clock.mono() >= deadline"
   kind: gap
   reason: No test has a service that appears only while the payload waits for it.
+
+- file: src/payload/images/control-plane-images.ts
+  name: "neededImages: always true: part === 'runtime'"
+  kind: gap
+  reason: No test has an unpacked folder for an image other than the runtime.
 
 - file: src/payload/images/images.ts
   name: "placeImages: left out: machine.setMode(next, 0o644)"
@@ -97,20 +112,65 @@
   kind: gap
   reason: No test has a configuration file whose document is not a mapping.
 
+- file: src/payload/machine/yaml-file.ts
+  name: "certainSyntaxError: never true: !root"
+  kind: gap
+  reason: No test has a syntax error in a document without content.
+
 - file: src/payload/prechecks/build-date.ts
   name: "checkBuildDate: left out: checkOwners(host.machine, running)"
   kind: gap
   reason: No test lets another user's process take over the ID after the version was read.
 
-- file: src/payload/prechecks/cgroup-v1.ts
-  name: "fromDropIns: never true: kind !== HEADER.kind"
+- file: src/payload/prechecks/changed-files.ts
+  name: "changedFiles: never true: startedAt(machine, service.main) === undefined"
   kind: gap
-  reason: No test has a drop-in with the right apiVersion and another kind.
+  reason: No test has changed files beside a service whose start time is unknown.
+
+- file: src/payload/prechecks/config-files.ts
+  name: "kubeletDropInProblem: never true: kind !== KUBELET_HEADER.kind"
+  kind: gap
+  reason: No test has a kubelet drop-in with the right apiVersion and another kind.
+
+- file: src/payload/prechecks/kubelet-drop-ins.ts
+  name: "kubeletDropIns: bound moved: order(a) < order(b)"
+  kind: equivalent
+  reason: The names are keys of a map, so no two are equal.
+
+- file: src/payload/prechecks/next-start.ts
+  name: "readNextStart: always true: !startsBinary"
+  kind: gap
+  reason: No test has a unit that starts the binary itself beside a script that selects a configuration.
+
+- file: src/payload/prechecks/registries-file.ts
+  name: "mismatches: always true: isScalar(node) (3)"
+  kind: equivalent
+  reason: Only a scalar has a boolean value. The check narrows the type.
 
 - file: src/payload/prechecks/rpm.ts
   name: "ownershipOf: always true: code !== 0"
   kind: equivalent
   reason: rpm exits with an error whenever it says that no package owns the file.
+
+- file: src/payload/prechecks/service-settings.ts
+  name: "askAboutSyntax: always true: line === undefined"
+  kind: wording
+  reason: The message loses its line number.
+
+- file: src/payload/prechecks/service-settings.ts
+  name: "withoutSecrets: always true: isSecret(flag)"
+  kind: gap
+  reason: No test checks that an ordinary --flag=value keeps its value.
+
+- file: src/payload/prechecks/start-check.ts
+  name: "placeOfSetting: always true: start >= 0 && index >= 0"
+  kind: wording
+  reason: The message can name the wrong file and line.
+
+- file: src/payload/prechecks/start-check.ts
+  name: "placeOfSetting: always true: index >= 0"
+  kind: wording
+  reason: The message can name the wrong file and line.
 
 - file: src/payload/prechecks/trial.ts
   name: "tryReplacement: left out: machine.makeDirectory(STATE_FOLDER)"
@@ -127,20 +187,35 @@
   kind: gap
   reason: No test has a program that prints its version and then fails.
 
-- file: src/payload/prechecks/versions.ts
-  name: "checkVersionChange: always true: isOlder"
-  kind: gap
-  reason: No test installs a newer release while a rollback from another version is requested.
-
 - file: src/payload/prepare.ts
   name: "prepare: never true: inPlace"
   kind: gap
   reason: No test has a release in place for which checking its version against itself changes the result.
 
 - file: src/payload/prepare.ts
-  name: "prepare: always true: !inPlace (2)"
+  name: "backUpOnly: left out: checkPrograms(host.machine, service)"
   kind: gap
-  reason: No test prepares a machine on which the new binary is in place but not running.
+  reason: No test takes only a backup on a machine whose programs fail the check.
+
+- file: src/payload/rollback/api-server-starts.ts
+  name: "hasNewApiServer: always true: old !== undefined"
+  kind: gap
+  reason: No test has a journal whose old version cannot be parsed.
+
+- file: src/payload/rollback/api-server-starts.ts
+  name: "noneServed: never true: all.includes('MayHaveServed')"
+  kind: gap
+  reason: No test has a log that first shows a serving API server at the last reading.
+
+- file: src/payload/rollback/api-server-starts.ts
+  name: "stopNewApiServer: never true: !hasNewApiServer(machine, journal)"
+  kind: gap
+  reason: No test rolls back a minor step that has replaced only etcd's manifest beside a running API server.
+
+- file: src/payload/rollback/script/recorded-service.ts
+  name: "exportsOf: always true: !OF_ONE_RUN.test(name)"
+  kind: gap
+  reason: No test has a service whose environment has the variables of one run.
 
 - file: src/payload/rollback/undo-swap.ts
   name: "undoSwap: never true: journal.phase === 'roll-back'"
@@ -202,15 +277,30 @@
   kind: gap
   reason: No test checks how often the image store is sampled.
 
-- file: src/rollout/guards/etcd-snapshot.ts
-  name: "takesSnapshot: always true: runsOwnPayload(prepare)"
+- file: src/rollout/guards/bundled-crds.ts
+  name: "recordedStepBack: always true: version.minor === to.minor"
   kind: gap
-  reason: No test requires a snapshot for a Plan whose prepare runs another program.
+  reason: No test has recorded CRDs of another minor version.
+
+- file: src/rollout/guards/bundled-crds.ts
+  name: "recordedStepBack: always true: version !== undefined && isOnTheWay(version)"
+  kind: gap
+  reason: No test has recorded CRDs of a release outside the step back.
+
+- file: src/rollout/guards/bundled-crds.ts
+  name: "isOutdated: bound moved: now.mono - at > READ_VALID_MS"
+  kind: gap
+  reason: No test has a reading that is exactly as old as the limit.
 
 - file: src/rollout/guards/etcd-snapshot.ts
   name: "missingSnapshot: never true: needsSnapshot(rollout, node, reconcile)"
   kind: gap
   reason: No test has a claimed server whose own snapshot is missing.
+
+- file: src/rollout/guards/etcd-snapshot.ts
+  name: "needsMemberBackup: never true: isFirst"
+  kind: gap
+  reason: No test upgrades the first API server of a cluster with split roles.
 
 - file: src/rollout/guards/failures.ts
   name: "drainTimeoutOf: never true: work?.plan === rollout.key"
@@ -262,6 +352,11 @@
   kind: gap
   reason: No test rolls an agent back while a server reports no version.
 
+- file: src/rollout/guards/rollback.ts
+  name: "whyRestoreIsNeeded: bound moved: members.length > 0"
+  kind: gap
+  reason: No test goes back across a change of etcd's version in a cluster without etcd members.
+
 - file: src/rollout/guards/skew.ts
   name: "planThatCatchesUp: never true: to === undefined"
   kind: equivalent
@@ -276,11 +371,6 @@
   name: "warnAboutOfflineNodes: never true: silent.length === 0"
   kind: equivalent
   reason: Without silent nodes `ignored` is empty, and the function returns there.
-
-- file: src/rollout/guards/supervision.ts
-  name: "requireSupervisable: never true: workOn(node, rollout.key) !== undefined"
-  kind: gap
-  reason: No test has a claimed node with an obstacle that was known in advance.
 
 - file: src/rollout/guards/supervision.ts
   name: "requireSupervisable: never true: obstacle === undefined || ban === undefined"
@@ -356,6 +446,81 @@
   name: "unreadableVerdict: always true: gap.cause === 'Refused'"
   kind: wording
   reason: Both messages say which workloads were not checked.
+
+- file: src/rollout/history/begin.ts
+  name: "withLastReopened: always true: newest?.id === last.id"
+  kind: gap
+  reason: No test returns a Plan to its target after another rollout has begun.
+
+- file: src/rollout/history/begin.ts
+  name: "hasBegun: never true: undoneRelease(rollout, last) !== undefined"
+  kind: gap
+  reason: No test records a rollback that claims no node.
+
+- file: src/rollout/history/begin.ts
+  name: "beginRecord: always true: kubernetes"
+  kind: gap
+  reason: No test records a Plan that installs no release.
+
+- file: src/rollout/history/cluster-rollouts.ts
+  name: "hasClusterRun: never true: own === undefined"
+  kind: gap
+  reason: No test asks about a rollout in which the Plan had no part.
+
+- file: src/rollout/history/cluster-rollouts.ts
+  name: "hasClusterRun: bound moved: own.agents.from.length > 0"
+  kind: gap
+  reason: No test has the record of a Plan without nodes.
+
+- file: src/rollout/history/crds.ts
+  name: "historiesOf: never true: stored.ok"
+  kind: gap
+  reason: No test has a Plan with recorded CRDs.
+
+- file: src/rollout/history/crds.ts
+  name: "mayHaveChangedServer: always true: state !== 'Pending'"
+  kind: gap
+  reason: No test has a recorded rollout that reached no server.
+
+- file: src/rollout/history/crds.ts
+  name: "crdsToRecord: always true: seen?.ok !== true"
+  kind: gap
+  reason: No test answers the question for the bundled CRDs.
+
+- file: src/rollout/history/crds.ts
+  name: "hasServerStarted: bound moved: attempts > 1"
+  kind: gap
+  reason: No test records CRDs after one attempt that left the server unchanged.
+
+- file: src/rollout/history/observe.ts
+  name: "observeServer: always true: record.closed === true"
+  kind: gap
+  reason: No test has a server that changes state without having been in progress.
+
+- file: src/rollout/history/observe.ts
+  name: "hasFinished: never true: record.hash === rollout.hash"
+  kind: gap
+  reason: No test records a node whose label is outdated by a failure.
+
+- file: src/rollout/history/unrecorded.ts
+  name: "rolloutRecordsOf: never true: parsed.ok"
+  kind: gap
+  reason: No test reads a Plan with stored records.
+
+- file: src/rollout/history/unrecorded.ts
+  name: "startedUpgrades: negated: doneAt !== undefined"
+  kind: gap
+  reason: No test reconstructs a record from a node without a start time.
+
+- file: src/rollout/history/unrecorded.ts
+  name: "reconstruct: always true: isLast"
+  kind: gap
+  reason: No test reconstructs two rollouts of one version.
+
+- file: src/rollout/history/unrecorded.ts
+  name: "serverOf: never true: upgrade === undefined"
+  kind: gap
+  reason: No test reconstructs a rollout that has not reached every server.
 
 - file: src/rollout/plans/ask-channel.ts
   name: "askChannel: bound moved: minor >= named.minor"
@@ -457,11 +622,6 @@
   kind: equivalent
   reason: At equal times it assigns the value that `next` already has.
 
-- file: src/rollout/reconcile/rollout.ts
-  name: "mayHaveRelease: never true: node.record?.ok === true"
-  kind: gap
-  reason: No test rolls back a node whose upgrade has failed after it changed the machine.
-
 - file: src/rollout/reconcile/static-pods.ts
   name: "problemOf: always true: pod"
   kind: equivalent
@@ -537,6 +697,16 @@
   kind: gap
   reason: No test rolls back with a Plan that sets variables of its own.
 
+- file: src/rollout/stages/jobs/prepare-job.ts
+  name: "backupJob: never true: job?.spec === undefined || pod === undefined"
+  kind: gap
+  reason: No test asks for the backup Job of a Plan that has no container for it.
+
+- file: src/rollout/stages/jobs/prepare-job.ts
+  name: "backupJob: never true: job?.spec === undefined"
+  kind: equivalent
+  reason: The pod is undefined whenever the spec is. The check narrows the type.
+
 - file: src/rollout/stages/jobs/supervised-pod.ts
   name: "payloadCommand: always true: bundle === undefined"
   kind: gap
@@ -546,6 +716,26 @@
   name: "pullSecretsOf: never true: added.length === 0"
   kind: gap
   reason: No test checks that a pod without pull secrets has no such field.
+
+- file: src/rollout/stages/member-backup.ts
+  name: "requireMemberBackup: never true: work.memberBackupAt !== undefined"
+  kind: gap
+  reason: No test reconciles a server after its member's backup.
+
+- file: src/rollout/stages/member-backup.ts
+  name: "requireMemberBackup: never true: member === undefined"
+  kind: gap
+  reason: No test has split roles without a Ready etcd member.
+
+- file: src/rollout/stages/member-backup.ts
+  name: "requireMemberBackup: always true: obstacle !== undefined"
+  kind: gap
+  reason: No test has a member's backup Job that runs.
+
+- file: src/rollout/stages/member-backup.ts
+  name: "requireMemberBackup: never true: obstacle !== undefined"
+  kind: gap
+  reason: No test has a member's backup Job that meets an obstacle.
 
 - file: src/rollout/stages/outcomes.ts
   name: "fail: always true: job.uid === work.jobUID"
@@ -561,6 +751,11 @@
   name: "occupySlot: never true: again.has(node)"
   kind: gap
   reason: No test depends on the count of free slots for retries in a Plan without a policy.
+
+- file: src/rollout/stages/preflight-job.ts
+  name: "obstacleOf: never true: error === undefined || !timers.elapsed('pullErrors', job.uid, PULL_ERRORS_MS)"
+  kind: gap
+  reason: No test has a running check Job that pulls its image in time.
 
 - file: src/rollout/stages/preflight.ts
   name: "requireCordoned: always true: released === undefined"
@@ -592,6 +787,11 @@
   kind: gap
   reason: No test has a check Job that is still running.
 
+- file: src/rollout/stages/supervising.ts
+  name: "handleCheck: left out: addPayloadWarnings(visit, pods, reconcile)"
+  kind: gap
+  reason: No test has a check Job that reports warnings.
+
 - file: src/rollout/stages/upgrading.ts
   name: "awaitJobInWatch: always true: read.value.pods.length === 0"
   kind: gap
@@ -601,6 +801,11 @@
   name: "limitToJobDeadline: never true: node.ready !== 'True' || atTarget"
   kind: gap
   reason: No test checks that `failsAt` may lie beyond the Job's deadline for a node that is not Ready or is at the target.
+
+- file: src/rollout/stages/upgrading.ts
+  name: "requireUpgraded: never true: operationOf(started.rollout?.plan, work) === 'rollback'"
+  kind: wording
+  reason: The message says "upgrade" instead of "roll back".
 
 - file: src/rollout/stages/verification-rules.ts
   name: "hasHeartbeatSince: always true: after !== undefined"
@@ -657,6 +862,11 @@
   kind: gap
   reason: No test reconciles at that very millisecond.
 
+- file: src/rollout/status/history.ts
+  name: "historyOf: never true: work === undefined || work.hash === hash"
+  kind: gap
+  reason: No test has a known entry whose version differs from that of its current hash.
+
 - file: src/rollout/status/notification-test.ts
   name: "testWebhooks: always true: !view.ok || view.testRequest === undefined || view.testRequest === recorded?.request"
   kind: gap
@@ -667,6 +877,11 @@
   kind: gap
   reason: No test reaches RolloutComplete with a Plan that selects no node.
 
+- file: src/rollout/status/notifications.ts
+  name: "notificationsOf: never true: isRollback (3)"
+  kind: wording
+  reason: The text says "rollout" instead of "rollback".
+
 - file: src/rollout/status/policy.ts
   name: "warnOnce: never true: spec.drain.engine === undefined"
   kind: gap
@@ -676,6 +891,26 @@
   name: "withRevocations: always true: !isOvertaken"
   kind: gap
   reason: No test has a second Plan that has begun a newer version.
+
+- file: src/rollout/status/rollout-record.ts
+  name: "writeHistory: always true: text !== undefined"
+  kind: gap
+  reason: No test checks that an unchanged history is not written.
+
+- file: src/rollout/status/rollout-record.ts
+  name: "updatedRecords: left out: records.push(continued(current, progress, reconcile))"
+  kind: gap
+  reason: No test reads the history that a reconcile writes.
+
+- file: src/rollout/status/rollout-record.ts
+  name: "currentOutcome: negated: applying.length + awaitingLabel.length === 0"
+  kind: gap
+  reason: No test checks the outcome of a record.
+
+- file: src/rollout/status/rollout-record.ts
+  name: "leftBehind: never true: isComplete"
+  kind: gap
+  reason: No test changes the target in the reconcile in which the last node finishes.
 
 - file: src/rollout/status/soak.ts
   name: "withClock: bound moved: now - checkedAt >= recordingMs(soakMs)"
@@ -696,6 +931,11 @@
   name: "supervisedCondition: always true: obstacle !== undefined"
   kind: gap
   reason: No test has a Plan that can be supervised.
+
+- file: src/rollout/status/supervision.ts
+  name: "limitOfRollback: never true: limit !== undefined"
+  kind: wording
+  reason: The status omits the sentence on the limits of the automatic rollback.
 
 - file: src/rollout/status/upcoming.ts
   name: "upcomingOf: never true: !(channel.lacksRules || hasReleaseRules(rules.release))"
@@ -743,6 +983,6 @@
   reason: No test has a node whose checks have refused the release before.
 
 - file: src/rollout/supervision/obstacles.ts
-  name: "fallbackBan: always true: workOn(node, rollout.key)?.deletions !== undefined"
+  name: "fallbackBan: never true: work?.deletions !== undefined && work.supervision?.state !== 'Unsupervised'"
   kind: gap
-  reason: No test has a node that falls back to the stock script.
+  reason: No test meets an obstacle after a supervised Job was deleted.
