@@ -21,7 +21,7 @@ import {
 } from '../../../support/rollout/build.ts'
 
 const at = formatTime(NOW.wall)
-const SUPERVISED = { supervision: { state: 'Supervised', at } } as const
+const SUPERVISED = { supervision: { state: 'Supervised', at, image: 'drover:1' } } as const
 
 function passWith(node: NodeView) {
   const plan = aPlan('p', {}, { status: { applying: [node.name] } })

@@ -859,7 +859,7 @@ describe('the cause of a failure, after the Job has failed', () => {
   })
   const reporting = (createdAt: number, result: string, message: string): Partial<PodView> => ({
     ...exited(createdAt, ''),
-    payloadResult: { result, message, final: true },
+    payloadResult: { drover: 1, result, message, final: true },
   })
 
   function judged(pods: readonly Partial<PodView>[], ready: NodeView['ready'] = 'True') {
