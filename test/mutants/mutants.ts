@@ -152,7 +152,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'rules.kured && disruptive',
     replace: 'rules.kured && !disruptive',
     breaks: ['1 policy kured'],
-    seeds: [2254],
+    seeds: [6],
   },
   {
     name: 'any etcd snapshot will do',
