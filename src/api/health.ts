@@ -23,8 +23,8 @@ export const health = f.group({
   onDegraded: f.choice(['Report', 'Stop'])(
     'What to do if a node, static pod, bundled chart or workload breaks during a Kubernetes ' +
       'upgrade. Report: report it and continue. Stop: also start no more nodes until it recovers ' +
-      'or you run "kubectl drover retry". Defaults to Report.',
-    { default: 'Report' },
+      'or you run "kubectl drover retry". Defaults to Stop if workloads is Protect, and to ' +
+      'Report otherwise.',
   ),
   ignore: f.list(object, { ...f.ATOMIC, maxItems: 100 })(
     'Components that never make the cluster count as degraded, such as ' +

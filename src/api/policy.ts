@@ -11,6 +11,7 @@ import { type NotificationTest, webhooks } from './notify.ts'
 import { exclusion, lead, window } from './policy-schedule.ts'
 import { release } from './release.ts'
 import { SUPERVISE_MODES } from './supervision.ts'
+import { WORKLOAD_MODES } from './workloads.ts'
 
 const spread = f.object({
   topologyKey: f.notEmpty(f.text)(
@@ -391,6 +392,12 @@ export const POLICY_SPEC = f.object({
       'a release that does not start is rolled back. Auto: supervise, and use the stock ' +
       'script on nodes where that is not possible. Required: supervise, or do not upgrade ' +
       "the node. Off: use the stock script. Defaults to the controller's DROVER_SUPERVISE.",
+  ),
+  workloads: f.choice(WORKLOAD_MODES)(
+    'How a rollout treats applications. Protect: pace evictions, start replacements first, wait ' +
+      "for the pods that were moved, and test each upgraded node's pod network. Report: drain " +
+      "as kubectl does, and name the workloads that did not return. Defaults to the controller's " +
+      'DROVER_WORKLOADS.',
   ),
   coordinate: coordinate(
     'Coordination with other controllers that disrupt nodes, so that they do ' +

@@ -81,6 +81,8 @@ export interface Settings {
   readonly failureLog: boolean
   /** For Plans whose policy does not set `supervise`. DROVER_SUPERVISE, default Off. */
   readonly supervise: 'Auto' | 'Required' | 'Off'
+  /** For Plans whose policy does not set `workloads`. DROVER_WORKLOADS, default Report. */
+  readonly workloads: 'Protect' | 'Report'
   /** Runs the payload in place of the controller's own image. DROVER_SUPERVISE_IMAGE. */
   readonly superviseImage: string | undefined
   /** In a pod, the pod's name. HOSTNAME, which container runtimes set. */

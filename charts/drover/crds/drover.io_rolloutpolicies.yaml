@@ -217,7 +217,7 @@ spec:
                   properties:
                     onDegraded:
                       type: string
-                      description: 'What to do if a node, static pod, bundled chart or workload breaks during a Kubernetes upgrade. Report: report it and continue. Stop: also start no more nodes until it recovers or you run "kubectl drover retry". Defaults to Report.'
+                      description: 'What to do if a node, static pod, bundled chart or workload breaks during a Kubernetes upgrade. Report: report it and continue. Stop: also start no more nodes until it recovers or you run "kubectl drover retry". Defaults to Stop if workloads is Protect, and to Report otherwise.'
                       enum:
                         - Report
                         - Stop
@@ -569,6 +569,12 @@ spec:
                     - Auto
                     - Required
                     - "Off"
+                workloads:
+                  type: string
+                  description: "How a rollout treats applications. Protect: pace evictions, start replacements first, wait for the pods that were moved, and test each upgraded node's pod network. Report: drain as kubectl does, and name the workloads that did not return. Defaults to the controller's DROVER_WORKLOADS."
+                  enum:
+                    - Protect
+                    - Report
                 coordinate:
                   type: object
                   description: Coordination with other controllers that disrupt nodes, so that they do not act at the same time as Drover.

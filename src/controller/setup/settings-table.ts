@@ -1,5 +1,6 @@
 import { DEFAULT_KURED_DAEMONSET } from '../../api/kured-lock.ts'
 import { SUPERVISE_MODES } from '../../api/supervision.ts'
+import { WORKLOAD_MODES } from '../../api/workloads.ts'
 import {
   bool,
   duration,
@@ -262,6 +263,13 @@ export const SETTINGS = {
     default: '',
     about:
       "Drover image that supervised upgrades run on the nodes. Defaults to the image of the controller's own pod. Required if the controller runs outside the namespace of its Plans.",
+  }),
+  workloads: row({
+    env: 'DROVER_WORKLOADS',
+    kind: oneOf(WORKLOAD_MODES),
+    default: 'Report',
+    about:
+      'Whether rollouts protect applications, or only report those that did not return. Applies to Plans whose RolloutPolicy does not set `workloads`.',
   }),
   failureLog: row({
     env: 'DROVER_FAILURE_LOG',

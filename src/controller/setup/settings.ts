@@ -82,6 +82,7 @@ function assemble(
     trustedNamespaces: values.trustedNamespaces,
     failureLog: values.failureLog,
     supervise: values.supervise,
+    workloads: values.workloads,
     superviseImage: values.superviseImage,
     selfCheck: values.selfCheck,
     channelAgreementMs: values.channelAgreement,

@@ -43,6 +43,8 @@ export interface Rules extends PolicySpec, Verify, Coordinate {
   readonly allowedSteps: PolicySpec['versionPath']['allow']
   readonly stepThroughMinors: boolean
   readonly supervise: Settings['supervise']
+  readonly workloads: Settings['workloads']
+  readonly health: Required<PolicySpec['health']>
   /** The Plan's drover.io/rollback, served or not. `release.block` includes its bad release. */
   readonly rollback?: RollbackRequest
   /**
@@ -57,6 +59,8 @@ export const defaultRules = cachedByObject(
 )
 
 function rulesOf(spec: PolicySpec, settings: Settings): Rules {
+  const workloads = spec.workloads ?? settings.workloads
+  const { onDegraded = workloads === 'Protect' ? 'Stop' : 'Report' } = spec.health
   return {
     ...spec,
     ...settings.verify,
@@ -65,6 +69,8 @@ function rulesOf(spec: PolicySpec, settings: Settings): Rules {
     allowedSteps: spec.versionPath.allow,
     stepThroughMinors: spec.versionPath.stepThroughMinors,
     supervise: spec.supervise ?? settings.supervise,
+    workloads,
+    health: { ...spec.health, onDegraded },
     policy: undefined,
     problem: undefined,
     contenders: [],

@@ -4,6 +4,8 @@ import type { Story } from './story.ts'
 
 export const IMAGE = 'drover:1'
 export const AUTO = { DROVER_SUPERVISE: 'Auto', DROVER_SUPERVISE_IMAGE: IMAGE }
+/** The settings of a first `drover install`. */
+export const PROTECT = { ...AUTO, DROVER_WORKLOADS: 'Protect' }
 export const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 export const PLAN = 'system-upgrade/agents'
 

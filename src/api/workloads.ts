@@ -1,0 +1,15 @@
+/** The protection of workloads during a rollout: its modes, and what it reads and writes on pods. */
+
+export const WORKLOAD_MODES = ['Protect', 'Report'] as const
+
+/** On a pod. With the value `false`, the pod never runs beside its replacement. */
+export const ANNOTATION_REPLACE_FIRST = 'drover.io/start-replacement-first'
+
+/** On a pod that Drover has taken out of its ReplicaSet. The value is the pod's template hash. */
+export const LABEL_DETACHED = 'drover.io/detached'
+
+/** On the same pod: `NAME/UID` of the ReplicaSet. */
+export const ANNOTATION_DETACHED_FROM = 'drover.io/detached-from'
+
+/** A Deployment's ReplicaSets select their pods by this label. */
+export const LABEL_TEMPLATE_HASH = 'pod-template-hash'
