@@ -13,7 +13,7 @@ import { decide } from '../rollout/decide.ts'
 import type { Decision } from '../rollout/reconcile/decision.ts'
 import { questionKey, type Question } from '../rollout/reconcile/questions.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
-import { readLeaderMode, withLeaderMode } from './setup/published-settings.ts'
+import { readLeaderDefaults, withLeaderDefaults } from './setup/published-settings.ts'
 import { createCaches } from './watch/caches.ts'
 import { createGather } from './gather/gather.ts'
 import { createLeaderCache, updateLeaderCache } from './gather/leader-cache.ts'
@@ -50,14 +50,16 @@ function skippedAnswer(question: Question) {
 }
 
 /**
- * The add-ons change a result only if a policy waits for them or the cluster is degraded. The roles
+ * The add-ons change a result only if a Plan waits for them or the cluster is degraded. The roles
  * for people may not list them.
  */
-const needsAddOns = ({ policies = [], plans }: ClusterState): boolean =>
+const needsAddOns = ({ policies = [], plans, settings }: ClusterState): boolean =>
+  settings.workloads === 'Protect' ||
   policies.some(
     (view) =>
       view.ok &&
       (view.policy.spec.health.onDegraded === 'Stop' ||
+        view.policy.spec.workloads === 'Protect' ||
         view.policy.spec.versionPath.stepThroughMinors),
   ) ||
   plans.some(
@@ -164,9 +166,15 @@ export async function decideOnce(
       await process.clock.sleep(POLL_MS, signal)
     }
     // The roles for people may not read the Lease.
-    const mode = await readLeaderMode(client, settings).catch(() => undefined)
+    const defaults = await readLeaderDefaults(client, settings).catch(() => undefined)
     const gather = createGather(
-      { process, client, settings: withLeaderMode(settings, mode), caches, metrics: noMetrics },
+      {
+        process,
+        client,
+        settings: withLeaderDefaults(settings, defaults),
+        caches,
+        metrics: noMetrics,
+      },
       leaderCache,
       () => undefined,
     )

@@ -5,7 +5,10 @@ import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
 import { requireSupportedKubernetes } from '../../controller/setup/kubernetes-version.ts'
-import { readLeaderMode, withLeaderMode } from '../../controller/setup/published-settings.ts'
+import {
+  readLeaderDefaults,
+  withLeaderDefaults,
+} from '../../controller/setup/published-settings.ts'
 import { STATIC_PODS, staticPodView } from '../../controller/watch/static-pods.ts'
 import { nodeView } from '../../controller/watch/views.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
@@ -59,7 +62,7 @@ export async function checkCluster(
     checkRemovedApis(client, options.to),
     checkHelmReleases(client, options.to),
   ])
-  const { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, mode, unread } =
+  const { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, defaults, unread } =
     await readState(process, client, settings)
   const upgrade = nodes.ok && nodes.value.length > 0 ? plannedUpgrade(cluster, options) : undefined
   const withNodes = async (
@@ -78,7 +81,7 @@ export async function checkCluster(
   ])
   signal.throwIfAborted()
   const wayBack = upgrade && wayBackOf(upgrade, charts.names)
-  const rollback = upgrade && (await checkRollback(client, upgrade, wayBack, failureOf(mode)))
+  const rollback = upgrade && (await checkRollback(client, upgrade, wayBack, failureOf(defaults)))
   const {
     findings: found,
     passed,
@@ -149,7 +152,7 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     if (hasDatastoreEndpoint(raw)) withEndpoint.add(view.name)
     return view
   }
-  const [nodes, staticPods, plans, policies, mode] = await Promise.all([
+  const [nodes, staticPods, plans, policies, defaults] = await Promise.all([
     attempt('nodes', listNodes(client, reduceNode)),
     attempt(
       'the pods of the control plane',
@@ -157,10 +160,10 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     ),
     attempt('Plans', ifAbsent(listPlans(client, settings.namespace), [])),
     attempt('RolloutPolicies', listPolicies(client, settings.namespace)),
-    attempt("the controller's Lease", readLeaderMode(client, settings)),
+    attempt("the controller's Lease", readLeaderDefaults(client, settings)),
   ])
   const cluster = clusterStateOf({
-    settings: withLeaderMode(settings, mode.ok ? mode.value : undefined),
+    settings: withLeaderDefaults(settings, defaults.ok ? defaults.value : undefined),
     now: { wall: clock.wall(), mono: clock.mono() },
     plans: valuesOf(plans),
     policies: valuesOf(policies),
@@ -168,7 +171,7 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     staticPods: valuesOf(staticPods),
   })
   const unread = failureOf(plans, policies)
-  return { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, mode, unread }
+  return { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, defaults, unread }
 }
 
 const RANK: Readonly<Record<Severity, number>> = { error: 0, warning: 1, info: 2 }

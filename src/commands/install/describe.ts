@@ -99,11 +99,15 @@ function aboutFirstInstallation(
   ]
   const settings = objects.find(isSettings) as ConfigMap | undefined
   const supervise = settings?.data?.['DROVER_SUPERVISE'] ?? 'Off'
+  const workloads = settings?.data?.['DROVER_WORKLOADS'] ?? 'Report'
   return [
     'It carries out the Plans in this namespace, as root on the nodes.',
     supervise === 'Off'
       ? 'Automatic rollback is off. To turn it on, set DROVER_SUPERVISE=Auto.'
       : 'A node whose new release does not start is rolled back automatically. That has limits for a server with a new minor version.',
+    workloads.toLowerCase() === 'protect'
+      ? 'Drains keep applications up where possible, and a rollout stops if they fail.'
+      : 'Workloads are not protected. To change that, set DROVER_WORKLOADS=Protect.',
   ]
 }
 

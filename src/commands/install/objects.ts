@@ -33,10 +33,14 @@ export const isDeployment = ({ kind }: InstallObject): boolean => kind === 'Depl
 export const isSettings = (object: InstallObject): boolean =>
   isNamed(object, 'ConfigMap', SETTINGS_CONFIG_MAP)
 
-/** A first installation turns on automatic rollback, unless the settings already choose. */
+/** A first installation rolls back and protects workloads, unless the settings already choose. */
 export const withFirstSettings = (settings: InstallObject): InstallObject => ({
   ...settings,
-  data: { DROVER_SUPERVISE: 'Auto', ...(settings['data'] as object | undefined) },
+  data: {
+    DROVER_SUPERVISE: 'Auto',
+    DROVER_WORKLOADS: 'Protect',
+    ...(settings['data'] as object | undefined),
+  },
 })
 
 function merged(target: unknown, patch: unknown): unknown {

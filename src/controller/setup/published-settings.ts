@@ -1,8 +1,9 @@
 /**
- * The leader writes its default for `supervise` on its Lease, so that commands can tell what a Plan
- * would do before the Plan exists.
+ * The leader writes its defaults for `supervise` and `workloads` on its Lease, so that commands can
+ * tell what a Plan would do before the Plan exists.
  */
 import { SUPERVISE_MODES } from '../../api/supervision.ts'
+import { WORKLOAD_MODES } from '../../api/workloads.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Settings } from '../../base/settings.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
@@ -10,40 +11,55 @@ import type { Client } from '../../kube/client/client.ts'
 import { leasePath } from '../../kube/client/lease.ts'
 import { annotationsOf, holderOf } from '../../kube/client/lease-fields.ts'
 
-/** `MODE HOLDER`. SUC and older releases leave it in place, so it counts only for that holder. */
-const ANNOTATION = 'drover.io/supervise'
+/** Each is `MODE HOLDER`. SUC and older releases leave it in place, so it counts only for that holder. */
+const ANNOTATION_SUPERVISE = 'drover.io/supervise'
+const ANNOTATION_WORKLOADS = 'drover.io/workloads'
 
-export const leaseAnnotations = (
-  { supervise }: Settings,
+/** Undefined where the leader has published nothing, which means Off and Report. */
+interface LeaderDefaults {
+  readonly supervise: Settings['supervise'] | undefined
+  readonly workloads: Settings['workloads'] | undefined
+}
+
+export function leaseAnnotations(
+  { supervise, workloads }: Settings,
   holder: string,
-): Readonly<Record<string, string>> | undefined =>
-  supervise === 'Off' ? undefined : { [ANNOTATION]: `${supervise} ${holder}` }
+): Readonly<Record<string, string>> | undefined {
+  if (supervise === 'Off' && workloads === 'Report') return undefined
+  return {
+    [ANNOTATION_SUPERVISE]: `${supervise} ${holder}`,
+    [ANNOTATION_WORKLOADS]: `${workloads} ${holder}`,
+  }
+}
 
-/**
- * Returns the leader's default; undefined when it has published none, which means Off.
- * @throws when the Lease exists but cannot be read
- */
-export async function readLeaderMode(
+/** @throws when the Lease exists but cannot be read */
+export async function readLeaderDefaults(
   client: Client,
   { namespace, name }: Settings,
-): Promise<Settings['supervise'] | undefined> {
+): Promise<LeaderDefaults> {
   const lease = await client.get<JsonObject>(leasePath(namespace, name)).catch((error: unknown) => {
     if (isNotFound(error)) return undefined
     throw error
   })
   const holder = holderOf((lease?.['spec'] ?? {}) as JsonObject)
-  return SUPERVISE_MODES.find((mode) => annotationsOf(lease)[ANNOTATION] === `${mode} ${holder}`)
+  const published = <Mode extends string>(annotation: string, modes: readonly Mode[]) =>
+    modes.find((mode) => annotationsOf(lease)[annotation] === `${mode} ${holder}`)
+  return {
+    supervise: published(ANNOTATION_SUPERVISE, SUPERVISE_MODES),
+    workloads: published(ANNOTATION_WORKLOADS, WORKLOAD_MODES),
+  }
 }
 
 /**
  * A command's settings for deciding as the leader would. Commands create no Jobs, so any image will
  * do.
  */
-export const withLeaderMode = (
+export const withLeaderDefaults = (
   settings: Settings,
-  mode: Settings['supervise'] | undefined,
+  defaults: LeaderDefaults | undefined,
 ): Settings => ({
   ...settings,
-  supervise: mode ?? settings.supervise,
+  supervise: defaults?.supervise ?? settings.supervise,
+  workloads: defaults?.workloads ?? settings.workloads,
   superviseImage: settings.superviseImage ?? 'drover',
 })

@@ -289,6 +289,7 @@ test(
     expect(await settings()).toEqual({
       SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT: '7',
       DROVER_SUPERVISE: 'Auto',
+      DROVER_WORKLOADS: 'Protect',
     })
     await expectRun('uninstall --delete --yes', 0, 'kept: ConfigMap default-controller-env')
 

@@ -43,7 +43,7 @@ const setBy = (object: InstallObject, fieldsV1: object, changes: object) => ({
   metadata: { ...object.metadata, managedFields: [{ manager: 'kubectl-edit', fieldsV1 }] },
 })
 
-test('with an image, the objects are those of manifests/, and supervision is on', () => {
+test('with an image, the objects are those of manifests/, and supervision and protection are on', () => {
   const expected = ['crds', 'manifests'].flatMap(manifestsOf) as unknown as InstallObject[]
   const objects = exported('--image drover:0.1.0')
 
@@ -51,6 +51,7 @@ test('with an image, the objects are those of manifests/, and supervision is on'
   expect(podIn(objects)).toEqual(podIn(expected))
   expect(find(objects, 'ConfigMap', 'default-controller-env')['data']).toMatchObject({
     DROVER_SUPERVISE: 'Auto',
+    DROVER_WORKLOADS: 'Protect',
   })
   expect(PARTS).toEqual(readdirSync('manifests/components'))
 })
@@ -76,6 +77,16 @@ test('an update keeps the mirror, the pull secret and the parts', () => {
     containers: [{ image: `m.test:5000/${shipped.baseImage}` }],
   })
   expect(JSON.stringify(podIn(objects).affinity)).not.toContain('control-plane')
+})
+
+test('an update does not turn on the protection of workloads', () => {
+  const data = { DROVER_SUPERVISE: 'Auto' }
+  const live = changing(exported(''), 'ConfigMap default-controller-env', (object) => ({
+    ...object,
+    data,
+  }))
+
+  expect(find(update(live).objects, 'ConfigMap', 'default-controller-env')['data']).toEqual(data)
 })
 
 test('an update keeps an image that was chosen with --image, and says so', () => {
