@@ -37,6 +37,7 @@ export const SEVERITIES = {
   MinorsBehindUnusable: 'warning',
   ChannelMaySkipMinor: 'warning',
   SoakAfterEachNode: 'warning',
+  GateWaitsForCordon: 'warning',
   InvalidJob: 'warning',
   InvalidLabel: 'warning',
   DeprecatedField: 'warning',

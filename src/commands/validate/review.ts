@@ -14,6 +14,7 @@ import {
 } from '../../rollout/policy/select.ts'
 import { ENGINE_WARNING } from '../../rollout/status/policy.ts'
 import { about, type ValidationFinding, type ObjectFinding, withCode } from './finding.ts'
+import { gateProblems } from './gates.ts'
 import { jobProblems } from './jobs.ts'
 import { type Namespace, orderProblems, unknownPlan } from './order.ts'
 import { planReleaseProblems, policyReleaseProblems } from './release.ts'
@@ -101,6 +102,7 @@ function reviewNamespace(
             ...usage(view),
             ...allowedStepProblems(view.policy),
             ...policyReleaseProblems(view.policy, plansOf(view.policy)),
+            ...gateProblems(view.policy, plansOf(view.policy)),
             ...policyWindowProblems(view.policy, nowMs),
             ...(view.policy.spec.drain.engine === undefined ? [] : [DEPRECATED_ENGINE]),
           ])

@@ -12,7 +12,12 @@ const files = readdirSync(`${root}examples`, { recursive: true, encoding: 'utf8'
   .filter((name) => name.endsWith('.yaml'))
   .toSorted()
 
-const WITHOUT_PLANS = ['argocd-cm.yaml', 'removed-apis.yaml', 'rollout-policy.yaml']
+const WITHOUT_PLANS = [
+  'argocd-cm.yaml',
+  'longhorn.yaml',
+  'removed-apis.yaml',
+  'rollout-policy.yaml',
+]
 
 const objectsOf = (file: string) => objectsIn(file, read(`examples/${file}`))
 

@@ -53,6 +53,36 @@ const isNamed = (pod: DrainPod, freed: FreedPods): boolean =>
 export const isRunByOperator = (pod: DrainPod, freed: FreedPods): boolean =>
   controllerOf(pod)?.apiVersion.includes('.') === true || isNamed(pod, freed)
 
+/** Owner references can form a cycle. */
+const MAX_OWNING_PODS = 4
+
+/**
+ * Like `isRunByOperator`, but follows owners through the node's other pods. KubeVirt's pod for a
+ * hot-plugged disk belongs to the virtual machine's pod, and leaves with it
+ * (`RenderHotplugAttachmentPodTemplate`).
+ */
+export function leavesWithOperator(
+  pod: DrainPod,
+  podsOnNode: readonly DrainPod[],
+  freed: FreedPods,
+): boolean {
+  let current: DrainPod | undefined = pod
+  for (let depth = 0; current !== undefined && depth <= MAX_OWNING_PODS; depth++) {
+    if (isRunByOperator(current, freed)) return true
+    current = owningPod(current, podsOnNode)
+  }
+  return false
+}
+
+function owningPod(pod: DrainPod, candidates: readonly DrainPod[]): DrainPod | undefined {
+  const owner = controllerOf(pod)
+  if (owner?.kind !== 'Pod') return undefined
+  return candidates.find(
+    ({ metadata }) =>
+      metadata?.name === owner.name && metadata.namespace === pod.metadata?.namespace,
+  )
+}
+
 /** Longhorn's budgets have no owner. Neither did those of early KubeVirt versions. */
 const GUARDED_WITHOUT_OWNER =
   /^(longhorn\.io\/\w+ InstanceManager|kubevirt\.io\/\w+ VirtualMachineInstance)$/
