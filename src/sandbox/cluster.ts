@@ -6,6 +6,7 @@ import { seededRandom } from '../base/random.ts'
 import { createComponentClient } from './client.ts'
 import { type VirtualClock, virtualClock } from './clock.ts'
 import { HELM_IMAGE, helmProgram } from './controllers/bundled-chart.ts'
+import type { FirstWriteSource } from './controllers/context.ts'
 import { startControllers } from './controllers/controllers.ts'
 import type { HeartbeatSource, NodeLifecycleOptions } from './controllers/node-lifecycle.ts'
 import { createFaults, type Faults } from './faults.ts'
@@ -176,7 +177,7 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
       own('system:kube-controller-manager'),
       own('system:kube-scheduler'),
       log,
-      heartbeats,
+      { heartbeats, onFirstWrite: firstWritesTo(server) },
       options.nodeLifecycle,
     ),
   ])
@@ -256,5 +257,15 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
     },
   }
 }
+
+const firstWritesTo =
+  (server: ApiServer): FirstWriteSource =>
+  (plural, listener) => {
+    const stop = server.onWrite(({ ref }) => {
+      if (ref.resource !== plural) return
+      stop()
+      queueMicrotask(listener)
+    })
+  }
 
 const microsecondsOf = (clock: Clock): number => (clock.wall() + clock.mono() * 1000) >>> 0

@@ -84,6 +84,18 @@ export const DAEMON_SETS: ServedKind = {
   plural: 'daemonsets',
   namespaced: true,
 }
+export const STATEFUL_SETS: ServedKind = {
+  apiVersion: 'apps/v1',
+  kind: 'StatefulSet',
+  plural: 'statefulsets',
+  namespaced: true,
+}
+export const PERSISTENT_VOLUMES: ServedKind = {
+  apiVersion: 'v1',
+  kind: 'PersistentVolume',
+  plural: 'persistentvolumes',
+  namespaced: false,
+}
 export const BUDGETS: ServedKind = {
   apiVersion: 'policy/v1',
   kind: 'PodDisruptionBudget',

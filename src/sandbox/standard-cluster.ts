@@ -1,9 +1,10 @@
-import type { Deployment, DaemonSet } from 'kubernetes-types/apps/v1.d.ts'
+import type { DeploymentStrategy } from 'kubernetes-types/apps/v1.d.ts'
 import type { PodSpec } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { Json } from '../base/json.ts'
 import { messageIn } from './client.ts'
 import type { Sandbox } from './cluster.ts'
+import { LOCAL_STORAGE_CLASS } from './controllers/local-volumes.ts'
 import type { MachineSpec } from './machines/model.ts'
 
 export interface WorkloadSpec {
@@ -12,7 +13,11 @@ export interface WorkloadSpec {
   readonly namespace?: string
   readonly replicas: number
   /** Default `Deployment`; a DaemonSet ignores `replicas`. */
-  readonly kind?: 'Deployment' | 'DaemonSet'
+  readonly kind?: 'Deployment' | 'DaemonSet' | 'StatefulSet'
+  /** Gives each pod of a StatefulSet a volume that pins it to its first node. */
+  readonly localVolume?: boolean
+  /** For a Deployment. Default: a new template replaces all pods at once. */
+  readonly strategy?: DeploymentStrategy
   /** Either of the two creates a PodDisruptionBudget of the same name. */
   readonly minAvailable?: number | string
   readonly maxUnavailable?: number | string
@@ -103,12 +108,12 @@ async function applyAll(sandbox: Sandbox, objects: readonly ApplyObject[]): Prom
 function isWorkloadReady(sandbox: Sandbox, workload: WorkloadSpec): boolean {
   const kind = workload.kind ?? 'Deployment'
   const object = sandbox.server.peek(
-    kind === 'Deployment' ? 'deployments.apps' : 'daemonsets.apps',
+    `${pluralOf(kind)}.apps`,
     workload.name,
     workload.namespace ?? 'default',
   )
   const status = (object as { status?: Readonly<Record<string, number>> } | undefined)?.status
-  if (kind === 'Deployment') return (status?.['readyReplicas'] ?? 0) >= workload.replicas
+  if (kind !== 'DaemonSet') return (status?.['readyReplicas'] ?? 0) >= workload.replicas
   return (
     (status?.['desiredNumberScheduled'] ?? 0) > 0 &&
     status?.['numberReady'] === status?.['desiredNumberScheduled']
@@ -199,15 +204,12 @@ function workloadObjects(workload: WorkloadSpec): readonly ApplyObject[] {
   }
   const metadata = { name, namespace, labels }
   const selector = { matchLabels: labels }
-  const body: (Deployment | DaemonSet) & ApplyObject =
-    workload.kind === 'DaemonSet'
-      ? { apiVersion: 'apps/v1', kind: 'DaemonSet', metadata, spec: { selector, template } }
-      : {
-          apiVersion: 'apps/v1',
-          kind: 'Deployment',
-          metadata,
-          spec: { replicas: workload.replicas, selector, template },
-        }
+  const body = {
+    apiVersion: 'apps/v1',
+    kind: workload.kind ?? 'Deployment',
+    metadata,
+    spec: { ...fieldsOfKind(workload), selector, template },
+  }
   if (workload.minAvailable === undefined && workload.maxUnavailable === undefined) return [body]
   const budget: PodDisruptionBudget & ApplyObject = {
     apiVersion: 'policy/v1',
@@ -220,6 +222,22 @@ function workloadObjects(workload: WorkloadSpec): readonly ApplyObject[] {
     },
   }
   return [body, budget]
+}
+
+const LOCAL_CLAIM = {
+  metadata: { name: 'data' },
+  spec: {
+    storageClassName: LOCAL_STORAGE_CLASS,
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '1Gi' } },
+  },
+}
+
+function fieldsOfKind({ kind, name, replicas, localVolume, strategy }: WorkloadSpec): object {
+  if (kind === 'DaemonSet') return {}
+  if (kind === 'StatefulSet')
+    return { replicas, serviceName: name, volumeClaimTemplates: localVolume ? [LOCAL_CLAIM] : [] }
+  return strategy === undefined ? { replicas } : { replicas, strategy }
 }
 
 function range(count: number): readonly number[] {

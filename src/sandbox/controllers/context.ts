@@ -1,7 +1,7 @@
-import type { DaemonSet, Deployment, ReplicaSet } from 'kubernetes-types/apps/v1.d.ts'
+import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from 'kubernetes-types/apps/v1.d.ts'
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
-import type { Namespace, Node, Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Namespace, Node, PersistentVolume, Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { Log } from '../../base/log.ts'
 import type { ComponentClient } from '../client.ts'
@@ -14,8 +14,10 @@ import {
   LEASES,
   NAMESPACES,
   NODES,
+  PERSISTENT_VOLUMES,
   PODS,
   REPLICA_SETS,
+  STATEFUL_SETS,
   type Stored,
 } from '../kinds.ts'
 import { type WatchCache, watchCache } from '../watch-cache.ts'
@@ -30,16 +32,19 @@ export interface ControllerContext {
   readonly log: Log
   /**
    * Indexes: `node` (name, '' for unbound pods), `owner` (UID of the controlling owner),
-   * `namespace`.
+   * `namespace`, `orphansIn` (the namespace of pods without a controller).
    */
   readonly pods: WatchCache<Pod>
   /** Index: `hostname` (the label's value). */
   readonly nodes: WatchCache<Node>
   readonly jobs: WatchCache<Job>
   readonly deployments: WatchCache<Deployment>
-  /** Index: `owner`. */
+  /** Indexes: `owner`, `namespace`. */
   readonly replicaSets: WatchCache<ReplicaSet>
   readonly daemonSets: WatchCache<DaemonSet>
+  readonly statefulSets: WatchCache<StatefulSet>
+  /** Index: `claim` (`namespace/name`). */
+  readonly volumes: WatchCache<PersistentVolume>
   /** Index: `namespace`. */
   readonly budgets: WatchCache<PodDisruptionBudget>
   /** Excludes node Leases, whose renewals are half of all changes in a cluster. */
@@ -49,27 +54,43 @@ export interface ControllerContext {
   start(): Promise<void>
 }
 
-export function createControllerContext(client: ComponentClient, log: Log): ControllerContext {
+/** Calls the listener once, at the first write to a resource. */
+export type FirstWriteSource = (plural: string, listener: () => void) => void
+
+export function createControllerContext(
+  client: ComponentClient,
+  log: Log,
+  onFirstWrite: FirstWriteSource,
+): ControllerContext {
   const owner = (object: Stored<object>): readonly string[] => {
     const uid = controllingOwner(object)?.uid
     return uid === undefined ? [] : [uid]
   }
   const namespace = (object: Stored<object>): readonly string[] => [object.metadata.namespace ?? '']
+  const orphansIn = (pod: Stored<Pod>) =>
+    controllingOwner(pod) === undefined ? namespace(pod) : []
   const pods = watchCache<Pod>(client, PODS, {
-    indexes: { node: (pod) => [pod.spec?.nodeName ?? ''], owner, namespace },
+    indexes: { node: (pod) => [pod.spec?.nodeName ?? ''], owner, namespace, orphansIn },
   })
   const nodes = watchCache<Node>(client, NODES, {
     indexes: { hostname: (node) => [node.metadata.labels?.['kubernetes.io/hostname'] ?? ''] },
   })
   const jobs = watchCache<Job>(client, JOBS)
   const deployments = watchCache<Deployment>(client, DEPLOYMENTS)
-  const replicaSets = watchCache<ReplicaSet>(client, REPLICA_SETS, { indexes: { owner } })
+  const replicaSets = watchCache<ReplicaSet>(client, REPLICA_SETS, {
+    indexes: { owner, namespace },
+  })
   const daemonSets = watchCache<DaemonSet>(client, DAEMON_SETS)
   const budgets = watchCache<PodDisruptionBudget>(client, BUDGETS, { indexes: { namespace } })
   const leases = watchCache<Lease>(client, LEASES, {
     fieldSelector: 'metadata.namespace!=kube-node-lease',
   })
   const namespaces = watchCache<Namespace>(client, NAMESPACES)
+  const statefulSets = watchCache<StatefulSet>(client, STATEFUL_SETS)
+  const volumes = watchCache<PersistentVolume>(client, PERSISTENT_VOLUMES, { indexes: { claim } })
+  // Few clusters have these, and the others are spared the watches.
+  onFirstWrite(STATEFUL_SETS.plural, () => statefulSets.start())
+  onFirstWrite(PERSISTENT_VOLUMES.plural, () => volumes.start())
   const caches = [
     pods,
     nodes,
@@ -93,6 +114,8 @@ export function createControllerContext(client: ComponentClient, log: Log): Cont
     budgets,
     leases,
     namespaces,
+    statefulSets,
+    volumes,
     queue: (name, reconcile) =>
       workQueue(client.clock, client.signal, reconcile, {
         onError: (key, error) =>
@@ -104,6 +127,10 @@ export function createControllerContext(client: ComponentClient, log: Log): Cont
     },
   }
 }
+
+const claim = ({ spec }: PersistentVolume): readonly string[] => [
+  `${spec?.claimRef?.namespace ?? ''}/${spec?.claimRef?.name ?? ''}`,
+]
 
 /**
  * Creates a pod whose name the caller chose, and adds it to the cache. If the name is taken, an

@@ -12,8 +12,15 @@ import {
   startNodeLifecycle,
 } from './node-lifecycle.ts'
 import { startScheduler } from './scheduler.ts'
-import { startDaemonSets, startDeployments, startReplicaSets } from './workloads.ts'
-import { createControllerContext, type ControllerContext } from './context.ts'
+import { startDaemonSets } from './daemon-sets.ts'
+import { startDeployments } from './deployments.ts'
+import { startReplicaSets } from './replica-sets.ts'
+import { startStatefulSets } from './stateful-sets.ts'
+import {
+  createControllerContext,
+  type ControllerContext,
+  type FirstWriteSource,
+} from './context.ts'
 
 /**
  * Starts the scheduler and the controllers. Resolves when their caches are filled. They stop when
@@ -23,10 +30,10 @@ export async function startControllers(
   client: ComponentClient,
   scheduler: ComponentClient,
   log: Log,
-  heartbeats: HeartbeatSource,
+  sources: { readonly heartbeats: HeartbeatSource; readonly onFirstWrite: FirstWriteSource },
   options: NodeLifecycleOptions = {},
 ): Promise<ControllerContext> {
-  const context = createControllerContext(client, log)
+  const context = createControllerContext(client, log, sources.onFirstWrite)
   startAccounts(context)
   startScheduler(context, scheduler)
   startJobController(context)
@@ -34,8 +41,9 @@ export async function startControllers(
   startDeployments(context)
   startReplicaSets(context)
   startDaemonSets(context)
+  startStatefulSets(context)
   startDisruption(context)
-  startNodeLifecycle(context, heartbeats, options)
+  startNodeLifecycle(context, sources.heartbeats, options)
   startPodGarbageCollector(context)
   startGarbageCollector(context)
   startNamespaces(context)

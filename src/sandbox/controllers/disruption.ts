@@ -27,6 +27,7 @@ export function startDisruption(context: ControllerContext): void {
       before !== undefined &&
       after !== undefined &&
       healthClass(before) === healthClass(after) &&
+      controllingOwner(before)?.uid === controllingOwner(after)?.uid &&
       before.metadata.labels === after.metadata.labels
     )
       return
@@ -182,23 +183,29 @@ function scaleOf(context: ControllerContext, covered: readonly Stored<Pod>[]): n
     if (owner === undefined || owners.has(owner.uid)) continue
     const scaleless = SCALELESS.get(owner.kind)
     if (scaleless !== undefined) return `${scaleless} does not implement the scale subresource`
-    owners.set(owner.uid, replicasOf(context, pod.metadata.namespace ?? '', owner))
+    const { uid, replicas } = scaledOwner(context, pod.metadata.namespace ?? '', owner)
+    owners.set(uid, replicas)
   }
   return [...owners.values()].reduce((sum, replicas) => sum + replicas, 0)
 }
 
-function replicasOf(
+/** The ReplicaSets of one Deployment count once. */
+function scaledOwner(
   context: ControllerContext,
   namespace: string,
   owner: { readonly kind: string; readonly name: string; readonly uid: string },
-): number {
-  const { pods, replicaSets, deployments } = context
-  if (owner.kind !== 'ReplicaSet') return pods.by('owner', owner.uid).length
+): { readonly uid: string; readonly replicas: number } {
+  const { pods, replicaSets, deployments, statefulSets } = context
+  const { uid } = owner
+  const stateful = statefulSets.get(`${namespace}/${owner.name}`)
+  if (stateful?.metadata.uid === uid) return { uid, replicas: stateful.spec?.replicas ?? 1 }
+  if (owner.kind !== 'ReplicaSet') return { uid, replicas: pods.count('owner', uid) }
   const set = replicaSets.get(`${namespace}/${owner.name}`)
   const above = set === undefined ? undefined : controllingOwner(set)
   const deployment =
     above?.kind === 'Deployment' ? deployments.get(`${namespace}/${above.name}`) : undefined
-  return deployment?.spec?.replicas ?? set?.spec?.replicas ?? 0
+  const top = deployment ?? set
+  return { uid: top?.metadata.uid ?? uid, replicas: top?.spec?.replicas ?? 0 }
 }
 
 /** Kinds of controllers without the scale subresource. */

@@ -13,6 +13,7 @@ import {
   REPLICA_SETS,
   SECRETS,
   SERVICE_ACCOUNTS,
+  STATEFUL_SETS,
   type Stored,
 } from '../kinds.ts'
 import { type WatchCache, watchCache } from '../watch-cache.ts'
@@ -35,6 +36,7 @@ export function startGarbageCollector(context: ControllerContext): void {
   /** UIDs of the dependents, by the owner's UID. */
   const dependents = new Map<string, Set<string>>()
   const kinds = new Map<string, ServedKind>()
+  const seenStatefulSets = new Set<string>()
   const queue = context.queue('garbage-collector', async (uid) => {
     const entry = known.get(uid)
     if (entry === undefined) return undefined
@@ -59,6 +61,8 @@ export function startGarbageCollector(context: ControllerContext): void {
       return entry.object.metadata.finalizers?.includes('foregroundDeletion') !== true
     const kind = kinds.get(`${owner.apiVersion}/${owner.kind}`)
     if (kind === undefined) return true
+    // Pods are often copied into a sandbox without their StatefulSet.
+    if (kind === STATEFUL_SETS && !seenStatefulSets.has(owner.uid)) return true
     const found = await client.get(
       kind,
       kind.namespaced ? object.metadata.namespace : undefined,
@@ -110,6 +114,7 @@ export function startGarbageCollector(context: ControllerContext): void {
   function learn(kind: ServedKind, object: Stored<Meta>, before: Stored<Meta> | undefined): void {
     const { uid, ownerReferences } = object.metadata
     known.set(uid, { kind, object })
+    if (kind === STATEFUL_SETS) seenStatefulSets.add(uid)
     if (object.metadata.deletionTimestamp !== undefined && object.metadata.finalizers !== undefined)
       queue.add(uid)
     if (before?.metadata.uid === uid && before.metadata.ownerReferences === ownerReferences) return
@@ -144,6 +149,7 @@ export function startGarbageCollector(context: ControllerContext): void {
     [BUDGETS, budgets],
   ]
   for (const [kind, cache] of shared) follow(kind, cache as WatchCache<Meta>)
+  follow(STATEFUL_SETS, context.statefulSets as WatchCache<Meta>)
   for (const kind of [CONFIG_MAPS, SECRETS, SERVICE_ACCOUNTS]) {
     const cache = watchCache<Meta>(client, kind)
     follow(kind, cache)

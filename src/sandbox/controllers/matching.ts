@@ -1,4 +1,11 @@
-import type { NodeSelectorTerm, Node, Pod, Taint, Toleration } from 'kubernetes-types/core/v1.d.ts'
+import type {
+  NodeSelectorTerm,
+  Node,
+  PersistentVolume,
+  Pod,
+  Taint,
+  Toleration,
+} from 'kubernetes-types/core/v1.d.ts'
 import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
 import { meets } from '../requirement.ts'
 
@@ -29,6 +36,11 @@ export function wantsNode(pod: Pod, node: Node): boolean {
   const terms =
     pod.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution
       ?.nodeSelectorTerms
+  return terms === undefined || terms.some((term) => termMatches(term, node))
+}
+
+export function isVolumeReachable({ spec }: PersistentVolume, node: Node): boolean {
+  const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms
   return terms === undefined || terms.some((term) => termMatches(term, node))
 }
 

@@ -3,7 +3,7 @@ import { formatTime } from '../../base/clock.ts'
 import type { ComponentClient } from '../client.ts'
 import { isTerminal, objectKey, PODS, type Stored } from '../kinds.ts'
 import type { WorkQueue } from '../work-queue.ts'
-import { CORDON, keptOutBy, pinnedTo, selects, wantsNode } from './matching.ts'
+import { CORDON, isVolumeReachable, keptOutBy, pinnedTo, selects, wantsNode } from './matching.ts'
 import { type ControllerContext } from './context.ts'
 
 /** Pods with another schedulerName are ignored. */
@@ -32,6 +32,7 @@ class Scheduler {
   private readonly client: ComponentClient
   private readonly pods: ControllerContext['pods']
   private readonly nodes: ControllerContext['nodes']
+  private readonly volumes: ControllerContext['volumes']
   /**
    * Unschedulable pods, with the nodes that they are pinned to. Only changes of those nodes concern
    * them.
@@ -48,6 +49,7 @@ class Scheduler {
     this.client = client
     this.pods = context.pods
     this.nodes = context.nodes
+    this.volumes = context.volumes
     this.queue = context.queue('scheduler', (key) => this.schedule(key))
   }
 
@@ -196,6 +198,8 @@ class Scheduler {
       else if (taint?.key === CORDON.key) refuse('node(s) were unschedulable')
       else if (taint !== undefined)
         refuse(`node(s) had untolerated taint {${taint.key}: ${taint.value ?? ''}}`)
+      else if (!this.reachesVolumes(pod, node))
+        refuse("node(s) didn't match PersistentVolume's node affinity")
       else if (this.repelled(pod, node)) refuse("node(s) didn't match pod anti-affinity rules")
       else {
         const load =
@@ -216,6 +220,13 @@ class Scheduler {
     return {
       why: `0/${this.nodes.size} nodes are available: ${[...reasons].map(([reason, count]) => `${count} ${reason}`).join(', ')}.`,
     }
+  }
+
+  private reachesVolumes({ metadata, spec }: Stored<Pod>, node: Node): boolean {
+    return (spec?.volumes ?? [])
+      .flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? [])
+      .flatMap((claim) => this.volumes.by('claim', `${metadata.namespace ?? ''}/${claim}`))
+      .every((volume) => isVolumeReachable(volume, node))
   }
 
   private *candidates(pin: ReturnType<typeof pinnedTo>): Generator<Stored<Node>> {
