@@ -7,7 +7,13 @@ import { createBridge } from '../nodes/network.ts'
 import { startRegistry } from '../nodes/registry.ts'
 import { type CommandOptions, runCommand, type RunningCommand } from './command.ts'
 import type { Part } from './configuration.ts'
-import { harden, installMachine, type RealMachine, staticPodsOn } from './machine.ts'
+import {
+  enableNetworkAddOns,
+  harden,
+  installMachine,
+  type RealMachine,
+  staticPodsOn,
+} from './machine.ts'
 import { manifestsWith, type Supervise } from './manifests.ts'
 import { npmPrefix } from './prepared.ts'
 import type { RealRelease } from './releases.ts'
@@ -25,6 +31,8 @@ export interface ClusterSpec {
   readonly supervise?: Supervise | 'NotInstalled'
   /** RKE2's setting of that name. */
   readonly profile?: 'cis'
+  /** Runs the release's CoreDNS, and on K3s its Traefik. */
+  readonly networkAddOns?: boolean
   /** The setting `data-dir` of every machine. */
   readonly dataDir?: string
   /** Runs on each installed machine before any service starts, for example to write files. */
@@ -69,6 +77,7 @@ export async function withCluster<T>(
     if (spec.profile === 'cis') machines.forEach(harden)
     for (const machine of machines) await spec.beforeStart?.(machine)
     const cluster = clusterOf(paths, machines, life.signal)
+    if (spec.networkAddOns) cluster.servers.forEach(enableNetworkAddOns)
     await start(paths, cluster, spec)
     return scenario(cluster)
   }

@@ -23,8 +23,13 @@ const COMMON = {
   ],
 }
 
+interface ServerSettings {
+  readonly disable: readonly string[]
+  readonly [name: string]: unknown
+}
+
 /** The bundled add-ons are off, so that four machines fit on two cores. */
-const SERVER: Readonly<Record<Distribution, object>> = {
+const SERVER: Readonly<Record<Distribution, ServerSettings>> = {
   k3s: {
     disable: ['coredns', 'local-storage', 'metrics-server', 'servicelb', 'traefik'],
     'disable-network-policy': true,
@@ -86,4 +91,27 @@ export function configurationFiles(
     // Without a name server, pods would be given a public one.
     '/etc/resolv.conf': `nameserver ${BRIDGE_ADDRESS}\n`,
   }
+}
+
+const NETWORK_ADD_ONS = ['coredns', 'traefik', 'rke2-coredns']
+
+/** The chart's autoscaler would choose two replicas as well. */
+const RKE2_DNS = {
+  apiVersion: 'helm.cattle.io/v1',
+  kind: 'HelmChartConfig',
+  metadata: { name: 'rke2-coredns', namespace: 'kube-system' },
+  spec: { valuesContent: stringify({ autoscaler: { enabled: false }, replicaCount: 2 }) },
+}
+
+/** The further files of a server that runs CoreDNS, and on K3s also Traefik. */
+export function networkAddOnFiles(
+  distribution: Distribution,
+  dataDir: string,
+): Readonly<Record<string, string>> {
+  const disable = SERVER[distribution].disable.filter((name) => !NETWORK_ADD_ONS.includes(name))
+  const files = {
+    [`/etc/rancher/${distribution}/config.yaml.d/add-ons.yaml`]: stringify({ disable }),
+  }
+  if (distribution === 'k3s') return files
+  return { ...files, [`${dataDir}/server/manifests/rke2-coredns-config.yaml`]: stringify(RKE2_DNS) }
 }

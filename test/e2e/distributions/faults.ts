@@ -4,7 +4,7 @@ import type { RealRelease } from './releases.ts'
 
 export const REJECTED_FLAG = 'no-such-flag'
 export const REJECTED_VALUE = 'no-such-network'
-const SCRIPT = '/root/reject-flag.sh'
+const SCRIPT = '/root/fault.sh'
 
 /**
  * Imitates a release that has dropped a flag: whenever that release starts, the component gets a
@@ -21,17 +21,43 @@ export const rejectFlagIn = (
 export const rejectSettingIn = (machine: RealMachine, release: RealRelease): Promise<() => void> =>
   configureOnly(machine, release, `cluster-cidr: ${REJECTED_VALUE}`)
 
-async function configureOnly(
+/** With that release of K3s, new pods get no network. Running pods keep theirs. */
+export function breakNewPodsIn(machine: RealMachine, release: RealRelease): Promise<() => void> {
+  const file = '/root/broken.conflist'
+  const plugins = [{ type: 'bridge', bridge: 'broken0', mtu: 1 }]
+  machine.write(file, JSON.stringify({ name: 'broken', cniVersion: '1.0.0', plugins }))
+  return configureOnly(machine, release, `flannel-cni-conf: ${file}`)
+}
+
+/** With that release, the machine forwards nothing. The kubelet still reaches its pods. */
+export const dropPodTrafficIn = (machine: RealMachine, release: RealRelease): Promise<() => void> =>
+  runAtStart(machine, release, {
+    cause: 'iptables --table mangle --policy FORWARD DROP',
+    clear: 'iptables --table mangle --policy FORWARD ACCEPT',
+  })
+
+function configureOnly(
   machine: RealMachine,
   release: RealRelease,
   setting: string,
 ): Promise<() => void> {
   const folder = `/etc/rancher/${machine.distribution}/config.yaml.d`
-  const clear = `mkdir -p ${folder} && rm -f ${folder}/fault.yaml`
+  return runAtStart(machine, release, {
+    cause: `echo '${setting}' >${folder}/fault.yaml`,
+    clear: `mkdir -p ${folder} && rm -f ${folder}/fault.yaml`,
+  })
+}
+
+/** Each start of the service runs the command `clear`, and a start of that release also `cause`. */
+async function runAtStart(
+  machine: RealMachine,
+  release: RealRelease,
+  { cause, clear }: Readonly<Record<'cause' | 'clear', string>>,
+): Promise<() => void> {
   const script = [
     clear,
     `if ${machine.binary} --version | grep -qF '${release.version} '; then`,
-    `  echo '${setting}' >${folder}/fault.yaml`,
+    `  ${cause}`,
     'fi',
   ]
   machine.write(SCRIPT, script.join('\n'))

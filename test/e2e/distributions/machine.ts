@@ -6,7 +6,7 @@ import type { Distribution } from '../../../src/api/version.ts'
 import { boot, type BootedMachine } from '../nodes/boot.ts'
 import type { Layout } from '../nodes/layout.ts'
 import { addressOf, writePodNetwork } from '../nodes/network.ts'
-import { configurationFiles, type Part } from './configuration.ts'
+import { configurationFiles, networkAddOnFiles, type Part } from './configuration.ts'
 import { debianRoot } from './debian.ts'
 import { unpacked } from './prepared.ts'
 import { FILES, type RealRelease } from './releases.ts'
@@ -111,6 +111,11 @@ export function harden(machine: RealMachine): void {
   machine.write('/etc/rancher/rke2/config.yaml.d/cis.yaml', 'profile: cis\n')
   machine.write('/etc/passwd', `${machine.read('/etc/passwd')}etcd:x:900:900::/:/bin/false\n`)
   machine.write('/etc/group', `${machine.read('/etc/group')}etcd:x:900:\n`)
+}
+
+export function enableNetworkAddOns(server: RealMachine): void {
+  for (const [file, text] of Object.entries(networkAddOnFiles(server.distribution, server.dataDir)))
+    server.write(file, text)
 }
 
 function furnish(paths: Layout, release: RealRelease, number: number, root: string): void {

@@ -1,10 +1,13 @@
-/** `npm run test:distributions [-- SCENARIO… | -- --bench | -- --bench-install]` */
+/** `npm run test:distributions -- [SCENARIO… | --bench | --bench-install | --bench-applications …]` */
 import { basename } from 'node:path'
 import { messageOf } from '../../../src/base/errors.ts'
 import { runIsolated, runNodeIsolated, say, type Suite } from '../nodes/isolated-jest.ts'
 import { FOLDER_VARIABLE, type Layout } from '../nodes/layout.ts'
+import { compareTraffic, parseTrafficRuns } from './bench/applications.ts'
 import { compareModes } from './bench/compare-modes.ts'
 import { measureInstallation } from './bench/install.ts'
+import { missingSucFiles, SUC_IMAGE_ARCHIVE } from './bench/suc.ts'
+import { addSavedImages } from './image-store.ts'
 import { prepareDistributions } from './prepare.ts'
 import { findReleases, type RealRelease, type RealReleases } from './releases.ts'
 
@@ -30,7 +33,10 @@ function suiteOf({ k3s, rke2 }: RealReleases): Suite {
 /** Starts this program again in the namespaces, where it measures. */
 function bench(needed: readonly RealRelease[], measure: () => Promise<number>): Promise<number> {
   if (process.env[FOLDER_VARIABLE] !== undefined) return measure()
-  const prepare = (paths: Layout): Promise<void> => prepareDistributions(paths, needed, say)
+  const prepare = async (paths: Layout): Promise<void> => {
+    await prepareDistributions(paths, needed, say)
+    if (missingSucFiles().length === 0) addSavedImages(paths.registry, SUC_IMAGE_ARCHIVE)
+  }
   return runNodeIsolated(PROGRAMS, prepare, process.argv.slice(1))
 }
 
@@ -40,6 +46,11 @@ function run(releases: RealReleases, args: readonly string[]): Promise<number> {
   if (args[0] === '--bench')
     return bench([previousMinor, newest], () => compareModes(previousMinor, newest))
   if (args[0] === '--bench-install') return bench([k3s], () => measureInstallation(k3s))
+  if (args[0] === '--bench-applications') {
+    const { distribution, modes } = parseTrafficRuns(args.slice(1))
+    const patches = releases[distribution]
+    return bench([patches.previousPatch, patches.newest], () => compareTraffic(patches, modes))
+  }
   return runIsolated(suiteOf(releases), args)
 }
 

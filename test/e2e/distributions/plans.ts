@@ -19,7 +19,11 @@ const PAUSE_MS = 3000
 export type WritePlans = (cluster: RealCluster, release: RealRelease) => Promise<string>
 
 /** As in "Automated Upgrades" of the RKE2 and K3s docs: a cordon, no drain, and `prepare` on agents. */
-export const writeDocumentedPlans: WritePlans = async (cluster, release) => {
+export async function writeDocumentedPlans(
+  cluster: RealCluster,
+  release: RealRelease,
+  additions: object = {},
+): Promise<string> {
   await serveChannel(cluster, release)
   const image = `rancher/${release.distribution}-upgrade`
   const write = (name: string, controlPlane: object, more: object = {}): Promise<void> =>
@@ -37,6 +41,7 @@ export const writeDocumentedPlans: WritePlans = async (cluster, release) => {
         upgrade: { image },
         channel: `${ORIGIN}/v1-release/channels/stable`,
         ...more,
+        ...additions,
       },
     })
   await write('server-plan', { operator: 'In', values: ['true'] })

@@ -30,6 +30,7 @@ import {
   NODE_IMAGE,
   npmPrefix,
   payloadImage,
+  TRAFFIC_IMAGE,
   unpacked,
 } from './prepared.ts'
 import { FILES, type RealRelease } from './releases.ts'
@@ -131,6 +132,13 @@ function ownImages(
       env: CONTROLLER_ENV.map(({ name, value }) => `${name}=${value}`),
       user: '65534:65534',
     },
+    trafficImage(join(work, 'traffic')),
     ...payloads,
   ]
+}
+
+function trafficImage(folder: string): Image {
+  buildMachineProgram('application', join(folder, 'application'))
+  buildMachineProgram('client', join(folder, 'client'))
+  return { name: TRAFFIC_IMAGE, layers: [folder], entrypoint: ['/application'] }
 }

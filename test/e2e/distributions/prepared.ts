@@ -9,6 +9,9 @@ export const CONTROLLER_IMAGE = 'drover.test/drover:1'
 /** Stands in for the official Node.js image. It has nothing of Drover. */
 export const NODE_IMAGE = 'mirror.test/library/node:slim'
 
+/** Has the programs `/application` and `/client`. */
+export const TRAFFIC_IMAGE = 'drover.test/traffic:1'
+
 /** Drover's own upgrade image, without a tag. */
 export const payloadImage = (distribution: Distribution): string =>
   `drover.test/drover-${distribution}-upgrade`

@@ -1,5 +1,7 @@
 /** Requests to one server's API that are too frequent for kubectl. */
+import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
+import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import type { NodeList } from 'kubernetes-types/core/v1.d.ts'
 import type { RealMachine } from './machine.ts'
@@ -15,13 +17,7 @@ export interface ServerApi {
 
 /** `signal` closes the connections. */
 export function connectToApi(server: RealMachine, signal: AbortSignal): ServerApi {
-  const read = (name: string): string => server.read(`${server.dataDir}/server/tls/${name}`)
-  const agent = new Agent({
-    keepAlive: true,
-    ca: read('server-ca.crt'),
-    cert: read('client-admin.crt'),
-    key: read('client-admin.key'),
-  })
+  const agent = new Agent({ keepAlive: true, ...certificatesOf(server) })
   signal.addEventListener('abort', () => agent.destroy())
 
   /** Returns the body of a successful response. */
@@ -48,5 +44,33 @@ export function connectToApi(server: RealMachine, signal: AbortSignal): ServerAp
       if (body === undefined) return undefined
       return (JSON.parse(body) as NodeList).items.flatMap(({ metadata }) => metadata?.name ?? [])
     },
+  }
+}
+
+/** Reports all objects of a core resource and then their changes, until the connection ends. */
+export async function watchThrough<T>(
+  server: RealMachine,
+  resource: string,
+  signal: AbortSignal,
+  onChange: (object: T, type: string) => void,
+): Promise<void> {
+  const url = `https://${server.address}:6443/api/v1/${resource}?watch=true`
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    request(url, { ...certificatesOf(server), agent: false, signal }, resolve)
+      .on('error', reject)
+      .end()
+  })
+  for await (const line of createInterface({ input: response })) {
+    const { object, type } = JSON.parse(line) as { object: T; type: string }
+    if (response.statusCode === 200 && type !== 'ERROR') onChange(object, type)
+  }
+}
+
+function certificatesOf(server: RealMachine): Record<'ca' | 'cert' | 'key', string> {
+  const read = (name: string): string => server.read(`${server.dataDir}/server/tls/${name}`)
+  return {
+    ca: read('server-ca.crt'),
+    cert: read('client-admin.crt'),
+    key: read('client-admin.key'),
   }
 }

@@ -1,0 +1,34 @@
+/** Upgrades with the real system-upgrade-controller, if the folder of releases has it. */
+import { existsSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { RealCluster } from '../cluster.ts'
+import { writeDocumentedPlans } from '../plans.ts'
+import { RELEASES_VARIABLE, type RealRelease } from '../releases.ts'
+import { untilRolledOut } from '../traffic/applications.ts'
+import { until } from '../until.ts'
+
+const FOLDER = resolve(process.env[RELEASES_VARIABLE] ?? '', 'suc')
+const MANIFESTS = ['crd.yaml', 'system-upgrade-controller.yaml'].map((name) => join(FOLDER, name))
+const ROLLOUT_SECONDS = 1500
+
+export const SUC_IMAGE_ARCHIVE = join(FOLDER, 'images.tar')
+
+export const missingSucFiles = (): readonly string[] =>
+  [SUC_IMAGE_ARCHIVE, ...MANIFESTS].filter((file) => !existsSync(file))
+
+export async function installRealSuc(cluster: RealCluster): Promise<void> {
+  for (const file of MANIFESTS) await cluster.kubectl('apply', '--server-side', '--filename', file)
+  await untilRolledOut(cluster, 'system-upgrade', 'deployment/system-upgrade-controller')
+}
+
+export async function upgradeWithRealSuc(cluster: RealCluster, to: RealRelease): Promise<void> {
+  await writeDocumentedPlans(cluster, to, { drain: { force: true } })
+  const isDone = ({ spec, status }: Node): boolean =>
+    status?.nodeInfo?.kubeletVersion === to.version && spec?.unschedulable !== true
+  await until(
+    'SUC has upgraded and uncordoned all nodes',
+    async () => (await cluster.list<Node>('nodes')).every(isDone),
+    ROLLOUT_SECONDS,
+  )
+}

@@ -1,0 +1,26 @@
+/** The scenario in which the README's two commands upgrade a cluster that serves requests. */
+import { expect } from '@jest/globals'
+import { expectUpgraded } from '../expectations.ts'
+import { upgradeTo } from '../operator.ts'
+import type { PatchReleases } from '../releases.ts'
+import { untilRequestsSucceed } from './clients.ts'
+import { measureTraffic, requestsToMovable } from './measure.ts'
+import { outagesIn } from './outages.ts'
+import { PLAIN_INSTALL, withServingCluster } from './serving-cluster.ts'
+
+export function upgradeWithoutOutage({ previousPatch, newest }: PatchReleases): Promise<void> {
+  return withServingCluster(previousPatch, async (cluster) => {
+    await cluster.drover(...PLAIN_INSTALL).exitsWith(0)
+    const traffic = await measureTraffic(cluster, async () => {
+      await cluster.drover(...upgradeTo(newest)).exitsWith(0)
+      await expectUpgraded(cluster, newest)
+    })
+
+    expect(traffic.evictions).toBeGreaterThan(0)
+    expect(outagesIn(requestsToMovable(traffic))).toEqual([])
+    expect(await cluster.list('pods', '--all-namespaces', '--selector=drover.io/detached')).toEqual(
+      [],
+    )
+    await untilRequestsSucceed(cluster)
+  })
+}

@@ -1,0 +1,20 @@
+/** How the tests on real clusters count outages. */
+import { expect, test } from '@jest/globals'
+import { outagesIn } from '../e2e/distributions/traffic/outages.ts'
+
+test('an outage ends when the same client reaches the same target, in the order of sending', () => {
+  const route = { node: 'a', target: 'dns' }
+  expect(
+    outagesIn([
+      { ...route, at: 1100, node: 'b' },
+      { ...route, at: 1100, target: 'single' },
+      { ...route, at: 1400 },
+      { ...route, at: 1200, error: 'refused' },
+      { ...route, at: 1000, error: 'timeout' },
+      { ...route, at: 1600, error: 'refused' },
+    ]),
+  ).toEqual([
+    { ...route, at: 1000, error: 'timeout', failed: 2, seconds: 0.4 },
+    { ...route, at: 1600, error: 'refused', failed: 1, seconds: 0 },
+  ])
+})
