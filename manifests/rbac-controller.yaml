@@ -34,6 +34,16 @@ rules:
   - apiGroups: [apps]
     resources: [deployments, daemonsets, statefulsets]
     verbs: [list]
+  # Used only with workloads: Protect, to pace evictions and to start replacements first.
+  - apiGroups: [apps]
+    resources: [replicasets]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [patch]
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list]
   # Used only if a RolloutPolicy sets drain.volumeDetachTimeout.
   - apiGroups: [storage.k8s.io]
     resources: [volumeattachments]

@@ -29,6 +29,7 @@ const NOT_FOR_USERS = ['name', 'namespace', 'nodeName', 'kubeConfig', 'masterURL
 const KINDS = {
   text: { type: 'string' },
   'true or false': { enum: [true, false, 'true', 'false'] },
+  'Protect or Report': { enum: ['Protect', 'Report'] },
   'Auto, Required or Off': { enum: ['Auto', 'Required', 'Off'] },
   number: { type: ['integer', 'string'], pattern: '^-?[0-9]+$' },
   duration: { type: 'string', pattern: '^(0|([0-9]+(\\.[0-9]+)?(ms|s|m|h))+)$' },

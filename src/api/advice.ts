@@ -120,6 +120,14 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Required<Template>>> = {
     text: 'Part of the cluster broke during the rollout of Plan {plan}',
     run: ['Repair it, or continue anyway', RETRY],
   },
+  WorkloadsFailing: {
+    text: 'New pods do not work on upgraded nodes',
+    run: ['Repair them, or continue anyway', RETRY],
+  },
+  WorkloadNotReady: {
+    text: '{object} has not recovered from a drain',
+    run: ['Repair it, or continue without protecting it', RETRY],
+  },
   WavesTooLarge: {
     text: 'The rollout waves of Plan {plan} list too many nodes to store',
     run: ['Find the policy', LIST_POLICIES],
@@ -348,6 +356,7 @@ interface Names {
 
 /** A retry would install the release that has just done harm, so the rollback comes first. */
 const isBadRelease = (reason: BlockerReason, { isRolledBack }: Names): boolean =>
+  reason === 'WorkloadsFailing' ||
   reason === 'RestoredState' ||
   reason === 'ClusterDegraded' ||
   (isRolledBack === true && (reason === 'PreviousFailure' || reason === 'MaxFailuresExceeded'))

@@ -5,6 +5,7 @@
 import * as z from 'zod'
 import { ANNOTATION_MEMORY } from './names.ts'
 import { parseStoredJson } from './stored-json.ts'
+import { WORKLOAD_ID } from './workloads.ts'
 
 /**
  * Seconds from the claim to the start of the upgrade Job, and from then until the node became Ready
@@ -254,6 +255,18 @@ const planState = z.looseObject({
     })
     .optional(),
   health: health.optional(),
+  /**
+   * The workloads that have not returned in time, with the number of Ready pods that each had, and
+   * those that drover.io/retry has accepted since.
+   */
+  workloads: z
+    .looseObject({
+      hash: z.string(),
+      retrySeen: z.string(),
+      stalled: z.record(z.string().regex(WORKLOAD_ID), z.number()),
+      accepted: z.array(z.string()),
+    })
+    .optional(),
   /** The source of the condition Supervised, for one hash. */
   supervision: z.looseObject({ hash: z.string(), notes: z.array(supervisionNote) }).optional(),
   /** The source of `status.qualified`, oldest first. */

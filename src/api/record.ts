@@ -5,6 +5,7 @@
  */
 import * as z from 'zod'
 import { parseStoredJson } from './stored-json.ts'
+import { WORKLOAD_ID } from './workloads.ts'
 
 /** `namespace/name` of a Plan. */
 export type PlanKey = string
@@ -59,6 +60,8 @@ const supervision = z.discriminatedUnion('state', [
 
 export type Supervision = Readonly<z.infer<typeof supervision>>
 
+const workloadID = z.string().regex(WORKLOAD_ID)
+
 const work = z.looseObject({
   plan: z.string(),
   planUID: z.string(),
@@ -94,6 +97,13 @@ const work = z.looseObject({
   supervision: supervision.optional(),
   /** The Plan's drain is skipped, because no other node could run the pods at claim time. */
   drainSkipped: z.boolean().optional(),
+  /**
+   * When a protected drain began, in milliseconds by the API server's clock, and how many Ready pods
+   * each of the node's workloads had.
+   */
+  moved: z
+    .looseObject({ at: z.number(), ready: z.record(workloadID, z.number().int().min(0)) })
+    .optional(),
   /** When the node was drained and the policy began to wait for its volumes to be detached. */
   drainedAt: time.optional(),
   /** The policy requires an etcd snapshot, and the claim relies on the one that Drover will take. */
@@ -224,6 +234,7 @@ const record = z.looseObject({
   work: work.optional(),
   past: z.record(z.string(), outcome).optional(),
   blocked: z.record(z.string(), blocked).optional(),
+  detached: z.array(workloadID).max(1000).optional(),
 })
 
 /**
@@ -267,6 +278,8 @@ export interface NodeRecord {
   readonly work?: Work | undefined
   readonly past?: Readonly<Record<PlanKey, FailureRecord>> | undefined
   readonly blocked?: Readonly<Record<PlanKey, DrainTimeoutRecord>> | undefined
+  /** The Deployments that may have a pod which was detached for this node. It outlasts the work. */
+  readonly detached?: readonly string[]
   /** Keys that a later version of Drover wrote are kept. */
   readonly [unknown: string]: unknown
 }

@@ -13,3 +13,7 @@ export const ANNOTATION_DETACHED_FROM = 'drover.io/detached-from'
 
 /** A Deployment's ReplicaSets select their pods by this label. */
 export const LABEL_TEMPLATE_HASH = 'pod-template-hash'
+
+/** `Kind/namespace/name`. The parts go into requests, and come from owner references and node records. */
+export const WORKLOAD_ID =
+  /^(Deployment|StatefulSet|ReplicaSet)\/[a-z0-9][-a-z0-9]{0,62}\/[a-z0-9][-.a-z0-9]{0,252}$/

@@ -3,6 +3,7 @@
  * and removes what it has written. Upgrades that have started are never interrupted: without `now`,
  * their nodes are left as they are and reported.
  */
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import {
   ANNOTATION_HOOK,
   ANNOTATION_HISTORY,
@@ -19,6 +20,7 @@ import {
 import { formatPlanState } from '../api/memory.ts'
 import { QUEUED } from '../api/queued.ts'
 import { formatRecord } from '../api/record.ts'
+import { LABEL_DETACHED } from '../api/workloads.ts'
 import { messageOf } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
 import type { Settings } from '../base/settings.ts'
@@ -29,6 +31,8 @@ import { safeName } from '../suc/names.ts'
 import { ADDED_STATUS_FIELDS, ADDED_CONDITIONS } from '../api/plan.ts'
 import { cordonIsOurs, recordOf, slotName } from '../rollout/reconcile/node.ts'
 import type { JobView, NodeView } from '../rollout/reconcile/cluster-state.ts'
+import { sendReattach } from './detached-pods.ts'
+import { workloadPod } from './gather/workload-pod.ts'
 import { releaseKuredLock } from './release-kured-lock.ts'
 import { jobView, nodeView, planView } from './watch/views.ts'
 
@@ -72,6 +76,8 @@ export async function releaseAllNodes(
     upgrading: new Set(),
   }
   const { namespace } = options
+  // First, because the node records are what reminds a controller of these pods.
+  await reattachAllPods(client, report)
   const { items: nodes } = await client.list('/api/v1/nodes')
   for (const raw of nodes) {
     const node = nodeView(raw)
@@ -164,6 +170,27 @@ async function retryOnConflict(
     } catch (error) {
       return void left.push(`${what}: ${messageOf(error)}; run the command again`)
     }
+  }
+}
+
+async function reattachAllPods(client: Client, report: Report): Promise<void> {
+  const { items } = await client.list('/api/v1/pods', { query: { labelSelector: LABEL_DETACHED } })
+  for (const raw of items) {
+    const { namespace, name } = (raw as Pod).metadata ?? {}
+    const what = `pod ${namespace}/${name}`
+    await retryOnConflict(
+      report,
+      what,
+      raw,
+      `/api/v1/namespaces/${namespace}/pods/${name}`,
+      client,
+      async (now) => {
+        const pod = workloadPod(now as Pod, 0)
+        if (pod?.isDetached !== true || pod.replicaSet === undefined) return
+        await sendReattach(client, pod)
+        report.done.push(`${what}: returned to its ReplicaSet`)
+      },
+    )
   }
 }
 

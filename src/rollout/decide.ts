@@ -31,6 +31,7 @@ import { progressOf } from './status/progress.ts'
 import { writeHistory } from './status/rollout-record.ts'
 import { reportInternalError, reportUnreadable } from './status/stopped.ts'
 import { writeStatus } from './status/write.ts'
+import { maintainWorkloads } from './workloads/maintain.ts'
 import { cleanUp } from './cleanup.ts'
 
 export function decide(cluster: ClusterState): Decision {
@@ -47,6 +48,7 @@ export function decide(cluster: ClusterState): Decision {
   maintainKuredLock(reconcile)
   reportPolicies(reconcile)
   cleanUp(reconcile)
+  maintainWorkloads(reconcile)
   return reconcile.decision()
 }
 

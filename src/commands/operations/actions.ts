@@ -282,6 +282,8 @@ function retryEffect(name: string, status: Partial<PlanStatus>): string {
     return `Plan ${name} will resume upgrading nodes to ${toReleaseForm(status.latestVersion ?? '')}, even though the cluster may have been restored from an etcd snapshot.`
   if (status.leadingHold?.reason === 'ClusterDegraded')
     return `Plan ${name} will resume upgrading nodes to ${toReleaseForm(status.latestVersion ?? '')}, even though the cluster is degraded. Any failed nodes will be retried.`
+  if (['WorkloadNotReady', 'WorkloadsFailing'].includes(status.leadingHold?.reason ?? ''))
+    return `Plan ${name} will continue without protecting the workloads that have not recovered. Its drains may evict their last working pods. Any failed nodes will be retried.`
   const failed = status.nodeCounts?.failed ?? 0
   if (failed === 0)
     return `Plan ${name} has no failed nodes. Any quarantined nodes will be retried, and any failed gates (RolloutPolicy checks) will run again.`

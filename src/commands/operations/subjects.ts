@@ -113,6 +113,7 @@ function awaitsRetry(key: string, reconcile: Reconcile): boolean | undefined {
     (nodeCounts?.failed ?? 0) > 0 ||
     [leadingHold, ...nodeStatuses].some((entry) => entry?.reason === 'RestoredState') ||
     (rollout.state.health?.state === 'Degraded' && leadingHold !== undefined) ||
+    Object.keys(rollout.state.workloads?.stalled ?? {}).length > 0 ||
     (gate?.hash === rollout.hash && !isRetryRequested(rollout, gate)) ||
     // Only Plans that upgrade Kubernetes record etcd members.
     requireNoEtcdReset({ ...rollout, kubernetes: true }, reconcile) !== undefined ||

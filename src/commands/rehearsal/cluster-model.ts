@@ -193,6 +193,8 @@ export class ClusterModel {
         objects.deletePodsOfJob(action.job.uid)
         return objects.jobs.delete(action.job.uid)
       case 'writePolicyStatus':
+      case 'detachPod':
+      case 'reattachPod':
       case 'shieldJob':
       case 'recheck':
       case 'event':
@@ -262,6 +264,8 @@ export class ClusterModel {
         return known({ pods: this.workloads.podsOn(about), daemonSets } satisfies DrainView)
       case 'budgets':
         return known(this.workloads.budgets)
+      case 'workload':
+        return known({ state: 'Gone' })
       case 'tries':
         return known(NO_TRIES)
       case 'attachments':

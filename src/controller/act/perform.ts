@@ -15,6 +15,7 @@ import {
 import { sendNodePatch } from './write-node.ts'
 import { sendHistory, sendPlanState, writePlanStatus, writePolicyStatus } from './write-plan.ts'
 import {
+  changeAttachment,
   createPod,
   deletePod,
   evictPod,
@@ -61,6 +62,9 @@ export async function perform(context: WriteContext, action: Action): Promise<vo
       return recordPodDeleted(context, action)
     case 'evict':
       return evictPod(context, action)
+    case 'detachPod':
+    case 'reattachPod':
+      return changeAttachment(context, action)
     case 'createJob':
       await createJob(context, action)
       return

@@ -7,6 +7,8 @@ import {
   isEvictionUndecided,
 } from '../../kube/client/api-error.ts'
 import type { Ref } from '../../rollout/reconcile/cluster-state.ts'
+import { questionKey } from '../../rollout/reconcile/questions.ts'
+import { sendDetach, sendReattach } from '../detached-pods.ts'
 import { expireDrains } from '../gather/leader-cache.ts'
 import { evictionOf, evictionPath } from '../gather/eviction-dry-run.ts'
 import {
@@ -73,6 +75,15 @@ export async function evictPod(
   } finally {
     expireDrains(leaderCache, pod.uid)
   }
+}
+
+export async function changeAttachment(
+  { client, leaderCache }: WriteContext,
+  action: ActionOf<'detachPod' | 'reattachPod'>,
+): Promise<void> {
+  if (action.do === 'detachPod') await sendDetach(client, action.pod, action.deployment)
+  else await sendReattach(client, action.pod)
+  leaderCache.answers.delete(questionKey({ kind: 'workload', about: action.workload }))
 }
 
 function recordEvictionSent({ process, leaderCache }: WriteContext, pod: Ref): void {

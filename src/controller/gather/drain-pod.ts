@@ -2,12 +2,15 @@
  * Copies the fields of a pod that a drain uses. Tenants can create pods of 1.5 MB each, and the
  * copy lets the rest be garbage collected.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod, Volume } from 'kubernetes-types/core/v1.d.ts'
 import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
+import { ANNOTATION_REPLACE_FIRST } from '../../api/workloads.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
 import type { DrainPod } from '../../rollout/reconcile/questions.ts'
 import { ANNOTATION_MIRROR_POD } from '../../rollout/stages/drain/filters.ts'
 import { CORDON_TAINTS } from '../../rollout/stages/drain/list-pods.ts'
+import { originalControllerOf, volumeClaimsOf } from '../../rollout/workloads/identity.ts'
+import { isPrivateVolume } from '../../rollout/workloads/replace-first.ts'
 
 /** Kubernetes has no limit. Selectors of Plans and policies do not see further labels of a pod. */
 const MAX_LABELS = 100
@@ -18,8 +21,11 @@ const MAX_NAME = 253
 /** Messages name three finalizers, and show whether there are more. */
 const MAX_FINALIZERS = 4
 
-export function drainPod({ metadata = {}, spec, status }: Pod): DrainPod {
-  const owner = metadata.ownerReferences?.find(({ controller }) => controller === true)
+const MAX_CLAIMS = 8
+
+export function drainPod(pod: Pod): DrainPod {
+  const { metadata = {}, spec, status } = pod
+  const owner = originalControllerOf(pod)
   const toleration = spec?.tolerations?.find(
     (entry) => untoleratedTaints(CORDON_TAINTS, [entry]).length === 0,
   )
@@ -35,10 +41,7 @@ export function drainPod({ metadata = {}, spec, status }: Pod): DrainPod {
         'deletionGracePeriodSeconds',
       ),
       labels: Object.fromEntries(Object.entries(metadata.labels ?? {}).slice(0, MAX_LABELS)),
-      annotations:
-        metadata.annotations?.[ANNOTATION_MIRROR_POD] === undefined
-          ? {}
-          : { [ANNOTATION_MIRROR_POD]: '' },
+      annotations: annotationsOf(pod),
       ownerReferences: owner === undefined ? [] : [shortOwner(owner)],
       ...(metadata.finalizers === undefined
         ? {}
@@ -47,16 +50,35 @@ export function drainPod({ metadata = {}, spec, status }: Pod): DrainPod {
     spec: {
       containers: [],
       tolerations: toleration === undefined ? [] : [toleration],
-      volumes:
-        spec?.volumes?.some(({ emptyDir }) => emptyDir !== undefined) === true
-          ? [{ name: '', emptyDir: {} }]
-          : [],
+      volumes: volumesOf(pod),
     },
     status: {
       ...pick(status ?? {}, 'phase'),
       conditions: ready === undefined ? [] : [pick(ready, 'type', 'status')],
     },
   }
+}
+
+function annotationsOf({ metadata }: Pod): Record<string, string> {
+  const { [ANNOTATION_MIRROR_POD]: mirror, [ANNOTATION_REPLACE_FIRST]: replaceFirst = 'true' } =
+    metadata?.annotations ?? {}
+  return {
+    ...(mirror === undefined ? {} : { [ANNOTATION_MIRROR_POD]: '' }),
+    ...(replaceFirst === 'true' ? {} : { [ANNOTATION_REPLACE_FIRST]: 'false' }),
+  }
+}
+
+/** A host path stands for all shared volumes other than claims. */
+function volumesOf(pod: Pod): Volume[] {
+  const all = pod.spec?.volumes ?? []
+  const kept: Volume[] = volumeClaimsOf(pod)
+    .filter((claimName) => claimName.length <= MAX_NAME)
+    .slice(0, MAX_CLAIMS)
+    .map((claimName) => ({ name: '', persistentVolumeClaim: { claimName } }))
+  if (kept.length === 0 && !all.every(isPrivateVolume))
+    kept.push({ name: '', hostPath: { path: '' } })
+  if (all.some(({ emptyDir }) => emptyDir !== undefined)) kept.push({ name: '', emptyDir: {} })
+  return kept
 }
 
 /** The API server accepts any text in an owner reference. */

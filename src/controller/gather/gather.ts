@@ -25,10 +25,12 @@ import { isRefusal, type Reader, type Sources } from './reader.ts'
 import { secretReader, UnusableSecret } from './secret.ts'
 import { snapshotsReader } from './etcd-snapshots.ts'
 import { evictionDryRunReader } from './eviction-dry-run.ts'
+import { workloadReader } from './workload.ts'
 
 const READERS: { readonly [K in QuestionKind]: (sources: Sources) => Reader<K> } = {
   drain: drainReader,
   budgets: budgetsReader,
+  workload: workloadReader,
   tries: evictionDryRunReader,
   attachments: attachmentsReader,
   heartbeat: heartbeatReader,

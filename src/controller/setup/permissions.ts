@@ -110,6 +110,24 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
         why: 'needed to report workloads that an upgrade breaks',
       }),
     ),
+    {
+      group: 'apps',
+      resource: 'replicasets',
+      verbs: ['list'],
+      why: 'needed to protect ReplicaSets that have no Deployment',
+    },
+    {
+      group: '',
+      resource: 'pods',
+      verbs: ['patch'],
+      why: "needed to start the replacement of a Deployment's only pod before its eviction",
+    },
+    {
+      group: '',
+      resource: 'services',
+      verbs: ['list'],
+      why: 'needed to check that a pod keeps its traffic while its replacement starts',
+    },
     { group: '', resource: 'pods/eviction', verbs: ['create'], why: 'needed to drain nodes' },
     {
       group: 'apps',

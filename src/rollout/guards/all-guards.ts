@@ -62,6 +62,7 @@ import { requireCalendarOpen, requireWindowOpen, requireEnoughWindowLeft } from 
 import { requireEtcdUpgradePath, requireVersionAllowed } from './versions.ts'
 import { requireSupervisable } from './supervision.ts'
 import { requireEarlierWavesDone } from './waves.ts'
+import { requireWorkloadsWorking } from './workloads.ts'
 
 export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireReadableCluster,
@@ -88,6 +89,7 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireEnoughWindowLeft,
   requireNextStepReady,
   requireEarlierPlansDone,
+  requireWorkloadsWorking,
   requireClusterHealthy,
   requireNoFailedGate,
   requireNoForeignJob,

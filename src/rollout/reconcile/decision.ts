@@ -14,6 +14,7 @@ import type { NodeRecord, PlanKey } from '../../api/record.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Question } from './questions.ts'
 import type { Ref } from './cluster-state.ts'
+import type { WorkloadID, WorkloadPod } from './workload.ts'
 
 /** A message to the webhooks of a policy. */
 export interface Notification {
@@ -85,6 +86,13 @@ export type Action =
   | { readonly do: 'createPod'; readonly pod: Pod }
   | { readonly do: 'deletePod'; readonly pod: Ref; readonly graceSeconds?: number }
   | { readonly do: 'evict'; readonly pod: Ref; readonly graceSeconds?: number }
+  | {
+      readonly do: 'detachPod'
+      readonly workload: WorkloadID
+      readonly deployment: Ref
+      readonly pod: WorkloadPod
+    }
+  | { readonly do: 'reattachPod'; readonly workload: WorkloadID; readonly pod: WorkloadPod }
   | { readonly do: 'createJob'; readonly job: Job }
   /**
    * `startJob` raises the parallelism and shields the Job; `shieldJob` only shields it. SUC ignores

@@ -10,6 +10,7 @@ import type { CrdInventory } from '../../api/crd-inventory.ts'
 import type { GateCheck } from '../../api/gates-and-hooks.ts'
 import type { AddOnReport } from './add-ons.ts'
 import type { Fresh, PodView, Ref } from './cluster-state.ts'
+import type { WorkloadView } from './workload.ts'
 
 interface Asked<Answer, Details = unknown> {
   readonly answer: Answer
@@ -23,6 +24,8 @@ export interface Questions {
   readonly drain: Asked<DrainView>
   /** The PodDisruptionBudgets of the cluster. About: `all`. */
   readonly budgets: Asked<readonly PodDisruptionBudget[]>
+  /** A workload and its pods; with `listsAll`, also those of a large one. About: its ID. */
+  readonly workload: Asked<WorkloadView, { readonly listsAll?: boolean }>
   /** Dry runs of the evictions of a node's pods. About: the node's name. */
   readonly tries: Asked<
     EvictionTries,

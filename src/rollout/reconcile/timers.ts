@@ -59,6 +59,22 @@ const CONTINUOUS = [
     'neverEvictable',
     'drained',
   ],
+  // The workloads that a drain moves.
+  [
+    'recordingMoves',
+    'evictionGranted',
+    'podReady',
+    'unplaced',
+    'mayNeedUncordon',
+    'awaitingTurn',
+    'detachRefused',
+    'detachEnded',
+    'sparingDNS',
+    'returning',
+    'workloadAwaited',
+    'workloadReturned',
+    'workloadsFailing',
+  ],
   // An upgrade that has started.
   [
     'started',

@@ -32,7 +32,9 @@ import {
   requireWorkRecorded,
   requireClaimWanted,
 } from './preflight.ts'
+import { requireWorkloadsReturned } from './returning.ts'
 import { requireSoaked } from './soaking.ts'
+import { requireSpareDNS } from './spare-dns.ts'
 import {
   inPhase,
   heartbeatReadBlockers,
@@ -64,6 +66,7 @@ const BEFORE_START: readonly Stage<ClaimedNode>[] = [
   requireCordoned,
   requireWorkRecorded,
   requireDrained,
+  requireSpareDNS,
   startUpgrade,
 ]
 
@@ -80,6 +83,7 @@ const AFTER_START: readonly Stage<StartedUpgrade>[] = [
   requireVerified,
   requireEndGatesAndHooks,
   requireSoaked,
+  requireWorkloadsReturned,
   finish,
 ]
 

@@ -45,7 +45,7 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
       (time) => Date.parse(time),
     ),
   )
-  const drain = drainNode({ rollout, node, since, startedAtMs }, reconcile)
+  const drain = drainNode({ rollout, node, work, since, startedAtMs }, reconcile)
   if (drain.is === 'overdue') return handleDrainTimeout(visit, drain.message, reconcile)
   if (drain.is === 'inProgress') return inPhase('Draining', ...drain.blockers)
   if (drain.left !== undefined && reconcile.timers.isNew('drainIncomplete', claim)) {

@@ -7,10 +7,17 @@ import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { componentDown } from '../reconcile/control-plane.ts'
 import { recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
 import { staticPodDown } from '../reconcile/static-pods.ts'
 import { failUnavailable } from './outcomes.ts'
 import { uncordon } from './cordon.ts'
 import { inPhase, hasTimeLeft, isRolledBackWork, type Stage, type StartedUpgrade } from './stage.ts'
+
+/** Uncordons the verified node, which keeps its slot. */
+export function returnToService({ node, work }: StartedUpgrade, reconcile: Reconcile): void {
+  const record = { ...recordOf(node), work: { ...work, provenAt: formatTime(reconcile.now.wall) } }
+  reconcile.step(node.name, [uncordon(node, record)])
+}
 
 export const requireSoaked: Stage<StartedUpgrade> = (started, reconcile) => {
   const { node, work } = started
@@ -20,11 +27,7 @@ export const requireSoaked: Stage<StartedUpgrade> = (started, reconcile) => {
   if (work.provenAt === undefined) {
     if (delaySeconds <= 0) return undefined
     // Uncordon now and label after the soak, as SUC does.
-    const record = {
-      ...recordOf(node),
-      work: { ...work, provenAt: formatTime(reconcile.now.wall) },
-    }
-    reconcile.step(node.name, [uncordon(node, record)])
+    returnToService(started, reconcile)
     return inPhase('Soaking')
   }
   const end = Date.parse(work.provenAt) + delaySeconds * 1000

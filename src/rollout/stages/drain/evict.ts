@@ -3,6 +3,7 @@
  * that are next in order.
  */
 import { type Blocker, blocker } from '../../../api/reasons.ts'
+import type { Work } from '../../../api/record.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { plural, upToFive } from '../../../base/text.ts'
 import { evictionGraceSeconds } from '../../../suc/drain.ts'
@@ -11,9 +12,11 @@ import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
+import { isDetachedPod } from '../../workloads/identity.ts'
 import { podName } from './filters.ts'
 import { endedBy, findEvictionObstacles, isLasting, type EvictionObstacle } from './obstacles.ts'
 import { askForPods, listDrainPods } from './list-pods.ts'
+import { type Protection, protectWorkloads } from './protect.ts'
 import type { Completing } from './rules.ts'
 import { longGracePeriod, stuckPod } from './terminating.ts'
 import { drainLimitMs } from './time-limit.ts'
@@ -58,6 +61,7 @@ const RESUME_GRACE_MS = 120_000
 export interface Draining {
   readonly rollout: Rollout
   readonly node: NodeView
+  readonly work: Work
   /** Monotonic time of the cordon. */
   readonly since: number
   /** Wall-clock time from which drain.timeout counts. */
@@ -107,12 +111,25 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
   // After the timeout, the order in the policy's rules no longer applies.
   const first = Math.min(...remaining.map(({ order }) => order))
   const current = remaining.filter(({ order }) => over || order === first)
-  const evict = current.flatMap(({ action, pod }) => (action === 'evict' ? [pod] : []))
+  const due = current.flatMap(({ action, pod }) => (action === 'evict' ? [pod] : []))
+  const protection = protectWorkloads(
+    {
+      ...draining,
+      remaining: left,
+      budgets: budgetsUnread === undefined ? budgets : undefined,
+      bypassesBudgets: options.disableEviction === true,
+    },
+    due,
+    reconcile,
+  )
+  const evict = due.filter((pod) => !protection.held.has(pod))
   const completing = current.flatMap((verdict) => (verdict.action === 'complete' ? [verdict] : []))
   const blocked =
     options.disableEviction === true
       ? []
-      : findEvictionObstacles(evict, budgets, rollout.rules.drain.freedByOperator)
+      : findEvictionObstacles(evict, budgets, rollout.rules.drain.freedByOperator).map((obstacle) =>
+          withoutReplacement(obstacle, protection),
+        )
   if (left.length === 0) {
     askForPods(node, DONE_MAX_AGE_MS, reconcile)
     return { is: 'done' }
@@ -133,7 +150,7 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
         is: 'overdue',
         message: `the drain timed out with pods remaining: ${upToFive(names)}`,
       }
-    if (left.every((pod) => isRefused(pod, since, reconcile)))
+    if (left.every((pod) => protection.held.has(pod) || isRefused(pod, since, reconcile)))
       return { is: 'done', left: upToFive(names) }
   }
   const terminating = left.filter((pod) => pod.metadata?.deletionTimestamp !== undefined)
@@ -146,7 +163,7 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
     .slice(0, 1)
     .map((verdict) => completionBlocker(verdict, completing.length, node, reconcile))
   const { blockers, inDeletedNamespace } = evictPods(draining, evict, blocked, reconcile)
-  waits.push(...blockers)
+  waits.push(...blockers, ...protection.blockers)
   // Pods that have their own time limit for completing are not late.
   if (onlyCompleting && completing.every(({ untilMs }) => untilMs !== undefined))
     return inProgress(...waits)
@@ -164,6 +181,16 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
     ...(stuckTerminating === undefined ? [] : [stuckTerminating]),
     summary,
   )
+}
+
+/** The budget counts the replacement of a detached pod, and so seems to be only exhausted. */
+function withoutReplacement(
+  obstacle: EvictionObstacle,
+  { unreplaced }: Protection,
+): EvictionObstacle {
+  const why = unreplaced.get(obstacle.pod)
+  if (why === undefined || !isDetachedPod(obstacle.pod)) return obstacle
+  return { ...obstacle, cause: 'NeverAllows', message: `${obstacle.message}, and ${why}` }
 }
 
 /** Evicts the pods that are due for a first or another try, and returns what blocks the others. */

@@ -9,6 +9,10 @@ import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
+import { workloadOfPod } from '../../workloads/identity.ts'
+import { obstacleToReplacing } from '../../workloads/replace-first.ts'
+import { isAcceptedWorkload } from '../../workloads/stalls.ts'
+import { tallyOf } from '../../workloads/tally.ts'
 import { podName } from './filters.ts'
 import { askForPods, type PodListing, listDrainPods } from './list-pods.ts'
 import { endedBy, findEvictionObstacles, isRunByOperator } from './obstacles.ts'
@@ -62,7 +66,8 @@ function evaluatePods(
   // Deletions bypass PodDisruptionBudgets.
   if (mode === 'Off' || rollout.plan.spec.drain?.disableEviction === true) return { drains: 'yes' }
   const { freedByOperator: freed } = rollout.rules.drain
-  const evict = listing.verdicts.flatMap(({ pod, action }) => (action === 'evict' ? [pod] : []))
+  const due = listing.verdicts.flatMap(({ pod, action }) => (action === 'evict' ? [pod] : []))
+  const evict = due.filter((pod) => !isFreedByReplacement(pod, rollout, listing, reconcile))
   // Such a pod is freed only by the drain, so the cordon must not wait for it.
   const [first, ...more] = findEvictionObstacles(evict, listing.budgets, freed).filter(
     ({ pod, cause }) => cause !== 'Managed' || !isRunByOperator(pod, freed),
@@ -81,6 +86,26 @@ function evaluatePods(
   if (mode === 'Warn') return { drains: 'yes' }
   const tried = evict.filter((pod) => !isRunByOperator(pod, freed))
   return dryRunEvictions(rollout, node, tried, slowdown, reconcile)
+}
+
+/**
+ * A budget such as `minAvailable: 1` releases a Deployment's only pod once its replacement is Ready.
+ * While the Deployment is being read, that is assumed only if the result is a mere warning.
+ */
+function isFreedByReplacement(
+  pod: DrainPod,
+  rollout: Rollout,
+  { budgets }: PodListing & { ok: true },
+  reconcile: Reconcile,
+): boolean {
+  const id = rollout.rules.workloads === 'Protect' ? workloadOfPod(pod) : undefined
+  if (id === undefined || isAcceptedWorkload(id, rollout, reconcile)) return false
+  if (findEvictionObstacles([pod], budgets, [])[0]?.cause !== 'NeverAllows') return false
+  if (obstacleToReplacing(pod, undefined, budgets) !== undefined) return false
+  if (reconcile.ask('workload', id, MAX_AGE_MS, {}) === undefined)
+    return rollout.rules.drain.forecast === 'Warn'
+  const tally = tallyOf(id, reconcile)
+  return tally?.desired === 1 && tally.surgeObstacle === undefined
 }
 
 function reportObstacle(

@@ -1,0 +1,71 @@
+/** Reduces a pod to what the protection of its workload needs. */
+import type { ContainerStatus, Pod } from 'kubernetes-types/core/v1.d.ts'
+import { bounded } from '../../base/plain-text.ts'
+import type { PodCondition, WorkloadPod } from '../../rollout/reconcile/workload.ts'
+import { isDetachedPod, replicaSetOf, volumeClaimsOf } from '../../rollout/workloads/identity.ts'
+
+const MAX_CLAIMS = 8
+const MAX_REASON_LENGTH = 200
+
+/** The kubelet resets its back-off after a container has run this long. */
+const STABLE_MS = 600_000
+
+const USUAL_WAITS = ['ContainerCreating', 'PodInitializing']
+
+const timeOf = (text: string | undefined): number => Date.parse(text ?? '') || 0
+
+/** Undefined for a pod that has finished. `now` is the wall-clock time. */
+export function workloadPod(pod: Pod, now: number): WorkloadPod | undefined {
+  const { namespace = '', name = '', uid = '', resourceVersion = '' } = pod.metadata ?? {}
+  if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') return undefined
+  return {
+    namespace,
+    name,
+    uid,
+    resourceVersion,
+    node: pod.spec?.nodeName ?? '',
+    createdAt: timeOf(pod.metadata?.creationTimestamp),
+    condition: conditionOf(pod, now),
+    claims: volumeClaimsOf(pod).slice(0, MAX_CLAIMS),
+    replicaSet: replicaSetOf(pod),
+    isDetached: isDetachedPod(pod),
+  }
+}
+
+function conditionOf({ metadata, spec, status = {} }: Pod, now: number): PodCondition {
+  if (metadata?.deletionTimestamp !== undefined) return { is: 'Terminating' }
+  const { conditions = [], initContainerStatuses = [], containerStatuses = [] } = status
+  const ready = conditions.find(({ type }) => type === 'Ready')
+  if (ready?.status === 'True') {
+    const since = timeOf(ready.lastTransitionTime)
+    const keepsCrashing = containerStatuses.some((container) => isBetweenCrashes(container, now))
+    return { is: 'Ready', since, keepsCrashing }
+  }
+  const scheduled = conditions.find(({ type }) => type === 'PodScheduled')
+  if (!spec?.nodeName && scheduled?.status === 'False')
+    return { is: 'Unschedulable', why: bounded(scheduled.message ?? '', MAX_REASON_LENGTH) }
+  const containers = [...initContainerStatuses, ...containerStatuses]
+  const [why] = containers.flatMap((container) => failureOf(container) ?? [])
+  if (why !== undefined) return { is: 'Failing', why: bounded(why, MAX_REASON_LENGTH) }
+  return { is: containers.some(({ state }) => state?.running) ? 'Starting' : 'Creating' }
+}
+
+function failureOf({ ready, state = {}, restartCount }: ContainerStatus): string | undefined {
+  if (ready) return undefined
+  if (restartCount > 0) return 'it keeps restarting'
+  const { waiting, terminated } = state
+  if (terminated !== undefined && terminated.exitCode !== 0)
+    return `exit code ${terminated.exitCode}`
+  return USUAL_WAITS.includes(waiting?.reason ?? '') ? undefined : waiting?.reason
+}
+
+/** It has not yet run much longer than before its last crash. */
+function isBetweenCrashes(
+  { restartCount, state, lastState }: ContainerStatus,
+  now: number,
+): boolean {
+  const last = lastState?.terminated
+  if (restartCount < 3 || last === undefined) return false
+  const lastRunMs = timeOf(last.finishedAt) - timeOf(last.startedAt)
+  return lastRunMs < STABLE_MS && now - timeOf(state?.running?.startedAt) < 2 * lastRunMs + 5_000
+}

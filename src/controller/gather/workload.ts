@@ -1,0 +1,137 @@
+/** Reads one workload and its pods. Nothing is watched, so the cost follows what the drains move. */
+import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
+import type { Pod, Probe } from 'kubernetes-types/core/v1.d.ts'
+import { getOrSet } from '../../base/cached.ts'
+import { isForbidden } from '../../kube/client/api-error.ts'
+import { listReduced } from '../../kube/client/list-reduced.ts'
+import { compileLabelSelector, formatSelector } from '../../kube/objects/selector.ts'
+import type { PresentWorkload, WorkloadPod } from '../../rollout/reconcile/workload.ts'
+import { workloadOfPod } from '../../rollout/workloads/identity.ts'
+import {
+  hashSelectedBy,
+  SERVICE_OBSTACLE,
+  strategyObstacle,
+} from '../../rollout/workloads/replace-first.ts'
+import { CALICO_NAMESPACES, originOf } from './bundled.ts'
+import type { Reader, Sources } from './reader.ts'
+import { workloadPod } from './workload-pod.ts'
+
+/** The Ready pods of a workload that has more are counted by its status. */
+const MAX_LISTED_PODS = 50
+
+const ADD_ON_NAMESPACES = ['kube-system', ...CALICO_NAMESPACES]
+
+const PAGES = { pageSize: 100, maxBytes: 4_000_000 }
+
+/** An API server that is starting answers 403 for a moment. */
+const FORBIDDEN_MS = 20_000
+
+const SERVICES_MAX_AGE_MS = 30_000
+
+const forbiddenText = (resource: string): string =>
+  `the controller may not list ${resource}; reapply Drover's manifests`
+
+export function workloadReader({ client, process: { clock } }: Sources): Reader<'workload'> {
+  const forbiddenSince = new Map<string, number>()
+  const services = new Map<string, { at: number; hashes: readonly string[] | 'Forbidden' }>()
+
+  async function unlessForbidden<T>(resource: string, list: Promise<T>): Promise<T | 'Forbidden'> {
+    try {
+      const result = await list
+      forbiddenSince.delete(resource)
+      return result
+    } catch (error) {
+      if (!isForbidden(error)) throw error
+      const now = clock.mono()
+      if (now - getOrSet(forbiddenSince, resource, () => now) < FORBIDDEN_MS) throw error
+      return 'Forbidden'
+    }
+  }
+
+  async function serviceObstacle(
+    namespace: string,
+    pods: readonly WorkloadPod[],
+  ): Promise<string | undefined> {
+    for (const [key, { at }] of services)
+      if (clock.mono() - at > SERVICES_MAX_AGE_MS) services.delete(key)
+    let hashes = services.get(namespace)?.hashes
+    if (hashes === undefined) {
+      const path = `/api/v1/namespaces/${namespace}/services`
+      hashes = await unlessForbidden('services', listReduced(client, path, hashSelectedBy, PAGES))
+      services.set(namespace, { at: clock.mono(), hashes })
+    }
+    if (hashes === 'Forbidden') return forbiddenText('services')
+    const isSelected = pods.some(({ replicaSet }) => hashes.includes(replicaSet?.hash ?? ''))
+    return isSelected ? SERVICE_OBSTACLE : undefined
+  }
+
+  return {
+    brief: true,
+    slow: true,
+    async read({ about: id, listsAll = false }) {
+      const [kind = '', namespace = '', name = ''] = id.split('/')
+      const resource = `${kind.toLowerCase()}s`
+      // Older roles allow a list, but no get. The three kinds share the fields that matter here.
+      const found = await unlessForbidden(
+        resource,
+        client.list<Deployment>(`/apis/apps/v1/namespaces/${namespace}/${resource}`, {
+          query: { fieldSelector: `metadata.name=${name}` },
+        }),
+      )
+      if (found === 'Forbidden') return { state: 'Forbidden', why: forbiddenText(resource) }
+      const [raw] = found.items
+      if (raw === undefined || raw.metadata?.deletionTimestamp !== undefined)
+        return { state: 'Gone' }
+      const selector = compileLabelSelector(raw.spec?.selector)
+      if (!selector.ok) throw new Error(selector.error)
+
+      const { readyReplicas: ready = 0, replicas = 0 } = raw.status ?? {}
+      const isLarge = ready > MAX_LISTED_PODS && !listsAll
+      const query = {
+        labelSelector: formatSelector(selector.selector),
+        ...(isLarge ? { fieldSelector: 'spec.nodeName=' } : {}),
+      }
+      const pods = await listReduced(
+        client,
+        `/api/v1/namespaces/${namespace}/pods`,
+        (pod: Pod) => (workloadOfPod(pod) === id ? workloadPod(pod, clock.wall()) : undefined),
+        { ...PAGES, query },
+      )
+      const present = presentWorkload(raw, pods)
+      if (isLarge)
+        return {
+          ...present,
+          unlisted: { ready, starting: Math.max(0, replicas - ready - pods.length) },
+        }
+      if (kind !== 'Deployment' || present.surgeObstacle !== undefined) return present
+      return { ...present, surgeObstacle: await serviceObstacle(namespace, pods) }
+    },
+  }
+}
+
+export function presentWorkload(
+  { metadata = {}, spec }: Deployment,
+  pods: readonly WorkloadPod[],
+): PresentWorkload {
+  const { namespace = '', name = '', uid = '' } = metadata
+  const { replicas = 1, minReadySeconds = 0, progressDeadlineSeconds = 0 } = spec ?? {}
+  const probed = (spec?.template?.spec?.containers ?? []).map(
+    ({ startupProbe, readinessProbe }) => probeSeconds(startupProbe) + probeSeconds(readinessProbe),
+  )
+  return {
+    state: 'Present',
+    ref: { namespace, name, uid },
+    desired: replicas,
+    // A tenant can copy the annotations that name a bundled chart.
+    isAddOn: originOf(metadata) === 'Release' && ADD_ON_NAMESPACES.includes(namespace),
+    minReadyMs: minReadySeconds * 1000,
+    startMs: (Math.max(progressDeadlineSeconds, ...probed) + minReadySeconds) * 1000,
+    surgeObstacle: strategyObstacle(spec?.strategy),
+    pods,
+  }
+}
+
+function probeSeconds(probe: Probe | undefined): number {
+  const { initialDelaySeconds = 0, failureThreshold = 3, periodSeconds = 10 } = probe ?? {}
+  return initialDelaySeconds + failureThreshold * periodSeconds
+}

@@ -1,0 +1,52 @@
+/** No further node is claimed while the workloads that earlier drains have moved do not work. */
+import { blocker } from '../../api/reasons.ts'
+import { runsExactly } from '../../api/version.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import { allMoves } from '../workloads/moves.ts'
+import {
+  ACCEPT_ADVICE,
+  isAcceptedWorkload,
+  noteStall,
+  stallBlocker,
+  stalledWorkloads,
+} from '../workloads/stalls.ts'
+import { isDownUntilUncordon, shortageText, type Tally, tallyOf } from '../workloads/tally.ts'
+import type { PlanGuard } from './guard.ts'
+
+/** Longer than the kubelet's longest back-off, so each pod has had another try. */
+const FAILING_MS = 360_000
+
+export const requireWorkloadsWorking: PlanGuard = (rollout, reconcile) => {
+  if (rollout.rules.workloads !== 'Protect') return undefined
+  const stalled = stalledWorkloads(rollout, reconcile)
+  const failing = failingOnUpgradedNodes(rollout, reconcile)
+  // One application can be broken for reasons of its own.
+  if (failing.length < 2 && !failing.some(({ isAddOn }) => isAddOn)) {
+    const [first] = stalled
+    return first && stallBlocker(first[0], reconcile, first[1])
+  }
+  const examples = failing.slice(0, 3).map((tally) => shortageText(tally))
+  const message = `new pods do not work on upgraded nodes: ${examples.join('; ')}`
+  if (!reconcile.timers.elapsed('workloadsFailing', rollout.key, FAILING_MS) && stalled.size === 0)
+    return blocker('WaitingForWorkload', message)
+  for (const { id } of failing) noteStall(id, rollout, reconcile)
+  return blocker('WorkloadsFailing', `${message}; ${ACCEPT_ADVICE}`)
+}
+
+function failingOnUpgradedNodes(rollout: Rollout, reconcile: Reconcile): readonly Tally[] {
+  if (!rollout.kubernetesUpgrade || rollout.rollingBack !== undefined) return []
+  const tallies = [...allMoves(reconcile).keys()].flatMap((id) => tallyOf(id, reconcile) ?? [])
+  if (tallies.some(isDownUntilUncordon)) return []
+  const isUpgraded = (name: string): boolean =>
+    runsExactly(reconcile.nodeNamed(name)?.kubeletVersion ?? '', rollout.version)
+  return tallies.filter(({ id, replacements }) => {
+    if (replacements.are === 'NotNeeded' || replacements.are === 'Unplaced') return false
+    const hasFailed = replacements.are === 'Failing' || stalledWorkloads(rollout, reconcile).has(id)
+    return (
+      hasFailed &&
+      replacements.pods.some(({ node }) => isUpgraded(node)) &&
+      !isAcceptedWorkload(id, rollout, reconcile)
+    )
+  })
+}

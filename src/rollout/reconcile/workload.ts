@@ -1,0 +1,54 @@
+/** What is read of a Deployment, StatefulSet or ReplicaSet whose pods a drain moves. Types only. */
+import type { Ref } from './cluster-state.ts'
+
+/** `Kind/namespace/name` */
+export type WorkloadID = string
+
+export type WorkloadView =
+  | PresentWorkload
+  | { readonly state: 'Gone' }
+  /** The controller may not read it. */
+  | { readonly state: 'Forbidden'; readonly why: string }
+
+export interface PresentWorkload {
+  readonly state: 'Present'
+  readonly ref: Ref
+  readonly desired: number
+  /** RKE2 or K3s has installed it. */
+  readonly isAddOn: boolean
+  readonly minReadyMs: number
+  /** How long its own settings allow a pod to start. */
+  readonly startMs: number
+  /** Why it must not have one pod more than desired, apart from its pods and budgets. */
+  readonly surgeObstacle: string | undefined
+  /** Those that have not finished. */
+  readonly pods: readonly WorkloadPod[]
+  /** Set for a large workload, whose `pods` are only those without a node. From its status. */
+  readonly unlisted?: { readonly ready: number; readonly starting: number } | undefined
+}
+
+export interface WorkloadPod extends Ref {
+  readonly resourceVersion: string
+  /** Empty until it is scheduled. */
+  readonly node: string
+  /** By the API server's clock, in milliseconds since the epoch. */
+  readonly createdAt: number
+  readonly condition: PodCondition
+  readonly claims: readonly string[]
+  /** Undefined unless it belongs to a Deployment. */
+  readonly replicaSet: ReplicaSetOfPod | undefined
+  readonly isDetached: boolean
+}
+
+export type PodCondition =
+  /** `since` is by the node's clock. A pod that `keepsCrashing` is Ready between two crashes. */
+  | { readonly is: 'Ready'; readonly since: number; readonly keepsCrashing: boolean }
+  /** No container runs while it is `Creating`. */
+  | { readonly is: 'Creating' | 'Starting' | 'Terminating' }
+  | { readonly is: 'Failing' | 'Unschedulable'; readonly why: string }
+
+export interface ReplicaSetOfPod {
+  readonly name: string
+  readonly uid: string
+  readonly hash: string
+}

@@ -1,0 +1,181 @@
+/** Under `workloads: Protect`, chooses which of the pods that are due for eviction may go now. */
+import { type Blocker, blocker } from '../../../api/reasons.ts'
+import type { Work } from '../../../api/record.ts'
+import { groupedBy } from '../../../base/cached.ts'
+import { podReady } from '../../../kube/objects/pod-disruption-budget.ts'
+import { warnings } from '../../reconcile/events.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import type { Rollout } from '../../reconcile/rollout.ts'
+import type { WorkloadID } from '../../reconcile/workload.ts'
+import { detachPods } from '../../workloads/detach.ts'
+import { grantEviction, MAX_WORKLOAD_AGE_MS } from '../../workloads/grants.ts'
+import { volumeClaimsOf, workloadOfPod, workloadText } from '../../workloads/identity.ts'
+import { readyBefore, recordMoves, workloadPollMs } from '../../workloads/moves.ts'
+import { listedPod, type Pace, type PacedDrain, paceOf, uidOfPod } from '../../workloads/pace.ts'
+import { awaitWorkload, isAcceptedWorkload } from '../../workloads/stalls.ts'
+import { isServing, type Tally, tallyOf } from '../../workloads/tally.ts'
+
+export interface ProtectedDrain extends PacedDrain {
+  readonly rollout: Rollout
+  readonly work: Work
+  /** Monotonic time of the cordon. */
+  readonly since: number
+}
+
+export interface Protection {
+  /** The pods that have to stay for now. */
+  readonly held: ReadonlySet<DrainPod>
+  /** The pods that are evicted although no other has taken their place, with the reason. */
+  readonly unreplaced: ReadonlyMap<DrainPod, string>
+  readonly blockers: readonly Blocker[]
+}
+
+/** The Ready pods of one workload on the node. */
+interface Group {
+  readonly tally: Tally
+  readonly pods: readonly DrainPod[]
+}
+
+interface PacedGroup extends Group {
+  readonly pace: Pace
+}
+
+export function protectWorkloads(
+  drain: ProtectedDrain,
+  due: readonly DrainPod[],
+  reconcile: Reconcile,
+): Protection {
+  const { rollout, node, work } = drain
+  const holdAll = (...blockers: Blocker[]): Protection => ({
+    held: new Set(due),
+    unreplaced: new Map(),
+    blockers,
+  })
+  if (rollout.rules.workloads !== 'Protect')
+    return { held: new Set(), unreplaced: new Map(), blockers: [] }
+
+  const { groups, unread } = readGroups(drain, due, reconcile)
+  const awaitReads = unread.map((id) => awaitWorkload(id, `${node.uid} read`, rollout, reconcile))
+  const unrecorded = groups.filter(({ tally }) => work.moved?.ready[tally.id] === undefined)
+  if (unrecorded.length > 0) {
+    const counts = unrecorded.map(({ tally }) => [tally.id, baselineOf(tally, reconcile)] as const)
+    // One write for all workloads of the node.
+    if (unread.length === 0) recordMoves(drain, Object.fromEntries(counts), reconcile)
+    return holdAll(...awaitReads)
+  }
+
+  const paced = groups
+    .filter(({ tally }) => tally.expected > 0)
+    .map((group) => ({ ...group, pace: paceOf(drain, group.tally, group.pods, reconcile) }))
+  const wanted = paced.flatMap(({ tally, pace }) =>
+    pace.next === 'Detach' ? { tally, pod: pace.pod } : [],
+  )
+  detachPods(node, wanted, reconcile)
+
+  // What will be down goes last: it is down for less time, and the replacements may need it.
+  const othersGoFirst = unread.length > 0 || paced.some(isStillMoving)
+  const held = new Set([
+    ...paced.flatMap(({ pods }) => pods),
+    ...due.filter((pod) => unread.includes(workloadOfPod(pod) ?? '')),
+    ...due.filter((pod) => othersGoFirst && podReady(pod) && hasClaims(pod)),
+  ])
+  const unreplaced = new Map<DrainPod, string>()
+  for (const { tally, pace, pods } of paced) {
+    if (pace.next !== 'Evict' && pace.next !== 'Interrupt') continue
+    if (othersGoFirst && (pace.next === 'Interrupt' || pods.some(hasClaims))) continue
+    for (const pod of pace.pods) {
+      grantEviction(tally.id, uidOfPod(pod), reconcile)
+      held.delete(pod)
+      if (pace.next === 'Interrupt') unreplaced.set(pod, pace.why)
+    }
+    if (pace.next === 'Interrupt' && tally.ready <= pods.length)
+      warnOnce(
+        drain,
+        'WorkloadInterrupted',
+        tally.id,
+        `loses its last Ready pod in this drain, because ${pace.why}`,
+        reconcile,
+      )
+  }
+  const waits = paced.flatMap((group) => waitOf(group, drain, reconcile) ?? [])
+  return { held, unreplaced, blockers: [...waits, ...awaitReads] }
+}
+
+const hasClaims = (pod: DrainPod): boolean => volumeClaimsOf(pod).length > 0
+
+function isStillMoving({ pace, pods }: PacedGroup): boolean {
+  if (pace.next === 'Evict') return pace.pods.length < pods.length && !pods.some(hasClaims)
+  return pace.next !== 'Interrupt'
+}
+
+function readGroups(
+  drain: ProtectedDrain,
+  due: readonly DrainPod[],
+  reconcile: Reconcile,
+): { groups: Group[]; unread: WorkloadID[] } {
+  const { now, cluster } = reconcile
+  const groups: Group[] = []
+  const unread: WorkloadID[] = []
+  const present = due.filter((pod) => cluster.observed.evictions.get(uidOfPod(pod))?.sent !== true)
+  for (const [id, all] of groupedBy(present, workloadOfPod)) {
+    if (id === undefined || isAcceptedWorkload(id, drain.rollout, reconcile)) continue
+    const answer = reconcile.ask('workload', id, workloadPollMs(now.mono - drain.since), {})
+    if (answer?.ok !== true || answer.at < Math.max(drain.since, now.mono - MAX_WORKLOAD_AGE_MS)) {
+      unread.push(id)
+      continue
+    }
+    if (answer.value.state === 'Forbidden')
+      warnOnce(
+        drain,
+        'WorkloadNotProtected',
+        id,
+        `is not protected: ${answer.value.why}`,
+        reconcile,
+      )
+    const tally = tallyOf(id, reconcile)
+    if (tally === undefined) continue
+    const pods = all.filter((pod) => isReadyByEitherRead(pod, tally))
+    if (pods.length > 0) groups.push({ tally, pods })
+  }
+  return { groups, unread }
+}
+
+function isReadyByEitherRead(pod: DrainPod, tally: Tally): boolean {
+  const condition = listedPod(pod, tally)?.condition.is
+  return condition === 'Ready' || (condition !== 'Terminating' && podReady(pod))
+}
+
+/** Pods that another drain has taken count, and those that were already broken do not. */
+function baselineOf({ id, pods, unlisted }: Tally, reconcile: Reconcile): number {
+  const working = pods.filter(
+    (pod) =>
+      isServing(pod, reconcile) && pod.condition.is === 'Ready' && !pod.condition.keepsCrashing,
+  )
+  return Math.max(readyBefore(id, reconcile), working.length + (unlisted?.ready ?? 0))
+}
+
+function waitOf(
+  { tally: { id }, pace, pods }: PacedGroup,
+  { rollout, node }: ProtectedDrain,
+  reconcile: Reconcile,
+): Blocker | undefined {
+  if (pace.next === 'Evict' || pace.next === 'Interrupt') return undefined
+  if (pace.next !== 'AwaitTurn')
+    return awaitWorkload(id, `${node.uid} ${pods.length}`, rollout, reconcile)
+  reconcile.timers.since('awaitingTurn', node.uid)
+  const message = `waiting for other pods of ${workloadText(id)} to move or return first`
+  return blocker('Draining', message, { blockedBy: id })
+}
+
+function warnOnce(
+  { rollout, node }: ProtectedDrain,
+  reason: string,
+  id: WorkloadID,
+  what: string,
+  reconcile: Reconcile,
+): void {
+  const subject = `${reason} ${node.name} ${id}`
+  if (reconcile.timers.isNew('warned', subject))
+    reconcile.step(subject, warnings(node, rollout, reason, `${workloadText(id)} ${what}`))
+}

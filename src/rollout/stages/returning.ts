@@ -1,0 +1,60 @@
+/**
+ * The node is back in service, but keeps its slot until each workload that its drain has moved has
+ * as many Ready pods as before. Some of them can start only now.
+ */
+import { checkPlan } from '../guards/guard.ts'
+import { requireNotAborted, requireNotUninstalling } from '../guards/plan-eligibility.ts'
+import { cordonIsOurs, recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { WorkloadID } from '../reconcile/workload.ts'
+import { workloadPollMs } from '../workloads/moves.ts'
+import { awaitWorkload, isAcceptedWorkload } from '../workloads/stalls.ts'
+import { tallyOf } from '../workloads/tally.ts'
+import { returnToService } from './soaking.ts'
+import { inPhase, isRolledBackWork, type Stage, type StartedUpgrade } from './stage.ts'
+
+/** How long the scheduler gets to use the node, before a pod is taken to wait for another one. */
+const SCHEDULING_MS = 60_000
+
+export const requireWorkloadsReturned: Stage<StartedUpgrade> = (started, reconcile) => {
+  const { rollout, work, key } = started
+  if (work.moved === undefined || rollout === undefined) return undefined
+  if (!isWorthWaiting(started, rollout, reconcile)) return undefined
+  const awaited = Object.keys(work.moved.ready).filter(
+    (id) => !isAcceptedWorkload(id, rollout, reconcile) && !hasReturned(id, key, reconcile),
+  )
+  if (awaited.length === 0) return undefined
+  if (work.provenAt === undefined) returnToService(started, reconcile)
+  return inPhase('Verifying', ...awaited.map((id) => awaitWorkload(id, key, rollout, reconcile)))
+}
+
+/** Another version may be the repair, so it must get the slot. */
+function isWorthWaiting(started: StartedUpgrade, rollout: Rollout, reconcile: Reconcile): boolean {
+  const { rules, hash } = rollout
+  if (rules.workloads !== 'Protect' && rules.problem === undefined) return false
+  if (isRolledBackWork(started) || (hash !== '' && hash !== started.work.hash)) return false
+  return checkPlan([requireNotAborted, requireNotUninstalling], rollout, reconcile).length === 0
+}
+
+function hasReturned(id: WorkloadID, key: string, reconcile: Reconcile): boolean {
+  const { timers, now } = reconcile
+  const since = timers.since('returning', key).mono
+  // Once is enough, because other drains may keep taking its pods.
+  if (timers.peek('workloadReturned', `${key} ${id}`) === undefined) {
+    const answer = reconcile.ask('workload', id, workloadPollMs(now.mono - since), {})
+    if (answer?.ok !== true || answer.at < since) return false
+    const replacements = tallyOf(id, reconcile)?.replacements.are ?? 'NotNeeded'
+    const waitsForFailedNode =
+      replacements === 'Unplaced' &&
+      answer.at > since + SCHEDULING_MS &&
+      isNodeLeftCordoned(reconcile)
+    if (replacements !== 'NotNeeded' && !waitsForFailedNode) return false
+  }
+  timers.since('workloadReturned', `${key} ${id}`)
+  return true
+}
+
+/** Such a node has failed or is in quarantine, and the policy decides whether that stops the Plan. */
+const isNodeLeftCordoned = ({ recorded }: Reconcile): boolean =>
+  recorded.some((node) => recordOf(node).work === undefined && cordonIsOurs(node))

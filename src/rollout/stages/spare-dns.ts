@@ -1,0 +1,57 @@
+/**
+ * K3s runs one CoreDNS pod with `maxUnavailable: 1` (k3s, manifests/coredns.yaml), so a server that
+ * applies another image stops that pod before the new one starts. A detached pod is out of the
+ * update's reach, and answers until the node's workloads have returned.
+ */
+import { blocker } from '../../api/reasons.ts'
+import { parseVersion, runsExactly } from '../../api/version.ts'
+import { claimOf, isTrustedApiServer } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { detachPods } from '../workloads/detach.ts'
+import { recordMoves, workloadPollMs } from '../workloads/moves.ts'
+import { isAcceptedWorkload } from '../workloads/stalls.ts'
+import { isServing, tallyOf } from '../workloads/tally.ts'
+import { type ClaimedNode, inPhase, type Stage } from './stage.ts'
+
+const CORE_DNS = 'Deployment/kube-system/coredns'
+
+/** The upgrade starts without a spare after this long. */
+const GIVE_UP_MS = 30_000
+
+export const requireSpareDNS: Stage<ClaimedNode> = (visit, reconcile) => {
+  const { rollout, node, work } = visit
+  const { timers } = reconcile
+  if (rollout.rules.workloads !== 'Protect' || !mayChangeManifests(visit, reconcile))
+    return undefined
+  if (isAcceptedWorkload(CORE_DNS, rollout, reconcile)) return undefined
+  if (timers.elapsed('sparingDNS', claimOf(node, work), GIVE_UP_MS)) return undefined
+  const since = timers.since('sparingDNS', claimOf(node, work)).mono
+  const waiting = inPhase(
+    'Preflight',
+    blocker(
+      'WaitingForWorkload',
+      'setting a CoreDNS pod aside, in case the release updates CoreDNS',
+    ),
+  )
+  const answer = reconcile.ask('workload', CORE_DNS, workloadPollMs(0), {})
+  if (answer?.ok !== true || answer.at < since) return waiting
+  const tally = tallyOf(CORE_DNS, reconcile)
+  if (tally?.isAddOn !== true || tally.desired !== 1 || tally.surgeObstacle !== undefined)
+    return undefined
+  const [pod] = tally.serving
+  const hasSpare = tally.pods.some((other) => other.isDetached && isServing(other, reconcile))
+  if (hasSpare || pod === undefined) return undefined
+  if (work.moved?.ready[CORE_DNS] === undefined) recordMoves(visit, { [CORE_DNS]: 1 }, reconcile)
+  else detachPods(node, [{ tally, pod }], reconcile)
+  return waiting
+}
+
+/** Each server applies its manifests when it starts. In a rollback, others may never have changed. */
+function mayChangeManifests({ rollout, node }: ClaimedNode, { servers }: Reconcile): boolean {
+  if (!rollout.kubernetesUpgrade || !isTrustedApiServer(node)) return false
+  if (parseVersion(node.kubeletVersion)?.distribution !== 'k3s') return false
+  if (rollout.rollingBack !== undefined) return true
+  return !servers.some(
+    (other) => isTrustedApiServer(other) && runsExactly(other.kubeletVersion, rollout.version),
+  )
+}

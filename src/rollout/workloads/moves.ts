@@ -1,0 +1,65 @@
+/**
+ * The workloads that the nodes in progress have moved, across all Plans. Each drain writes them into
+ * its node's record before it evicts, so a new leader knows how many pods to expect.
+ */
+import type { Work } from '../../api/record.ts'
+import { groupedBy } from '../../base/cached.ts'
+import { ascending, inOrder } from '../../base/order.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import { patchWork, recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { stampNow } from '../reconcile/stamps.ts'
+import type { WorkloadID } from '../reconcile/workload.ts'
+
+export interface Move {
+  readonly id: WorkloadID
+  readonly node: NodeView
+  readonly work: Work
+  /** When the drain began, as a stamp. */
+  readonly at: number
+  /** How many pods of the workload were Ready before. */
+  readonly ready: number
+}
+
+function movesOff(node: NodeView, reconcile: Reconcile): Move[] {
+  const { work } = recordOf(node)
+  // A kubelet can write its node's record, but cannot take a slot.
+  if (work?.moved === undefined || !reconcile.hasSlot(work.plan, node)) return []
+  const { at, ready: counts } = work.moved
+  return Object.entries(counts).map(([id, ready]) => ({ id, node, work, at, ready }))
+}
+
+/** Drains take turns in this order, which is the same for all workloads, so no two wait for each other. */
+const inTurn = inOrder<Move>(
+  ascending(({ at }) => at),
+  (a, b) => a.node.name.localeCompare(b.node.name, 'en'),
+)
+
+export const allMoves = (reconcile: Reconcile): ReadonlyMap<WorkloadID, readonly Move[]> =>
+  reconcile.once('moves', () => {
+    const moves = reconcile.recorded.flatMap((node) => movesOff(node, reconcile))
+    return groupedBy(moves.toSorted(inTurn), ({ id }) => id)
+  })
+
+export const movesOf = (id: WorkloadID, reconcile: Reconcile): readonly Move[] =>
+  allMoves(reconcile).get(id) ?? []
+
+export const readyBefore = (id: WorkloadID, reconcile: Reconcile): number =>
+  Math.max(0, ...movesOf(id, reconcile).map(({ ready }) => ready))
+
+export function recordMoves(
+  { node, work }: Pick<Move, 'node' | 'work'>,
+  ready: Readonly<Record<WorkloadID, number>>,
+  reconcile: Reconcile,
+): void {
+  const before = work.moved ?? { at: stampNow(reconcile), ready: {} }
+  const moved = { ...before, ready: { ...before.ready, ...ready } }
+  reconcile.timers.since('recordingMoves', node.name)
+  reconcile.step(node.name, [patchWork(node, { ...work, moved })])
+}
+
+/** Most replacements are Ready within seconds, but a wait can also last for hours. */
+export function workloadPollMs(waitedMs: number): number {
+  if (waitedMs < 30_000) return 1_000
+  return waitedMs < 180_000 ? 3_000 : 10_000
+}

@@ -1,0 +1,170 @@
+/** Decides what a drain does next with the Ready pods that one workload has on its node. */
+import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
+import { budgetsFor } from '../../kube/objects/pod-disruption-budget.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import { recordOf } from '../reconcile/node.ts'
+import type { DrainPod } from '../reconcile/questions.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { stampNow } from '../reconcile/stamps.ts'
+import type { WorkloadPod } from '../reconcile/workload.ts'
+import { refusalToDetach } from './detach.ts'
+import { grantsOf } from './grants.ts'
+import { volumeClaimsOf } from './identity.ts'
+import { type Move, movesOf } from './moves.ts'
+import { obstacleToReplacing } from './replace-first.ts'
+import { isDownUntilUncordon, type Tally, tallyOf } from './tally.ts'
+
+/** How long a drain waits for something that its own cordon may be preventing. */
+const DOUBT_MS = 120_000
+
+/** How far the status of a large workload may lag behind an eviction. */
+const STATUS_LAG_MS = 5_000
+
+export interface PacedDrain {
+  readonly node: NodeView
+  /** All pods that have yet to leave the node. */
+  readonly remaining: readonly DrainPod[]
+  /** Undefined when they cannot be read. */
+  readonly budgets: readonly PodDisruptionBudget[] | undefined
+  /** The Plan deletes pods instead of evicting them. */
+  readonly bypassesBudgets: boolean
+}
+
+export type Pace =
+  | { readonly next: 'Evict'; readonly pods: readonly DrainPod[] }
+  /** No other pod takes their place first. */
+  | { readonly next: 'Interrupt'; readonly pods: readonly DrainPod[]; readonly why: string }
+  | { readonly next: 'Detach'; readonly pod: WorkloadPod }
+  | { readonly next: 'AwaitReplacement' }
+  | { readonly next: 'AwaitTurn' }
+
+export const uidOfPod = ({ metadata }: DrainPod): string => metadata?.uid ?? ''
+
+/** The workload, as the drain of one node sees it. */
+interface Situation extends PacedDrain {
+  readonly tally: Tally
+  readonly own: readonly DrainPod[]
+  /** The drains that go first, and the nodes that are past theirs. */
+  readonly ahead: readonly Move[]
+}
+
+export function paceOf(
+  drain: PacedDrain,
+  tally: Tally,
+  own: readonly DrainPod[],
+  reconcile: Reconcile,
+): Pace {
+  const moves = movesOf(tally.id, reconcile)
+  const turn = moves.findIndex(({ node }) => node.name === drain.node.name)
+  const ahead = moves.filter(({ work }, index) => index < turn || work.startedAt !== undefined)
+  const situation = { ...drain, tally, own, ahead }
+  const { staying, leaving } = countOthers(situation, reconcile)
+
+  const detached = own.filter((pod) => listedPod(pod, tally)?.isDetached === true)
+  const available = Math.min(tally.desired, staying + own.length - detached.length)
+  if (detached.length > 0 && available > 0) return { next: 'Evict', pods: detached }
+
+  const size = Math.max(tally.expected, Math.min(tally.desired, available + leaving))
+  const room = available - Math.max(1, size - allowanceOf(size, situation))
+  const { replacements } = tally
+  if (room > 0 && replacements.are !== 'Failing') return { next: 'Evict', pods: own.slice(0, room) }
+
+  if (replacements.are === 'NotNeeded')
+    return leaving > 0 ? { next: 'AwaitTurn' } : paceOfLastPod(situation, reconcile)
+  if (replacements.are === 'Unplaced')
+    return ahead.some((move) => mayBringPodsBack(move, reconcile))
+      ? { next: 'AwaitTurn' }
+      : { next: 'Interrupt', pods: own, why: replacements.why }
+  const why = dependencyOnDrain(situation, replacements.pods, reconcile)
+  return why !== undefined && hasWaitedInDoubt(`${drain.node.uid} ${tally.id}`, reconcile)
+    ? { next: 'Interrupt', pods: own, why }
+    : { next: 'AwaitReplacement' }
+}
+
+export const listedPod = (pod: DrainPod, { pods }: Tally): WorkloadPod | undefined =>
+  pods.find(({ uid }) => uid === uidOfPod(pod))
+
+const hasWaitedInDoubt = (subject: string, { timers }: Reconcile): boolean =>
+  timers.elapsed('mayNeedUncordon', subject, DOUBT_MS)
+
+/** How many pods may be away at once. A budget has its own limit, which the Eviction API enforces. */
+function allowanceOf(size: number, { own, budgets = [], bypassesBudgets }: Situation): number {
+  const hasBudget = !bypassesBudgets && own.every((pod) => budgetsFor(pod, budgets).length > 0)
+  return hasBudget ? size : Math.max(1, Math.floor(size / 4))
+}
+
+/** Counts the Ready pods apart from those that this drain is deciding about. */
+function countOthers(
+  { tally, own, ahead }: Situation,
+  reconcile: Reconcile,
+): Record<'staying' | 'leaving', number> {
+  const { timers, cluster } = reconcile
+  const ownUIDs = new Set(own.map(uidOfPod))
+  const grants = grantsOf(tally.id, reconcile)
+  if (tally.unlisted !== undefined) {
+    const recent = [...grants].filter(
+      ([uid, at]) => !ownUIDs.has(uid) && at > tally.at - STATUS_LAG_MS,
+    )
+    return { staying: tally.ready - own.length - recent.length, leaving: recent.length }
+  }
+  const goesFirst = (name: string): boolean =>
+    ahead.some(({ node, work }) => node.name === name && work.startedAt === undefined) ||
+    timers.peek('recordingMoves', name) !== undefined
+  const isLeaving = ({ uid, node }: WorkloadPod): boolean =>
+    grants.has(uid) || cluster.observed.evictions.get(uid)?.sent === true || goesFirst(node)
+  const others = tally.steady.filter(({ uid }) => !ownUIDs.has(uid))
+  const leaving = others.filter(isLeaving).length
+  return { staying: others.length - leaving, leaving }
+}
+
+function paceOfLastPod({ node, tally, own, budgets }: Situation, reconcile: Reconcile): Pace {
+  const [pod = {}] = own
+  const listed = listedPod(pod, tally)
+  const why =
+    obstacleToReplacing(pod, tally.surgeObstacle, budgets ?? []) ??
+    (budgets === undefined ? 'the PodDisruptionBudgets cannot be read' : undefined) ??
+    (listed === undefined ? undefined : refusalToDetach(listed, reconcile))
+  if (why === undefined)
+    return listed === undefined ? { next: 'AwaitReplacement' } : { next: 'Detach', pod: listed }
+  // The workload may be in the middle of an update of its own.
+  const isComing = (other: WorkloadPod): boolean =>
+    other.node !== node.name &&
+    ['Creating', 'Starting', 'Ready'].includes(other.condition.is) &&
+    stampNow(reconcile) - other.createdAt < DOUBT_MS
+  if (tally.pods.some(isComing) && !hasWaitedInDoubt(`${node.uid} ${tally.id}`, reconcile))
+    return { next: 'AwaitReplacement' }
+  return { next: 'Interrupt', pods: [pod], why }
+}
+
+const talliesOn = (node: NodeView, reconcile: Reconcile): Tally[] =>
+  Object.keys(recordOf(node).work?.moved?.ready ?? {}).flatMap((id) => tallyOf(id, reconcile) ?? [])
+
+/** The unplaced pods may be waiting for that node, which in turn does not need this one. */
+function mayBringPodsBack({ node, work }: Move, reconcile: Reconcile): boolean {
+  if (work.provenAt !== undefined) return !hasWaitedInDoubt(`${node.uid} back`, reconcile)
+  if (work.startedAt !== undefined) return true
+  const needsRoom = talliesOn(node, reconcile).some(
+    ({ replacements, pods }) =>
+      replacements.are === 'Unplaced' && pods.some((pod) => pod.node === node.name),
+  )
+  // A drain that waits for its own turn gets it without this node.
+  const isBlocked = needsRoom && reconcile.timers.peek('awaitingTurn', node.uid) === undefined
+  return !isBlocked || !hasWaitedInDoubt(`${node.uid} room`, reconcile)
+}
+
+/** Why the replacements may be unable to start before this drain has ended. */
+function dependencyOnDrain(
+  { node, remaining }: Situation,
+  replacements: readonly WorkloadPod[],
+  reconcile: Reconcile,
+): string | undefined {
+  const inUse = new Set(remaining.flatMap(volumeClaimsOf))
+  const waiting = replacements.find(
+    ({ condition, claims }) =>
+      condition.is === 'Creating' && claims.some((name) => inUse.has(name)),
+  )
+  if (waiting !== undefined) return `pod ${waiting.name} needs a volume that is in use on the node`
+  return talliesOn(node, reconcile).some(isDownUntilUncordon)
+    ? 'its new pod may depend on a workload that cannot run until the node is back'
+    : undefined
+}

@@ -1,0 +1,122 @@
+/**
+ * The deadline of a wait for a workload. Once it has passed, the Plan's persisted state names the
+ * workload until it recovers, or until drover.io/retry accepts its state for this version.
+ */
+import type { PlanState } from '../../api/memory.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
+import { isIgnored } from '../health/ids.ts'
+import { isSameWhenStored } from '../health/record.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { retryOf, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { WorkloadID } from '../reconcile/workload.ts'
+import { workloadText } from './identity.ts'
+import { readyBefore, workloadPollMs } from './moves.ts'
+import { shortageText, tallyOf } from './tally.ts'
+
+/** As long as Kubernetes gives a Deployment to make progress by default. */
+const MIN_WAIT_MS = 600_000
+
+/** A tenant chooses how long its pods may take to start. */
+const MAX_WAIT_MS = 3_600_000
+
+/** The persisted state has a bounded size. */
+const MAX_STALLED = 40
+const MAX_ACCEPTED = 120
+
+export const ACCEPT_ADVICE = 'to continue anyway, set annotation drover.io/retry on the Plan'
+
+type Stored = NonNullable<PlanState['workloads']>
+
+/** What is stored for the Plan's current version, with a new retry applied. */
+function storedStalls(rollout: Rollout): Stored {
+  const { hash, state } = rollout
+  const empty = { hash, retrySeen: retryOf(rollout), stalled: {}, accepted: [] }
+  const stored = state.workloads
+  if (stored === undefined || (hash !== '' && stored.hash !== hash)) return empty
+  if (stored.retrySeen === empty.retrySeen) return stored
+  const accepted = [...stored.accepted, ...Object.keys(stored.stalled)].slice(-MAX_ACCEPTED)
+  return { ...empty, accepted }
+}
+
+/** The rollout neither protects the workload nor waits for it. */
+export function isAcceptedWorkload(
+  id: WorkloadID,
+  rollout: Rollout,
+  reconcile: Reconcile,
+): boolean {
+  const accepted = reconcile.once(`accepted workloads ${rollout.key}`, () => {
+    const isPeer = (other: Rollout): boolean =>
+      rollout.kubernetesUpgrade && other.kubernetesUpgrade && other.version === rollout.version
+    const plans = [rollout, ...[...reconcile.rollouts.values()].filter(isPeer)]
+    return new Set(plans.flatMap((plan) => storedStalls(plan).accepted))
+  })
+  return accepted.has(id) || isIgnored(id, rollout.rules.health.ignore)
+}
+
+/** The workloads that stall the Plan, with how many Ready pods each should have. */
+export const stalledWorkloads = (rollout: Rollout, reconcile: Reconcile): Map<WorkloadID, number> =>
+  reconcile.once(`stalled workloads ${rollout.key}`, () => {
+    const stored = Object.entries(storedStalls(rollout).stalled)
+    return new Map(
+      stored.filter(([id, expected]) => isStillShort(id, expected, rollout, reconcile)),
+    )
+  })
+
+function isStillShort(
+  id: WorkloadID,
+  expected: number,
+  rollout: Rollout,
+  reconcile: Reconcile,
+): boolean {
+  if (rollout.rules.workloads !== 'Protect' || unfinishedOf(rollout).length === 0) return false
+  if (isAcceptedWorkload(id, rollout, reconcile)) return false
+  if (reconcile.ask('workload', id, workloadPollMs(MIN_WAIT_MS), {})?.ok !== true) return true
+  const tally = tallyOf(id, reconcile)
+  return tally !== undefined && tally.ready < Math.min(expected, tally.desired)
+}
+
+export function noteStall(id: WorkloadID, rollout: Rollout, reconcile: Reconcile): void {
+  const stalled = stalledWorkloads(rollout, reconcile)
+  if (!stalled.has(id) && stalled.size < MAX_STALLED) stalled.set(id, readyBefore(id, reconcile))
+}
+
+function stateText(id: WorkloadID, reconcile: Reconcile, expected?: number): string {
+  const tally = tallyOf(id, reconcile)
+  if (tally !== undefined) return shortageText(tally, expected)
+  const answer = reconcile.answer('workload', id)
+  return answer?.ok === false
+    ? `cannot read ${workloadText(id)}: ${answer.error}`
+    : `checking ${workloadText(id)}`
+}
+
+export const stallBlocker = (id: WorkloadID, reconcile: Reconcile, expected?: number): Blocker =>
+  blocker('WorkloadNotReady', `${stateText(id, reconcile, expected)}; ${ACCEPT_ADVICE}`, {
+    blockedBy: id,
+  })
+
+export function startLimitMs(id: WorkloadID, reconcile: Reconcile): number {
+  const { startMs = 0 } = tallyOf(id, reconcile) ?? {}
+  return Math.min(MAX_WAIT_MS, Math.max(MIN_WAIT_MS, startMs))
+}
+
+/** @param wait identifies the wait. The deadline starts again when it changes. */
+export function awaitWorkload(
+  id: WorkloadID,
+  wait: string,
+  rollout: Rollout,
+  reconcile: Reconcile,
+): Blocker {
+  if (!reconcile.timers.elapsed('workloadAwaited', `${wait} ${id}`, startLimitMs(id, reconcile)))
+    return blocker('WaitingForWorkload', stateText(id, reconcile), { blockedBy: id })
+  noteStall(id, rollout, reconcile)
+  return stallBlocker(id, reconcile)
+}
+
+/** Undefined when the persisted state does not change. */
+export function rememberStalls(rollout: Rollout, reconcile: Reconcile): Stored | undefined {
+  if (rollout.hash === '' || rollout.rules.problem !== undefined) return undefined
+  const stalled = stalledWorkloads(rollout, reconcile)
+  if (rollout.state.workloads === undefined && stalled.size === 0) return undefined
+  const next = { ...storedStalls(rollout), stalled: Object.fromEntries(stalled) }
+  return isSameWhenStored(next, rollout.state.workloads) ? undefined : next
+}

@@ -1,0 +1,144 @@
+/** Counts the Ready pods of a workload, and finds out what has become of the missing ones. */
+import { plural } from '../../base/text.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { stampNow } from '../reconcile/stamps.ts'
+import type { TimerKind } from '../reconcile/timers.ts'
+import type { PresentWorkload, WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
+import { workloadText } from './identity.ts'
+import { movesOf, readyBefore } from './moves.ts'
+
+/** Lets kube-proxy learn of a new pod, and catches one without a probe that exits at once. */
+const SETTLE_MS = 2_000
+
+/** A node's clock may be this far behind. */
+const CLOCK_MARGIN_MS = 30_000
+
+/** The scheduler tries again within its longest back-off once there is room. */
+const UNSCHEDULABLE_MS = 10_000
+
+/** Longer than a restart of the controller manager, and than its back-off after a full quota. */
+const UNCREATED_MS = 120_000
+
+export interface WorkloadRead extends PresentWorkload {
+  readonly id: WorkloadID
+  /** Monotonic time at which the read began. */
+  readonly at: number
+}
+
+export interface Tally extends WorkloadRead {
+  /** How many pods were Ready before the drains, unless fewer are desired now. */
+  readonly expected: number
+  /** Ready, and not detached. */
+  readonly serving: readonly WorkloadPod[]
+  /** Those of `serving` that have been Ready for a moment. */
+  readonly steady: readonly WorkloadPod[]
+  /** The number of `steady` pods, with those that are not listed. */
+  readonly ready: number
+  readonly replacements: Replacements
+}
+
+export type Replacements =
+  | { readonly are: 'NotNeeded' }
+  | { readonly are: 'Starting' | 'Failing'; readonly pods: readonly WorkloadPod[] }
+  /** They cannot be created or scheduled. */
+  | { readonly are: 'Unplaced'; readonly why: string }
+
+/** From the last read, whatever its age. Undefined unless that has found the workload. */
+export const tallyOf = (id: WorkloadID, reconcile: Reconcile): Tally | undefined =>
+  reconcile.once(`tally ${id}`, () => {
+    const answer = reconcile.answer('workload', id)
+    if (answer?.ok !== true || answer.value.state !== 'Present') return undefined
+    const read = { ...answer.value, id, at: answer.at }
+    const serving = read.pods.filter((pod) => !pod.isDetached && isServing(pod, reconcile))
+    const steady = serving.filter((pod) => isSteady(pod, read, reconcile))
+    const ready = steady.length + (read.unlisted?.ready ?? 0)
+    const expected = Math.min(read.desired, readyBefore(id, reconcile))
+    const counts = { ...read, expected, serving, steady, ready }
+    return { ...counts, replacements: replacementsOf(counts, reconcile) }
+  })
+
+export const isServing = ({ condition, node }: WorkloadPod, reconcile: Reconcile): boolean =>
+  condition.is === 'Ready' && reconcile.nodeNamed(node)?.ready === 'True'
+
+function isSteady(
+  { uid, condition }: WorkloadPod,
+  read: WorkloadRead,
+  reconcile: Reconcile,
+): boolean {
+  if (condition.is !== 'Ready') return false
+  const settleMs = Math.max(SETTLE_MS, read.minReadyMs)
+  const readAt = stampNow(reconcile) - (reconcile.now.mono - read.at)
+  if (readAt - condition.since > settleMs + CLOCK_MARGIN_MS) return true
+  return seenForMs('podReady', `${uid} ${condition.since}`, read, reconcile) >= settleMs
+}
+
+/** Only the time up to the last read is evidence. */
+const seenForMs = (
+  kind: TimerKind,
+  subject: string,
+  { at }: WorkloadRead,
+  { timers }: Reconcile,
+): number => at - timers.since(kind, subject).mono
+
+function replacementsOf(counts: Omit<Tally, 'replacements'>, reconcile: Reconcile): Replacements {
+  const { id, pods, steady, unlisted } = counts
+  const missing = counts.expected - counts.ready
+  if (missing <= 0) return { are: 'NotNeeded' }
+  const moves = movesOf(id, reconcile)
+  const alive = pods.filter(
+    ({ isDetached, condition }) => !isDetached && condition.is !== 'Terminating',
+  )
+  const unready = alive.filter((pod) => !steady.includes(pod))
+  // Creation times are rounded down, and the stamp is only close to the API server's clock.
+  const created = unready.filter(
+    ({ createdAt }) => createdAt >= (moves[0]?.at ?? 0) - CLOCK_MARGIN_MS,
+  )
+  const failing = created.filter(({ condition }) => condition.is === 'Failing')
+  const unschedulable = created.filter(({ condition }) => condition.is === 'Unschedulable')
+  const waiting: Replacements =
+    failing.length > 0
+      ? { are: 'Failing', pods: failing }
+      : { are: 'Starting', pods: created.length > 0 ? created : unready }
+
+  const isStarting = created.length > failing.length + unschedulable.length
+  // A pod that is terminating still uses its quota, and its place under an anti-affinity.
+  const isMakingRoom = pods.some(
+    (pod) => pod.condition.is === 'Terminating' && moves.some(({ node }) => node.name === pod.node),
+  )
+  if (isStarting || isMakingRoom || counts.serving.length > steady.length) return waiting
+
+  const existing = alive.length + (unlisted?.ready ?? 0) + (unlisted?.starting ?? 0)
+  const uncreated = Math.max(0, counts.desired - existing)
+  // A StatefulSet creates no pod while an earlier one fails.
+  const unplaced = unschedulable.length + (failing.length > 0 ? 0 : uncreated)
+  if (unplaced < missing) return waiting
+  const [first] = unschedulable
+  const neededMs = first === undefined ? UNCREATED_MS : UNSCHEDULABLE_MS
+  if (seenForMs('unplaced', `${id} ${neededMs}`, counts, reconcile) < neededMs) return waiting
+  return { are: 'Unplaced', why: first === undefined ? 'no new pod is created' : podText(first) }
+}
+
+function podText({ name, node, condition }: WorkloadPod): string {
+  if (condition.is === 'Unschedulable') return `pod ${name} cannot be scheduled (${condition.why})`
+  if (node === '') return `pod ${name} is not scheduled yet`
+  if (condition.is === 'Failing') return `pod ${name} fails on node ${node} (${condition.why})`
+  return `pod ${name} on node ${node} is not Ready yet`
+}
+
+/** Such as `Deployment default/shop has 1 of 2 pods Ready: pod shop-x fails on node a (…)`. */
+export function shortageText(tally: Tally, expected: number = tally.expected): string {
+  const { id, ready, replacements, pods } = tally
+  const state = pods.some(({ isDetached }) => isDetached)
+    ? `${workloadText(id)} has no Ready replacement for its old pod`
+    : `${workloadText(id)} has ${ready} of ${plural(expected, 'pod')} Ready`
+  if (replacements.are === 'NotNeeded') return state
+  if (replacements.are === 'Unplaced') return `${state}: ${replacements.why}`
+  const [pod] = replacements.pods
+  return pod === undefined ? state : `${state}: ${podText(pod)}`
+}
+
+/** It has no pod until a node returns. Whatever depends on it cannot become Ready either. */
+export const isDownUntilUncordon = (tally: Tally | undefined): boolean =>
+  tally?.replacements.are === 'Unplaced' &&
+  tally.ready === 0 &&
+  !tally.pods.some(({ condition }) => condition.is === 'Ready')
