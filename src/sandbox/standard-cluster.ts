@@ -168,7 +168,7 @@ function namespaceObjects(name: string): readonly ApplyObject[] {
 }
 
 /** Returns the workload's object and its PodDisruptionBudget, if it has one. */
-function workloadObjects(workload: WorkloadSpec): readonly ApplyObject[] {
+export function workloadObjects(workload: WorkloadSpec): readonly ApplyObject[] {
   const { name } = workload
   const namespace = workload.namespace ?? 'default'
   const labels = { app: name }

@@ -19,14 +19,16 @@ import { runController } from '../../src/controller/run.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
 import { type Counters, missing, RARE, required, sumCounters } from './counters.ts'
 import { CRASHES, crashPoints, crashWorld, tellCrash } from './every-crash.ts'
-import { runOperatorSeeds } from './operators/series.ts'
+import { OPERATOR_SERIES } from './operators/series.ts'
 import { type ControllerUnderTest, type RunResult, runScenario } from './run.ts'
 import type { Scenario } from './scenario.ts'
 import { playFleet } from './rings.ts'
 import { makeRollbackWorld } from './rollbacks.ts'
+import { runSeedSeries } from './seed-series.ts'
 import { shrink } from './shrink.ts'
 import { tellWrite } from './timeline.ts'
 import { makeWorld } from './realistic.ts'
+import { WORKLOAD_SERIES } from './workloads/series.ts'
 
 /** A run of at least this many seeds must exercise everything that counters.ts requires. */
 const COVERED_FROM = 300
@@ -177,11 +179,12 @@ const ROLLBACKS: Series = {
   ],
 }
 
-const USAGE = `Usage: npm run simulate -- [--every-crash | --rollbacks | --fleets | --operators] [--seeds N] [--seed FIRST] [--also FIRST] [--jobs N] [--keep-going] [--trace]
+const USAGE = `Usage: npm run simulate -- [--every-crash | --rollbacks | --fleets | --operators | --workloads] [--seeds N] [--seed FIRST] [--also FIRST] [--jobs N] [--keep-going] [--trace]
   --every-crash   no random worlds, but one rollout, whose controller is killed before and after each of its writes; each crash has a seed
   --rollbacks     random worlds in which an operator rolls the release back at some moment
   --fleets        rings of clusters that follow each other's channel, one fleet after the other (default 20)
   --operators     an operator runs the real commands over several releases, and their results are compared with the machines (default 100)
+  --workloads     applications of many kinds are drained under workloads: Protect (default 100)
   --seeds N       how many worlds (default 300, or every crash)
   --seed FIRST    seed of the first (default 1)
   --also FIRST    as many worlds again, from this seed on
@@ -208,7 +211,8 @@ async function run(argv: readonly string[]): Promise<number> {
   const options = parse(argv)
   if (options === undefined) return 2
   if (options.fleets) return playFleets(options)
-  if (options.operators) return runOperatorSeeds(options, self({ options: ['--operators'] }), say)
+  if (options.operators) return runSeedSeries(OPERATOR_SERIES, options, self(OPERATOR_SERIES), say)
+  if (options.workloads) return runSeedSeries(WORKLOAD_SERIES, options, self(WORKLOAD_SERIES), say)
   const series = options.everyCrash ? EVERY_CRASH : options.rollbacks ? ROLLBACKS : RANDOM
   if (options.worker) return work(series)
   if (options.world !== undefined)
@@ -437,6 +441,7 @@ interface Options {
   readonly rollbacks: boolean
   readonly fleets: boolean
   readonly operators: boolean
+  readonly workloads: boolean
   readonly first: number | undefined
   readonly count: number | undefined
   readonly also: readonly number[]
@@ -459,6 +464,7 @@ function parse(argv: readonly string[]): Options | undefined {
         rollbacks: { type: 'boolean', default: false },
         fleets: { type: 'boolean', default: false },
         operators: { type: 'boolean', default: false },
+        workloads: { type: 'boolean', default: false },
         seeds: { type: 'string' },
         seed: { type: 'string' },
         also: { type: 'string' },
@@ -483,6 +489,7 @@ function parse(argv: readonly string[]): Options | undefined {
       rollbacks: values.rollbacks,
       fleets: values.fleets,
       operators: values.operators,
+      workloads: values.workloads,
       first: values.seed === undefined ? undefined : number('seed'),
       count: values.seeds === undefined ? undefined : number('seeds'),
       also: values.also === undefined ? [] : [number('also')],

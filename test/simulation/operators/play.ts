@@ -2,6 +2,7 @@
  * One seed: an operator runs 5 to 15 commands. The invariants compare what each command says with
  * the machines, and read neither Drover's status nor its records.
  */
+import type { SeedResult } from '../seed-series.ts'
 import { awaitProgress, recommendedBy, unblockAsAdvised } from './advice.ts'
 import { chooseCommand } from './choices.ts'
 import { createOperatedCluster, describeMachines, type OperatedCluster } from './cluster.ts'
@@ -26,14 +27,6 @@ interface Violation {
   readonly message: string
 }
 
-export interface OperatorResult {
-  readonly violations: readonly Violation[]
-  /** Empty if it was traced. */
-  readonly transcript: readonly string[]
-  /** One entry for each time that something happened. */
-  readonly exercised: readonly string[]
-}
-
 interface Play {
   readonly cluster: OperatedCluster
   readonly isTraced: boolean
@@ -46,7 +39,7 @@ interface Play {
 export async function playOperator(
   seed: number,
   trace?: (line: string) => void,
-): Promise<OperatorResult> {
+): Promise<SeedResult> {
   const transcript: string[] = []
   const cluster = await createOperatedCluster(seed, trace ?? ((line) => transcript.push(line)))
   const play: Play = {

@@ -1,13 +1,7 @@
-/** `npm run simulate -- --operators`: plays seeds in worker processes, and reports on them. */
-import { createInterface } from 'node:readline'
-import { systemClock } from '../../../src/base/clock.ts'
-import { type Outcome, runWorkers } from '../../support/workers.ts'
-import { type OperatorResult, playOperator } from './play.ts'
+/** `npm run simulate -- --operators`. */
+import type { SeedSeries } from '../seed-series.ts'
+import { playOperator } from './play.ts'
 
-/** Only ends a seed that hangs. */
-const SEED_LIMIT_MS = 900_000
-/** A run of at least this many seeds must exercise everything in `REQUIRED`. */
-const COVERED_FROM = 200
 const REQUIRED = [
   'upgrade Upgraded',
   'upgrade Started',
@@ -23,83 +17,8 @@ const REQUIRED = [
   'advice followed',
 ]
 
-interface SeriesOptions {
-  readonly first: number | undefined
-  readonly count: number | undefined
-  readonly also: readonly number[]
-  readonly jobs: number
-  readonly keepGoing: boolean
-  readonly trace: boolean
-  readonly worker: boolean
-}
-
-type Print = (line: string) => void
-
-/** Returns the exit code. */
-export async function runOperatorSeeds(
-  options: SeriesOptions,
-  worker: readonly [string, ...string[]],
-  print: Print,
-): Promise<number> {
-  if (options.worker) return serveSeeds(print)
-  const { first = 1, count = 100, also, jobs, keepGoing, trace } = options
-  const numbers = [first, ...also].flatMap((from) =>
-    Array.from({ length: count }, (_, i) => from + i),
-  )
-  const outcomes: Outcome<OperatorResult>[] = []
-  const onOutcome = (outcome: Outcome<OperatorResult>): boolean => {
-    outcomes.push(outcome)
-    if (hasFailed(outcome)) printFailure(outcome, print)
-    if (outcomes.length % 25 === 0) print(`${outcomes.length} of ${numbers.length} seeds`)
-    return hasFailed(outcome) && !keepGoing
-  }
-  if (trace)
-    for (const seed of numbers) onOutcome({ of: seed, result: await playOperator(seed, print) })
-  else
-    await runWorkers({
-      worker,
-      jobs,
-      numbers,
-      limitMs: SEED_LIMIT_MS,
-      clock: systemClock,
-      onOutcome,
-    })
-  return summarize(outcomes, print)
-}
-
-async function serveSeeds(print: Print): Promise<number> {
-  // The parent process is gone.
-  process.stdout.on('error', () => process.exit(1))
-  for await (const line of createInterface({ input: process.stdin }))
-    print(JSON.stringify(await playOperator(Number(line))))
-  return 0
-}
-
-const hasFailed = (outcome: Outcome<OperatorResult>): boolean =>
-  'broken' in outcome || outcome.result.violations.length > 0
-
-function printFailure(outcome: Outcome<OperatorResult>, print: Print): void {
-  const seed = outcome.of
-  if ('broken' in outcome) print(`seed ${seed}: ${outcome.broken}`)
-  else {
-    for (const line of outcome.result.transcript) print(line)
-    for (const { invariant, message } of outcome.result.violations)
-      print(`seed ${seed} breaks "${invariant}": ${message}`)
-  }
-  print(`  replay: npm run simulate -- --operators --seed ${seed} --seeds 1 --trace\n`)
-}
-
-function summarize(outcomes: readonly Outcome<OperatorResult>[], print: Print): number {
-  const exercised = outcomes.flatMap((outcome) =>
-    'result' in outcome ? outcome.result.exercised : [],
-  )
-  const counts = new Map<string, number>()
-  for (const name of exercised.toSorted()) counts.set(name, (counts.get(name) ?? 0) + 1)
-  print([...counts].map(([name, count]) => `${name}: ${count}`).join(', '))
-  const missing = outcomes.length < COVERED_FROM ? [] : REQUIRED.filter((name) => !counts.has(name))
-  if (missing.length > 0) print(`Never exercised: ${missing.join(', ')}`)
-  const failed = outcomes.filter(hasFailed).map((outcome) => outcome.of)
-  print(`${outcomes.length} seeds: ${failed.length} failed`)
-  if (failed.length > 0) print(`failed seeds: ${failed.join(' ')}`)
-  return failed.length + missing.length === 0 ? 0 : 1
+export const OPERATOR_SERIES: SeedSeries = {
+  options: ['--operators'],
+  play: playOperator,
+  required: REQUIRED,
 }

@@ -1,0 +1,64 @@
+/** What a seed consists of. */
+import { seededRandom } from '../../../src/base/random.ts'
+import { dice as diceFrom } from '../dice.ts'
+import { type Application, applicationsFor } from './applications.ts'
+
+const PASSING = [
+  'scale',
+  'deploy',
+  'delete application',
+  'crash',
+  'outage',
+  'pause',
+  'abort',
+] as const
+const FINAL = ['delete Plans', 'uninstall', 'uninstall now'] as const
+export const DISTURBANCES = [...PASSING, ...FINAL]
+
+export interface Disturbance {
+  readonly kind: (typeof DISTURBANCES)[number]
+  /** It follows the next such write of the controller. */
+  readonly after: 'cordon' | 'detach' | 'eviction'
+  readonly delayMs: number
+}
+
+export interface WorkloadScenario {
+  readonly seed: number
+  readonly mode: 'Protect' | 'Report'
+  readonly agents: number
+  readonly concurrency: number
+  readonly plans: 'Agents' | 'ServerAndAgents' | 'TwoPools'
+  readonly release: 'Good' | 'BreaksNewPods'
+  readonly hasApiFaults: boolean
+  readonly applications: readonly Application[]
+  readonly disturbances: readonly Disturbance[]
+}
+
+export function workloadScenarioOf(seed: number): WorkloadScenario {
+  const dice = diceFrom(seededRandom(seed ^ 0x3a9c10ad))
+  const agents = dice.pick([2, 2, 3, 3, 4, 5])
+  const choices = applicationsFor(dice, agents + 1)
+  const applications = new Set([
+    ...choices.filter(({ name }) => name === 'single'),
+    ...Array.from({ length: dice.int(2, 4) }, () => dice.pick(choices)),
+  ])
+  const kinds = [
+    ...Array.from({ length: dice.int(0, 3) }, () => dice.pick(PASSING)),
+    ...(dice.chance(0.25) ? [dice.pick(FINAL)] : []),
+  ]
+  return {
+    seed,
+    mode: 'Protect',
+    agents,
+    concurrency: dice.int(1, 3),
+    plans: dice.pick(['Agents', 'ServerAndAgents', 'TwoPools']),
+    release: dice.chance(0.2) ? 'BreaksNewPods' : 'Good',
+    hasApiFaults: dice.chance(0.3),
+    applications: [...applications],
+    disturbances: kinds.map((kind) => ({
+      kind,
+      after: dice.pick(['cordon', 'detach', 'detach', 'eviction']),
+      delayMs: dice.pick([0, dice.int(0, 3000), dice.int(0, 10_000)]),
+    })),
+  }
+}
