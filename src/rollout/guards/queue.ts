@@ -13,6 +13,7 @@
  */
 import type { Blocker, BlockerReason } from '../../api/reasons.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
+import { hasKnownDamage } from '../health/known-damage.ts'
 import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { awaitsRollback, inSucOrder, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
@@ -39,6 +40,7 @@ interface Candidate {
   readonly hasTimedOut: boolean
   readonly isInUse: boolean
   readonly hasBadRelease: boolean
+  readonly needsRepair: boolean
 }
 
 const QUEUE_ORDER = inOrder<Candidate>(
@@ -48,6 +50,7 @@ const QUEUE_ORDER = inOrder<Candidate>(
   lastIf(({ hasTimedOut, isInUse }) => isInUse && !hasTimedOut),
   // A node that only lags behind could fail, and keep these on the bad release.
   firstIf(({ hasBadRelease }) => hasBadRelease),
+  firstIf(({ needsRepair }) => needsRepair),
 )
 
 /** The nodes that the Plan has yet to claim, the next one first. Equal nodes keep SUC's order. */
@@ -66,6 +69,7 @@ export function queueOf(
       node,
       leadsAgents: hasOldServer && isServer(node),
       hasBadRelease: awaitsRollback(rollout, node),
+      needsRepair: awaitsRollback(rollout, node) && hasKnownDamage(rollout, node, reconcile),
       wave: waveIndex(rollout, node),
       hasTimedOut: drainTimeoutOf(rollout, node) !== undefined,
       isInUse: isCordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include',

@@ -1,7 +1,7 @@
 /** Draining: evicts the pods of the cordoned node, and waits for their volumes to detach. */
 import { requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { drainNode } from './drain/evict.ts'
-import { DRAIN_SKIPPED, skipsDrain } from './drain/skip.ts'
+import { skippedDrainText, skipsDrain } from './drain/skip.ts'
 import { requireVolumesDetached } from './drain/volumes.ts'
 import { nodeEvent, warnings } from '../reconcile/events.ts'
 import { claimOf, hasCordonOfClaim, recordOf } from '../reconcile/node.ts'
@@ -25,7 +25,7 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
   if (rollout.plan.spec.drain === undefined) return undefined
   const claim = claimOf(node, work)
   if (work.drainSkipped === true) {
-    const message = `the node is cordoned but ${DRAIN_SKIPPED}`
+    const message = `the node is cordoned but ${skippedDrainText(rollout, node, reconcile)}`
     if (reconcile.timers.isNew('drainSkipped', claim))
       reconcile.step(`undrained ${node.name}`, [
         nodeEvent(node, rollout.key, 'Normal', 'DrainSkipped', message),

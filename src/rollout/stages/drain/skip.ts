@@ -1,8 +1,10 @@
-/** Skips the drain of a node whose pods have nowhere else to run. */
+/** Skips the drain of a node whose pods have nowhere else to run, or nowhere safe. */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
+import { releaseUndoneBy, type RollbackStep } from '../../../api/rollback-request.ts'
+import { minorsBetween, parseCore } from '../../../api/version.ts'
 import { taintOutlook, untoleratedTaints } from '../../../kube/objects/taints.ts'
 import { isCordonedByOthers } from '../../guards/node-in-use.ts'
-import { isVirtual, workOn } from '../../reconcile/node.ts'
+import { isVirtual, recordOf, workOn } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
@@ -18,7 +20,36 @@ export function skipsDrain(rollout: Rollout, node: NodeView, reconcile: Reconcil
   if (rollout.plan.spec.drain === undefined || !onlyRestartsService(rollout)) return false
   const work = workOn(node, rollout.key)
   if (work !== undefined) return work.drainSkipped === true
-  return isOnlyPlaceForPods(node, reconcile)
+  return isOnlyPlaceForPods(node, reconcile) || risksBadRelease(rollout, node, reconcile)
+}
+
+/** For a node whose drain is skipped. */
+export const skippedDrainText = (rollout: Rollout, node: NodeView, reconcile: Reconcile): string =>
+  avoidsBadRelease(rollout) && !isOnlyPlaceForPods(node, reconcile)
+    ? 'not drained, so that its pods do not move to a node with the bad release'
+    : DRAIN_SKIPPED
+
+const avoidsBadRelease = ({ rules, rollingBack }: Rollout): boolean =>
+  rules.workloads === 'Protect' && rollingBack !== undefined
+
+/** Kubernetes requires a drain before a kubelet changes its minor version. */
+export function keepsMinorVersion({ kubeletVersion }: NodeView, { to }: RollbackStep): boolean {
+  const running = parseCore(kubeletVersion)
+  return running !== undefined && minorsBetween(running, to) === 0
+}
+
+/** Tainted and cordoned nodes count too: a pod may tolerate the taint, and the cordon may end. */
+function risksBadRelease(rollout: Rollout, node: NodeView, { cluster }: Reconcile): boolean {
+  const step = rollout.rollingBack
+  if (step === undefined || !avoidsBadRelease(rollout)) return false
+  if (!keepsMinorVersion(node, step)) return false
+  return cluster.nodes.some((other) => other !== node && runsOrInstallsBadRelease(other, step))
+}
+
+export function runsOrInstallsBadRelease(node: NodeView, step: RollbackStep): boolean {
+  if (releaseUndoneBy(step, node.kubeletVersion) !== undefined) return true
+  const { work } = recordOf(node)
+  return work?.startedAt !== undefined && releaseUndoneBy(step, work.target) !== undefined
 }
 
 export const isOnlyPlaceForPods = (node: NodeView, { cluster }: Reconcile): boolean =>

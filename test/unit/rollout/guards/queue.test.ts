@@ -31,8 +31,10 @@ import {
   type KnownPlan,
   NEW,
   NOW,
+  OLD,
   remembering,
 } from '../../../support/rollout/build.ts'
+import { WATCH } from '../health/play.ts'
 
 const SCRIPT = { version: 'v2', upgrade: { image: 'script' } }
 const cordoned = { unschedulable: true, cordonOwner: 'drover' }
@@ -54,6 +56,18 @@ describe('the line', () => {
     candidateOrder(view.uid, hashOf(view), nodes).map(({ name }) => name)
   const agents = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => aNode(name))
   const servers = ['s', 't', 'u'].map((name) => aServer(name))
+
+  test.each(['a', 'b', 'c'])('begins a rollback with the damaged node %s', (name) => {
+    const annotations = { 'drover.io/rollback': `${NEW}>${OLD}` }
+    const view = aPlan('p', { version: OLD }, { annotations })
+    const nodesWith = (damage: Partial<NodeView>) =>
+      agents.map((node) => ({ ...node, kubeletVersion: NEW, ...(node.name === name && damage) }))
+    const record = aRecord(name, { past: { [view.key]: aFailure(aPlan('p')) } })
+    const health = { ...WATCH, round: 1, problems: [`Pod/kube-proxy-${name}`] }
+
+    expect(line(view, nodesWith({ record }))[1]).toBe(name)
+    expect(line(remembering(view, { health }), nodesWith({}), {})[1]).toBe(name)
+  })
 
   test("has SUC's order, with servers first only where the version requires it", () => {
     const [upgrade, script] = [aPlan('p'), aPlan('p', SCRIPT)]

@@ -3,7 +3,15 @@ import { createReconcile } from '../../../../../src/rollout/reconcile/reconcile.
 import type { NodeView } from '../../../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../../../src/rollout/plans/read.ts'
 import { skipsDrain } from '../../../../../src/rollout/stages/drain/skip.ts'
-import { aNode, aPlan, aRecord, aWorld } from '../../../../support/rollout/build.ts'
+import {
+  aNode,
+  aPlan,
+  aPolicy,
+  aRecord,
+  aWorld,
+  NEW,
+  OLD,
+} from '../../../../support/rollout/build.ts'
 
 const taint = (key: string, effect = 'NoSchedule') => ({ key, effect })
 const POOL = taint('pool')
@@ -48,4 +56,27 @@ describe('a node is drained for a Kubernetes upgrade', () => {
     readPlans(pass)
     expect(skipsDrain(pass.rollouts.get('system-upgrade/p')!, node, pass)).toBe(!drained)
   })
+})
+
+const PROTECTS = { workloads: 'Protect' }
+const NEXT_MINOR = 'v1.34.1+rke2r1'
+
+test.each([
+  [true, 'another node has the bad release', PROTECTS, NEW, NEW],
+  [false, 'the others are back', PROTECTS, NEW, OLD],
+  [false, 'workloads are only reported', {}, NEW, NEW],
+  [false, 'the minor version changes', PROTECTS, NEXT_MINOR, NEXT_MINOR],
+  [false, 'the node reboots', { ...PROTECTS, reboot: 'Required' }, NEW, NEW],
+])('%s: a rollback only cordons if %s', (skips, _when, policy, bad, ofOther) => {
+  const node = aNode('a', { kubeletVersion: bad })
+  const annotations = { 'drover.io/rollback': `${bad}>${OLD}` }
+  const pass = createReconcile(
+    aWorld({
+      plans: [aPlan('p', { drain: {}, version: OLD }, { annotations })],
+      policies: [aPolicy(policy)],
+      nodes: [node, aNode('b', { kubeletVersion: ofOther })],
+    }),
+  )
+  readPlans(pass)
+  expect(skipsDrain(pass.rollouts.get('system-upgrade/p')!, node, pass)).toBe(skips)
 })
