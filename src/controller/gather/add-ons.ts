@@ -3,6 +3,7 @@
  * Job is in the namespace of its HelmChart, and RKE2 and K3s put theirs into kube-system. Source:
  * k3s-io/helm-controller, pkg/controllers/chart/chart.go.
  */
+import { CommandError } from '../../base/errors.ts'
 import type { Client, ListOptions, Page } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { isInScope } from '../../rollout/health/add-on-faults.ts'
@@ -27,26 +28,65 @@ const READS_PER_RETRY = 10
 /** The label of helm-install and helm-delete Jobs. */
 const CHART_LABEL = 'helmcharts.helm.cattle.io/chart'
 
-export function addOnsReader({ client }: Sources): Reader<'addOns'> {
+/**
+ * An API server that is starting refuses requests until it has loaded the roles. A refusal is
+ * believed when this many reads in a row got it, which takes 15 seconds.
+ */
+const REFUSALS_TO_BELIEVE = 3
+
+/** The first claim and the commands wait for the first result, so its refusals are verified sooner. */
+const FIRST_REPEAT_MS = 2_000
+
+const isRefused = ({ cause }: Unread): boolean => cause === 'Refused'
+
+const listOf = ({ kind, except }: Unread): string => `${kind} ${except.join()}`
+
+export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
   let known: readonly Unread[] = []
   let reads = 0
+  /** How many reads in a row each list was refused. */
+  let refusals: ReadonlyMap<string, number> = new Map()
+  /** The refused lists in the last result, if there was one. */
+  let reported: ReadonlySet<string> | undefined
+  const timesRefused = (gap: Unread): number => refusals.get(listOf(gap)) ?? 0
+  const isUnverified = (gap: Unread): boolean =>
+    isRefused(gap) && timesRefused(gap) < REFUSALS_TO_BELIEVE
+
+  async function readOnce(namespaces: readonly string[]) {
+    let requests = 0
+    const report = await reportAddOns(
+      counting(client, () => requests++),
+      namespaces,
+      known,
+    )
+    refusals = new Map(
+      report.unread.filter(isRefused).map((gap) => [listOf(gap), timesRefused(gap) + 1]),
+    )
+    const obstacles = report.unread.filter(({ except }) => except.length > 0)
+    // These retries are rare, and must not delay the next read.
+    requests -= Math.max(0, obstacles.length - known.length)
+    known = obstacles.filter((gap) => !isUnverified(gap))
+    return { ...report, requests }
+  }
+
+  async function readVerified(namespaces: readonly string[]) {
+    const report = await readOnce(namespaces)
+    const news = report.unread.find((gap) => isUnverified(gap) && !reported?.has(listOf(gap)))
+    if (news === undefined) return report
+    if (reported !== undefined) throw new CommandError('ClusterUnreadable', news.why)
+    await process.clock.sleep(FIRST_REPEAT_MS)
+    return readOnce(namespaces)
+  }
+
   return {
     maxPauseMs: 30_000,
     async read({ namespaces = [] }) {
       if (reads++ % READS_PER_RETRY === 0) known = []
-      let requests = 0
-      const report = await reportAddOns(
-        counting(client, () => requests++),
-        namespaces,
-        known,
-      )
-      const obstacles = report.unread.filter(({ except }) => except.length > 0)
-      // These retries are rare, and must not delay the next read.
-      requests -= Math.max(0, obstacles.length - known.length)
-      known = obstacles
+      const report = await readVerified(namespaces)
+      reported = new Set(refusals.keys())
       const [first, ...others] = report.unread.filter(({ except }) => except.length === 0)
       const isAllRefused = first !== undefined && others.length === WORKLOAD_KINDS.length
-      return isAllRefused ? { refused: first.why } : { ...report, requests }
+      return isAllRefused ? { refused: first.why } : report
     },
   }
 }

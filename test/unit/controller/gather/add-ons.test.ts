@@ -2,6 +2,7 @@ import { expect, test } from '@jest/globals'
 import { TransportError } from '../../../../src/base/errors.ts'
 import { addOnsReader } from '../../../../src/controller/gather/add-ons.ts'
 import type { Sources } from '../../../../src/controller/gather/reader.ts'
+import { ApiError } from '../../../../src/kube/client/api-error.ts'
 
 /** Reads a cluster that has only this object in kube-system. */
 function read(resource: string, object: object, name = 'x') {
@@ -129,4 +130,34 @@ test.each([
     ],
     requests: 7,
   })
+})
+
+test.each([
+  ['once', [2], ['all', 'failed', 'all', 'all']],
+  ['twice', [2, 3], ['all', 'failed', 'failed', 'all']],
+  ['from some time on', [2, 3, 4], ['all', 'failed', 'failed', 'some']],
+  ['in the first read', [1], ['all', 'all', 'all', 'all']],
+  ['only at the start', [1, 2], ['some', 'all', 'all', 'all']],
+  ['always', [1, 2, 3, 4, 5], ['some', 'some', 'some', 'some']],
+])('a list that is refused %s', async (_name, refused, expected) => {
+  let attempt = 0
+  async function get(path: string) {
+    if (path.endsWith('/deployments') && refused.includes(++attempt))
+      throw new ApiError(`GET ${path}`, { status: 403 })
+    return { items: [] }
+  }
+  async function* pages() {
+    yield { first: true, items: [] }
+  }
+  const process = { clock: { sleep: () => Promise.resolve() } }
+  const reader = addOnsReader({ client: { get, pages }, process } as unknown as Sources)
+  const results: string[] = []
+  while (results.length < expected.length)
+    results.push(
+      await reader.read({ kind: 'addOns', about: '', maxAgeMs: 0 }).then(
+        (answer) => ('faults' in answer && answer.unread?.length === 0 ? 'all' : 'some'),
+        () => 'failed',
+      ),
+    )
+  expect(results).toEqual(expected)
 })
