@@ -329,7 +329,7 @@ const addedStatus: Readonly<Record<string, Schema>> = {
         startedAt: text('Time at which the upgrade started on the node, after any drain.'),
         drainSkipped: trueOrFalse(
           'True if the node was cordoned but not drained, because no other ' +
-            'node could run its pods.',
+            'node could run its pods, or a rollback kept them off the bad release.',
         ),
         doneAt: text('Time at which the upgraded node returned to service.'),
       },
@@ -384,6 +384,19 @@ const addedStatus: Readonly<Record<string, Schema>> = {
       ),
     },
     { required: ['state', 'since'] },
+  ),
+  workloads: text('Protect if the rollouts of this Plan protect workloads. Absent under Report.'),
+  workloadsNotReturned: list(
+    'Up to 20 workloads of any namespace that lack more pods than before the rollout.',
+    object(
+      '',
+      {
+        name: text('Name of the workload, such as Deployment/shop/web.'),
+        message: text('Human-readable description of what it lacks.'),
+      },
+      { required: ['name', 'message'] },
+    ),
+    { 'x-kubernetes-list-type': 'atomic' },
   ),
   qualified: list(
     "The last versions with which the cluster stayed healthy for the RolloutPolicy's " +

@@ -3,6 +3,7 @@
  * node record, unknown keys are kept, and a value that cannot be parsed is never overwritten.
  */
 import * as z from 'zod'
+import { BEFORE_ROLLOUT_FIELDS } from './health-memory.ts'
 import { ANNOTATION_MEMORY } from './names.ts'
 import { parseStoredJson } from './stored-json.ts'
 import { WORKLOAD_ID } from './workloads.ts'
@@ -71,6 +72,7 @@ const healthRecord = z.object({
   offline: z.array(z.string()).optional(),
   /** A node that was silent before this time does not count, even if that list is full. */
   offlineAt: stamp.optional(),
+  ...BEFORE_ROLLOUT_FIELDS,
   /** The components that are Down. */
   problems: z.array(z.string()).optional(),
   /** The workloads that last provided DNS, the CNI and the ingress. */

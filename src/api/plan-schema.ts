@@ -275,6 +275,8 @@ export const planStatusSchema = object({
       ),
     }),
   ).catch(undefined),
+  workloads: omitText.catch(undefined),
+  workloadsNotReturned: omitList(object({ name: text, message: text })).catch(undefined),
   qualified: omitList(
     object({
       version: text,

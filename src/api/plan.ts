@@ -130,6 +130,16 @@ export interface PlanStatus {
   readonly upcoming?: readonly UpcomingRelease[]
   readonly health?: ClusterHealth
   readonly qualified?: readonly QualifiedVersion[]
+  /** `Protect`, or missing under `Report`. */
+  readonly workloads?: string
+  readonly workloadsNotReturned?: readonly MissingWorkload[]
+}
+
+/** A workload that lacks more pods than before the rollout. For users. */
+export interface MissingWorkload {
+  /** As in the policy's `health.ignore`. */
+  readonly name: string
+  readonly message: string
 }
 
 /** A release that the channel has returned and the Plan has not started. For users. */
@@ -247,7 +257,7 @@ export interface NodeUpgrade {
   /** When the node was claimed. It is cordoned and drained between this time and `startedAt`. */
   readonly claimedAt: string
   readonly startedAt?: string
-  /** The Plan's drain was skipped, because no other node could run the pods. */
+  /** The Plan's drain was skipped, because the pods had no other node, or no safe one. */
   readonly drainSkipped?: boolean
   /** When the node was back in service. */
   readonly doneAt?: string
@@ -268,4 +278,6 @@ export const ADDED_STATUS_FIELDS = [
   'upcoming',
   'health',
   'qualified',
+  'workloads',
+  'workloadsNotReturned',
 ] as const

@@ -1,4 +1,6 @@
 /** What `drover upgrade` and `drover rollback` share: asking, writing the Plans and watching. */
+import { undoAdvice } from '../api/advice.ts'
+import type { MissingWorkload } from '../api/plan.ts'
 import { stripControlCharacters } from '../base/plain-text.ts'
 import { shellCommand } from '../base/shell.ts'
 import { withoutPassword } from '../base/url.ts'
@@ -36,9 +38,10 @@ export const UPGRADE_EXIT_CODES = {
   Aborted: EXIT_TROUBLE,
   Superseded: EXIT_TROUBLE,
   Incomplete: EXIT_TROUBLE,
+  Degraded: EXIT_TROUBLE,
 } as const
 
-export interface UpgradeResult extends Pick<Ending, 'unhealthy'> {
+export interface UpgradeResult extends Pick<Ending, 'unhealthy' | 'workloadsNotReturned'> {
   readonly outcome: keyof typeof UPGRADE_EXIT_CODES
   readonly message: string
   /** Further members of the JSON output. */
@@ -80,7 +83,7 @@ export async function report(context: UpgradeContext, result: UpgradeResult): Pr
 }
 
 function dataOf(
-  { outcome, message, unhealthy = [], data }: UpgradeResult,
+  { outcome, message, unhealthy = [], workloadsNotReturned = [], data }: UpgradeResult,
   { target, changes }: UpgradeProposal,
 ) {
   const { version, channel, rollback } = target
@@ -88,6 +91,7 @@ function dataOf(
     outcome,
     message,
     ...(unhealthy.length === 0 ? {} : { unhealthy }),
+    ...(workloadsNotReturned.length === 0 ? {} : { workloadsNotReturned }),
     version: version.text,
     ...(rollback === undefined ? {} : { from: rollback.from.text }),
     ...(channel === undefined ? {} : { channel: withoutPassword(channel) }),
@@ -130,23 +134,44 @@ export async function writeAndWatch(context: UpgradeContext): Promise<UpgradeRes
   const continues = `The rollout continues in the cluster.\n${follow}\nPause it with: ${shellCommand(command, ['pause', ...names])}`
   if (flags['no-wait']) return { outcome: 'Started', message: continues }
   printText(context, ['', 'Watching the rollout. Ctrl-C stops watching, but not the rollout.'])
-  const { outcome, message, unhealthy = [] } = await watch(context, names)
+  const { ending, lastView } = await watch(context, names)
+  const { outcome, message, unhealthy = [] } = ending
   const { version, rollback } = proposal.target
   const undo = rollback === undefined ? `\nTo undo the upgrade, run: ${command} rollback` : ''
+  const offeredUndo = offersRollback(lastView, command) ? undo : ''
   const advice: Partial<Record<Ending['outcome'], string>> = {
     Interrupted: ` ${continues}`,
-    TimedOut: ` ${continues}`,
+    TimedOut: ` ${continues}${offeredUndo}`,
     Scheduled: `\n${follow}\nStart it now with: ${shellCommand(command, ['start'], { '--version': version.text })}`,
     Failed: `${undo}\nFor details and other options, run: ${command} status`,
-    Stalled: `\nThe rollout continues once that is resolved. ${follow}`,
+    Stalled: `\nThe rollout continues once that is resolved. ${follow}${offeredUndo}`,
     Upgraded: unhealthy.length === 0 ? '' : undo,
   }
   return {
-    outcome: outcome === 'Upgraded' && rollback !== undefined ? 'RolledBack' : outcome,
+    outcome: finalOutcome(ending, proposal),
     unhealthy,
+    workloadsNotReturned: ending.workloadsNotReturned ?? notReturnedIn(lastView),
     message: `${endSentence(stripControlCharacters(message))}${advice[outcome] ?? ''}`,
   }
 }
+
+function finalOutcome(
+  { outcome, failsProtection }: Ending,
+  { target }: UpgradeProposal,
+): UpgradeResult['outcome'] {
+  if (outcome !== 'Upgraded') return outcome
+  if (target.rollback !== undefined) return 'RolledBack'
+  return failsProtection === true ? 'Degraded' : 'Upgraded'
+}
+
+function offersRollback(view: View | undefined, command: string): boolean {
+  const [, undo] = undoAdvice(command)
+  const offers = view?.say.flatMap(({ run = [] }) => run) ?? []
+  return offers.some(([, offered]) => offered === undo)
+}
+
+const notReturnedIn = (view: View | undefined): readonly MissingWorkload[] =>
+  view?.plans.find((plan) => plan.workloadsNotReturned !== undefined)?.workloadsNotReturned ?? []
 
 async function confirmAndWrite(context: UpgradeContext): Promise<boolean> {
   const { session, proposal, terminal, signal } = context
@@ -177,12 +202,15 @@ const fingerprintOf = ({ changes, target }: UpgradeProposal): string =>
     )
     .join()
 
-function watch(context: UpgradeContext, plans: readonly string[]): Promise<Ending> {
+async function watch(
+  context: UpgradeContext,
+  plans: readonly string[],
+): Promise<{ readonly ending: Ending; readonly lastView: View | undefined }> {
   const { session, proposal, terminal, timeoutMs, signal } = context
   const show = openScreen(textOutput(context), terminal.env)
   let shown: View | undefined
   let noted = ''
-  return watchUpgrade(
+  const ending = await watchUpgrade(
     session.process,
     {
       settings: session.settings,
@@ -200,4 +228,5 @@ function watch(context: UpgradeContext, plans: readonly string[]): Promise<Endin
     },
     signal,
   )
+  return { ending, lastView: shown }
 }

@@ -1,7 +1,8 @@
 /** What `drover upgrade` says about the cluster once all nodes are upgraded, and when it says it. */
-import type { ComponentHealth, Plan } from '../../api/plan.ts'
+import type { ComponentHealth, MissingWorkload, Plan } from '../../api/plan.ts'
 import { componentsSummary } from '../../rollout/health/cluster-health.ts'
 import { ADD_ON_POLL_MS } from '../../rollout/health/read-add-ons.ts'
+import { missingApplications } from '../view/outlook.ts'
 
 /** By then the status shows a read of the workloads from after the last node. */
 const OBSERVE_MS = ADD_ON_POLL_MS.rollout + 5_000
@@ -18,14 +19,19 @@ export interface Aftermath {
   readonly sentences: readonly string[]
   /** What is worse than before the upgrade. */
   readonly unhealthy: readonly ComponentHealth[]
+  readonly workloadsNotReturned: readonly MissingWorkload[]
+  /** A Plan that protects workloads finds the cluster degraded. */
+  readonly failsProtection: boolean
 }
+
+const onePerName = <T extends { readonly name: string }>(all: readonly T[]): readonly T[] => [
+  ...new Map(all.map((found) => [found.name, found])).values(),
+]
 
 export function aftermathOf(plans: readonly Plan[]): Aftermath {
   const reports = plans.flatMap(({ status }) => status.health ?? [])
-  const byName = new Map(
-    reports.flatMap(({ components = [] }) => components).map((found) => [found.name, found]),
-  )
-  const unhealthy = [...byName.values()].filter(({ state }) => state !== 'AlreadyDown')
+  const components = onePerName(reports.flatMap((report) => report.components ?? []))
+  const unhealthy = components.filter(({ state }) => state !== 'AlreadyDown')
   const settling = unhealthy.filter(({ state }) => state === 'Settling')
   const isRecovering = unhealthy.some(({ reason }) => reason === 'Recovering')
   const degraded = reports.find(({ state }) => state === 'Degraded')
@@ -37,16 +43,28 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
       : [`the cluster has not settled: ${componentsSummary(settling)}`]),
   ]
   if (warnings.length === 0 && unchecked?.message !== undefined) warnings.push(unchecked.message)
+  const missing = onePerName(plans.flatMap(({ status }) => missingApplications(status)))
+  if (missing.length > 0)
+    warnings.push(`some workloads have not returned: ${componentsSummary(missing)}`)
   const sentences = [
     ...warnings.map((warning) => `Warning: ${warning}`),
     ...(degraded === undefined ? soaksOf(plans).slice(0, 1) : []),
   ]
-  if (reports.length === 0) return { afterMs: 0, notes: [], sentences, unhealthy }
+  const findings = {
+    sentences,
+    unhealthy,
+    workloadsNotReturned: onePerName(
+      plans.flatMap(({ status }) => status.workloadsNotReturned ?? []),
+    ),
+    failsProtection: plans.some(
+      ({ status }) => status.workloads === 'Protect' && status.health?.state === 'Degraded',
+    ),
+  }
+  if (reports.length === 0) return { afterMs: 0, notes: [], ...findings }
   return {
     afterMs: settling.length > 0 || isRecovering ? SETTLE_MS : OBSERVE_MS,
     notes: ["All nodes are done. Checking the cluster's health"],
-    sentences,
-    unhealthy,
+    ...findings,
   }
 }
 

@@ -7,6 +7,7 @@ import { shellCommand } from '../../base/shell.ts'
 import { plural, upToFive } from '../../base/text.ts'
 import { isServer } from '../../rollout/reconcile/node.ts'
 import { keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
+import { keepsMinorVersion, runsOrInstallsBadRelease } from '../../rollout/stages/drain/skip.ts'
 import { disruptionText, isPaused, settingsText, unreadText } from './describe.ts'
 import type { Inventory } from './inventory.ts'
 import { type PlanChange, nodesInProgress, writesOf } from './propose.ts'
@@ -20,6 +21,20 @@ const nodesGoingBack = (
 ): PlanChange['nodes'] =>
   nodes.filter((node) => releaseToUndo(node, keyOfPlan(plan), target.rollback))
 
+/** The controller decides this for each node when it claims it (`skipsDrain`). */
+function drainsOnlyIfSafe(change: PlanChange, proposal: RollbackProposal): boolean {
+  const { plan, rules } = change
+  const { changes, leftOut, target } = proposal
+  if ((plan.status.workloads ?? rules.workloads) !== 'Protect') return false
+  if (plan.spec.drain === undefined || rules.reboot === 'Required') return false
+  const bad = [...changes.flatMap(({ nodes }) => nodes), ...leftOut].filter((node) =>
+    runsOrInstallsBadRelease(node, target.rollback),
+  )
+  return nodesGoingBack(change, proposal).some(
+    (node) => keepsMinorVersion(node, target.rollback) && bad.some((other) => other !== node),
+  )
+}
+
 /** Two lines for each Plan. */
 export function rollbackChangesText(proposal: RollbackProposal): string[] {
   const { from, to } = proposal.target.rollback
@@ -27,11 +42,14 @@ export function rollbackChangesText(proposal: RollbackProposal): string[] {
     const { action, plan, nodes } = change
     const count = `${nodesGoingBack(change, proposal).length} of ${plural(nodes.length, 'node')}`
     const versions = `${plan.spec.version || from.text} -> ${to.text}`
+    const settings = settingsText(change).map((setting) =>
+      setting === 'drain' && drainsOnlyIfSafe(change, proposal) ? 'drain only if safe' : setting,
+    )
     return [
       action === 'none'
         ? `  Keep Plan ${plan.metadata.name}: ${to.text}`
         : `  Update Plan ${plan.metadata.name}: ${versions}`,
-      `    ${[count, ...settingsText(change)].join(', ')}`,
+      `    ${[count, ...settings].join(', ')}`,
     ]
   })
 }
@@ -73,6 +91,10 @@ export function rollbackConsequences(
     [
       nodes.length + behind.length + busy.length + skipped.length + leftOut.length === 0,
       `No node runs ${from.text}, so only the Plans are set back.`,
+    ],
+    [
+      changes.some((change) => drainsOnlyIfSafe(change, proposal)),
+      `While another node has ${from.text}, a node is only cordoned, so that no pod moves onto that release. Its pods keep running.`,
     ],
     [
       includesOlder === true,

@@ -1,7 +1,7 @@
 /** Watches the rollout until it has ended, or cannot continue without manual action. */
 import { type PlanState, parseMemory } from '../../api/memory.ts'
 import { ANNOTATION_MEMORY, plansPath } from '../../api/names.ts'
-import type { ComponentHealth, Plan } from '../../api/plan.ts'
+import type { ComponentHealth, MissingWorkload, Plan } from '../../api/plan.ts'
 import type { BlockerReason } from '../../api/reasons.ts'
 import { isSameVersion } from '../../api/release.ts'
 import type { RollbackRequest } from '../../api/rollback-request.ts'
@@ -40,6 +40,9 @@ export interface Ending {
   readonly message: string
   /** With `Upgraded`: what is worse than before. */
   readonly unhealthy?: readonly ComponentHealth[]
+  readonly workloadsNotReturned?: readonly MissingWorkload[]
+  /** With `Upgraded`: see Aftermath. */
+  readonly failsProtection?: boolean
 }
 
 export interface WatchOptions extends FollowOptions {

@@ -195,14 +195,20 @@ function problemsFirst(problems: readonly Notice[], notices: readonly Notice[]):
   ]
 }
 
+const BEFORE_SUMMARY: ReadonlySet<Notice['topic']> = new Set([
+  'RunsWithdrawn',
+  'Settling',
+  'NotReturned',
+] as const)
+
 /**
- * A degraded cluster comes first, unless an outage or a failure may be its cause. A withdrawn
- * release or a cluster that is settling comes before the summary of a finished rollout.
+ * A degraded cluster comes first, unless an outage or a failure may be its cause. Other warnings
+ * come only before the summary of a finished rollout.
  */
 function withOutlook(say: View['say'], outlook: readonly Notice[], finished: boolean): View['say'] {
   const [first] = say
   const leads = ({ topic }: Notice): boolean =>
-    topic === 'Degraded' || (finished && (topic === 'RunsWithdrawn' || topic === 'Settling'))
+    topic === 'Degraded' || (finished && BEFORE_SUMMARY.has(topic))
   // The notice of this blocker has the same message, and says what to do.
   const isStopped = say.some(({ reason }) => reason === 'ClusterDegraded')
   const shown = outlook.filter(({ topic }) => !isStopped || topic !== 'Degraded')

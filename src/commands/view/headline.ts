@@ -39,6 +39,8 @@ const TOPICS: Readonly<Record<Topic, Headline>> = {
   Degraded: { words: 'Cluster degraded', sign: '!', style: 'red' },
   Settling: { words: 'Cluster settling', sign: '…', style: 'yellow' },
   HealthUnknown: { words: 'Health unknown', sign: '·', style: undefined },
+  NotReturned: { words: 'Workloads not back', sign: '!', style: 'yellow' },
+  Protected: { words: 'Workloads protected', sign: '·', style: undefined },
   RunsWithdrawn: { words: 'Release withdrawn', sign: '!', style: 'yellow' },
   RunsBlocked: { words: 'Release blocked', sign: '!', style: 'yellow' },
   ChannelSilent: { words: 'Channel not responding', sign: '!', style: 'yellow' },

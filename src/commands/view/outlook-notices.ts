@@ -9,7 +9,7 @@ import { componentsSummary } from '../../rollout/health/cluster-health.ts'
 import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { type ReadPlan, withPlus } from './node-rows.ts'
 import { capitalize } from './notices.ts'
-import { type Outlook, outlookOf } from './outlook.ts'
+import { missingApplications, type Outlook, outlookOf } from './outlook.ts'
 import { endSentence } from './terminal-format.ts'
 import type { Notice, Topic } from './view.ts'
 
@@ -31,6 +31,7 @@ const ORDER: readonly Topic[] = [
   'RunsBlocked',
   'ChannelSilent',
   'Settling',
+  'NotReturned',
   'HealthUnknown',
   'NotStarting',
   'Skipped',
@@ -39,7 +40,11 @@ const ORDER: readonly Topic[] = [
   'Upcoming',
   'NoRollback',
   'Rollback',
+  'Protected',
 ]
+
+/** These are about the whole cluster, whichever Plans report them. */
+const CLUSTER_TOPICS: readonly Topic[] = ['Degraded', 'Settling', 'NotReturned']
 
 /**
  * @param command how suggested commands begin; without it, none are suggested
@@ -51,7 +56,7 @@ export function outlookNotices(
 ): Notice[] {
   const all = plans.flatMap((view) => {
     const outlook = outlookOf(view)
-    return [aboutHealth, aboutChannel, aboutUpcoming, aboutRollback]
+    return [aboutHealth, aboutWorkloads, aboutChannel, aboutUpcoming, aboutRollback]
       .flatMap((about) => about(outlook, view))
       .map((statement) => ({ ...statement, plan: view.name }))
   })
@@ -68,7 +73,7 @@ export function outlookNotices(
         ...notice,
         plans: names,
         text:
-          isOfAll || notice.topic === 'Degraded' || notice.topic === 'Settling'
+          isOfAll || CLUSTER_TOPICS.includes(notice.topic)
             ? capitalize(notice.text)
             : `${subject}: ${notice.text}`,
         ...(starts === true && command !== undefined ? { run: [['Start it now', start]] } : {}),
@@ -141,6 +146,19 @@ function aboutSettling(components: readonly ComponentHealth[]): Statement[] {
     .toSorted()
   const consequence = deadline && `if that lasts until ${deadline}, the cluster is degraded`
   return [{ topic: 'Settling', key: '', text: componentsSummary(shown), ...details(consequence) }]
+}
+
+function aboutWorkloads(outlook: Outlook, { plan: { spec, status } }: ReadPlan): Statement[] {
+  const found: Statement[] = []
+  const missing = missingApplications(outlook)
+  if (missing.length > 0) {
+    const text = 'some workloads have not returned'
+    found.push({ topic: 'NotReturned', text, ...details(componentsSummary(missing)) })
+  }
+  const willDrain = spec.drain !== undefined && !hasCompleteCondition(status.conditions)
+  if (outlook.workloads === 'Protect' && willDrain)
+    found.push({ topic: 'Protected', text: 'drains wait for the workloads that they move' })
+  return found
 }
 
 function aboutChannel(

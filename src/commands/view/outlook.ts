@@ -2,13 +2,14 @@
  * What a Plan records beside its rollout: the releases that are coming or were withdrawn, and how the
  * cluster has fared. `status`, `explain` and `report` print it as JSON, so its keys are released names.
  */
-import type { Plan, PlanStatus, QualifiedVersion } from '../../api/plan.ts'
+import type { MissingWorkload, Plan, PlanStatus, QualifiedVersion } from '../../api/plan.ts'
 import { type Rollback, rollbackOfPlan } from '../../api/rollback.ts'
 import { formatTime } from '../../base/clock.ts'
 import { type WithdrawnRelease, withdrawnReleases } from '../rehearsal/withdrawn-releases.ts'
 import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
 
-export interface Outlook extends Pick<PlanStatus, 'upcoming' | 'health'> {
+export interface Outlook
+  extends Pick<PlanStatus, 'upcoming' | 'health' | 'workloads' | 'workloadsNotReturned'> {
   readonly withdrawn?: readonly WithdrawnRelease[]
   /** Since when each request to the channel has failed. */
   readonly silentSince?: string
@@ -17,7 +18,13 @@ export interface Outlook extends Pick<PlanStatus, 'upcoming' | 'health'> {
 }
 
 export function outlookOf(view: Extract<PlanView, { plan: Plan }>): Outlook {
-  const { upcoming = [], health, qualified = [] } = view.plan.status
+  const {
+    upcoming = [],
+    health,
+    qualified = [],
+    workloads,
+    workloadsNotReturned,
+  } = view.plan.status
   const withdrawn = withdrawnReleases(view)
   const silentSince = view.state.ok ? view.state.memory?.silentSince : undefined
   const lastQualified = qualified.at(-1)
@@ -27,7 +34,18 @@ export function outlookOf(view: Extract<PlanView, { plan: Plan }>): Outlook {
     ...(withdrawn.length === 0 ? {} : { withdrawn }),
     ...(silentSince === undefined ? {} : { silentSince: formatTime(silentSince) }),
     ...(health === undefined ? {} : { health }),
+    ...(workloads === undefined ? {} : { workloads }),
+    ...(workloadsNotReturned === undefined ? {} : { workloadsNotReturned }),
     ...(lastQualified === undefined ? {} : { lastQualified }),
     ...(rollback === undefined ? {} : { rollback }),
   }
+}
+
+/** The workloads that did not return, except those that the cluster's health already names. */
+export function missingApplications({
+  health,
+  workloadsNotReturned = [],
+}: Outlook): readonly MissingWorkload[] {
+  const components = new Set(health?.components?.map(({ name }) => name))
+  return workloadsNotReturned.filter(({ name }) => !components.has(name))
 }

@@ -93,6 +93,8 @@ export type Topic =
   | 'Degraded'
   | 'Settling'
   | 'HealthUnknown'
+  | 'NotReturned'
+  | 'Protected'
   | 'RunsWithdrawn'
   | 'RunsBlocked'
   | 'ChannelSilent'

@@ -5,6 +5,7 @@ import { TransportError } from '../../base/errors.ts'
 import { plural } from '../../base/text.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { WorkloadFault } from '../../rollout/health/not-returned.ts'
 import type { AddOn, AddOnFault, Unread } from '../../rollout/reconcile/add-ons.ts'
 import { readBoundedList } from './bounded-list.ts'
 import { CALICO_NAMESPACES, originOf } from './bundled.ts'
@@ -117,7 +118,7 @@ function workloadOf(kind: WorkloadKind, raw: RawWorkload): Workload | undefined 
   }
 }
 
-export function workloadFault({ desired, surge, ...workload }: Workload): AddOnFault[] {
+export function workloadFault({ desired, surge, ...workload }: Workload): WorkloadFault[] {
   const { kind, namespace = ADD_ON_NAMESPACE, name, available } = workload
   const missing = desired + surge - available
   if (missing <= 0) return []
@@ -125,5 +126,5 @@ export function workloadFault({ desired, surge, ...workload }: Workload): AddOnF
     available < desired
       ? `${available} of ${plural(desired, 'pod')} available`
       : 'new pods that do not become available'
-  return [{ ...workload, missing, message: `${kind} ${namespace}/${name} has ${what}` }]
+  return [{ ...workload, missing, surge, message: `${kind} ${namespace}/${name} has ${what}` }]
 }

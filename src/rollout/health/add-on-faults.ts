@@ -70,7 +70,7 @@ const absentNodes = (reconcile: Reconcile): readonly NodeView[] =>
   })
 
 /** How many more pods are missing than before. */
-function increaseOf(missing: Missing, before: Missing = 0): number {
+export function increaseOf(missing: Missing, before: Missing = 0): number {
   if (before === 'all') return 0
   return missing === 'all' ? Number.POSITIVE_INFINITY : missing - before
 }

@@ -8,6 +8,7 @@ import { stampNow } from '../reconcile/stamps.ts'
 import { counts, isInScope, missingPods, trackProviders } from './add-on-faults.ts'
 import { doServersDiffer } from './charts.ts'
 import { idOf, isAddOn } from './ids.ts'
+import { recordWorkloadsBefore } from './not-returned.ts'
 import { MAX_LISTED } from './record.ts'
 import { addedNamespaces, kubernetesPlansOf } from './watch.ts'
 
@@ -36,6 +37,7 @@ export function withBaseline(
     baseline: Object.fromEntries(
       [...Object.entries(baseline ?? {}), ...found].slice(0, MAX_LISTED),
     ),
+    workloadsBefore: recordWorkloadsBefore(report, reconcile),
     late: isFirst ? (found.length > 0 && isLate(reconcile)) || undefined : record.late,
     problems: problems?.filter((id) => !isFirst || !isAddOn(id) || faulty.has(id)),
   }

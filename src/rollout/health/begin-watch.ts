@@ -11,6 +11,7 @@ import { currentCharts } from './charts.ts'
 import type { HealthResult } from './cluster-health.ts'
 import { excusedIn, excusesFor } from './excuses.ts'
 import { isAddOn, isChart, isGate } from './ids.ts'
+import { recordNodesBefore } from './lost-agents.ts'
 import { offlineAtStart } from './node-faults.ts'
 import type { AddOns } from './read-add-ons.ts'
 import { copyOf, listed } from './record.ts'
@@ -72,7 +73,12 @@ function nextRound(
     before.phase !== 'Qualified' && watchers.some(({ watch }) => watch.target === targetOf(rollout))
   if (!rollout.kubernetesUpgrade || joinsOthers) return record
   const forgotten = { baseline: undefined, providers: undefined, charts: currentCharts(reconcile) }
-  const starting = { ...record, ...(watchers.length === 0 ? forgotten : {}), phase: 'Starting' }
+  const starting = {
+    ...record,
+    ...(watchers.length === 0 ? forgotten : {}),
+    phase: 'Starting',
+    nodesBefore: recordNodesBefore(reconcile),
+  }
   return addOns.is === 'Read' ? withBaseline(starting, addOns, reconcile) : starting
 }
 

@@ -14,6 +14,7 @@ import { NEW_CHARTS } from './ids.ts'
 import { isBeingUpgraded } from './node-faults.ts'
 import { type AddOns, isPending } from './read-add-ons.ts'
 import type { Component } from './states.ts'
+import { isProtectedRolloutPending } from './watch.ts'
 
 /** A server reads its manifests every 15 seconds (k3s, pkg/deploy), and then replaces the Jobs. */
 const APPEAR_MS = 45_000
@@ -38,7 +39,12 @@ export const doServersDiffer = (reconcile: Reconcile): boolean =>
 export type ChartWait =
   | { readonly is: 'None' }
   | { readonly is: 'LastServer'; readonly version: string }
-  | { readonly is: 'Jobs'; readonly version: string; readonly since: Moment }
+  | {
+      readonly is: 'Jobs'
+      readonly version: string
+      readonly since: Moment
+      readonly appearMs: number
+    }
 
 /** What has to happen before the Jobs show the charts of the servers' version. */
 export function chartWaitOf({ charts }: HealthRecord, reconcile: Reconcile): ChartWait {
@@ -49,14 +55,17 @@ export function chartWaitOf({ charts }: HealthRecord, reconcile: Reconcile): Cha
     const { work } = recordOf(node)
     return isTrustedApiServer(node) && work?.startedAt !== undefined && work.from !== version
   })
-  return isUpgrading
-    ? { is: 'LastServer', version }
-    : { is: 'Jobs', version, since: reconcile.timers.since('serversDone', version) }
+  const running = reconcile.timers.since('serversDone', `running ${version}`)
+  if (isUpgrading) return { is: 'LastServer', version }
+  const since = reconcile.timers.since('serversDone', version)
+  // A server applies its manifests when it starts, so the Jobs appear while it is being verified.
+  const passedMs = isProtectedRolloutPending(reconcile) ? Math.floor(since.mono - running.mono) : 0
+  return { is: 'Jobs', version, since, appearMs: Math.max(0, APPEAR_MS - passedMs) }
 }
 
 /** The monotonic time of the first read that can end the wait. */
 export const firstUsefulRead = (wait: ChartWait): number | undefined =>
-  wait.is === 'Jobs' ? wait.since.mono + APPEAR_MS : undefined
+  wait.is === 'Jobs' ? wait.since.mono + wait.appearMs : undefined
 
 /** Returns the record's `charts`, and a component while the wait lasts. */
 export function awaitCharts(
@@ -73,7 +82,7 @@ export function awaitCharts(
   const { at = Number.NEGATIVE_INFINITY, chartsCreatedAt = Number.POSITIVE_INFINITY } =
     addOns.is === 'Read' ? addOns : {}
   const areJobsOld = chartsCreatedAt < charts.at && changesCharts(charts.version, wait.version)
-  const waitMs = areJobsOld ? REPLACE_MS : APPEAR_MS
+  const waitMs = areJobsOld ? REPLACE_MS : wait.appearMs
   if (
     reconcile.timers.elapsed('serversDone', wait.version, waitMs) &&
     at >= wait.since.mono + waitMs

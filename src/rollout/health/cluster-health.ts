@@ -1,5 +1,6 @@
 /** Evaluates the health of the cluster. The result is the same for all Plans. */
 import type { HealthRecord } from '../../api/memory.ts'
+import type { MissingWorkload } from '../../api/plan.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { stampNow } from '../reconcile/stamps.ts'
@@ -8,17 +9,27 @@ import { withBaseline } from './baseline.ts'
 import { awaitCharts, chartWaitOf, firstUsefulRead } from './charts.ts'
 import { evidenceOf, type ComponentFault, keepEvidence, recentFailures } from './evidence.ts'
 import { isAddOn, isGate, isIgnored, nodeNameOf } from './ids.ts'
+import { lostAgentFaults } from './lost-agents.ts'
 import { isBeingUpgraded, nodeFaults } from './node-faults.ts'
+import { findNotReturned } from './not-returned.ts'
 import { type AddOns, includes, ADD_ON_POLL_MS, readAddOns } from './read-add-ons.ts'
 import { listed, revised, storedRecord } from './record.ts'
 import { type Component, type Evidence, nextComponentState, type StoredState } from './states.ts'
 import { hasQualified, soakOf } from './stored-soak.ts'
-import { addOnWatchersOf, AFTERMATH_MS, type Watcher, watchersOf } from './watch.ts'
+import {
+  addOnWatchersOf,
+  AFTERMATH_MS,
+  isProtectedRolloutPending,
+  type Watcher,
+  watchersOf,
+} from './watch.ts'
 
 export interface HealthResult {
   /** Those that are not Up. */
   readonly components: readonly Component[]
   readonly addOns: AddOns
+  /** Undefined unless the workloads were read. */
+  readonly notReturned?: readonly MissingWorkload[] | undefined
   /** To be stored. */
   readonly record: HealthRecord
 }
@@ -38,6 +49,7 @@ export function evaluateHealth(reconcile: Reconcile, gateFaults: GateFaults): He
   const { addOns, record, faults: ofAddOns, awaited } = observeAddOns(stored, reconcile)
   const all = [
     ...ofAddOns,
+    ...lostAgentFaults(record, reconcile),
     ...nodeFaults(record, reconcile),
     ...watchers.flatMap((watcher) => gateFaults(watcher, pollMsOf([watcher], reconcile))),
   ]
@@ -61,7 +73,13 @@ export function evaluateHealth(reconcile: Reconcile, gateFaults: GateFaults): He
     .filter(({ state }) => state !== 'Up')
     .concat(awaited ?? [])
   if (components.some(isAboutToChange)) reconcile.timers.since('unsettled', 'cluster')
-  return { components, addOns, record: revised(stored, withStates(record, components)) }
+  const notReturned = addOns.is === 'Read' ? findNotReturned(addOns, record, reconcile) : undefined
+  return {
+    components,
+    addOns,
+    notReturned,
+    record: revised(stored, withStates(record, components)),
+  }
 }
 
 /** A Plan that does not upgrade Kubernetes is concerned with its nodes, the servers and its gates. */
@@ -83,7 +101,10 @@ function observeAddOns(stored: HealthRecord, reconcile: Reconcile): ObservedAddO
   const watchers = addOnWatchersOf(reconcile)
   if (watchers.length === 0) return { addOns: { is: 'NotNeeded' }, record: stored, faults: [] }
   const wait = chartWaitOf(stored, reconcile)
-  const addOns = readAddOns(pollMsOf(watchers, reconcile), reconcile, firstUsefulRead(wait))
+  const pollMs = isNextNodeWaiting(reconcile)
+    ? ADD_ON_POLL_MS.awaited
+    : pollMsOf(watchers, reconcile)
+  const addOns = readAddOns(pollMs, reconcile, firstUsefulRead(wait))
   const { charts, awaited } = awaitCharts(wait, stored, addOns, reconcile)
   if (addOns.is !== 'Read') {
     keepEvidence(isAddOn, reconcile)
@@ -95,6 +116,15 @@ function observeAddOns(stored: HealthRecord, reconcile: Reconcile): ObservedAddO
       : { ...stored, phase: watchers.every(isQualified) ? 'Qualified' : stored.phase }
   const record = { ...current, charts, providers: trackProviders(addOns, current, reconcile) }
   return { addOns, record, faults: addOnFaults(addOns, record, reconcile), awaited }
+}
+
+/** What takes longer than this to settle is not worth frequent reads. */
+const SETTLES_SOON_MS = 180_000
+
+function isNextNodeWaiting(reconcile: Reconcile): boolean {
+  const unsettled = reconcile.timers.peek('unsettled', 'cluster')
+  if (unsettled === undefined || !isProtectedRolloutPending(reconcile)) return false
+  return reconcile.now.mono - unsettled.mono < SETTLES_SOON_MS
 }
 
 const isQualified = ({ rollout, watch }: Watcher): boolean =>

@@ -3,8 +3,7 @@
  * the list continues with short aliases where other lists are cut. The time of the retry would not
  * do: for most components, a new leader does not know since when they have been down.
  */
-import { createHash } from 'node:crypto'
-import { nodeNameOf, parseID } from './ids.ts'
+import { shortDigest, nodeNameOf, parseID } from './ids.ts'
 import { MAX_LISTED } from './record.ts'
 
 /** About 30 KB. */
@@ -13,7 +12,7 @@ const MAX_EXCUSED = 2_000
 /** Such as `Node/#qL8R4Q`. It still shows whether the component is a chart, an add-on or neither. */
 export function aliasOf(id: string): string {
   const kind = nodeNameOf(id) === undefined ? parseID(id).kind : 'Node'
-  return `${kind}/#${createHash('sha256').update(id).digest('base64url').slice(0, 6)}`
+  return `${kind}/#${shortDigest(id)}`
 }
 
 export function excusesFor(ids: readonly string[]): string[] | undefined {

@@ -2,6 +2,7 @@
  * The IDs of components: `Node/agent-1`, `Pod/kube-proxy-agent-1`, `Gate/alerts`,
  * `Deployment/coredns` in kube-system, and `DaemonSet/calico-system/calico-node` elsewhere.
  */
+import { createHash } from 'node:crypto'
 import { COMPONENTS } from '../../kube/objects/node-config.ts'
 import type { ObjectName } from '../reconcile/add-ons.ts'
 
@@ -16,6 +17,10 @@ const MAX_NODE_ID_LENGTH = 'Pod/cloud-controller-manager-'.length + 63
 
 export const shortened = (id: string): string =>
   id.slice(0, nodeNameOf(id) === undefined ? MAX_ID_LENGTH : MAX_NODE_ID_LENGTH)
+
+/** Stands for a name in a long stored list. */
+export const shortDigest = (name: string): string =>
+  createHash('sha256').update(name).digest('base64url').slice(0, 6)
 
 export const idOf = ({ kind, namespace, name }: ObjectName): string =>
   shortened(namespace === undefined ? `${kind}/${name}` : `${kind}/${namespace}/${name}`)

@@ -4,7 +4,12 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { parseID } from './ids.ts'
 import { addedNamespaces } from './watch.ts'
 
-export const ADD_ON_POLL_MS = { rollout: 30_000, soak: 120_000, idle: 600_000 } as const
+export const ADD_ON_POLL_MS = {
+  awaited: 5_000,
+  rollout: 30_000,
+  soak: 120_000,
+  idle: 600_000,
+} as const
 
 /** A read that takes more requests is repeated less often. */
 const REQUESTS_PER_POLL = 4
@@ -41,7 +46,7 @@ function intervalOf(pollMs: number, neededAt: number | undefined, reconcile: Rec
   if (last?.ok !== true) return pollMs
   if ('refused' in last.value) return ADD_ON_POLL_MS.idle
   const polls = Math.ceil((last.value.requests ?? 0) / REQUESTS_PER_POLL)
-  const intervalMs = Math.max(pollMs, polls * ADD_ON_POLL_MS.rollout)
+  const intervalMs = Math.max(pollMs, polls * Math.min(pollMs, ADD_ON_POLL_MS.rollout))
   // A read just before that time would delay the one that matters.
   const gapMs = Math.ceil((neededAt ?? last.at) - last.at)
   return gapMs < 2 * intervalMs ? Math.max(intervalMs, gapMs) : intervalMs

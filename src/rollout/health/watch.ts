@@ -59,3 +59,9 @@ export const addedNamespaces = (reconcile: Reconcile): readonly string[] =>
   reconcile.once('health namespaces', () =>
     kubernetesPlansOf(reconcile).flatMap(({ rules }) => rules.health.namespaces),
   )
+
+/** Protection waits for the health in every rollout, so it spends requests to keep that wait short. */
+export const isProtectedRolloutPending = (reconcile: Reconcile): boolean =>
+  kubernetesPlansOf(reconcile).some(
+    (rollout) => rollout.rules.workloads === 'Protect' && dependsOnHealth(rollout),
+  )

@@ -21,7 +21,7 @@ import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
 import { type Rollout, hasCompleteCondition, type Stepping } from '../reconcile/rollout.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Moment } from '../reconcile/cluster-state.ts'
-import { healthStatus } from './health.ts'
+import { healthStatus, workloadStatus } from './health.ts'
 import { historyOf } from './history.ts'
 import { mainBlocker, type Progress } from './progress.ts'
 import { qualifiedStatus } from './qualified.ts'
@@ -103,6 +103,7 @@ export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus
     ...(upcoming.length === 0 ? {} : { upcoming }),
     ...(health === undefined ? {} : { health }),
     ...(qualified.length === 0 ? {} : { qualified }),
+    ...workloadStatus(rollout, reconcile),
   }
 }
 

@@ -1,11 +1,11 @@
 /** Keeps a Plan's watch over the cluster's health, for the persisted state and `status.health`. */
 import type { PlanState } from '../../api/memory.ts'
-import type { ClusterHealth, ComponentHealth } from '../../api/plan.ts'
+import type { ClusterHealth, ComponentHealth, PlanStatus } from '../../api/plan.ts'
 import { formatTime } from '../../base/clock.ts'
 import { clusterHealth, healthFor } from '../guards/health.ts'
 import { beginWatch } from '../health/begin-watch.ts'
 import { componentsSummary } from '../health/cluster-health.ts'
-import { isAddOn, NEW_CHARTS } from '../health/ids.ts'
+import { isAddOn, isIgnored, NEW_CHARTS } from '../health/ids.ts'
 import { type AddOns, isPending, ADD_ON_POLL_MS, readAddOns } from '../health/read-add-ons.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import type { Component } from '../health/states.ts'
@@ -133,6 +133,34 @@ export function healthStatus(rollout: Rollout, reconcile: Reconcile): ClusterHea
     ...(end === undefined ? {} : { qualifiesAt: formatTime(end) }),
     ...(all.length === 0 ? {} : { components: all.slice(0, MAX_SHOWN) }),
   }
+}
+
+const MAX_NOT_RETURNED = 20
+
+export function workloadStatus(
+  rollout: Rollout,
+  reconcile: Reconcile,
+): Pick<PlanStatus, 'workloads' | 'workloadsNotReturned'> {
+  const { plan, rules } = rollout
+  const mode = isUndecided(rollout) ? plan.status.workloads : rules.workloads
+  const notReturned = shownNotReturned(rollout, reconcile) ?? []
+  return {
+    ...(mode === 'Protect' ? { workloads: mode } : {}),
+    ...(notReturned.length === 0 ? {} : { workloadsNotReturned: notReturned }),
+  }
+}
+
+/** What the status says stays while the workloads cannot be read. */
+function shownNotReturned(
+  rollout: Rollout,
+  reconcile: Reconcile,
+): PlanStatus['workloadsNotReturned'] {
+  const old = rollout.plan.status.workloadsNotReturned
+  if (isUndecided(rollout)) return old
+  if (!rollout.kubernetesUpgrade || watchOf(rollout, reconcile) === undefined) return undefined
+  return (clusterHealth(reconcile).notReturned ?? old)
+    ?.filter(({ name }) => !isIgnored(name, rollout.rules.health.ignore))
+    .slice(0, MAX_NOT_RETURNED)
 }
 
 /** The worst first. While a read is awaited, what the status says of the add-ons stays. */

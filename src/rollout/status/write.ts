@@ -101,6 +101,7 @@ function significantlyDiffers(a: PlanStatus, b: PlanStatus): boolean {
       (status.nodeStatuses ?? []).some(({ reason }) => reason === 'PodsFailing'),
       // `drover upgrade` waits for this after the last node.
       status.applying.length === 0 && status.health?.message,
+      status.applying.length === 0 && status.workloadsNotReturned?.map(({ name }) => name),
     ])
   return key(a) !== key(b)
 }
@@ -121,6 +122,8 @@ function differs(a: PlanStatus, b: PlanStatus): boolean {
       ]),
       leadingKey(status.leadingHold),
       status.queued,
+      status.workloads,
+      status.workloadsNotReturned?.map(({ message }) => message),
       status.upcoming?.map(({ message }) => message),
     ])
   // An older CRD drops `failsAt`, so its absence alone is no reason to write.

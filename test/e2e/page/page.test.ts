@@ -164,6 +164,8 @@ const TOPICS = Object.keys({
   Degraded: 0,
   Settling: 0,
   HealthUnknown: 0,
+  NotReturned: 0,
+  Protected: 0,
   RunsWithdrawn: 0,
   RunsBlocked: 0,
   ChannelSilent: 0,

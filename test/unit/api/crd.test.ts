@@ -40,6 +40,8 @@ test("without Drover's additions the schema is that of SUC", () => {
     'upcoming',
     'health',
     'qualified',
+    'workloads',
+    'workloadsNotReturned',
   ]) {
     expect(Object.hasOwn(status['properties'] as Tree, added)).toBe(true)
     delete (status['properties'] as Tree)[added]

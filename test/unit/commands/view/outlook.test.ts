@@ -244,3 +244,16 @@ test('text from the status stays text', () => {
     expect.stringMatching(/^- `` \P{Cc}+ ``$/u),
   ])
 })
+
+test('workloads that did not return come before the summary, and are no trouble', () => {
+  const workloadsNotReturned = [{ name: 'Deployment/shop/web', message: 'Web has no pods' }]
+  const shown = view(complete('p', { workloads: 'Protect', workloadsNotReturned }))
+  expect(shown.say[0]).toMatchObject({ topic: 'NotReturned', more: 'Web has no pods.' })
+  expect(shown.plans).toMatchObject([{ workloads: 'Protect', workloadsNotReturned }])
+  expect([outcomeOf(shown), isDegraded(shown)]).toEqual(['complete', false])
+})
+
+test('a Plan that has nodes to drain says that it protects workloads', () => {
+  const { say } = view(aPlan('p', { drain: {} }, { status: { workloads: 'Protect' } }))
+  expect(say.map(({ topic }) => topic)).toContain('Protected')
+})

@@ -52,3 +52,27 @@ describe('with stepThroughMinors, an unfinished chart', () => {
     expect(status.applying).toEqual(applying)
   })
 })
+
+test.each([
+  ['Protect', 'installed', ['a'], () => []],
+  ['Protect', 'unfinished', [], chart],
+  ['Report', 'installed', [], () => []],
+])(
+  'under %s with %s charts, a verified server is followed at once by %j',
+  (workloads, _name, applying, faults) => {
+    const work = aWork(aPlan('q'), { startedAt: new Date(NOW.wall).toISOString() })
+    const charts = { version: OLD, at: NOW.wall - MINUTE }
+    const { status } = play({
+      minutes: 1,
+      pulled: true,
+      policy: { ...STOP, workloads },
+      health: { ...WATCH, round: 1, phase: 'Active', baseline: {}, charts },
+      nodes: (minute) => [
+        upgraded(minute < 1 ? { record: aRecord('s1', { work }) } : {}),
+        aNode('a'),
+      ],
+      faults,
+    })
+    expect(status.applying).toEqual(applying)
+  },
+)
