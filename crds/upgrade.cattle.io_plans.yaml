@@ -1009,7 +1009,7 @@ spec:
                         description: Time at which the upgrade started on the node, after any drain.
                       drainSkipped:
                         type: boolean
-                        description: True if the node was cordoned but not drained, because no other node could run its pods.
+                        description: True if the node was cordoned but not drained, because no other node could run its pods, or a rollback kept them off the bad release.
                       doneAt:
                         type: string
                         description: Time at which the upgraded node returned to service.
@@ -1090,6 +1090,25 @@ spec:
                   required:
                     - state
                     - since
+                workloads:
+                  type: string
+                  description: Protect if the rollouts of this Plan protect workloads. Absent under Report.
+                workloadsNotReturned:
+                  type: array
+                  description: Up to 20 workloads of any namespace that lack more pods than before the rollout.
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        description: Name of the workload, such as Deployment/shop/web.
+                      message:
+                        type: string
+                        description: Human-readable description of what it lacks.
+                    required:
+                      - name
+                      - message
+                  x-kubernetes-list-type: atomic
                 qualified:
                   type: array
                   description: The last versions with which the cluster stayed healthy for the RolloutPolicy's spec.release.soak, oldest first.
