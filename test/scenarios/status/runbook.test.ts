@@ -7,6 +7,7 @@ import { expect, test } from '@jest/globals'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { documentedKeys, keysOf } from '../../support/docs/json-keys.ts'
 import { OLD, serverPlan } from '../../support/controller/harness.ts'
+import { anApp, failNewPods } from '../workloads/kit.ts'
 import { inShell } from './shell.ts'
 import {
   agents,
@@ -192,6 +193,18 @@ const CASES: readonly Case[] = [
     command: RETRY,
     cluster: withDNS,
     before: (s) => degrade(s, { soak: '1m', health: { onDegraded: 'Stop' } }),
+    after: (s) => completes(s),
+  },
+  {
+    in: ['WorkloadNotReady'],
+    command: RETRY,
+    cluster: { ...blocked, workloads: [anApp('web', 1)] },
+    async before(s) {
+      failNewPods(s, () => true)
+      await s.apply(policy({ workloads: 'Protect' }))
+      await s.apply(plan({ drain: {} }))
+      await waitsFor(s, 'WorkloadNotReady')
+    },
     after: (s) => completes(s),
   },
   {

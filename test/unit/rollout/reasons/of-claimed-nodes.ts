@@ -10,6 +10,8 @@ import type {
   NodeView,
   ClusterState,
 } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import { presentWorkload } from '../../../../src/controller/gather/workload.ts'
+import { workloadPod } from '../../../../src/controller/gather/workload-pod.ts'
 import {
   answers,
   aBudget,
@@ -90,6 +92,20 @@ function onNode(
     })(now)
 }
 
+/** Node `a` is upgraded, and the only pod of a workload that it has moved fails there. */
+const withFailingPod = (isAddOn: boolean) => (now: Moment) => {
+  const id = 'Deployment/default/web'
+  const condition = { is: 'Failing', why: 'exit code 1' } as const
+  const pod = { ...workloadPod(web(), now.wall)!, createdAt: NOW.wall, condition }
+  const value = { ...presentWorkload({}, [pod]), isAddOn }
+  const moved = { at: NOW.wall, ready: { [id]: 1 } }
+  const work = aWork(plan, { startedAt: CLAIMED, jobUID: 'uid-job', provenAt: CLAIMED, moved })
+  return ready(plan, [aNode('a', { kubeletVersion: NEW, record: aRecord('a', { work }) })], {
+    policy: { workloads: 'Protect', health: { onDegraded: 'Report' } },
+    answers: answers('workload', [[id, { at: now.mono, ok: true, value }]]),
+  })(now)
+}
+
 const hooks = (more: object = {}) => ({
   hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ack', ...more }] },
 })
@@ -163,6 +179,22 @@ export const OF_TAKEN_NODES: Cases = {
       },
     }),
     says: /default\/web/,
+  },
+  WaitingForWorkload: {
+    node: 'a',
+    world: withFailingPod(false),
+    says: /default\/web has 0 of 1 pod Ready: pod web fails on node a/,
+  },
+  WorkloadNotReady: {
+    node: 'a',
+    world: withFailingPod(false),
+    everyMs: 600_000,
+    says: /default\/web .*drover.io\/retry/,
+  },
+  WorkloadsFailing: {
+    world: withFailingPod(true),
+    everyMs: 400_000,
+    says: /new pods do not work on upgraded nodes: Deployment default\/web/,
   },
   DrainBlocked: {
     node: 'a',

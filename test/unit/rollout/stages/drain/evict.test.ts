@@ -18,6 +18,7 @@ import {
   aPlan,
   aPod,
   aPolicy,
+  aWork,
   aWorld,
   NOW,
 } from '../../../../support/rollout/build.ts'
@@ -86,7 +87,7 @@ function reconcile(given: Given, since: ReadonlyMap<string, typeof NOW>) {
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')
   const found = drainNode(
-    { rollout, node, since: NOW.mono - lasts, startedAtMs: NOW.wall - lasts },
+    { rollout, node, work: aWork(view), since: NOW.mono - lasts, startedAtMs: NOW.wall - lasts },
     pass,
   )
   const done = pass.decision().steps.flatMap(({ actions }) => actions)
