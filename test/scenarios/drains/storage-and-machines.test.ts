@@ -77,3 +77,34 @@ for (const [name, owner] of [
     )
   }
 }
+
+/** KubeVirt refuses to evict the pod of a hot-plugged disk while its virtual machine runs there. */
+const admit = (_user: string, { subresource, name }: { subresource: string; name: string }) =>
+  subresource === 'eviction' && name.startsWith('hp-volume-')
+    ? { webhook: 'virt-launcher-eviction-interceptor.kubevirt.io', code: 429, message: 'in use' }
+    : undefined
+
+story(
+  'drain.forecast Enforce: the pod of a hot-plugged disk does not block the cordon that frees it',
+  { cluster: agentsOnly, sandbox: { admit } },
+  async (s) => {
+    await guardPods(s, MACHINE)
+    for (const node of AGENTS) {
+      const name = `guarded-${node}`
+      const uid = s.sandbox.server.peek('pods', name, 'default')?.metadata.uid
+      const ownerReferences = [{ apiVersion: 'v1', kind: 'Pod', name, uid, controller: true }]
+      await s.apply({
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name: `hp-volume-${node}`, namespace: 'default', ownerReferences },
+        spec: { nodeName: node, containers: [{ name: 'main', image: 'registry.example/app:1' }] },
+      })
+    }
+    await s.begin()
+    await s.apply(policy('Enforce'))
+    await s.apply(agents({ drain: {} }))
+
+    await s.until('a node is cordoned', () => AGENTS.some((node) => s.cordoned(node)), 5 * MINUTE)
+    expect(s.events('DrainForecast')).toEqual([])
+  },
+)

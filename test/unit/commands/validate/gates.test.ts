@@ -17,7 +17,7 @@ const LONGHORN = objectsIn('longhorn.yaml', read('examples/longhorn.yaml'))
 const gated = (check: object) => policy({ gates: [{ name: 'g', at: ['NodeEnd'], ...check }] })
 
 const warns = (...objects: readonly object[]): boolean =>
-  validateObjects(...objects).findings.some(({ code }) => code === 'GateWaitsForCordon')
+  validateObjects(...objects).some(({ code }) => code === 'GateWaitsForCordon')
 
 test.each<[string, boolean, object]>([
   ['a CephCluster', true, CEPH],
