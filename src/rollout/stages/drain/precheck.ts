@@ -15,7 +15,7 @@ import { isAcceptedWorkload } from '../../workloads/stalls.ts'
 import { tallyOf } from '../../workloads/tally.ts'
 import { podName } from './filters.ts'
 import { askForPods, type PodListing, listDrainPods } from './list-pods.ts'
-import { endedBy, findEvictionObstacles, isRunByOperator } from './obstacles.ts'
+import { endedBy, findEvictionObstacles, leavesWithOperator } from './obstacles.ts'
 import { skipsDrain } from './skip.ts'
 
 /** Maximum age of the pod list. */
@@ -68,9 +68,10 @@ function evaluatePods(
   const { freedByOperator: freed } = rollout.rules.drain
   const due = listing.verdicts.flatMap(({ pod, action }) => (action === 'evict' ? [pod] : []))
   const evict = due.filter((pod) => !isFreedByReplacement(pod, rollout, listing, reconcile))
+  const podsOnNode = listing.verdicts.map(({ pod }) => pod)
   // Such a pod is freed only by the drain, so the cordon must not wait for it.
   const [first, ...more] = findEvictionObstacles(evict, listing.budgets, freed).filter(
-    ({ pod, cause }) => cause !== 'Managed' || !isRunByOperator(pod, freed),
+    ({ pod, cause }) => cause !== 'Managed' || !leavesWithOperator(pod, podsOnNode, freed),
   )
   if (first !== undefined) {
     const others =
@@ -84,7 +85,7 @@ function evaluatePods(
     })
   }
   if (mode === 'Warn') return { drains: 'yes' }
-  const tried = evict.filter((pod) => !isRunByOperator(pod, freed))
+  const tried = evict.filter((pod) => !leavesWithOperator(pod, podsOnNode, freed))
   return dryRunEvictions(rollout, node, tried, slowdown, reconcile)
 }
 
