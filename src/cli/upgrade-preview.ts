@@ -2,7 +2,13 @@
 import { messageOf } from '../base/errors.ts'
 import { checkCluster } from '../commands/check/check.ts'
 import type { CheckResult } from '../commands/check/result.ts'
-import { checkText, concernsText, rollbackSentences, verdictText } from '../commands/check/text.ts'
+import {
+  checkText,
+  concernsText,
+  protectionSentences,
+  rollbackSentences,
+  verdictText,
+} from '../commands/check/text.ts'
 import { type Rehearsal, rehearse } from '../commands/rehearsal/rehearse.ts'
 import { readSnapshot } from '../commands/rehearsal/snapshot.ts'
 import { withManifests } from '../commands/rehearsal/unapplied-manifests.ts'
@@ -79,6 +85,8 @@ export async function previewUpgrade(
   const failure =
     refusalToLoseObjects(checked) ??
     (checked.verdict === 'Ready' ? undefined : refuse('The check did not pass'))
+  // A rollback may skip its drains. How to turn protection on is in the details.
+  const isProtected = checked.protection?.mode === 'Protect' && !isRollback
   const previewWith = (
     whole: readonly string[],
     brief: readonly string[],
@@ -86,7 +94,11 @@ export async function previewUpgrade(
   ): Preview => ({
     details: [...checkText(checked, [], what), '', ...(whole.length === 0 ? [] : [...whole, ''])],
     summary: [
-      ...bullets([...stepsText(changes, rehearsal), ...rollbackSentences(checked)]),
+      ...bullets([
+        ...stepsText(changes, rehearsal),
+        ...(isProtected ? protectionSentences(checked) : []),
+        ...rollbackSentences(checked),
+      ]),
       '',
       ...brief,
       '',

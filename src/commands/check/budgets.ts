@@ -7,6 +7,7 @@ import {
   type ObstacleCause,
 } from '../../rollout/stages/drain/obstacles.ts'
 import { drainLimitMs } from '../../rollout/stages/drain/time-limit.ts'
+import { obstacleToReplacing } from '../../rollout/workloads/replace-first.ts'
 import type { CheckProblem, Severity } from './result.ts'
 import type { CheckedUpgrade } from './upgrade.ts'
 
@@ -61,6 +62,12 @@ const NO_REPLICA: Kind = {
   fix: 'Add a replica on another node. The operator frees its primary only by promoting one.',
 }
 
+const UNPROTECTED: Kind = {
+  code: 'BudgetNeverAllows',
+  severity: 'error',
+  fix: 'Add a replica, or relax minAvailable or maxUnavailable. With workloads: Protect, Drover can usually start the replacement first instead.',
+}
+
 const ORDER: readonly Severity[] = ['info', 'warning', 'error']
 
 /** @param lacksReplica the pod is an instance of a database that has no other */
@@ -85,7 +92,14 @@ export function budgetProblem(
   ]
 }
 
-function kindOf({ cause, pod }: EvictionObstacle, lacksReplica: boolean, { rules }: Rollout): Kind {
+function kindOf(
+  { cause, pod, budgets }: EvictionObstacle,
+  lacksReplica: boolean,
+  { rules }: Rollout,
+): Kind {
+  const isOnlyPod = cause === 'NeverAllows' && budgets[0]?.status?.expectedPods === 1
+  const isReplaceable = isOnlyPod && obstacleToReplacing(pod, undefined, budgets) === undefined
+  if (isReplaceable && rules.workloads !== 'Protect') return UNPROTECTED
   if (cause !== 'Managed') return KINDS[cause]
   if (lacksReplica) return NO_REPLICA
   return isRunByOperator(pod, rules.drain.freedByOperator) ? FREED : KINDS.Managed

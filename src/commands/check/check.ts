@@ -26,6 +26,7 @@ import { checkHealth } from './health.ts'
 import { checkHelmReleases } from './helm-releases.ts'
 import { checkNodes, pressuresOf } from './nodes.ts'
 import { checkPlans } from './plans.ts'
+import { checkProtection } from './protection.ts'
 import { checkRemovedApis } from './removed-apis.ts'
 import type {
   CheckName,
@@ -71,10 +72,11 @@ export async function checkCluster(
     upgrade === undefined
       ? { notChecked: failureOf(nodes) ?? 'the cluster has no nodes' }
       : check(upgrade)
+  const protection = await checkProtection(client, upgrade, defaults.ok)
   const [version, snapshot, drain, crds, workloads, [charts, apis, helm]] = await Promise.all([
     withNodes((of) => checkVersionPath(of, cluster.plans)),
     withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
-    withNodes((of) => checkDrains(client, of, allocatable)),
+    withNodes((of) => checkDrains(client, of, allocatable, protection.facts)),
     upgrade === undefined ? {} : checkCrds(client, upgrade, options.kubectl),
     checkHealth(client, cluster),
     independent,
@@ -96,6 +98,7 @@ export async function checkCluster(
     cgroups: upgrade === undefined ? {} : checkCgroups(upgrade),
     risks: await withNodes((of) => checkRisks(of, charts.names)),
     drain,
+    protection,
     charts,
     crds,
     helm,
@@ -117,6 +120,7 @@ export async function checkCluster(
     notChecked,
     rollback: rollback?.statements ?? [],
     wayBack,
+    protection: protection.statement,
   }
 }
 

@@ -26,8 +26,10 @@ import {
 import { applyRules } from '../../rollout/stages/drain/rules.ts'
 import { skipsDrain } from '../../rollout/stages/drain/skip.ts'
 import { attempt, failureOf, isAbsent, type Read, valuesOf } from '../cluster/attempt.ts'
+import type { ProtectionFacts } from '../cluster/protection-facts.ts'
 import { listAllBudgets } from '../cluster/read.ts'
 import { budgetProblem } from './budgets.ts'
+import { asLastPod, type LastPod, lastPodProblem } from './last-pods.ts'
 import { checkOutages } from './outages.ts'
 import { countPod, emptyCensus, type MovingPod, type PodCensus } from './pod-census.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
@@ -44,6 +46,7 @@ interface Scan {
   /** The DaemonSets that have been looked up, by path. */
   readonly daemonSets: Map<string, Read<unknown>>
   readonly upgrade: CheckedUpgrade
+  readonly facts: ProtectionFacts
 }
 
 /** @param allocatable by the name of the node */
@@ -51,6 +54,7 @@ export async function checkDrains(
   client: Client,
   upgrade: CheckedUpgrade,
   allocatable: ReadonlyMap<string, Resources>,
+  facts: ProtectionFacts,
 ): Promise<CheckOutcome> {
   const { pending, reconcile, rolloutOf } = upgrade
   if (pending.size === 0) return { passed: 'no node needs to be drained' }
@@ -64,14 +68,20 @@ export async function checkDrains(
   const budgets = await attempt('PodDisruptionBudgets', listAllBudgets(client))
   const byNamespace = groupedBy(valuesOf(budgets), ({ metadata }) => metadata?.namespace ?? '')
   const daemonSets = new Map<string, Read<unknown>>()
-  const scan = { rollouts, budgets: byNamespace, daemonSets, upgrade }
+  const scan = { rollouts, budgets: byNamespace, daemonSets, upgrade, facts }
   const pods = await attempt('pods', scanPods(client, scan))
-  const { problems = [], census = emptyCensus() } = pods.ok ? pods.value : {}
+  const { problems = [], lastPods = [], census = emptyCensus() } = pods.ok ? pods.value : {}
   const outages = await checkOutages(client, upgrade, census, allocatable)
+  const ofLastPods = lastPods.flatMap(
+    (last) => lastPodProblem(last, census, outages.stranded) ?? [],
+  )
   const unread = [...daemonSets.values()].filter((read) => !read.ok && !isAbsent(read))
   const drains = [...rollouts.values()].some(({ plan }) => plan.spec.drain !== undefined)
   return {
-    problems: [...problems, ...distinct(outages.problems ?? []), ...undrainedMinor(upgrade)],
+    problems: [
+      ...distinct([...problems, ...ofLastPods, ...(outages.problems ?? [])]),
+      ...undrainedMinor(upgrade),
+    ],
     passed: drains
       ? `no pod or PodDisruptionBudget blocks the drain of ${plural(rollouts.size, 'node')}`
       : 'the Plans do not drain nodes',
@@ -105,6 +115,7 @@ const distinct = (problems: readonly CheckProblem[]): CheckProblem[] =>
 interface Scanned {
   /** Each once, however many pods have it. */
   readonly problems: readonly CheckProblem[]
+  readonly lastPods: readonly LastPod[]
   readonly census: PodCensus
 }
 
@@ -114,6 +125,7 @@ async function scanPods(client: Client, scan: Scan): Promise<Scanned> {
   const add = (found: readonly CheckProblem[]): void => {
     for (const problem of found) getOrSet(problems, keyOf(problem), () => problem)
   }
+  const lastPods = new Map<string, LastPod>()
   let census = emptyCensus()
   // Instances of databases are evaluated at the end, when it is known where the Ready ones are.
   const readyOn = new Map<string, string[]>()
@@ -127,7 +139,7 @@ async function scanPods(client: Client, scan: Scan): Promise<Scanned> {
   const pages = client.pages<Pod>('/api/v1/pods', { maxBytes: MAX_PAGE_BYTES })
   for await (const { items, first } of pages) {
     if (first) {
-      for (const found of [problems, readyOn, instances]) found.clear()
+      for (const found of [problems, lastPods, readyOn, instances]) found.clear()
       census = emptyCensus()
     }
     for (const raw of items) {
@@ -149,6 +161,7 @@ async function scanPods(client: Client, scan: Scan): Promise<Scanned> {
         (await isDeleted(pod.metadata?.namespace, daemonSet))
       const fate = fateOf(pod, { isOrphan, lacksReplica: false }, rollout, scan)
       add(fate.problems)
+      if (fate.last !== undefined) lastPods.set(`${fate.last.is} ${fate.last.id}`, fate.last)
       countPod(census, raw, fate.eviction)
     }
   }
@@ -156,20 +169,21 @@ async function scanPods(client: Client, scan: Scan): Promise<Scanned> {
     const lacksReplica = (readyOn.get(database) ?? []).every((other) => other === node)
     add(fateOf(pod, { isOrphan: false, lacksReplica }, rollout, scan).problems)
   }
-  return { problems: [...problems.values()], census }
+  return { problems: [...problems.values()], lastPods: [...lastPods.values()], census }
 }
 
 interface Fate {
   readonly problems: readonly CheckProblem[]
   /** Set if the pod has to find another node by itself. */
   readonly eviction?: Pick<MovingPod, 'budget'>
+  readonly last?: LastPod | undefined
 }
 
 function fateOf(
   pod: DrainPod,
   { isOrphan, lacksReplica }: { readonly isOrphan: boolean; readonly lacksReplica: boolean },
   rollout: Rollout,
-  { budgets, upgrade }: Scan,
+  { budgets, upgrade, facts }: Scan,
 ): Fate {
   const { drain } = rollout.plan.spec
   const { rules, freedByOperator: freed } = rollout.rules.drain
@@ -198,11 +212,14 @@ function fateOf(
     budgetProblem(obstacle, lacksReplica, rollout, upgrade),
   )
   if (drain === undefined) return { problems: blocked }
-  const problems = [...blocked, ...(verdict.warning === undefined ? [] : losses(pod))]
+  const lost = verdict.warning === undefined ? [] : losses(pod)
   const [budget] = inForce
   const isManaged =
     budget === undefined ? isRunByOperator(pod, freed) : !!managerOf(budget, pod, freed)
-  return isManaged ? { problems } : { problems, eviction: { budget } }
+  if (isManaged) return { problems: [...blocked, ...lost] }
+  const last = asLastPod({ pod, rollout, budgets: inNamespace, blocked }, facts, upgrade)
+  const problems = last?.is === 'FreedByReplacement' ? lost : [...blocked, ...lost]
+  return { problems, eviction: { budget }, last }
 }
 
 function losses(pod: DrainPod): readonly CheckProblem[] {

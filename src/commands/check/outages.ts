@@ -17,12 +17,17 @@ import type { CheckOutcome, CheckProblem } from './result.ts'
 import { type StrandedPod, strandedPodsIn } from './stranded-pods.ts'
 import type { CheckedUpgrade } from './upgrade.ts'
 
+interface Outages extends CheckOutcome {
+  /** The workloads with a pod that fits on no other node. */
+  readonly stranded: ReadonlySet<string>
+}
+
 export async function checkOutages(
   client: Client,
   upgrade: CheckedUpgrade,
   census: PodCensus,
   allocatable: ReadonlyMap<string, Resources>,
-): Promise<CheckOutcome> {
+): Promise<Outages> {
   const { nodes, reconcile, pending } = upgrade
   const hasClaims = [...census.moving.values()].some((pods) =>
     pods.some(({ claims }) => claims.length > 0),
@@ -39,6 +44,9 @@ export async function checkOutages(
   })
   const drains = [...pending].map((node) => ({ node, stranded: strandedOn(node) }))
   return {
+    stranded: new Set(
+      drains.flatMap(({ stranded }) => stranded.map(({ pod }) => pod.workload.ref)),
+    ),
     problems: [
       ...drains.flatMap((drain) => [...blockedBudgets(drain, upgrade), ...downWorkloads(drain)]),
       ...deadlocks(drains, upgrade),

@@ -13,6 +13,7 @@ export type CheckName =
   | 'cgroups'
   | 'risks'
   | 'drain'
+  | 'protection'
   | 'charts'
   | 'crds'
   | 'helm'
@@ -66,9 +67,11 @@ export const FINDING_CODES = [
   'BudgetOfOperator',
   'DrainImpossible',
   'WorkloadCannotMove',
+  'WorkloadInterrupted',
   'PodWithoutController',
   'EmptyDirData',
   'MinorWithoutDrain',
+  'ProtectionLimited',
   'ChartFailed',
   'ChartNotInstalled',
   'CrdsAtRisk',
@@ -116,7 +119,14 @@ export interface CheckResult {
   readonly rollback: readonly Rollback[]
   /** Missing if no server changes its release. */
   readonly wayBack?: WayBack | undefined
+  /** Missing if no node needs the upgrade, or if the controller's default is unknown. */
+  readonly protection?: ProtectionStatement | undefined
 }
+
+/** `Protect` only if that applies to all nodes that need the upgrade. */
+export type ProtectionStatement =
+  | { readonly mode: 'Protect'; readonly message: string }
+  | { readonly mode: 'Report'; readonly message: string; readonly fix: string }
 
 /** Whether the upgrade of the servers can be undone. */
 export type WayBack = Reversibility & {

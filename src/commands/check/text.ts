@@ -20,6 +20,7 @@ export function checkText(result: CheckResult, versions: Block = [], what = 'upg
     passedText(result),
     notesText('Not checked', result.notChecked),
     rollbackSentences(result).flatMap((text) => indented('Rollback:', text)),
+    protectionSentences(result).flatMap((text) => indented('Protection:', text)),
     ...findingBlocks(result, ['info', 'warning', 'error']),
     versions,
   ]
@@ -53,6 +54,12 @@ export const rollbackSentences = ({ rollback, wayBack }: CheckResult): string[] 
   ),
   ...(wayBack?.messages ?? []),
 ]
+
+export function protectionSentences({ protection }: CheckResult): string[] {
+  if (protection === undefined) return []
+  const sentence = endSentence(capitalize(protection.message))
+  return [protection.mode === 'Protect' ? sentence : `${sentence} ${protection.fix}`]
+}
 
 /** Beside errors, only the names, so that the errors fit on the screen. */
 function passedText({ passed, verdict }: CheckResult): readonly string[] {

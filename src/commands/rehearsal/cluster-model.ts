@@ -22,6 +22,7 @@ import type {
 } from '../../rollout/reconcile/questions.ts'
 import type { Heartbeat, Fresh, ClusterState } from '../../rollout/reconcile/cluster-state.ts'
 import { canRunPodsOf } from '../../rollout/stages/drain/skip.ts'
+import { NO_PROTECTION_FACTS } from '../cluster/protection-facts.ts'
 import type { Durations } from './durations.ts'
 import {
   type JobContext,
@@ -32,8 +33,9 @@ import {
 } from './model-jobs.ts'
 import { ModelObjects } from './model-objects.ts'
 import { createBatcher } from './batching.ts'
-import type { Snapshot } from './snapshot.ts'
+import { mayProtectWorkloads, type Snapshot } from './snapshot.ts'
 import { RehearsalClock } from './virtual-clock.ts'
+import { WorkloadViews } from './model-workload-views.ts'
 import { createWorkloads, type Workloads } from './model-workloads.ts'
 
 export interface ModelOptions {
@@ -54,6 +56,7 @@ export class ClusterModel {
   private readonly snapshot: Snapshot
   private readonly objects: ModelObjects
   private readonly workloads: Workloads
+  private readonly views: WorkloadViews | undefined
   private readonly jobContext: JobContext
   /** Every hook is acknowledged at once, with these annotations. */
   private readonly acks: readonly string[]
@@ -75,7 +78,11 @@ export class ClusterModel {
         view.ok ? [...view.policy.spec.hooks.before, ...view.policy.spec.hooks.after] : [],
       )
       .map(({ ackAnnotation }) => ackAnnotation)
+    this.views = mayProtectWorkloads(start)
+      ? new WorkloadViews(snapshot, snapshot.protection ?? NO_PROTECTION_FACTS)
+      : undefined
     this.workloads = createWorkloads({
+      views: this.views,
       pods: snapshot.pods,
       budgets: snapshot.budgets,
       freed: (start.policies ?? []).flatMap((view) =>
@@ -175,6 +182,10 @@ export class ClusterModel {
         cache.evictions.set(action.pod.uid, { at: now.mono, sent, message: refusal ?? '' })
         return true
       }
+      case 'detachPod':
+        return workloads.detach(action.pod.uid)
+      case 'reattachPod':
+        return workloads.reattach(action.pod.uid)
       case 'createJob': {
         const job = jobView(objects.asCreated(action.job, now.wall))
         if (job === undefined) return false
@@ -193,8 +204,6 @@ export class ClusterModel {
         objects.deletePodsOfJob(action.job.uid)
         return objects.jobs.delete(action.job.uid)
       case 'writePolicyStatus':
-      case 'detachPod':
-      case 'reattachPod':
       case 'shieldJob':
       case 'recheck':
       case 'event':
@@ -265,7 +274,7 @@ export class ClusterModel {
       case 'budgets':
         return known(this.workloads.budgets)
       case 'workload':
-        return known({ state: 'Gone' })
+        return known(this.views?.viewOf(about) ?? { state: 'Gone' })
       case 'tries':
         return known(NO_TRIES)
       case 'attachments':

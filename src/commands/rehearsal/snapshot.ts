@@ -15,6 +15,7 @@ import { channelOf } from '../../rollout/plans/ask-channel.ts'
 import { reconcileWithPlans } from '../../rollout/recheck.ts'
 import type { DrainPod, Question, Questions } from '../../rollout/reconcile/questions.ts'
 import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
+import { type ProtectionFacts, readProtectionFacts } from '../cluster/protection-facts.ts'
 import { listAllBudgets } from '../cluster/read.ts'
 
 /** What is read from a cluster for a rehearsal. */
@@ -28,7 +29,13 @@ export interface Snapshot {
   readonly budgets: readonly PodDisruptionBudget[]
   /** How long pods took from their creation until they were Ready, in ascending order. */
   readonly readyMs: readonly number[]
+  /** Read only if workloads are protected. */
+  readonly protection?: ProtectionFacts | undefined
 }
+
+export const mayProtectWorkloads = ({ settings, policies = [] }: ClusterState): boolean =>
+  settings.workloads === 'Protect' ||
+  policies.some((view) => view.ok && view.policy.spec.workloads === 'Protect')
 
 /** `amend` adds Plans and policies that are not in the cluster yet. Their CRDs may be missing. */
 export async function readSnapshot(
@@ -68,7 +75,17 @@ export async function readSnapshot(
     }
     listing = 'PodDisruptionBudgets'
     const budgets = await listAllBudgets(client)
-    return { state, pods, daemonSets, budgets, readyMs: readyMs.toSorted((a, b) => a - b) }
+    const protection = mayProtectWorkloads(state)
+      ? await readProtectionFacts(client, settings.namespace)
+      : undefined
+    return {
+      state,
+      pods,
+      daemonSets,
+      budgets,
+      protection,
+      readyMs: readyMs.toSorted((a, b) => a - b),
+    }
   } catch (error) {
     throw new CommandError(
       'ClusterUnreadable',

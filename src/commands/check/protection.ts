@@ -1,0 +1,66 @@
+/** Says whether the upgrade protects workloads, and what the controller's permissions prevent. */
+import { upToFive } from '../../base/text.ts'
+import type { Client } from '../../kube/client/client.ts'
+import {
+  deniedAccessText,
+  NO_PROTECTION_FACTS,
+  type ProtectionAccess,
+  type ProtectionFacts,
+  readProtectionFacts,
+} from '../cluster/protection-facts.ts'
+import type { CheckOutcome, CheckProblem, ProtectionStatement } from './result.ts'
+import type { CheckedUpgrade } from './upgrade.ts'
+
+const TURN_ON =
+  'Set workloads: Protect in the RolloutPolicy, or DROVER_WORKLOADS=Protect for the controller.'
+
+const PROTECTED: ProtectionStatement = {
+  mode: 'Protect',
+  message:
+    'workloads are protected: drains wait for replacements, and the rollout stops if these fail',
+}
+
+interface ProtectionOutcome extends CheckOutcome {
+  readonly facts: ProtectionFacts
+  readonly statement?: ProtectionStatement | undefined
+}
+
+/** @param isDefaultKnown whether the controller's Lease could be read */
+export async function checkProtection(
+  client: Client,
+  upgrade: CheckedUpgrade | undefined,
+  isDefaultKnown: boolean,
+): Promise<ProtectionOutcome> {
+  if (upgrade === undefined || upgrade.pending.size === 0) return { facts: NO_PROTECTION_FACTS }
+  const { pending, rolloutOf, reconcile } = upgrade
+  const unprotected = [...pending].filter((node) => rolloutOf(node).rules.workloads !== 'Protect')
+  const notProtected = (where: string): ProtectionStatement | undefined =>
+    isDefaultKnown
+      ? { mode: 'Report', message: `workloads are not protected${where}`, fix: TURN_ON }
+      : undefined
+  if (unprotected.length === pending.size)
+    return { facts: NO_PROTECTION_FACTS, statement: notProtected('') }
+
+  const facts = await readProtectionFacts(client, reconcile.cluster.settings.namespace)
+  const names = unprotected.map(({ name }) => name)
+  return {
+    facts,
+    statement: names.length === 0 ? PROTECTED : notProtected(` on ${upToFive(names)}`),
+    problems: facts.denied.map(limitation),
+    notChecked: facts.unread,
+  }
+}
+
+const EFFECTS: Readonly<Record<ProtectionAccess['neededFor'], string>> = {
+  Replacement: "a Deployment's only pod is evicted before its replacement starts",
+  Deployment: 'Deployments are not protected',
+  StatefulSet: 'StatefulSets are not protected',
+  ReplicaSet: 'ReplicaSets without a Deployment are not protected',
+}
+
+const limitation = (access: ProtectionAccess): CheckProblem => ({
+  code: 'ProtectionLimited',
+  severity: 'warning',
+  message: `${deniedAccessText(access)}, so ${EFFECTS[access.neededFor]}`,
+  fix: 'Update its RBAC rules: run drover install, or apply the current chart or manifests.',
+})
