@@ -348,7 +348,7 @@ interface Names {
   readonly node?: string | undefined
   /** `drover rollback` could undo the Plan's rollout. */
   readonly canUndo?: boolean
-  /** The node has failed, and has put its previous release back. */
+  /** The node has put its previous release back, or the release has broken its pod network. */
   readonly isRolledBack?: boolean
   /** Defaults to an upgrade. */
   readonly operation?: Operation

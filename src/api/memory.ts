@@ -7,6 +7,7 @@ import { BEFORE_ROLLOUT_FIELDS } from './health-memory.ts'
 import { ANNOTATION_MEMORY } from './names.ts'
 import { parseStoredJson } from './stored-json.ts'
 import { WORKLOAD_ID } from './workloads.ts'
+import { planProbeSchema } from './probe.ts'
 
 /**
  * Seconds from the claim to the start of the upgrade Job, and from then until the node became Ready
@@ -269,6 +270,7 @@ const planState = z.looseObject({
       accepted: z.array(z.string()),
     })
     .optional(),
+  probe: planProbeSchema.optional(),
   /** The source of the condition Supervised, for one hash. */
   supervision: z.looseObject({ hash: z.string(), notes: z.array(supervisionNote) }).optional(),
   /** The source of `status.qualified`, oldest first. */

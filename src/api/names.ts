@@ -119,6 +119,8 @@ export const ANNOTATION_ROLLBACK_ALL = 'drover.io/rollback-all'
 export const ANNOTATION_ALLOW_VERSION = 'rollback.drover.io/allow-version'
 /** On a Plan: a version that is installed even if Helm then deletes CRDs that have objects. */
 export const ANNOTATION_ALLOW_CRD_LOSS = 'drover.io/allow-crd-loss'
+/** On a Plan: a version that is installed without the network probe. */
+export const ANNOTATION_SKIP_PROBE = 'drover.io/skip-network-probe'
 /** Set by operators only. Drover never changes or removes these annotations. */
 export const ANNOTATION_PAUSED = 'drover.io/paused'
 export const ANNOTATION_RETRY = 'drover.io/retry'

@@ -146,6 +146,7 @@ export const FAILURE_REASONS = [
   'NotRebooted',
   'GateFailed',
   'JobDeleted',
+  'NetworkBroken',
 ] as const
 
 export type FailureReason = (typeof FAILURE_REASONS)[number]

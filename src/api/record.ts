@@ -6,6 +6,7 @@
 import * as z from 'zod'
 import { parseStoredJson } from './stored-json.ts'
 import { WORKLOAD_ID } from './workloads.ts'
+import { nodeProbeSchema } from './probe.ts'
 
 /** `namespace/name` of a Plan. */
 export type PlanKey = string
@@ -145,6 +146,8 @@ const work = z.looseObject({
     })
     .optional(),
   staticPods: staticPods.optional(),
+  /** Missing unless the pod network was probed before the upgrade. */
+  probe: nodeProbeSchema.optional(),
   /** When the `before` hooks were acknowledged. */
   hookedAt: time.optional(),
   /** At claim time, the policy had NodeEnd gates or `after` hooks. */
@@ -192,6 +195,8 @@ const outcome = z.looseObject({
    * or `Failed` in a supervised upgrade.
    */
   supervision: z.string().optional(),
+  /** As in `work`. Later attempts are measured against it. */
+  probe: nodeProbeSchema.optional(),
   /** The `MachineState` after all attempts. Missing in records of older releases. */
   machine: z.string().optional(),
   /**

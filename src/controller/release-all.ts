@@ -35,6 +35,7 @@ import { sendReattach } from './detached-pods.ts'
 import { workloadPod } from './gather/workload-pod.ts'
 import { releaseKuredLock } from './release-kured-lock.ts'
 import { jobView, nodeView, planView } from './watch/views.ts'
+import { NETWORK_CHECKED, PROBE_ROLE } from '../api/probe.ts'
 
 /**
  * Attempts for each object, because a heartbeat, for example, may change it between the read and
@@ -101,23 +102,26 @@ export async function releaseAllNodes(
       cleanUpPlan(client, now, options, report),
     )
   }
-  const pulls = await client.list<JsonObject & { metadata: { name: string } }>(
-    `/api/v1/namespaces/${namespace}/pods`,
-    {
-      query: { labelSelector: `${LABEL_CONTROLLER}=${options.name},${LABEL_ROLE}=pull` },
+  const pods = await client.list<
+    JsonObject & { metadata: { name: string; labels: Record<string, string> } }
+  >(`/api/v1/namespaces/${namespace}/pods`, {
+    query: {
+      labelSelector: `${LABEL_CONTROLLER}=${options.name},${LABEL_ROLE} in (pull,${PROBE_ROLE})`,
     },
-  )
-  for (const pod of pulls.items) {
+  })
+  for (const pod of pods.items) {
+    const isProbe = pod.metadata.labels[LABEL_ROLE] === PROBE_ROLE
+    const purpose = isProbe ? 'probe the network' : 'pre-pull an image'
     const path = `/api/v1/namespaces/${namespace}/pods/${pod.metadata.name}`
     await retryOnConflict(
       report,
-      `image pull pod ${pod.metadata.name}`,
+      `${isProbe ? 'probe' : 'image pull'} pod ${pod.metadata.name}`,
       pod,
       path,
       client,
       async () => {
         await client.delete(path, { gracePeriodSeconds: 0 })
-        report.done.push(`pod ${pod.metadata.name} (used to pre-pull an image): deleted`)
+        report.done.push(`pod ${pod.metadata.name} (used to ${purpose}): deleted`)
       },
     )
   }
@@ -339,7 +343,9 @@ function removalOfAddedStatus(raw: JsonObject): JsonObject | undefined {
   const conditions = (status['conditions'] ?? []) as readonly (JsonObject & {
     readonly type: string
   })[]
-  const kept = conditions.filter(({ type }) => !ADDED_CONDITIONS.has(type) && type !== QUEUED)
+  const kept = conditions.filter(
+    ({ type }) => !ADDED_CONDITIONS.has(type) && type !== NETWORK_CHECKED && type !== QUEUED,
+  )
   // The CRD has a default for observedGeneration, so this field alone does not mean that Drover
   // wrote the status.
   const fields = ADDED_STATUS_FIELDS.filter((field) => field in status)

@@ -1,6 +1,6 @@
 /**
  * Cleans up what is no longer needed: cordons and records without work, Jobs without a record, and
- * unused pull pods.
+ * unused pull and probe pods.
  */
 import { parseAttemptMark } from '../api/attempt.ts'
 import { LABEL_NODE, LABEL_OUR_NODE, LABEL_PLAN, LABEL_ROLE, planLabel } from '../api/names.ts'
@@ -29,11 +29,13 @@ import { isDone } from './reconcile/rollout.ts'
 import type { JobView, NodeView } from './reconcile/cluster-state.ts'
 import { uncordonIf } from './stages/cordon.ts'
 import { advanceOrphan } from './stages/advance-nodes.ts'
+import { PROBE_ROLE } from '../api/probe.ts'
+import { awaitsNetworkRepair } from './probe/failed-node.ts'
 
 export function cleanUp(reconcile: Reconcile): void {
   for (const node of reconcile.cluster.nodes) cleanUpNodeOrOrphan(node, reconcile)
   cleanUpJobs(reconcile)
-  cleanUpPullPods(reconcile)
+  cleanUpPods(reconcile)
 }
 
 /** Handles what no Plan's reconcile covers: work whose Plan is deleted, and leftovers. */
@@ -71,7 +73,8 @@ function cleanUpNode(node: NodeView, reconcile: Reconcile): void {
     cordon !== undefined &&
     node.ready === 'True' &&
     !isKeptInQuarantine(node, cordon.plan, blocked[cordon.plan], reconcile) &&
-    !reconcile.hasSlot(cordon.plan, node)
+    !reconcile.hasSlot(cordon.plan, node) &&
+    !awaitsNetworkRepair(node, cordon.plan, reconcile)
   // A failed node that reached the target after all still calls its hooks while it has a slot.
   const isHookLeft =
     node.hook !== undefined && !Object.keys(past).some((plan) => reconcile.hasSlot(plan, node))
@@ -218,17 +221,14 @@ function hasUpgraded(job: JobView, node: NodeView): boolean {
   return job.labels[label] !== undefined && job.labels[label] === node.labels[label]
 }
 
-function cleanUpPullPods(reconcile: Reconcile): void {
+function cleanUpPods(reconcile: Reconcile): void {
   const { settings } = reconcile.cluster
   for (const pod of reconcile.cluster.pods) {
-    if (
-      pod.labels[LABEL_ROLE] !== 'pull' ||
-      pod.namespace !== settings.namespace ||
-      pod.deleting ||
-      reconcile.wantedPulls.has(pod.name)
-    )
-      continue
-    reconcile.step(`pull ${pod.name}`, [
+    const role = pod.labels[LABEL_ROLE]
+    if (role !== 'pull' && role !== PROBE_ROLE) continue
+    const wanted = role === 'pull' ? reconcile.wantedPulls : reconcile.wantedProbes
+    if (pod.namespace !== settings.namespace || pod.deleting || wanted.has(pod.name)) continue
+    reconcile.step(`${role} ${pod.name}`, [
       {
         do: 'deletePod',
         pod: { namespace: pod.namespace, name: pod.name, uid: pod.uid },

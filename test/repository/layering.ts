@@ -168,6 +168,7 @@ const ROLLOUT = [
   'policy',
   'reconcile',
   'supervision',
+  'probe',
   'health',
   'plans',
   'history',

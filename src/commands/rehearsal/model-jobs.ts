@@ -13,6 +13,7 @@ import { type Durations, reboots } from './durations.ts'
 import type { ModelObjects } from './model-objects.ts'
 import { type createBatcher, postponed } from './batching.ts'
 import type { RehearsalClock } from './virtual-clock.ts'
+import { PROBE_CHECKS, PROBE_ROLE } from '../../api/probe.ts'
 
 export interface JobContext {
   readonly objects: ModelObjects
@@ -28,7 +29,7 @@ export function resumeRunningWork(context: JobContext): void {
   const { objects, clock, durations } = context
   for (const node of objects.nodes.values()) addAwaitedStaticPods(node, objects)
   for (const pod of objects.pods.values())
-    if (!pod.pulled && pod.labels[LABEL_ROLE] === 'pull') pullImage(pod, context)
+    if (isProbe(pod) || (!pod.pulled && pod.labels[LABEL_ROLE] === 'pull')) pullImage(pod, context)
   for (const job of objects.jobs.values()) {
     if (job.failed !== undefined || job.suspend || job.parallelism === 0) continue
     const node = objects.nodes.get(job.labels[LABEL_NODE] ?? '')
@@ -58,10 +59,24 @@ function addAwaitedStaticPods(node: NodeView, objects: ModelObjects): void {
     }
 }
 
+const PROBE_MS = 2_000
+
+const isProbe = ({ labels }: PodView): boolean => labels[LABEL_ROLE] === PROBE_ROLE
+
+/** Ends a pull pod or a probe pod. Probes pass, unless they have already failed. */
 export function pullImage(pod: PodView, { objects, clock, durations }: JobContext): void {
-  clock.after(durations.pullMs, () => {
+  const outcome = isProbe(pod)
+    ? { probeResult: pod.probeResult ?? { passed: [...PROBE_CHECKS], failed: [] } }
+    : {}
+  clock.after(isProbe(pod) ? PROBE_MS : durations.pullMs, () => {
     if (!objects.pods.has(pod.uid)) return
-    objects.pods.set(pod.uid, { ...pod, phase: 'Succeeded', pulled: true, waiting: undefined })
+    objects.pods.set(pod.uid, {
+      ...pod,
+      ...outcome,
+      phase: 'Succeeded',
+      pulled: true,
+      waiting: undefined,
+    })
   })
 }
 

@@ -14,6 +14,7 @@ import { crdsReader } from './bundled-crds.ts'
 import { channelReader } from './fetch-channel.ts'
 import { clusterIDReader } from './cluster-id.ts'
 import { crdInventoryReader } from './crd-inventory.ts'
+import { dnsPodsReader } from './dns-pods.ts'
 import { drainReader } from './drain.ts'
 import { podDryRunReader } from './pod-dry-run.ts'
 import { gateReader } from './gate.ts'
@@ -44,6 +45,7 @@ const READERS: { readonly [K in QuestionKind]: (sources: Sources) => Reader<K> }
   addOns: addOnsReader,
   crds: crdsReader,
   crdInventory: crdInventoryReader,
+  dnsPods: dnsPodsReader,
   kured: kuredReader,
   planDeleted: planDeletedReader,
   job: jobReader,

@@ -43,6 +43,8 @@ import { nodeOptions, optionKey } from '../../kube/objects/node-options.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/reconcile/cluster-state.ts'
 import { controllerImageIn, payloadImageIn } from './pod-images.ts'
+import { parseProbeResult, PROBE_ROLE } from '../../api/probe.ts'
+import { isPullError } from '../../rollout/stages/jobs/check-verdict.ts'
 
 const milliseconds = (time: string | undefined): number | undefined =>
   time === undefined ? undefined : Date.parse(time)
@@ -243,6 +245,7 @@ export function podView(raw: JsonObject): PodView | undefined {
         : unscheduled === undefined
           ? undefined
           : waitingFor(unscheduled.reason ?? 'Unscheduled', unscheduled.message),
+    ...(isPullError({ reason: waiting?.reason ?? '' }) ? { cannotPull: true } : {}),
     ...(waitingContainer?.name === COPY_CONTAINER ? { waitsForRelease: true } : {}),
     prepares:
       (spec?.initContainers ?? []).some(({ name }) => name === 'prepare') &&
@@ -252,8 +255,14 @@ export function podView(raw: JsonObject): PodView | undefined {
     payloadResult: containers
       .map(({ state }) => parsePayloadResult(state?.terminated?.message ?? ''))
       .findLast((result) => result !== undefined),
+    probeResult: probeResultOf(containers),
     exit: exitOf(containers),
   }
+}
+
+function probeResultOf(containers: readonly ContainerStatus[]): PodView['probeResult'] {
+  const message = containers.find(({ name }) => name === PROBE_ROLE)?.state?.terminated?.message
+  return message === undefined ? undefined : parseProbeResult(message)
 }
 
 function exitOf(containers: readonly ContainerStatus[]): PodView['exit'] {

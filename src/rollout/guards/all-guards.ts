@@ -63,6 +63,7 @@ import { requireEtcdUpgradePath, requireVersionAllowed } from './versions.ts'
 import { requireSupervisable } from './supervision.ts'
 import { requireEarlierWavesDone } from './waves.ts'
 import { requireWorkloadsWorking } from './workloads.ts'
+import { requireNetworkAfterCharts } from './network.ts'
 
 export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireReadableCluster,
@@ -91,6 +92,7 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireEarlierPlansDone,
   requireWorkloadsWorking,
   requireClusterHealthy,
+  requireNetworkAfterCharts,
   requireNoFailedGate,
   requireNoForeignJob,
   requireReleaseConfirmed,

@@ -15,6 +15,7 @@ import type { Settings } from '../../base/settings.ts'
 import type { ControlPlaneComponent, StaticPodConfig } from '../../kube/objects/node-config.ts'
 import type { NodeOption } from '../../kube/objects/node-options.ts'
 import type { Provisioner, NodeRoles } from '../../kube/objects/node.ts'
+import type { ProbeResult } from '../../api/probe.ts'
 
 /**
  * When a watch has been silent for this long, its objects may be outdated, and no reconcile runs. A
@@ -124,7 +125,7 @@ export interface JobView extends Ref {
   readonly deleting: boolean
 }
 
-/** A pod of an apply or prepare Job, or a pull pod. */
+/** A pod of an apply or prepare Job, a pull pod, or a probe pod. */
 export interface PodView extends Ref {
   readonly labels: Readonly<Record<string, string>>
   readonly node: string
@@ -143,12 +144,16 @@ export interface PodView extends Ref {
    * Reason and message of a waiting container, e.g. ImagePullBackOff, or of the unscheduled pod.
    */
   readonly waiting: { readonly reason: string; readonly message: string } | undefined
+  /** That container's image cannot be pulled. */
+  readonly cannotPull?: true
   /** That container is the one of a supervised pod that has the Plan's image. */
   readonly waitsForRelease?: true
   /**
    * The payload's result when its container ended; undefined while it runs, and for other images.
    */
   readonly payloadResult?: PayloadResult | undefined
+  /** Set for a probe pod whose program has finished. */
+  readonly probeResult?: ProbeResult | undefined
   /** How the pod's first unsuccessful container ended, as the kubelet reports it. */
   readonly exit?:
     | { readonly code: number; readonly reason: string; readonly message: string }

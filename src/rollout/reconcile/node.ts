@@ -83,8 +83,11 @@ export function recordOf(node: NodeView): NodeRecord {
   return node.record?.ok === true ? node.record.record : { v: 1, nodeUID: node.uid }
 }
 
-export const hasRolledBack = (node: NodeView | undefined, plan: PlanKey): boolean =>
-  node !== undefined && recordOf(node).past?.[plan]?.machine === 'RolledBack'
+/** The node's failure is evidence against the release, so advice offers the rollback first. */
+export function hasRolledBack(node: NodeView | undefined, plan: PlanKey): boolean {
+  const failure = node && recordOf(node).past?.[plan]
+  return failure?.machine === 'RolledBack' || failure?.reason === 'NetworkBroken'
+}
 
 export function workOn(node: NodeView, plan: PlanKey): Work | undefined {
   const { work } = recordOf(node)

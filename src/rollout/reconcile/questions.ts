@@ -66,6 +66,8 @@ export interface Questions {
   readonly crds: Asked<InstalledChart, { readonly change: ChartChange }>
   /** The CRDs of all bundled charts. About: `now`, or the UID and hash of the Plan that records them. */
   readonly crdInventory: Asked<CrdInventory>
+  /** Some of the cluster's Ready DNS pods. About: nothing. */
+  readonly dnsPods: Asked<readonly DnsPod[]>
   /** kured's DaemonSet with its lock; null when there is none. About: `lock`. */
   readonly kured: Asked<KuredView | null>
   /**
@@ -78,6 +80,11 @@ export interface Questions {
     UnwatchedJob,
     { readonly namespace: string; readonly node: string; readonly jobUID: string }
   >
+}
+
+export interface DnsPod {
+  readonly node: string
+  readonly address: string
 }
 
 export interface Withdrawal {

@@ -40,6 +40,7 @@ import type {
   StaticPodView,
   ClusterState,
 } from './cluster-state.ts'
+import type { PlanProbe } from '../../api/probe.ts'
 
 /** The functions of a reconcile read everything from here, and change nothing else. */
 export interface Reconcile extends SlotLedger {
@@ -50,6 +51,8 @@ export interface Reconcile extends SlotLedger {
   readonly rollouts: Map<PlanKey, Rollout>
   /** Names of the pull pods to keep. */
   readonly wantedPulls: Set<string>
+  /** Names of the probe pods to keep. */
+  readonly wantedProbes: Set<string>
   /**
    * UIDs of Jobs that are removed as soon as they have ended, because another node needs their
    * name.
@@ -117,6 +120,8 @@ export interface Reconcile extends SlotLedger {
 export interface Notes {
   /** The gate with `onTimeout: Fail` that stops the Plan. */
   gate?: PlanState['gate']
+  /** A new result of the network probe between the servers and the agents. */
+  afterCharts?: PlanProbe['afterCharts']
   /** The longest time that a node was out of service, in milliseconds. */
   longestMs: number
   /** Whether the machine rebooted during an upgrade that has just ended. Known only for servers. */
@@ -158,6 +163,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
     timers,
     rollouts: new Map(),
     wantedPulls: new Set(),
+    wantedProbes: new Set(),
     unwantedJobs: new Set(),
     blockedClaims: new Set(),
     servers: cluster.nodes.filter(isServer),

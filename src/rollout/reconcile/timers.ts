@@ -93,6 +93,8 @@ const CONTINUOUS = [
     'staticPodRunning',
     'staticPodDown',
   ],
+  // The network probe.
+  ['probing', 'probeMissing', 'probeStarting', 'probeCrashed'],
   // The cluster's health.
   [
     'baseline',

@@ -50,6 +50,7 @@ import { requireSupervisionDecided } from './supervising.ts'
 import { requireUpgraded } from './upgrading.ts'
 import { requireEndGatesAndHooks, requireVerified } from './verifying.ts'
 import { recordClaim } from './claim.ts'
+import { requireNetworkVerified, requireProbeBaseline, startBaselineProbe } from './probing.ts'
 
 /** Until its upgrade starts, a node can be released unchanged. */
 const BEFORE_START: readonly Stage<ClaimedNode>[] = [
@@ -57,11 +58,13 @@ const BEFORE_START: readonly Stage<ClaimedNode>[] = [
   requireClaimNotPaused,
   requireClaimNotRestored,
   requireBeforeHooks,
+  startBaselineProbe,
   requirePrepared,
   requireSupervisionDecided,
   requireMemberBackup,
   requireSnapshotTaken,
   requireCrdsRead,
+  requireProbeBaseline,
   reconsiderSkippedDrain,
   requireCordoned,
   requireWorkRecorded,
@@ -81,6 +84,7 @@ const AFTER_START: readonly Stage<StartedUpgrade>[] = [
   handleDeletedPlan,
   requireUpgraded,
   requireVerified,
+  requireNetworkVerified,
   requireEndGatesAndHooks,
   requireSoaked,
   requireWorkloadsReturned,

@@ -22,6 +22,7 @@ import { uncordon } from './cordon.ts'
 import { hookBlockers, hookToken, requestHooks } from './hooks.ts'
 import { hasHeartbeatSince } from './verification-rules.ts'
 import { inPhase, heartbeatReadBlockers, type SlotResult } from './stage.ts'
+import { passesRecoveryProbe } from '../probe/failed-node.ts'
 
 /** After this many attempts, a lost node is no longer retried automatically. */
 const MAX_ATTEMPTS = 4
@@ -39,7 +40,8 @@ export function handleFailedNode(
   if (
     !repaired &&
     hasSucceededAfterAll(rollout, node, past) &&
-    isHealthy(rollout, node, reconcile)
+    isHealthy(rollout, node, reconcile) &&
+    passesRecoveryProbe(rollout, node, past, reconcile)
   ) {
     gated = nodeEndBlockers(rollout, node, past, reconcile)
     if (gated.length === 0) return { slot: 'keep', progress: recover(rollout, node, reconcile) }
@@ -94,6 +96,9 @@ function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: FailureR
   const { reason, from = '', target, bootID } = past
   const booted =
     bootID === undefined ? reason !== 'NotRebooted' : node.bootID !== '' && node.bootID !== bootID
+  // All but the network was verified.
+  if (reason === 'NetworkBroken')
+    return !past.kubernetes || compareToTarget(node.kubeletVersion, target) === 0
   if (!past.kubernetes)
     return (
       past.jobSucceeded === true &&

@@ -148,6 +148,7 @@ export function fail(
     // Adopted work may have begun before the node was at the target.
     ...(work.adopted === true ? {} : { from: work.from }),
     bootID: work.bootID,
+    probe: work.probe ?? recordOf(node).past?.[work.plan]?.probe,
     staticPods: work.staticPods ?? recordOf(node).past?.[work.plan]?.staticPods,
     ...(!work.kubernetes && job?.complete === true && job.uid === work.jobUID
       ? { jobSucceeded: true }

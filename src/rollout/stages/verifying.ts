@@ -22,6 +22,7 @@ import {
 } from './verification-rules.ts'
 import { pendingRebootMs } from './reboot.ts'
 import { isRolledBackWork, inPhase, hasTimeLeft, type Stage, type StartedUpgrade } from './stage.ts'
+import { probeUpgradedNode } from './probing.ts'
 
 const waiting = (message: string): NodeReport => inPhase('Verifying', blocker('Verifying', message))
 
@@ -70,6 +71,8 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
       failIfOverdue(started, reconcile) ??
       waiting(`pod ${running[0]?.name} of the upgrade Job is still running`)
     )
+  // The next stage needs the result, which arrives during the wait below.
+  probeUpgradedNode(started, reconcile)
   const reboots = pendingRebootMs(started) > 0
   const stable = requiredReadyMs(started, reconcile)
   const ready = timers.since('verified', boot).mono + stable

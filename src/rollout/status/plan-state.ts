@@ -14,6 +14,7 @@ import { rememberStalls } from '../workloads/stalls.ts'
 import type { Assessment } from './health.ts'
 import { rememberBlocked, rememberWithdrawn } from './qualified.ts'
 import { rememberSupervision } from './supervision.ts'
+import { rememberProbe } from '../probe/plan-state.ts'
 
 /** Longest time that a status waits while delivered notifications are recorded. */
 const RECORDING_MS = 2_000
@@ -54,6 +55,7 @@ export function persistPlanState(
     blocked: rememberBlocked(rollout),
     withdrawn: rememberWithdrawn(rollout),
     supervision: rememberSupervision(rollout, reconcile),
+    probe: rememberProbe(rollout, reconcile),
     gate: reconcile.notes(rollout.key).gate,
   }
   const changed = [

@@ -16,7 +16,7 @@ class SimulatedKubelet implements Kubelet {
   nodeUID: string | undefined
   private readonly host: PodHost
   private readonly fleet: MachineFleet
-  private readonly machine: Machine
+  readonly machine: Machine
   private readonly staticPods: StaticPods | undefined
   private readonly runners = new Map<string, PodRunner>()
   private session: AbortController | undefined

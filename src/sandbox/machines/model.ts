@@ -24,6 +24,14 @@ export type BadRelease =
   | 'chart'
   | 'diesAfterServing'
   | LateStaticPod
+  | NetworkFault
+
+/**
+ * The node and its running pods stay Ready. `newPods`: new pods on the pod network stay in
+ * ContainerCreating. `podTraffic`: nothing reaches or leaves its pods. `services`: its pods reach
+ * other pods, but no Service.
+ */
+export type NetworkFault = 'newPods' | 'podTraffic' | 'services'
 
 /** The static pods of RKE2 other than etcd and the API server. */
 export type LateStaticPod =
@@ -93,6 +101,7 @@ export interface FleetOptions {
  * the service; pods keep running.
  */
 export interface Kubelet {
+  readonly machine: Machine
   readonly nodeUID: string | undefined
   readonly ready: boolean
   readonly processes: number
@@ -220,6 +229,8 @@ export interface Trouble {
   badRelease: boolean
   /** The refusal with which Drover's payload ends, or the warning with which it succeeds. */
   payload: { readonly refusal?: string; readonly warning?: string }
+  /** A fault of the pod network, whichever release runs. */
+  network?: NetworkFault | undefined
   /** For OS patch scripts: /run/reboot-required exists. A reboot removes it. */
   rebootRequired: boolean
 }

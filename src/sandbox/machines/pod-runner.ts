@@ -23,6 +23,8 @@ import {
   podPhaseOf,
   podStatus,
 } from './pod-status.ts'
+import { hasNetworkFault } from './pod-network.ts'
+import { probeProgram } from '../programs/probe.ts'
 
 /**
  * Runs one pod on one machine. Its containers keep running while containerd and kubelet restart.
@@ -111,6 +113,8 @@ class RunningPod implements PodRunner {
 
   private async drive(): Promise<void> {
     if (!(await this.mountVolumes())) return
+    if (this.lacksNetwork()) this.queueStatus()
+    while (this.lacksNetwork()) if (!(await pause(this.clock, 5000, this.stop.signal))) return
     for (const [i, spec] of this.initSpecs.entries())
       if (!(await this.runToCompletion(spec, this.init[i] as ContainerView, true))) return
     await Promise.all(
@@ -118,6 +122,11 @@ class RunningPod implements PodRunner {
         this.runToCompletion(spec, this.main[i] as ContainerView, false),
       ),
     )
+  }
+
+  private lacksNetwork(): boolean {
+    const { fleet, machine } = this.host
+    return this.pod.spec?.hostNetwork !== true && hasNetworkFault(fleet, machine, 'newPods')
   }
 
   private async mountVolumes(): Promise<boolean> {
@@ -226,7 +235,10 @@ class RunningPod implements PodRunner {
     isInit: boolean,
   ): Promise<number> {
     const image = splitImage(spec.image ?? '')
-    const program = this.host.fleet.programs.get(image.repository)
+    const program =
+      spec.name === 'network-probe'
+        ? probeProgram(this.host.fleet)
+        : this.host.fleet.programs.get(image.repository)
     view.imageID = this.host.fleet.images.idOf(spec.image ?? '')
     view.containerID = `containerd://${hex(this.host.fleet.random)}${hex(this.host.fleet.random)}`
     if (isMissing(spec.command?.[0])) {

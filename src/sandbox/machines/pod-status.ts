@@ -6,6 +6,7 @@ import type {
   PodStatus,
 } from 'kubernetes-types/core/v1.d.ts'
 import type { Stored } from '../kinds.ts'
+import { podAddress } from './pod-network.ts'
 
 /** A container as its kubelet sees it. */
 export interface ContainerView {
@@ -113,6 +114,7 @@ export function podStatus(
       ...(yes ? {} : { reason }),
     }
   }
+  const podIP = pod.spec?.hostNetwork === true ? parts.hostIP : podAddress(pod.metadata.uid)
   return {
     phase: parts.phase,
     conditions: [
@@ -122,6 +124,7 @@ export function podStatus(
       condition('Ready', ready, why),
     ],
     hostIP: parts.hostIP,
+    ...(parts.phase === 'Pending' ? {} : { podIP }),
     startTime: parts.startTime,
     ...(parts.init.length === 0 ? {} : { initContainerStatuses: parts.init.map(statusOf) }),
     containerStatuses: parts.main.map(statusOf),

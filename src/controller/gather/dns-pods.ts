@@ -1,0 +1,41 @@
+/** Reads the cluster's Ready DNS pods, which are the peers of the network probe. */
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { DnsPod } from '../../rollout/reconcile/questions.ts'
+import type { Reader, Sources } from './reader.ts'
+
+/**
+ * RKE2's CIS policies admit traffic to the pods with this label (rke2, pkg/rke2/np.go). The first
+ * page has enough peers.
+ */
+const QUERY = {
+  labelSelector: 'k8s-app=kube-dns',
+  fieldSelector: 'status.phase=Running',
+  limit: '20',
+}
+
+/** A kubelet reports it, and it becomes an argument of another node's pod. */
+const ADDRESS = /^[\da-f.:]{2,45}$/i
+
+export function dnsPodsReader({ client }: Sources): Reader<'dnsPods'> {
+  return {
+    brief: true,
+    async read() {
+      const { items } = await client.get<{ items?: readonly Pod[] | null }>(
+        '/api/v1/namespaces/kube-system/pods',
+        { query: QUERY },
+      )
+      return (items ?? []).filter(isServing).flatMap(addressOf)
+    },
+  }
+}
+
+/** Any kubelet can create a mirror pod. */
+const isServing = ({ metadata, status }: Pod): boolean =>
+  metadata?.deletionTimestamp === undefined &&
+  metadata?.annotations?.['kubernetes.io/config.mirror'] === undefined &&
+  status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True'
+
+function addressOf({ spec, status }: Pod): DnsPod[] {
+  const address = status?.podIP ?? ''
+  return ADDRESS.test(address) ? [{ node: spec?.nodeName ?? '', address }] : []
+}

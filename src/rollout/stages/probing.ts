@@ -1,0 +1,100 @@
+/** The probes before and after a node's upgrade. Each starts during a wait that exists anyway. */
+import { ANNOTATION_SKIP_PROBE } from '../../api/names.ts'
+import { knownProbeChecks, type NodeProbe, PROBE_CHECKS } from '../../api/probe.ts'
+import { blocker } from '../../api/reasons.ts'
+import { isMachineIntact } from '../../api/record.ts'
+import { toReleaseForm } from '../../api/version.ts'
+import { claimOf, isLinuxMachine, patchWork, recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { recordWork } from './claim.ts'
+import { fail } from './outcomes.ts'
+import {
+  type ClaimedNode,
+  hasJobOfClaim,
+  inPhase,
+  type Stage,
+  type StartedUpgrade,
+} from './stage.ts'
+import {
+  isProbeEnabled,
+  probeBaselineOf,
+  type ProbeVerdict,
+  verifyNetwork,
+  wantsProbe,
+} from '../probe/evaluate.ts'
+import { runProbePod } from '../probe/run-pod.ts'
+
+/** Short, because a cluster in which a check never passes waits this long for each node. */
+const BASELINE_TRY_MS = 5_000
+const BASELINE_START_MS = 60_000
+
+const needsBaseline = (visit: ClaimedNode): boolean =>
+  visit.work.probe === undefined &&
+  wantsProbe(visit.rollout) &&
+  isLinuxMachine(visit.node) &&
+  !hasJobOfClaim(visit)
+
+function takeBaseline(
+  { node, work }: ClaimedNode,
+  startMs: number | undefined,
+  reconcile: Reconcile,
+): NodeProbe | undefined {
+  // A new baseline would excuse what the failed attempt has broken.
+  const failure = recordOf(node).past?.[work.plan]
+  if (failure?.probe !== undefined && !isMachineIntact(failure)) return failure.probe
+  const occasion = `before ${claimOf(node, work)}`
+  const run = { node, occasion, checks: PROBE_CHECKS, tryMs: BASELINE_TRY_MS, startMs }
+  return probeBaselineOf(runProbePod(run, reconcile))
+}
+
+/** Has no deadline, because the Jobs that follow may still be pulling the same image. */
+export const startBaselineProbe: Stage<ClaimedNode> = (visit, reconcile) => {
+  if (needsBaseline(visit)) takeBaseline(visit, undefined, reconcile)
+  return undefined
+}
+
+export const requireProbeBaseline: Stage<ClaimedNode> = (visit, reconcile) => {
+  if (!needsBaseline(visit)) return undefined
+  const probe = takeBaseline(visit, BASELINE_START_MS, reconcile)
+  if (probe !== undefined) {
+    visit.work = { ...visit.work, probe }
+    return undefined
+  }
+  recordWork(visit, reconcile)
+  return inPhase('Preflight', blocker('Preparing', 'checking the pod network before the upgrade'))
+}
+
+/** Starts or continues the probe. Returns undefined if there is nothing to verify. */
+export function probeUpgradedNode(
+  { rollout, node, work, key }: StartedUpgrade,
+  reconcile: Reconcile,
+): ProbeVerdict | undefined {
+  const checks = knownProbeChecks(work.probe?.passed)
+  if (checks.length === 0 || work.provenAt !== undefined) return undefined
+  // A kubelet can write the record, so that alone must not create pods.
+  if (rollout === undefined || !reconcile.hasSlot(work.plan, node)) return undefined
+  if (!isProbeEnabled(rollout, work.target)) return undefined
+  return reconcile.once(`probe ${key}`, () =>
+    verifyNetwork(node, `after ${key}`, checks, reconcile),
+  )
+}
+
+export const requireNetworkVerified: Stage<StartedUpgrade> = (started, reconcile) => {
+  const { node, work, key } = started
+  const verdict = probeUpgradedNode(started, reconcile)
+  if (verdict === undefined) return undefined
+  if (verdict.is === 'Done') {
+    const { unchecked } = verdict
+    if (unchecked === undefined) return undefined
+    // Without checks left, the probe does not run again.
+    reconcile.step(node.name, [patchWork(node, { ...work, probe: { passed: [], unchecked } })])
+    return inPhase('Verifying')
+  }
+  if (verdict.is === 'Pending') {
+    reconcile.timers.since('waitsForEnd', key)
+    return inPhase('Verifying', blocker('Verifying', verdict.message))
+  }
+  const override = `${ANNOTATION_SKIP_PROBE}=${toReleaseForm(work.target)}`
+  const message = `${verdict.message}; to continue anyway, annotate the Plan with ${override}`
+  return fail(started, { reason: 'NetworkBroken', message, intact: false }, reconcile)
+}

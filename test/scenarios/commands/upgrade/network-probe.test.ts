@@ -1,0 +1,161 @@
+import { expect, test } from '@jest/globals'
+import { NEW, OLD } from '../../../support/controller/harness.ts'
+import { storyOf } from '../../../support/controller/story-kit.ts'
+import { IMAGE, PROTECT } from '../../../support/controller/supervision-kit.ts'
+import type { Cluster } from './harness.ts'
+import {
+  cordoned,
+  installs,
+  MINUTE,
+  patchPlans,
+  supervisedCluster,
+  upgraded,
+} from './rollback-kit.ts'
+
+const UPGRADE = `--to ${NEW} --yes`
+const labels = { 'k8s-app': 'kube-dns' }
+const DNS = {
+  apiVersion: 'apps/v1',
+  kind: 'DaemonSet',
+  metadata: { name: 'dns', namespace: 'kube-system' },
+  spec: {
+    selector: { matchLabels: labels },
+    template: { metadata: { labels }, spec: { containers: [{ name: 'dns', image: 'dns:1' }] } },
+  },
+}
+
+async function probedCluster(options?: Parameters<typeof supervisedCluster>[0]): Promise<Cluster> {
+  const cluster = await supervisedCluster(options, PROTECT)
+  await cluster.apply(DNS)
+  await cluster.wait(() => false, 15_000)
+  return cluster
+}
+
+const machineOf = ({ sandbox }: Cluster, name = 'server-1') => sandbox.machines.get(name)!
+const isProbe = (object: unknown) => JSON.stringify(object ?? '').includes('"network-probe"')
+const gaps = (cluster: Cluster) => storyOf(cluster).condition('server-plan', 'NetworkChecked')
+const annotate = (cluster: Cluster, annotations: object) =>
+  patchPlans(cluster, { metadata: { annotations } })
+
+test('a good release costs two pods per node, one before the agents, and a few seconds', async () => {
+  const [probed, plain] = [await probedCluster(), await probedCluster()]
+  const run = plain.start(UPGRADE)
+  await plain.wait(
+    () => plain.plan('agent-plan') !== undefined && plain.plan('server-plan') !== undefined,
+  )
+  await annotate(plain, { 'drover.io/skip-network-probe': NEW })
+  await run.done()
+
+  await upgraded(probed)
+
+  const created = (cluster: Cluster) =>
+    storyOf(cluster)
+      .writes({ resource: 'pods', verb: 'create' })
+      .filter(({ after }) => isProbe(after))
+  expect([created(probed).length, created(plain).length]).toEqual([7, 0])
+  expect(probed.sandbox.server.peekAll('pods').filter(isProbe)).toEqual([])
+  expect(gaps(probed)).toBe('')
+  expect(probed.sandbox.clock.mono() - plain.sandbox.clock.mono()).toBeLessThan(20_000)
+})
+
+test.each([
+  ['newPods', 'cannot start'],
+  ['podTraffic', 'cannot reach the kubernetes Service'],
+] as const)(
+  'a release that breaks %s stops at the first node, and can be undone',
+  async (fault, text) => {
+    const cluster = await probedCluster()
+    cluster.sandbox.releases.set(NEW, fault)
+
+    const { code, out, err } = await cluster.run(`${UPGRADE} --timeout 7m`)
+
+    expect(code).toBe(3)
+    expect(out + err).toContain(text)
+    expect(/drover .*?(rollback|retry)/.exec(cluster.status())?.[1]).toBe('rollback')
+    await cluster.wait(() => false, 5 * MINUTE)
+    expect([installs(cluster), cordoned(cluster)]).toEqual([[`server-1 ${NEW}`], ['server-1']])
+    expect(await cluster.run('rollback --yes')).toMatchObject({ code: 0 })
+    expect([machineOf(cluster).running, cordoned(cluster)]).toEqual([OLD, []])
+  },
+)
+
+test('a broken agent stays cordoned until it is rolled back', async () => {
+  const cluster = await probedCluster({ cluster: { agents: 1 } })
+  const agent = machineOf(cluster, 'agent-1')
+  Object.defineProperty(agent.trouble, 'network', {
+    get: () => (agent.running === NEW ? 'podTraffic' : undefined),
+  })
+  expect(await cluster.run(UPGRADE)).toMatchObject({ code: 3 })
+
+  const run = cluster.start('rollback --yes')
+  await cluster.wait(() => !cordoned(cluster).includes('agent-1'))
+
+  expect(agent.running).toBe(OLD)
+  expect(await run.done()).toMatchObject({ code: 0 })
+})
+
+test('a retry does not excuse the damage, but the annotation does', async () => {
+  const cluster = await probedCluster({ cluster: { agents: 1 } })
+  cluster.sandbox.releases.set(NEW, 'services')
+  await cluster.run(UPGRADE)
+
+  await annotate(cluster, { 'drover.io/retry': '1' })
+  await cluster.wait(() => false, 6 * MINUTE)
+  expect(Object.values(storyOf(cluster).record('server-1').past ?? {})).toMatchObject([
+    { reason: 'NetworkBroken', attempts: 2 },
+  ])
+
+  await annotate(cluster, { 'drover.io/skip-network-probe': NEW })
+  await upgraded(cluster)
+  expect(cordoned(cluster)).toEqual([])
+})
+
+test.each(['repair', 'retry'])(
+  'damage after the last server stops the agents until a %s',
+  async (remedy) => {
+    const cluster = await probedCluster({ cluster: { agents: 1 } })
+    const run = cluster.start(UPGRADE)
+    await cluster.wait(() => machineOf(cluster).running === NEW && cordoned(cluster).length === 0)
+    machineOf(cluster).trouble.network = 'services'
+
+    expect(await run.done()).toMatchObject({ code: 3 })
+    expect(installs(cluster)).toEqual([`server-1 ${NEW}`])
+
+    if (remedy === 'repair') machineOf(cluster).trouble.network = undefined
+    else await annotate(cluster, { 'drover.io/retry': '1' })
+    expect(await cluster.wait(() => installs(cluster).length === 2, 8 * MINUTE)).toBe(true)
+  },
+)
+
+test('a kube-proxy that syncs for a minute fails no node', async () => {
+  const cluster = await probedCluster({ cluster: { agents: 0 } })
+  const run = cluster.start(UPGRADE)
+  cluster.sandbox.releases.set(NEW, 'services')
+  await cluster.wait(() => cluster.sandbox.server.peekAll('pods').filter(isProbe).length === 2)
+  await cluster.wait(() => false, 20_000)
+  cluster.sandbox.releases.clear()
+
+  expect(await run.done()).toMatchObject({ code: 0 })
+  expect(gaps(cluster)).toContain('no DNS pod was available to check that pods reach a pod')
+})
+
+test.each([
+  ['newPods', 'did not run before the upgrade'],
+  ['podTraffic', 'could not reach the kubernetes Service'],
+  ['image', 'image cannot be pulled'],
+  ['admission', 'was rejected'],
+] as const)('an earlier problem with %s is named, and stops nothing', async (problem, text) => {
+  const cluster = await probedCluster({
+    cluster: { agents: 0 },
+    sandbox: {
+      admit: (_user, _asked, body) =>
+        problem === 'admission' && isProbe(body) ? { webhook: 'policy' } : undefined,
+    },
+  })
+  if (problem === 'image') cluster.sandbox.images.missing.add(IMAGE)
+  else if (problem !== 'admission') machineOf(cluster).trouble.network = problem
+
+  await upgraded(cluster)
+
+  expect(gaps(cluster)).toContain(text)
+})
