@@ -110,7 +110,7 @@ story(
 )
 
 const ENDINGS: Record<string, (s: Story) => Promise<unknown>> = {
-  'an abort': (s) => s.annotatePlan('agents', { 'drover.io/abort': s.hash() }),
+  'an abort': (s) => s.annotatePlan('agents', { 'drover.io/abort': s.hash().slice(0, 8) }),
   'a drain timeout': (s) => s.apply(policy({ drain: { timeout: '30s' } })),
   async 'a crash, during which the Plan is deleted and protection turned off'(s) {
     s.crash()
