@@ -88,6 +88,8 @@ const outlook = {
     components: [{ name: '', state: '', reason: '', message: '', deadline: '' }],
   },
   lastQualified: { version: '', from: '', healthySince: '', qualifiedAt: '', revoked: '' },
+  workloads: '',
+  workloadsNotReturned: [{ name: '', message: '' }],
   rollback: { automatic: true, reason: '', message: '', fix: '' },
 } as const
 
@@ -222,7 +224,15 @@ test.each([
   // The table of `status` has the keys inside of these.
   [
     'explain plan',
-    { ...EXPLAINED_PLAN, upcoming: [], withdrawn: [], health: {}, lastQualified: {}, rollback: {} },
+    {
+      ...EXPLAINED_PLAN,
+      upcoming: [],
+      withdrawn: [],
+      health: {},
+      lastQualified: {},
+      rollback: {},
+      workloadsNotReturned: [],
+    },
   ],
 ] as const)('the keys of %s are exactly those of its type', (command, sample) => {
   expect(documentedKeys(command)).toEqual(keysOf(sample))
