@@ -53,7 +53,10 @@ export async function disturbDrain(
 }
 
 export async function abortDrains(cluster: DrainedCluster): Promise<void> {
-  await annotatePlans(cluster, 'drover.io/abort', 'true')
+  for (const plan of cluster.plans) {
+    const annotations = { 'drover.io/abort': cluster.plan(plan)?.status?.latestHash?.slice(0, 8) }
+    await cluster.patch(planPath(plan), { metadata: { annotations } })
+  }
   await awaitCleanup(cluster, 'after an abort')
 }
 
