@@ -12,6 +12,7 @@ test.each([
     concurrency: 2,
     plans: 'Agents',
     release: 'Good',
+    idleMs: 90_000,
     hasApiFaults: false,
     applications: [
       { name: 'single', replicas: 1 },

@@ -20,11 +20,9 @@ import {
 import type { Disturbance, WorkloadScenario } from './scenario.ts'
 
 const MINUTE = 60_000
-/** A rollout that drains nothing for this long has stopped. It outlasts the wait for a workload. */
-const IDLE_MS = 12 * MINUTE
 const LIMIT_MS = 120 * MINUTE
 /** When the owner of `ask-first` agrees to its interruption. */
-const CONSENT_MS = 2 * MINUTE
+const CONSENT_MS = MINUTE
 
 type Note = (text: string) => void
 
@@ -85,7 +83,7 @@ async function follow(
   })
   await cluster.wait(
     LIMIT_MS,
-    () => found !== undefined || clock.mono() - activeAt > IDLE_MS || isFinished(cluster),
+    () => found !== undefined || clock.mono() - activeAt > cluster.scenario.idleMs || isFinished(cluster),
   )
   stop()
   return found

@@ -29,6 +29,8 @@ export interface WorkloadScenario {
   readonly concurrency: number
   readonly plans: 'Agents' | 'ServerAndAgents' | 'TwoPools'
   readonly release: 'Good' | 'BreaksNewPods'
+  /** A rollout that drains nothing for this long counts as stopped. */
+  readonly idleMs: number
   readonly hasApiFaults: boolean
   readonly applications: readonly Application[]
   readonly disturbances: readonly Disturbance[]
@@ -36,23 +38,26 @@ export interface WorkloadScenario {
 
 export function workloadScenarioOf(seed: number): WorkloadScenario {
   const dice = diceFrom(seededRandom(seed ^ 0x3a9c10ad))
-  const agents = dice.pick([2, 2, 3, 3, 4, 5])
+  const agents = dice.pick([2, 2, 2, 2, 3, 3, 3, 4, 5])
   const choices = applicationsFor(dice, agents + 1)
   const applications = new Set([
     ...choices.filter(({ name }) => name === 'single'),
-    ...Array.from({ length: dice.int(2, 4) }, () => dice.pick(choices)),
+    ...Array.from({ length: dice.int(1, 3) }, () => dice.pick(choices)),
   ])
   const kinds = [
     ...Array.from({ length: dice.int(0, 3) }, () => dice.pick(PASSING)),
     ...(dice.chance(0.25) ? [dice.pick(FINAL)] : []),
   ]
+  const isGood = dice.chance(0.8)
   return {
     seed,
     mode: 'Protect',
     agents,
     concurrency: dice.int(1, 3),
     plans: dice.pick(['Agents', 'ServerAndAgents', 'TwoPools']),
-    release: dice.chance(0.2) ? 'BreaksNewPods' : 'Good',
+    release: isGood ? 'Good' : 'BreaksNewPods',
+    // Waiting is most of a seed's cost, so few bad releases outlast the deadline for a workload.
+    idleMs: isGood || dice.chance(0.15) ? 720_000 : 90_000,
     hasApiFaults: dice.chance(0.3),
     applications: [...applications],
     disturbances: kinds.map((kind) => ({
