@@ -16,6 +16,7 @@ import { measureRequests } from './requests.ts'
 import { measureScale } from './scale.ts'
 import { type Shipped, shipped } from './shipped.ts'
 import { measureStart, type StartBench } from './start.ts'
+import { measureDrainMemory, measureDrainRequests, type WorkloadBench } from './workloads.ts'
 
 const THOUSAND: MemoryBench = {
   nodes: 1_000,
@@ -31,6 +32,7 @@ const FIVE_THOUSAND: MemoryBench = {
 }
 const START: StartBench = { nodes: 1_000, starts: 5 }
 const BIG_START: StartBench = { nodes: 5_000, starts: 1 }
+const FULL: WorkloadBench = { nodes: 1_000, pods: 30_000, drained: 50 }
 
 export interface Part {
   readonly name: string
@@ -68,6 +70,12 @@ export const PARTS: readonly Part[] = [
   {
     name: 'nodes-5000',
     measure: () => withBundle((bundle) => measureMemory(bundle, FIVE_THOUSAND)),
+    release: 'NotRun',
+  },
+  { name: 'drain-requests', measure: measureDrainRequests, release: 'NotRun' },
+  {
+    name: 'drain-memory',
+    measure: () => withBundle((bundle) => measureDrainMemory(bundle, FULL)),
     release: 'NotRun',
   },
 ]

@@ -32,7 +32,7 @@ const CONCURRENCY = 50
 /** Shortens the upgrade of each node; memory does not depend on it. */
 const FAST = { DROVER_VERIFY_MIN_READY: '1s', DROVER_LEASE_RETRY: '2s' }
 const QUICK_MACHINE = { pullMs: 300, restartMs: [200, 800], lateReplaceMs: 1000 } as const
-const PLAN_PATH = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/agent-plan'
+export const PLAN_PATH = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/agent-plan'
 
 const never = new AbortController().signal
 

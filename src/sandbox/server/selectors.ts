@@ -42,7 +42,9 @@ export function parseSelection(
 export function fieldValue(object: ApiObject, field: string): string {
   if (field === 'metadata.name') return object.metadata.name
   if (field === 'metadata.namespace') return object.metadata.namespace ?? ''
-  const value = at(object, ...field.split('.'))
+  // Each drain compares the node of every pod, again and again.
+  const value =
+    field === 'spec.nodeName' ? at(object, 'spec', 'nodeName') : at(object, ...field.split('.'))
   if (value === undefined || value === null) return field === 'spec.unschedulable' ? 'false' : ''
   return asText(value)
 }

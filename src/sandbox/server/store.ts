@@ -44,6 +44,18 @@ function keyOf(namespace: string | undefined, name: string): string {
   return namespace === undefined ? name : `${namespace}/${name}`
 }
 
+/** Returns where the key is, or belongs. */
+function positionOf(key: string, sorted: readonly string[]): number {
+  let low = 0
+  let high = sorted.length
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2)
+    if ((sorted[middle] ?? '') < key) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
 interface MutableTable extends Table {
   readonly objects: Map<string, ApiObject>
   sorted: readonly string[] | undefined
@@ -115,7 +127,8 @@ export function createServerStore(options: { window: number; freeze: boolean }):
       const key = keyOf(object.metadata.namespace, object.metadata.name)
       const before = rows.objects.get(key)
       const after = withRevision(object)
-      if (before === undefined) rows.sorted = undefined
+      if (before === undefined)
+        rows.sorted = rows.sorted?.toSpliced(positionOf(key, rows.sorted), 0, key)
       rows.objects.set(key, after)
       commit(resource, {
         rv: revision,
@@ -130,8 +143,8 @@ export function createServerStore(options: { window: number; freeze: boolean }):
       const rows = table(resource)
       const key = keyOf(object.metadata.namespace, object.metadata.name)
       const before = rows.objects.get(key)
-      rows.objects.delete(key)
-      rows.sorted = undefined
+      if (rows.objects.delete(key))
+        rows.sorted = rows.sorted?.toSpliced(positionOf(key, rows.sorted), 1)
       const after = withRevision(object)
       commit(resource, { rv: revision, before, after, type: 'DELETED' })
       return after
