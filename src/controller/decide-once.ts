@@ -12,11 +12,13 @@ import { noMetrics } from '../observability/metrics.ts'
 import { decide } from '../rollout/decide.ts'
 import type { Decision } from '../rollout/reconcile/decision.ts'
 import { questionKey, type Question } from '../rollout/reconcile/questions.ts'
-import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
+import type { ClusterState, Fresh } from '../rollout/reconcile/cluster-state.ts'
+import { recordOf } from '../rollout/reconcile/node.ts'
 import { readLeaderDefaults, withLeaderDefaults } from './setup/published-settings.ts'
 import { createCaches } from './watch/caches.ts'
 import { createGather } from './gather/gather.ts'
 import { createLeaderCache, updateLeaderCache } from './gather/leader-cache.ts'
+import { createWorkloadEstimator } from './gather/workload-estimate.ts'
 
 /** Longer than a request may take. */
 const SYNC_TIMEOUT_MS = 90_000
@@ -66,6 +68,16 @@ const needsAddOns = ({ policies = [], plans, settings }: ClusterState): boolean 
     (view) =>
       view.plan !== undefined && view.state.ok && view.state.memory?.health?.problems !== undefined,
   )
+
+/** With another image than the leader's, a node that has passed its checks would seem to repeat them. */
+function withLeaderImage(cluster: ClusterState): ClusterState {
+  const [image] = cluster.nodes.flatMap((node) => {
+    const { supervision, startedAt } = recordOf(node).work ?? {}
+    return supervision?.state === 'Supervised' && startedAt === undefined ? supervision.image : []
+  })
+  if (image === undefined) return cluster
+  return { ...cluster, settings: { ...cluster.settings, superviseImage: image } }
+}
 
 interface DecideOnceOptions {
   /** Changes what was read, for questions such as “what if”. */
@@ -178,9 +190,21 @@ export async function decideOnce(
       leaderCache,
       () => undefined,
     )
+    const estimateWorkload = createWorkloadEstimator(client, process.clock.wall())
+    const estimates = new Map<string, Fresh<unknown>>()
+    const estimateIfRefused = async (question: Question): Promise<void> => {
+      const answer = leaderCache.answers.get(questionKey(question))
+      if (question.kind !== 'workload' || answer?.ok !== false || answer.refused !== true) return
+      const value = await estimateWorkload(question.about).catch(() => undefined)
+      if (value !== undefined)
+        estimates.set(questionKey(question), { at: process.clock.mono(), ok: true, value })
+    }
     // Copies the answers, because a change to a Secret would remove one from the returned state.
     const readState = (): ClusterState =>
-      amend({ ...gather.cluster(), answers: new Map(leaderCache.answers) })
+      amend({
+        ...withLeaderImage(gather.cluster()),
+        answers: new Map([...leaderCache.answers, ...estimates]),
+      })
     const decideOn = (state: ClusterState): Decision => {
       const made = decide(state)
       const needed = made.questions.filter(({ kind }) => kind !== 'addOns' || needsAddOns(state))
@@ -210,6 +234,7 @@ export async function decideOnce(
       const until = process.clock.mono() + ROUND_MS
       while ((pauses || gather.isReading()) && process.clock.mono() < until)
         await process.clock.sleep(POLL_MS, signal)
+      for (const question of toFetch) await estimateIfRefused(question)
       cluster = readState()
       decision = decideOn(cluster)
     }
