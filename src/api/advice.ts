@@ -349,17 +349,17 @@ interface Names {
   /** `drover rollback` could undo the Plan's rollout. */
   readonly canUndo?: boolean
   /** The node has put its previous release back, or the release has broken its pod network. */
-  readonly isRolledBack?: boolean
+  readonly wasHarmed?: boolean
   /** Defaults to an upgrade. */
   readonly operation?: Operation
 }
 
 /** A retry would install the release that has just done harm, so the rollback comes first. */
-const isBadRelease = (reason: BlockerReason, { isRolledBack }: Names): boolean =>
+const isBadRelease = (reason: BlockerReason, { wasHarmed }: Names): boolean =>
   reason === 'WorkloadsFailing' ||
   reason === 'RestoredState' ||
   reason === 'ClusterDegraded' ||
-  (isRolledBack === true && (reason === 'PreviousFailure' || reason === 'MaxFailuresExceeded'))
+  (wasHarmed === true && (reason === 'PreviousFailure' || reason === 'MaxFailuresExceeded'))
 
 export const undoAdvice = (command: string): readonly [what: string, command: string] => [
   'Undo the upgrade',

@@ -266,7 +266,11 @@ export interface NodeUpgrade {
 export const KSTATUS_CONDITIONS: ReadonlySet<string> = new Set(['Ready', 'Reconciling', 'Stalled'])
 
 /** Conditions that SUC does not know. */
-export const ADDED_CONDITIONS: ReadonlySet<string> = new Set([...KSTATUS_CONDITIONS, 'Supervised'])
+export const ADDED_CONDITIONS: ReadonlySet<string> = new Set([
+  ...KSTATUS_CONDITIONS,
+  'Supervised',
+  'NetworkChecked',
+])
 
 /** Status fields that SUC does not know. */
 export const ADDED_STATUS_FIELDS = [

@@ -35,7 +35,7 @@ import { sendReattach } from './detached-pods.ts'
 import { workloadPod } from './gather/workload-pod.ts'
 import { releaseKuredLock } from './release-kured-lock.ts'
 import { jobView, nodeView, planView } from './watch/views.ts'
-import { NETWORK_CHECKED, PROBE_ROLE } from '../api/probe.ts'
+import { PROBE_ROLE } from '../api/probe.ts'
 
 /**
  * Attempts for each object, because a heartbeat, for example, may change it between the read and
@@ -343,9 +343,7 @@ function removalOfAddedStatus(raw: JsonObject): JsonObject | undefined {
   const conditions = (status['conditions'] ?? []) as readonly (JsonObject & {
     readonly type: string
   })[]
-  const kept = conditions.filter(
-    ({ type }) => !ADDED_CONDITIONS.has(type) && type !== NETWORK_CHECKED && type !== QUEUED,
-  )
+  const kept = conditions.filter(({ type }) => !ADDED_CONDITIONS.has(type) && type !== QUEUED)
   // The CRD has a default for observedGeneration, so this field alone does not mean that Drover
   // wrote the status.
   const fields = ADDED_STATUS_FIELDS.filter((field) => field in status)

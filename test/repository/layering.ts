@@ -170,6 +170,7 @@ const ROLLOUT = [
   'supervision',
   'probe',
   'health',
+  'workloads',
   'plans',
   'history',
   'guards',

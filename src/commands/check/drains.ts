@@ -64,7 +64,7 @@ export async function checkDrains(
     ),
   )
   if (rollouts.size === 0)
-    return { passed: 'the drain is skipped, because no other node can run the pods' }
+    return { passed: 'the drain is skipped, because no other node can safely run the pods' }
   const budgets = await attempt('PodDisruptionBudgets', listAllBudgets(client))
   const byNamespace = groupedBy(valuesOf(budgets), ({ metadata }) => metadata?.namespace ?? '')
   const daemonSets = new Map<string, Read<unknown>>()

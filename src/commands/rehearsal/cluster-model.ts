@@ -277,6 +277,7 @@ export class ClusterModel {
         return known(this.views?.viewOf(about) ?? { state: 'Gone' })
       case 'tries':
         return known(NO_TRIES)
+      case 'dnsPods':
       case 'attachments':
         return known([])
       case 'heartbeat':

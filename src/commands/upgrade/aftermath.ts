@@ -2,7 +2,7 @@
 import type { ComponentHealth, MissingWorkload, Plan } from '../../api/plan.ts'
 import { componentsSummary } from '../../rollout/health/cluster-health.ts'
 import { ADD_ON_POLL_MS } from '../../rollout/health/read-add-ons.ts'
-import { missingApplications } from '../view/outlook.ts'
+import { missingApplications, uncheckedNetwork } from '../view/outlook.ts'
 
 /** By then the status shows a read of the workloads from after the last node. */
 const OBSERVE_MS = ADD_ON_POLL_MS.rollout + 5_000
@@ -48,6 +48,7 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
     warnings.push(`some workloads have not returned: ${componentsSummary(missing)}`)
   const sentences = [
     ...warnings.map((warning) => `Warning: ${warning}`),
+    ...plans.flatMap(({ status }) => uncheckedNetwork(status) ?? []).map((gap) => `Note: ${gap}`),
     ...(degraded === undefined ? soaksOf(plans).slice(0, 1) : []),
   ]
   const findings = {

@@ -15,7 +15,7 @@ import { canUndo, operationOf } from '../../api/rollback-request.ts'
 import { toReleaseForm } from '../../api/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { reasonGiven } from '../../rollout/guards/guard.ts'
-import { hasRolledBack, isServer, recordOf } from '../../rollout/reconcile/node.ts'
+import { wasHarmedByRelease, isServer, recordOf } from '../../rollout/reconcile/node.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { isStop, type Stops } from './stops.ts'
 import { endSentence } from './terminal-format.ts'
@@ -188,12 +188,12 @@ function noticeOf(
   const endedBy = (blocker.endedBy ?? BLOCKER_REASONS[reason]) as EndedBy
   const view = nodes.get(node ?? '')
   const concerned = view ?? nodes.get(blocker.blockedBy?.replace('Node//', '') ?? '')
-  const isRolledBack = hasRolledBack(concerned, `${namespace}/${name}`)
+  const wasHarmed = wasHarmedByRelease(concerned, `${namespace}/${name}`)
   const operation = operationOf(plan, {
     from: concerned?.kubeletVersion,
     target: plan.status.latestVersion,
   })
-  const names = { namespace, plan: name, node, canUndo: canUndo(plan), isRolledBack, operation }
+  const names = { namespace, plan: name, node, canUndo: canUndo(plan), wasHarmed, operation }
   const advice = adviceFor({ ...details, reason, endedBy }, names, prefixes)
   const failed = reason === 'PreviousFailure'
   const past =

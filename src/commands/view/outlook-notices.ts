@@ -9,7 +9,7 @@ import { componentsSummary } from '../../rollout/health/cluster-health.ts'
 import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { type ReadPlan, withPlus } from './node-rows.ts'
 import { capitalize } from './notices.ts'
-import { missingApplications, type Outlook, outlookOf } from './outlook.ts'
+import { missingApplications, type Outlook, outlookOf, uncheckedNetwork } from './outlook.ts'
 import { endSentence } from './terminal-format.ts'
 import type { Notice, Topic } from './view.ts'
 
@@ -155,6 +155,8 @@ function aboutWorkloads(outlook: Outlook, { plan: { spec, status } }: ReadPlan):
     const text = 'some workloads have not returned'
     found.push({ topic: 'NotReturned', text, ...details(componentsSummary(missing)) })
   }
+  const unchecked = uncheckedNetwork(status)
+  if (unchecked !== undefined) found.push({ topic: 'HealthUnknown', text: unchecked })
   const willDrain = spec.drain !== undefined && !hasCompleteCondition(status.conditions)
   if (outlook.workloads === 'Protect' && willDrain)
     found.push({ topic: 'Protected', text: 'drains wait for the workloads that they move' })

@@ -3,6 +3,7 @@
  * cluster has fared. `status`, `explain` and `report` print it as JSON, so its keys are released names.
  */
 import type { MissingWorkload, Plan, PlanStatus, QualifiedVersion } from '../../api/plan.ts'
+import { NETWORK_CHECKED } from '../../api/probe.ts'
 import { type Rollback, rollbackOfPlan } from '../../api/rollback.ts'
 import { formatTime } from '../../base/clock.ts'
 import { type WithdrawnRelease, withdrawnReleases } from '../rehearsal/withdrawn-releases.ts'
@@ -49,3 +50,7 @@ export function missingApplications({
   const components = new Set(health?.components?.map(({ name }) => name))
   return workloadsNotReturned.filter(({ name }) => !components.has(name))
 }
+
+/** What the network probe could not try. */
+export const uncheckedNetwork = ({ conditions }: PlanStatus): string | undefined =>
+  conditions.find(({ type }) => type === NETWORK_CHECKED)?.message

@@ -84,7 +84,7 @@ export function recordOf(node: NodeView): NodeRecord {
 }
 
 /** The node's failure is evidence against the release, so advice offers the rollback first. */
-export function hasRolledBack(node: NodeView | undefined, plan: PlanKey): boolean {
+export function wasHarmedByRelease(node: NodeView | undefined, plan: PlanKey): boolean {
   const failure = node && recordOf(node).past?.[plan]
   return failure?.machine === 'RolledBack' || failure?.reason === 'NetworkBroken'
 }

@@ -17,7 +17,7 @@ import { type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
 import { handleDeletedPlan, completeForeignJob } from './deleted-plan.ts'
 import { adopt, adoptKubectlCordon, adoptSucCordon, adoptableJobOn } from './adopt.ts'
 import { requireCrdsRead } from './crds-before.ts'
-import { DRAIN_SKIPPED } from './drain/skip.ts'
+import { skippedDrainText } from './drain/skip.ts'
 import { requireDrained, reconsiderSkippedDrain } from './draining.ts'
 import { finish, releaseUnstarted } from './outcomes.ts'
 import { handleFailedNode, shouldReleaseFailedNode } from './failed.ts'
@@ -234,7 +234,8 @@ function advanceNode(
   const { phase, blockers } = isStarted(work)
     ? advanceAfterStart(rollout, node, work, reconcile)
     : advanceBeforeStart(rollout, node, work, reconcile)
-  const note = work.drainSkipped === true ? `; the node is ${DRAIN_SKIPPED}` : ''
+  const note =
+    work.drainSkipped === true ? `; the node is ${skippedDrainText(rollout, node, reconcile)}` : ''
   return inPhase(
     phase,
     ...blockers.map((found) => ({ ...found, message: `${found.message}${note}` })),

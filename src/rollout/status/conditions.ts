@@ -28,7 +28,6 @@ import { qualifiedStatus } from './qualified.ts'
 import { hasSoak, type Unready, unreadyOf } from './soak.ts'
 import { supervisedCondition } from './supervision.ts'
 import { networkCondition } from '../probe/plan-state.ts'
-import { NETWORK_CHECKED } from '../../api/probe.ts'
 
 /**
  * @param before what the status shows now. Its time is kept, because a new leader knows only when
@@ -81,10 +80,7 @@ export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus
   // Drover's own conditions are removed when they do not apply, because nothing would update
   // them.
   const kept = old.conditions.filter(
-    ({ type }) =>
-      !ADDED_CONDITIONS.has(type) &&
-      type !== NETWORK_CHECKED &&
-      !wanted.some((other) => other.type === type),
+    ({ type }) => !ADDED_CONDITIONS.has(type) && !wanted.some((other) => other.type === type),
   )
   const merged = [...kept, ...wanted.map((condition) => dated(condition, old.conditions, now))]
   // A complete Plan waits for nothing.

@@ -20,7 +20,7 @@ import { createTextMask } from '../../base/mask-text.ts'
 import { formatTime } from '../../base/clock.ts'
 import { wavesDone, waveToApprove } from '../guards/waves.ts'
 import type { Notification } from '../reconcile/decision.ts'
-import { hasRolledBack, recordOf } from '../reconcile/node.ts'
+import { wasHarmedByRelease, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { clusterInMessage, webhookOf } from './webhooks.ts'
@@ -294,9 +294,9 @@ function contentOf(
         node: cause.node,
         operation: about?.rollback === true ? 'rollback' : 'upgrade',
         canUndo: canUndo(rollout.plan),
-        isRolledBack: reconcile
+        wasHarmed: reconcile
           .nodesInSlots(rollout.key)
-          .some((node) => hasRolledBack(node, rollout.key)),
+          .some((node) => wasHarmedByRelease(node, rollout.key)),
       },
     )
   const what = `Plan ${namespace}/${name}: ${text}`

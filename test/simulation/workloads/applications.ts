@@ -24,7 +24,11 @@ export const applicationsFor = (dice: Dice, nodes: number): readonly Application
   { name: 'single', replicas: 1 },
   { name: 'several', replicas: dice.int(2, 4) },
   { name: 'large', replicas: 8 },
-  { name: 'slow', replicas: dice.int(1, 2), readyAfterMs: dice.pick([30_000, 30_000, 30_000, 150_000]) },
+  {
+    name: 'slow',
+    replicas: dice.int(1, 2),
+    readyAfterMs: dice.pick([30_000, 30_000, 30_000, 150_000]),
+  },
   { name: 'min-available', replicas: dice.int(1, 2), minAvailable: 1 },
   { name: 'max-unavailable', replicas: dice.int(1, 3), maxUnavailable: 1 },
   {

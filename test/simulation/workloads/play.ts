@@ -83,7 +83,10 @@ async function follow(
   })
   await cluster.wait(
     LIMIT_MS,
-    () => found !== undefined || clock.mono() - activeAt > cluster.scenario.idleMs || isFinished(cluster),
+    () =>
+      found !== undefined ||
+      clock.mono() - activeAt > cluster.scenario.idleMs ||
+      isFinished(cluster),
   )
   stop()
   return found

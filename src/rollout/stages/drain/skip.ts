@@ -9,7 +9,7 @@ import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 
-export const DRAIN_SKIPPED = 'not drained, because no other node can run its pods'
+const DRAIN_SKIPPED = 'not drained, because no other node can run its pods'
 
 /**
  * Returns whether the Plan's drain is skipped on this node. Once the node is claimed, changes to

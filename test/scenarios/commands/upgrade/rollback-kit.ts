@@ -3,7 +3,7 @@ import { expect } from '@jest/globals'
 import { formatTime } from '../../../../src/base/clock.ts'
 import { etcdSnapshot, snapshotDefinition } from '../../../../src/sandbox/etcd-snapshots.ts'
 import { NEW } from '../../../support/controller/harness.ts'
-import { AUTO } from '../../../support/controller/supervision-kit.ts'
+import { PROTECT } from '../../../support/controller/supervision-kit.ts'
 import { type Cluster, createCluster, PLANS } from './harness.ts'
 
 export const MINUTE = 60_000
@@ -11,8 +11,11 @@ export const BOTH = ['server-plan', 'agent-plan']
 
 type Options = NonNullable<Parameters<typeof createCluster>[0]>
 
-/** Its upgrades are supervised, as after `drover install`. */
-export async function supervisedCluster(options: Options = {}, env = AUTO): Promise<Cluster> {
+/** Its upgrades are supervised and its workloads protected, as after `drover install`. */
+export async function supervisedCluster(
+  options: Options = {},
+  env: Record<string, string> = PROTECT,
+): Promise<Cluster> {
   const cluster = await createCluster({ ...options, installed: false })
   cluster.controller('drover-1', env)
   await cluster.wait(() => false, 5000)
