@@ -1,9 +1,14 @@
 /** The patches that take a pod out of its ReplicaSet and put it back. */
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { FIELD_MANAGER } from '../api/names.ts'
 import { ANNOTATION_DETACHED_FROM, LABEL_DETACHED, LABEL_TEMPLATE_HASH } from '../api/workloads.ts'
 import type { Client } from '../kube/client/client.ts'
+import { listReduced } from '../kube/client/list-reduced.ts'
 import type { Ref } from '../rollout/reconcile/cluster-state.ts'
 import type { WorkloadPod } from '../rollout/reconcile/workload.ts'
+import { isLastResort } from '../rollout/workloads/detach.ts'
+import { workloadOfPod } from '../rollout/workloads/identity.ts'
+import { workloadPod } from './gather/workload-pod.ts'
 
 const OPTIONS = { fieldManager: FIELD_MANAGER, timeoutMs: 15_000 }
 
@@ -37,4 +42,13 @@ export async function sendReattach(client: Client, pod: WorkloadPod): Promise<vo
     annotations: { [ANNOTATION_DETACHED_FROM]: null },
     ownerReferences: [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid, controller: true }],
   })
+}
+
+/** `isLastResort` for a caller that has not read the Deployment. */
+export async function isOnlyWorkingPod(client: Client, detached: Pod): Promise<boolean> {
+  const { namespace, uid } = detached.metadata ?? {}
+  const pods = await listReduced(client, `/api/v1/namespaces/${namespace}/pods`, (pod: Pod) =>
+    workloadOfPod(pod) === workloadOfPod(detached) ? workloadPod(pod, 0) : undefined,
+  )
+  return pods.some((pod) => pod.uid === uid && isLastResort(pod, pods))
 }

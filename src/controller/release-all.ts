@@ -31,7 +31,7 @@ import { safeName } from '../suc/names.ts'
 import { ADDED_STATUS_FIELDS, ADDED_CONDITIONS } from '../api/plan.ts'
 import { cordonIsOurs, recordOf, slotName } from '../rollout/reconcile/node.ts'
 import type { JobView, NodeView } from '../rollout/reconcile/cluster-state.ts'
-import { sendReattach } from './detached-pods.ts'
+import { isOnlyWorkingPod, sendReattach } from './detached-pods.ts'
 import { workloadPod } from './gather/workload-pod.ts'
 import { releaseKuredLock } from './release-kured-lock.ts'
 import { jobView, nodeView, planView } from './watch/views.ts'
@@ -191,6 +191,12 @@ async function reattachAllPods(client: Client, report: Report): Promise<void> {
       async (now) => {
         const pod = workloadPod(now as Pod, 0)
         if (pod?.isDetached !== true || pod.replicaSet === undefined) return
+        if (await isOnlyWorkingPod(client, now as Pod)) {
+          report.left.push(
+            `${what} is the only working pod of its Deployment, and its old ReplicaSet would delete it; repair the Deployment, then delete the pod`,
+          )
+          return
+        }
         await sendReattach(client, pod)
         report.done.push(`${what}: returned to its ReplicaSet`)
       },

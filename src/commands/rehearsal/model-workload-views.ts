@@ -84,6 +84,7 @@ export class WorkloadViews {
       ref: { namespace, name, uid: id },
       desired: workload.desired,
       isAddOn: false,
+      isOrdered: false,
       minReadyMs: 0,
       startMs: 0,
       surgeObstacle: workload.surgeObstacle,

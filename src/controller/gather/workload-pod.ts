@@ -14,10 +14,11 @@ const USUAL_WAITS = ['ContainerCreating', 'PodInitializing']
 
 const timeOf = (text: string | undefined): number => Date.parse(text ?? '') || 0
 
-/** Undefined for a pod that has finished. `now` is the wall-clock time. */
+/** Undefined for a pod that has finished, unless it is still detached. `now` is the wall-clock time. */
 export function workloadPod(pod: Pod, now: number): WorkloadPod | undefined {
   const { namespace = '', name = '', uid = '', resourceVersion = '' } = pod.metadata ?? {}
-  if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') return undefined
+  const hasFinished = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
+  if (hasFinished && !isDetachedPod(pod)) return undefined
   return {
     namespace,
     name,
@@ -42,7 +43,8 @@ function conditionOf({ metadata, spec, status = {} }: Pod, now: number): PodCond
     return { is: 'Ready', since, keepsCrashing }
   }
   const scheduled = conditions.find(({ type }) => type === 'PodScheduled')
-  if (!spec?.nodeName && scheduled?.status === 'False')
+  // A nominated pod waits only for those that it has preempted.
+  if (!spec?.nodeName && !status.nominatedNodeName && scheduled?.status === 'False')
     return { is: 'Unschedulable', why: bounded(scheduled.message ?? '', MAX_REASON_LENGTH) }
   const containers = [...initContainerStatuses, ...containerStatuses]
   const [why] = containers.flatMap((container) => failureOf(container) ?? [])

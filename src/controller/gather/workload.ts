@@ -1,5 +1,5 @@
 /** Reads one workload and its pods. Nothing is watched, so the cost follows what the drains move. */
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
+import type { Deployment, StatefulSet } from 'kubernetes-types/apps/v1.d.ts'
 import type { Pod, Probe } from 'kubernetes-types/core/v1.d.ts'
 import { getOrSet } from '../../base/cached.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
@@ -9,6 +9,7 @@ import type { PresentWorkload, WorkloadPod } from '../../rollout/reconcile/workl
 import { workloadOfPod } from '../../rollout/workloads/identity.ts'
 import {
   hashSelectedBy,
+  optOutOf,
   SERVICE_OBSTACLE,
   strategyObstacle,
 } from '../../rollout/workloads/replace-first.ts'
@@ -97,11 +98,17 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
         (pod: Pod) => (workloadOfPod(pod) === id ? workloadPod(pod, clock.wall()) : undefined),
         { ...PAGES, query },
       )
-      const present = presentWorkload(raw, pods)
+      const isOrdered =
+        kind === 'StatefulSet' && (raw as StatefulSet).spec?.podManagementPolicy !== 'Parallel'
+      const present = { ...presentWorkload(raw, pods), isOrdered }
       if (isLarge)
         return {
           ...present,
-          unlisted: { ready, starting: Math.max(0, replicas - ready - pods.length) },
+          unlisted: {
+            ready,
+            starting: Math.max(0, replicas - ready - pods.length),
+            resourceVersion: raw.metadata?.resourceVersion ?? '',
+          },
         }
       if (kind !== 'Deployment' || present.surgeObstacle !== undefined) return present
       return { ...present, surgeObstacle: await serviceObstacle(namespace, pods) }
@@ -124,9 +131,10 @@ export function presentWorkload(
     desired: replicas,
     // A tenant can copy the annotations that name a bundled chart.
     isAddOn: originOf(metadata) === 'Release' && ADD_ON_NAMESPACES.includes(namespace),
+    isOrdered: false,
     minReadyMs: minReadySeconds * 1000,
     startMs: (Math.max(progressDeadlineSeconds, ...probed) + minReadySeconds) * 1000,
-    surgeObstacle: strategyObstacle(spec?.strategy),
+    surgeObstacle: strategyObstacle(spec?.strategy) ?? optOutOf(spec?.template ?? {}),
     pods,
   }
 }

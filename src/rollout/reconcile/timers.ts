@@ -66,7 +66,8 @@ const CONTINUOUS = [
     'podReady',
     'unplaced',
     'mayNeedUncordon',
-    'awaitingTurn',
+    'evictionsBlocked',
+    'workloadStatus',
     'detachRefused',
     'detachEnded',
     'sparingDNS',
@@ -123,6 +124,7 @@ const LASTING = [
   ['pullBegun', 'pullEnded', 'awaited', 'passedOver'],
   [
     'drainSkipped',
+    'detachedInVain',
     'drainIncomplete',
     'volumesLeft',
     'jobSeen',

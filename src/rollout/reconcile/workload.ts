@@ -16,6 +16,8 @@ export interface PresentWorkload {
   readonly desired: number
   /** RKE2 or K3s has installed it. */
   readonly isAddOn: boolean
+  /** A StatefulSet that creates a pod only while all earlier ones are Ready. */
+  readonly isOrdered: boolean
   readonly minReadyMs: number
   /** How long its own settings allow a pod to start. */
   readonly startMs: number
@@ -24,7 +26,9 @@ export interface PresentWorkload {
   /** Those that have not finished. */
   readonly pods: readonly WorkloadPod[]
   /** Set for a large workload, whose `pods` are only those without a node. From its status. */
-  readonly unlisted?: { readonly ready: number; readonly starting: number } | undefined
+  readonly unlisted?:
+    | { readonly ready: number; readonly starting: number; readonly resourceVersion: string }
+    | undefined
 }
 
 export interface WorkloadPod extends Ref {

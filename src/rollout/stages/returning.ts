@@ -3,6 +3,7 @@
  * as many Ready pods as before. Some of them can start only now.
  */
 import { checkPlan } from '../guards/guard.ts'
+import { isCordonedByOthers } from '../guards/node-in-use.ts'
 import { requireNotAborted, requireNotUninstalling } from '../guards/plan-eligibility.ts'
 import { cordonIsOurs, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -22,7 +23,7 @@ export const requireWorkloadsReturned: Stage<StartedUpgrade> = (started, reconci
   if (work.moved === undefined || rollout === undefined) return undefined
   if (!isWorthWaiting(started, rollout, reconcile)) return undefined
   const awaited = Object.keys(work.moved.ready).filter(
-    (id) => !isAcceptedWorkload(id, rollout, reconcile) && !hasReturned(id, key, reconcile),
+    (id) => !isAcceptedWorkload(id, rollout, reconcile) && !hasReturned(id, started, reconcile),
   )
   if (awaited.length === 0) return undefined
   if (work.provenAt === undefined) returnToService(started, reconcile)
@@ -37,7 +38,7 @@ function isWorthWaiting(started: StartedUpgrade, rollout: Rollout, reconcile: Re
   return checkPlan([requireNotAborted, requireNotUninstalling], rollout, reconcile).length === 0
 }
 
-function hasReturned(id: WorkloadID, key: string, reconcile: Reconcile): boolean {
+function hasReturned(id: WorkloadID, { node, key }: StartedUpgrade, reconcile: Reconcile): boolean {
   const { timers, now } = reconcile
   const since = timers.since('returning', key).mono
   // Once is enough, because other drains may keep taking its pods.
@@ -45,11 +46,11 @@ function hasReturned(id: WorkloadID, key: string, reconcile: Reconcile): boolean
     const answer = reconcile.ask('workload', id, workloadPollMs(now.mono - since), {})
     if (answer?.ok !== true || answer.at < since) return false
     const replacements = tallyOf(id, reconcile)?.replacements.are ?? 'NotNeeded'
-    const waitsForFailedNode =
+    const waitsForOtherCordon =
       replacements === 'Unplaced' &&
       answer.at > since + SCHEDULING_MS &&
-      isNodeLeftCordoned(reconcile)
-    if (replacements !== 'NotNeeded' && !waitsForFailedNode) return false
+      (isCordonedByOthers(node) || isNodeLeftCordoned(reconcile))
+    if (replacements !== 'NotNeeded' && !waitsForOtherCordon) return false
   }
   timers.since('workloadReturned', `${key} ${id}`)
   return true

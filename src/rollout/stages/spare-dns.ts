@@ -11,6 +11,7 @@ import { detachPods } from '../workloads/detach.ts'
 import { recordMoves, workloadPollMs } from '../workloads/moves.ts'
 import { isAcceptedWorkload } from '../workloads/stalls.ts'
 import { isServing, tallyOf } from '../workloads/tally.ts'
+import { runsOrInstallsBadRelease } from './drain/skip.ts'
 import { type ClaimedNode, inPhase, type Stage } from './stage.ts'
 
 const CORE_DNS = 'Deployment/kube-system/coredns'
@@ -23,7 +24,8 @@ export const requireSpareDNS: Stage<ClaimedNode> = (visit, reconcile) => {
   const { timers } = reconcile
   if (rollout.rules.workloads !== 'Protect' || !mayChangeManifests(visit, reconcile))
     return undefined
-  if (isAcceptedWorkload(CORE_DNS, rollout, reconcile)) return undefined
+  if (isAcceptedWorkload(CORE_DNS, rollout, reconcile) || mayLandOnBadRelease(visit, reconcile))
+    return undefined
   if (timers.elapsed('sparingDNS', claimOf(node, work), GIVE_UP_MS)) return undefined
   const since = timers.since('sparingDNS', claimOf(node, work)).mono
   const waiting = inPhase(
@@ -53,5 +55,14 @@ function mayChangeManifests({ rollout, node }: ClaimedNode, { servers }: Reconci
   if (rollout.rollingBack !== undefined) return true
   return !servers.some(
     (other) => isTrustedApiServer(other) && runsExactly(other.kubeletVersion, rollout.version),
+  )
+}
+
+/** The second pod would take half of the queries there, even if the rollback leaves CoreDNS alone. */
+function mayLandOnBadRelease({ rollout, node }: ClaimedNode, { cluster }: Reconcile): boolean {
+  const step = rollout.rollingBack
+  if (step === undefined) return false
+  return cluster.nodes.some(
+    (other) => other !== node && !other.unschedulable && runsOrInstallsBadRelease(other, step),
   )
 }

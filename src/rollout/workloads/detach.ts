@@ -7,7 +7,7 @@ import { patchNode, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
 import { movesOf, workloadPollMs } from './moves.ts'
-import { isServing, type Tally, tallyOf } from './tally.ts'
+import { type Tally, tallyOf } from './tally.ts'
 
 /** An API server that is starting refuses requests for a moment. */
 const REFUSED_MS = 20_000
@@ -42,11 +42,16 @@ export function detachPods(
     ])
 }
 
-/** Undefined unless the API server keeps refusing to detach the pod. */
+export function returnPod(workload: WorkloadID, pod: WorkloadPod, reconcile: Reconcile): void {
+  reconcile.step(stepAbout(pod), [{ do: 'reattachPod', workload, pod }])
+}
+
+/** Undefined unless detaching the pod has been tried in vain, or the API server keeps refusing it. */
 export function refusalToDetach(
   pod: WorkloadPod,
   { cluster, timers }: Reconcile,
 ): string | undefined {
+  if (timers.peek('detachedInVain', pod.uid) !== undefined) return 'no second pod can be created'
   const error = cluster.observed.writeErrors.get(stepAbout(pod))
   if (error === undefined) return undefined
   return timers.elapsed('detachRefused', pod.uid, REFUSED_MS) ? error.blocker.message : undefined
@@ -88,9 +93,7 @@ function reattach(id: WorkloadID, node: NodeView, reconcile: Reconcile): boolean
     return isFinal
   }
   read(workloadPollMs(reconcile.now.mono - since))
-  for (const pod of pods)
-    if (!isLastResort(pod, tally, reconcile))
-      reconcile.step(stepAbout(pod), [{ do: 'reattachPod', workload: id, pod }])
+  for (const pod of pods) if (!isLastResort(pod, tally.pods)) returnPod(id, pod, reconcile)
   return false
 }
 
@@ -98,12 +101,13 @@ function reattach(id: WorkloadID, node: NodeView, reconcile: Reconcile): boolean
  * The Deployment has moved on to a template whose pods do not work yet. Its old ReplicaSet would
  * delete the only pod that does.
  */
-function isLastResort(
-  pod: WorkloadPod,
-  { pods, ready, desired }: Tally,
-  reconcile: Reconcile,
-): boolean {
-  if (ready > 0 || desired === 0 || !isServing(pod, reconcile)) return false
-  const others = pods.filter((other) => !other.isDetached && other.condition.is !== 'Terminating')
-  return others.length > 0 && others.every((other) => other.replicaSet?.uid !== pod.replicaSet?.uid)
+export function isLastResort(pod: WorkloadPod, ofDeployment: readonly WorkloadPod[]): boolean {
+  const others = ofDeployment.filter(
+    ({ isDetached, condition }) => !isDetached && condition.is !== 'Terminating',
+  )
+  if (pod.condition.is !== 'Ready' || others.length === 0) return false
+  return others.every(
+    ({ condition, replicaSet }) =>
+      condition.is !== 'Ready' && replicaSet?.uid !== pod.replicaSet?.uid,
+  )
 }

@@ -12,10 +12,13 @@ import { grantsOf } from './grants.ts'
 import { volumeClaimsOf } from './identity.ts'
 import { type Move, movesOf } from './moves.ts'
 import { obstacleToReplacing } from './replace-first.ts'
-import { isDownUntilUncordon, type Tally, tallyOf } from './tally.ts'
+import { firstBrokenInOrder, isDownUntilUncordon, ordinalOf, type Tally, tallyOf } from './tally.ts'
 
 /** How long a drain waits for something that its own cordon may be preventing. */
 const DOUBT_MS = 120_000
+
+/** A drain that a budget has blocked for this long lets the others go first. */
+const BLOCKED_MS = 300_000
 
 /** How far the status of a large workload may lag behind an eviction. */
 const STATUS_LAG_MS = 5_000
@@ -34,7 +37,7 @@ export type Pace =
   | { readonly next: 'Evict'; readonly pods: readonly DrainPod[] }
   /** No other pod takes their place first. */
   | { readonly next: 'Interrupt'; readonly pods: readonly DrainPod[]; readonly why: string }
-  | { readonly next: 'Detach'; readonly pod: WorkloadPod }
+  | { readonly next: 'Detach' | 'Reattach'; readonly pod: WorkloadPod }
   | { readonly next: 'AwaitReplacement' }
   | { readonly next: 'AwaitTurn' }
 
@@ -56,9 +59,18 @@ export function paceOf(
 ): Pace {
   const moves = movesOf(tally.id, reconcile)
   const turn = moves.findIndex(({ node }) => node.name === drain.node.name)
-  const ahead = moves.filter(({ work }, index) => index < turn || work.startedAt !== undefined)
+  const ahead = moves
+    .filter(({ work }, index) => index < turn || work.startedAt !== undefined)
+    .filter((move) => !hasLostTurn(move, reconcile))
   const situation = { ...drain, tally, own, ahead }
   const { staying, leaving } = countOthers(situation, reconcile)
+
+  const broken = firstBrokenInOrder(tally)
+  if (
+    broken !== undefined &&
+    own.some(({ metadata }) => ordinalOf(metadata?.name) > ordinalOf(broken.name))
+  )
+    return { next: 'AwaitReplacement' }
 
   const detached = own.filter((pod) => listedPod(pod, tally)?.isDetached === true)
   const available = Math.min(tally.desired, staying + own.length - detached.length)
@@ -74,7 +86,7 @@ export function paceOf(
   if (replacements.are === 'Unplaced')
     return ahead.some((move) => mayBringPodsBack(move, reconcile))
       ? { next: 'AwaitTurn' }
-      : { next: 'Interrupt', pods: own, why: replacements.why }
+      : paceWithoutReplacement(situation, replacements.why, reconcile)
   const why = dependencyOnDrain(situation, replacements.pods, reconcile)
   return why !== undefined && hasWaitedInDoubt(`${drain.node.uid} ${tally.id}`, reconcile)
     ? { next: 'Interrupt', pods: own, why }
@@ -102,9 +114,13 @@ function countOthers(
   const ownUIDs = new Set(own.map(uidOfPod))
   const grants = grantsOf(tally.id, reconcile)
   if (tally.unlisted !== undefined) {
-    const recent = [...grants].filter(
-      ([uid, at]) => !ownUIDs.has(uid) && at > tally.at - STATUS_LAG_MS,
-    )
+    // The status does not change at all while the controller manager restarts.
+    const changedAt = timers.since(
+      'workloadStatus',
+      `${tally.id} ${tally.unlisted.resourceVersion}`,
+    ).mono
+    const shownUntil = Math.min(changedAt, tally.at - STATUS_LAG_MS)
+    const recent = [...grants].filter(([uid, at]) => !ownUIDs.has(uid) && at >= shownUntil)
     return { staying: tally.ready - own.length - recent.length, leaving: recent.length }
   }
   const goesFirst = (name: string): boolean =>
@@ -139,17 +155,31 @@ function paceOfLastPod({ node, tally, own, budgets }: Situation, reconcile: Reco
 const talliesOn = (node: NodeView, reconcile: Reconcile): Tally[] =>
   Object.keys(recordOf(node).work?.moved?.ready ?? {}).flatMap((id) => tallyOf(id, reconcile) ?? [])
 
-/** The unplaced pods may be waiting for that node, which in turn does not need this one. */
-function mayBringPodsBack({ node, work }: Move, reconcile: Reconcile): boolean {
-  if (work.provenAt !== undefined) return !hasWaitedInDoubt(`${node.uid} back`, reconcile)
-  if (work.startedAt !== undefined) return true
-  const needsRoom = talliesOn(node, reconcile).some(
-    ({ replacements, pods }) =>
-      replacements.are === 'Unplaced' && pods.some((pod) => pod.node === node.name),
-  )
-  // A drain that waits for its own turn gets it without this node.
-  const isBlocked = needsRoom && reconcile.timers.peek('awaitingTurn', node.uid) === undefined
-  return !isBlocked || !hasWaitedInDoubt(`${node.uid} room`, reconcile)
+/** The unplaced pods may be waiting for that node. */
+const mayBringPodsBack = ({ node, work }: Move, reconcile: Reconcile): boolean =>
+  work.provenAt === undefined || !hasWaitedInDoubt(`${node.uid} back`, reconcile)
+
+/** The budget that blocks its drain may need room on a node that is waiting for its turn. */
+function hasLostTurn({ node }: Move, { timers, now }: Reconcile): boolean {
+  const blockedSince = timers.peek('evictionsBlocked', node.uid)
+  return blockedSince !== undefined && now.mono - blockedSince.mono >= BLOCKED_MS
+}
+
+/**
+ * A budget that counts no pod with a controller allows no eviction (pkg/controller/disruption), so
+ * a detached pod without a replacement has to return first.
+ */
+function paceWithoutReplacement(
+  { tally, own, budgets = [] }: Situation,
+  why: string,
+  { timers }: Reconcile,
+): Pace {
+  const [pod, another] = tally.pods
+  const hasBudget = own.some((candidate) => budgetsFor(candidate, budgets).length > 0)
+  if (pod?.isDetached !== true || another !== undefined || !hasBudget)
+    return { next: 'Interrupt', pods: own, why }
+  timers.since('detachedInVain', pod.uid)
+  return { next: 'Reattach', pod }
 }
 
 /** Why the replacements may be unable to start before this drain has ended. */

@@ -27,6 +27,12 @@ export function strategyObstacle(strategy: DeploymentSpec['strategy']): string |
   return isNone(strategy?.rollingUpdate?.maxSurge) ? 'its maxSurge is 0' : undefined
 }
 
+/** A mistyped value opts out too, so that it does not make a pod run twice. */
+export const optOutOf = ({ metadata }: Pick<Pod, 'metadata'>): string | undefined =>
+  (metadata?.annotations?.[ANNOTATION_REPLACE_FIRST] ?? 'true') === 'true'
+    ? undefined
+    : `its pod has annotation ${ANNOTATION_REPLACE_FIRST}`
+
 /** Such a Service would lose a pod that is detached. */
 export const hashSelectedBy = ({ spec }: Service): string | undefined =>
   spec?.selector?.[LABEL_TEMPLATE_HASH]
@@ -43,12 +49,9 @@ export function obstacleToReplacing(
   budgets: readonly PodDisruptionBudget[],
 ): string | undefined {
   if (replicaSetOf(pod) === undefined) return 'it is not a Deployment'
-  // A mistyped value must not make a pod run twice.
-  if ((pod.metadata?.annotations?.[ANNOTATION_REPLACE_FIRST] ?? 'true') !== 'true')
-    return `its pod has annotation ${ANNOTATION_REPLACE_FIRST}`
   if (pod.spec?.volumes?.every(isPrivateVolume) === false)
     return 'its pod has a volume claim, a host path or another shared volume'
-  return surgeObstacle ?? budgetObstacle(budgetsFor(pod, budgets))
+  return optOutOf(pod) ?? surgeObstacle ?? budgetObstacle(budgetsFor(pod, budgets))
 }
 
 function budgetObstacle([budget, another]: readonly PodDisruptionBudget[]): string | undefined {

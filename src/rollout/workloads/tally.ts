@@ -1,4 +1,5 @@
 /** Counts the Ready pods of a workload, and finds out what has become of the missing ones. */
+import { ascending } from '../../base/order.ts'
 import { plural } from '../../base/text.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow } from '../reconcile/stamps.ts'
@@ -128,6 +129,11 @@ function podText({ name, node, condition }: WorkloadPod): string {
 /** Such as `Deployment default/shop has 1 of 2 pods Ready: pod shop-x fails on node a (…)`. */
 export function shortageText(tally: Tally, expected: number = tally.expected): string {
   const { id, ready, replacements, pods } = tally
+  const broken = firstBrokenInOrder(tally)
+  if (ready >= expected)
+    return broken === undefined
+      ? `moving a pod of ${workloadText(id)}`
+      : `${workloadText(id)} would not recreate an evicted pod while ${podText(broken)}`
   const state = pods.some(({ isDetached }) => isDetached)
     ? `${workloadText(id)} has no Ready replacement for its old pod`
     : `${workloadText(id)} has ${ready} of ${plural(expected, 'pod')} Ready`
@@ -142,3 +148,21 @@ export const isDownUntilUncordon = (tally: Tally | undefined): boolean =>
   tally?.replacements.are === 'Unplaced' &&
   tally.ready === 0 &&
   !tally.pods.some(({ condition }) => condition.is === 'Ready')
+
+export const ordinalOf = (name = ''): number => Number(name.slice(name.lastIndexOf('-') + 1))
+
+/**
+ * No later pod of the StatefulSet is created until this one is Ready (processReplica in
+ * pkg/controller/statefulset). One that a drain has left unschedulable returns with its node.
+ */
+export function firstBrokenInOrder({
+  isOrdered,
+  pods,
+  replacements,
+}: Tally): WorkloadPod | undefined {
+  if (!isOrdered) return undefined
+  return pods
+    .filter(({ condition }) => condition.is !== 'Ready')
+    .filter(({ condition }) => condition.is !== 'Unschedulable' || replacements.are === 'NotNeeded')
+    .toSorted(ascending(({ name }) => ordinalOf(name)))[0]
+}

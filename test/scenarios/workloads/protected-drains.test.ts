@@ -189,3 +189,17 @@ test.each([0, 2])(
     ])
   },
 )
+
+test('a rollback starts no CoreDNS pod on a node with the bad release', async () => {
+  const workloads = [anApp('coredns', 1, { namespace: 'kube-system' })]
+  const cluster = await supervisedCluster({ cluster: { version: K3S.from, agents: 1, workloads } })
+  await cluster.patch('/apis/apps/v1/namespaces/kube-system/deployments/coredns', {
+    metadata: { annotations: { 'objectset.rio.cattle.io/owner-name': 'coredns' } },
+  })
+  await cluster.run(`--to ${K3S.to} --yes`)
+  const before = readyCounts(cluster, 'coredns')
+
+  cluster.start('rollback --yes')
+  expect(await cluster.wait(() => cluster.versions().includes(K3S.from))).toBe(true)
+  expect(readyCounts(cluster, 'coredns')).toEqual(before)
+})

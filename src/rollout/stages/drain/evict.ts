@@ -124,12 +124,13 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
   )
   const evict = due.filter((pod) => !protection.held.has(pod))
   const completing = current.flatMap((verdict) => (verdict.action === 'complete' ? [verdict] : []))
-  const blocked =
+  const obstacles =
     options.disableEviction === true
       ? []
-      : findEvictionObstacles(evict, budgets, rollout.rules.drain.freedByOperator).map((obstacle) =>
-          withoutReplacement(obstacle, protection),
-        )
+      : findEvictionObstacles(evict, budgets, rollout.rules.drain.freedByOperator)
+  if (draining.work.moved !== undefined && !obstacles.every(isLasting))
+    reconcile.timers.since('evictionsBlocked', node.uid)
+  const blocked = obstacles.map((obstacle) => withoutReplacement(obstacle, protection))
   if (left.length === 0) {
     askForPods(node, DONE_MAX_AGE_MS, reconcile)
     return { is: 'done' }

@@ -8,7 +8,7 @@ import type { DrainPod } from '../../reconcile/questions.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { WorkloadID } from '../../reconcile/workload.ts'
-import { detachPods } from '../../workloads/detach.ts'
+import { detachPods, returnPod } from '../../workloads/detach.ts'
 import { grantEviction, MAX_WORKLOAD_AGE_MS } from '../../workloads/grants.ts'
 import { volumeClaimsOf, workloadOfPod, workloadText } from '../../workloads/identity.ts'
 import { readyBefore, recordMoves, workloadPollMs } from '../../workloads/moves.ts'
@@ -55,6 +55,8 @@ export function protectWorkloads(
   if (rollout.rules.workloads !== 'Protect')
     return { held: new Set(), unreplaced: new Map(), blockers: [] }
 
+  // Keeps these timers running while a workload is being read.
+  for (const pod of due) reconcile.timers.peek('detachedInVain', uidOfPod(pod))
   const { groups, unread } = readGroups(drain, due, reconcile)
   const awaitReads = unread.map((id) => awaitWorkload(id, `${node.uid} read`, rollout, reconcile))
   const unrecorded = groups.filter(({ tally }) => work.moved?.ready[tally.id] === undefined)
@@ -72,6 +74,8 @@ export function protectWorkloads(
     pace.next === 'Detach' ? { tally, pod: pace.pod } : [],
   )
   detachPods(node, wanted, reconcile)
+  for (const { tally, pace } of paced)
+    if (pace.next === 'Reattach') returnPod(tally.id, pace.pod, reconcile)
 
   // What will be down goes last: it is down for less time, and the replacements may need it.
   const othersGoFirst = unread.length > 0 || paced.some(isStillMoving)
@@ -163,7 +167,6 @@ function waitOf(
   if (pace.next === 'Evict' || pace.next === 'Interrupt') return undefined
   if (pace.next !== 'AwaitTurn')
     return awaitWorkload(id, `${node.uid} ${pods.length}`, rollout, reconcile)
-  reconcile.timers.since('awaitingTurn', node.uid)
   const message = `waiting for other pods of ${workloadText(id)} to move or return first`
   return blocker('Draining', message, { blockedBy: id })
 }

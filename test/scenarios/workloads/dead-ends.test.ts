@@ -1,0 +1,112 @@
+/** Situations in which protection could wait for itself, or take what cannot come back. */
+import { expect } from '@jest/globals'
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import { releaseAllNodes } from '../../../src/controller/release-all.ts'
+import { createClient } from '../../../src/kube/client/client.ts'
+import { workloadObjects, type WorkloadSpec } from '../../../src/sandbox/standard-cluster.ts'
+import { settingsFor } from '../../support/controller/harness.ts'
+import { agents, MINUTE, type Story, story } from '../../support/controller/story.ts'
+import { policy, PROTECT } from '../../support/controller/supervision-kit.ts'
+import {
+  anApp,
+  beginProtected,
+  failNewPods,
+  fewestReady,
+  podsOfApp,
+  readyCounts,
+  withApps,
+} from './kit.ts'
+
+const DATABASE = anApp('db', 3, { kind: 'StatefulSet', localVolume: true, spread: true })
+
+const completes = (s: Story) =>
+  s.until('the Plan is complete', () => s.complete('agents'), 14 * MINUTE)
+
+async function startOnFirstAgent(s: Story, app: WorkloadSpec): Promise<void> {
+  for (const node of ['agent-2', 'agent-3']) await s.setCordon(node, true)
+  for (const object of workloadObjects(app)) await s.apply(object)
+  await s.wait(MINUTE)
+  for (const node of ['agent-2', 'agent-3']) await s.setCordon(node, false)
+}
+
+story('a StatefulSet keeps the pods that it would not recreate', withApps(), async (s) => {
+  await startOnFirstAgent(s, anApp('db', 3, { kind: 'StatefulSet' }))
+  failNewPods(s, () => true)
+  await s.remove('/api/v1/namespaces/default/pods/db-0')
+  await s.wait(2 * MINUTE)
+  await beginProtected(s)
+  await s.until('it is stalled', () => s.condition('agents', 'Stalled').startsWith('True'))
+  expect(fewestReady(s, 'db')).toBe(2)
+  expect(s.condition('agents', 'Stalled')).toContain(
+    'would not recreate an evicted pod while pod db-0',
+  )
+})
+
+story(
+  'a drain whose budget needs another node lets that node go first',
+  withApps(DATABASE),
+  async (s) => {
+    await startOnFirstAgent(s, anApp('other', 2, { minAvailable: 1 }))
+    await s.begin(undefined, PROTECT)
+    await s.apply(policy({ health: { ignore: ['Deployment/default/other'] } }))
+    await s.apply(agents({ drain: {}, concurrency: 3 }))
+    await completes(s)
+    expect(fewestReady(s, 'db')).toBeGreaterThan(0)
+  },
+)
+
+let isQuotaFull = (): boolean => false
+
+story(
+  'a full quota does not block the eviction that a budget allows',
+  {
+    ...withApps(anApp('web', 1, { maxUnavailable: 1 })),
+    sandbox: {
+      admit: (_user, { verb }, body) =>
+        verb === 'create' && (body as Pod).metadata?.labels?.['app'] === 'web' && isQuotaFull()
+          ? { webhook: 'quota', message: 'exceeded quota' }
+          : undefined,
+    },
+  },
+  async (s) => {
+    isQuotaFull = () => podsOfApp(s, 'web').length > 0
+    await beginProtected(s)
+    await completes(s)
+    expect(readyCounts(s, 'web').at(-1)).toBe(1)
+  },
+)
+
+story(
+  "no pod is awaited on a node that keeps an administrator's cordon",
+  withApps(DATABASE),
+  async (s) => {
+    await s.setCordon('agent-1', true)
+    await beginProtected(s)
+    await completes(s)
+    expect(s.cordoned('agent-1')).toBe(true)
+  },
+)
+
+story(
+  'uninstalling keeps and names a detached pod that is the only one to work',
+  withApps(
+    anApp('web', 1, { strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 1 } } }),
+  ),
+  async (s) => {
+    failNewPods(s, () => true)
+    await beginProtected(s)
+    await s.until('the replacement exists', () => podsOfApp(s, 'web').length === 2)
+    await s.patch('/apis/apps/v1/namespaces/default/deployments/web', {
+      spec: { template: { metadata: { annotations: { image: 'new' } } } },
+    })
+    await s.wait(MINUTE)
+    s.crash()
+    const client = createClient(s.sandbox.process('cli', 'admin'))
+    const { left } = await s.sandbox.finish(
+      releaseAllNodes(client, { ...settingsFor(), keepFailures: false, now: false }),
+    )
+    await s.wait(MINUTE)
+    expect(fewestReady(s, 'web')).toBe(1)
+    expect(left).toEqual([expect.stringContaining('the only working pod')])
+  },
+)
