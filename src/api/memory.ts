@@ -271,6 +271,13 @@ const planState = z.looseObject({
     })
     .optional(),
   probe: planProbeSchema.optional(),
+  /**
+   * The workloads that lack pods since a drain: how many were Ready before, and the drained node.
+   * They outlast the hash.
+   */
+  shortfalls: z
+    .record(z.string().regex(WORKLOAD_ID), z.looseObject({ ready: z.number(), node: z.string() }))
+    .optional(),
   /** The source of the condition Supervised, for one hash. */
   supervision: z.looseObject({ hash: z.string(), notes: z.array(supervisionNote) }).optional(),
   /** The source of `status.qualified`, oldest first. */

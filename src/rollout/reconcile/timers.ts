@@ -68,6 +68,7 @@ const CONTINUOUS = [
     'mayNeedUncordon',
     'evictionsBlocked',
     'workloadStatus',
+    'workloadShort',
     'detachRefused',
     'detachEnded',
     'sparingDNS',

@@ -16,6 +16,7 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { skipAlreadyDone } from './already-done.ts'
 import { precheckDrain } from './drain/precheck.ts'
+import { requireRoomForPods } from './drain/room.ts'
 import { requireImageOnNode, keepPull, isPodAccepted, type Pulls, pullPods } from './image-pull.ts'
 import type { Admission, Slots } from './stage.ts'
 
@@ -126,6 +127,11 @@ const requireFreeSlot: ClaimCheck = (node, { rollout, again, free }) => {
   ]
 }
 
+const requireDestination: ClaimCheck = (node, { rollout }, reconcile) => {
+  const found = requireRoomForPods(rollout, node, reconcile)
+  return found && [found]
+}
+
 const requireNodeStartGates: ClaimCheck = (node, selection, reconcile) => {
   const gated = nodeStartBlockers(selection.rollout, node, reconcile)
   if (gated.length === 0) return undefined
@@ -179,6 +185,7 @@ const CLAIM_CHECKS: readonly ClaimCheck[] = [
   requireImagePulled,
   requirePodAccepted,
   requireFreeSlot,
+  requireDestination,
   requireNoNodeAhead,
   requireNodeStartGates,
   requireDrainable,

@@ -5,11 +5,10 @@
 import { checkPlan } from '../guards/guard.ts'
 import { isCordonedByOthers } from '../guards/node-in-use.ts'
 import { requireNotAborted, requireNotUninstalling } from '../guards/plan-eligibility.ts'
-import { cordonIsOurs, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
-import { workloadPollMs } from '../workloads/moves.ts'
+import { isLeftCordoned, workloadPollMs } from '../workloads/moves.ts'
 import { awaitWorkload, isAcceptedWorkload } from '../workloads/stalls.ts'
 import { tallyOf } from '../workloads/tally.ts'
 import { returnToService } from './soaking.ts'
@@ -49,13 +48,9 @@ function hasReturned(id: WorkloadID, { node, key }: StartedUpgrade, reconcile: R
     const waitsForOtherCordon =
       replacements === 'Unplaced' &&
       answer.at > since + SCHEDULING_MS &&
-      (isCordonedByOthers(node) || isNodeLeftCordoned(reconcile))
+      (isCordonedByOthers(node) || reconcile.recorded.some(isLeftCordoned))
     if (replacements !== 'NotNeeded' && !waitsForOtherCordon) return false
   }
   timers.since('workloadReturned', `${key} ${id}`)
   return true
 }
-
-/** Such a node has failed or is in quarantine, and the policy decides whether that stops the Plan. */
-const isNodeLeftCordoned = ({ recorded }: Reconcile): boolean =>
-  recorded.some((node) => recordOf(node).work === undefined && cordonIsOurs(node))

@@ -10,6 +10,7 @@ import { hasCordonOfSuc, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { Slots } from '../stages/stage.ts'
+import { rememberShortfalls } from '../workloads/shortfalls.ts'
 import { rememberStalls } from '../workloads/stalls.ts'
 import type { Assessment } from './health.ts'
 import { rememberBlocked, rememberWithdrawn } from './qualified.ts'
@@ -51,6 +52,7 @@ export function persistPlanState(
     durations: rememberDuration(rollout, reconcile),
     upgrades: rememberUpgrades(rollout, reconcile),
     workloads: rememberStalls(rollout, reconcile),
+    shortfalls: rememberShortfalls(rollout, reconcile),
     etcd: rememberEtcdMembers(rollout, reconcile),
     blocked: rememberBlocked(rollout),
     withdrawn: rememberWithdrawn(rollout),

@@ -6,7 +6,7 @@ import type { Work } from '../../api/record.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { ascending, inOrder } from '../../base/order.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { patchWork, recordOf } from '../reconcile/node.ts'
+import { cordonIsOurs, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow } from '../reconcile/stamps.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
@@ -44,8 +44,20 @@ export const allMoves = (reconcile: Reconcile): ReadonlyMap<WorkloadID, readonly
 export const movesOf = (id: WorkloadID, reconcile: Reconcile): readonly Move[] =>
   allMoves(reconcile).get(id) ?? []
 
-export const readyBefore = (id: WorkloadID, reconcile: Reconcile): number =>
-  Math.max(0, ...movesOf(id, reconcile).map(({ ready }) => ready))
+const shortfallsOf = (id: WorkloadID, { rollouts }: Reconcile): { ready: number; node: string }[] =>
+  [...rollouts.values()].flatMap(({ state }) => state.shortfalls?.[id] ?? [])
+
+export function readyBefore(id: WorkloadID, reconcile: Reconcile): number {
+  const known = [...movesOf(id, reconcile), ...shortfallsOf(id, reconcile)]
+  return Math.max(0, ...known.map(({ ready }) => ready))
+}
+
+/** It has failed, or is in quarantine. */
+export const isLeftCordoned = (node: NodeView | undefined): boolean =>
+  node !== undefined && recordOf(node).work === undefined && cordonIsOurs(node)
+
+export const lacksPodOfFailedNode = (id: WorkloadID, reconcile: Reconcile): boolean =>
+  shortfallsOf(id, reconcile).some(({ node }) => isLeftCordoned(reconcile.nodeNamed(node)))
 
 export function recordMoves(
   { node, work }: Pick<Move, 'node' | 'work'>,

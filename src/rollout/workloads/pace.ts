@@ -10,7 +10,7 @@ import type { WorkloadPod } from '../reconcile/workload.ts'
 import { refusalToDetach } from './detach.ts'
 import { grantsOf } from './grants.ts'
 import { volumeClaimsOf } from './identity.ts'
-import { type Move, movesOf } from './moves.ts'
+import { lacksPodOfFailedNode, type Move, movesOf } from './moves.ts'
 import { obstacleToReplacing } from './replace-first.ts'
 import { firstBrokenInOrder, isDownUntilUncordon, ordinalOf, type Tally, tallyOf } from './tally.ts'
 
@@ -83,6 +83,7 @@ export function paceOf(
 
   if (replacements.are === 'NotNeeded')
     return leaving > 0 ? { next: 'AwaitTurn' } : paceOfLastPod(situation, reconcile)
+  if (lacksPodOfFailedNode(tally.id, reconcile)) return { next: 'AwaitReplacement' }
   if (replacements.are === 'Unplaced')
     return ahead.some((move) => mayBringPodsBack(move, reconcile))
       ? { next: 'AwaitTurn' }

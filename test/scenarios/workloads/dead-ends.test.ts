@@ -5,7 +5,7 @@ import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { workloadObjects, type WorkloadSpec } from '../../../src/sandbox/standard-cluster.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
-import { agents, MINUTE, type Story, story } from '../../support/controller/story.ts'
+import { agents, MINUTE, NEW, type Story, story } from '../../support/controller/story.ts'
 import { policy, PROTECT } from '../../support/controller/supervision-kit.ts'
 import {
   anApp,
@@ -110,3 +110,41 @@ story(
     expect(left).toEqual([expect.stringContaining('the only working pod')])
   },
 )
+
+const onTwoAgents = (...apps: WorkloadSpec[]) => ({
+  cluster: { ...withApps(...apps).cluster, agents: 2 },
+})
+
+story('concurrent drains leave a node for their pods', onTwoAgents(anApp('web', 1)), async (s) => {
+  await beginProtected(s, { concurrency: 2 })
+  await completes(s)
+  expect(fewestReady(s, 'web')).toBe(1)
+})
+
+story('the drain behind a failed node takes no further pod', withApps(DATABASE), async (s) => {
+  s.sandbox.releases.set(NEW, 'newPods')
+  await beginProtected(s, { concurrency: 2 })
+  await s.until('a node has failed', () => s.events('NetworkBroken').length > 0)
+  await s.wait(3 * MINUTE)
+  expect(fewestReady(s, 'db')).toBe(2)
+})
+
+story('an abort does not forget the damage', withApps(anApp('web', 3)), async (s) => {
+  failNewPods(s, () => true)
+  await beginProtected(s)
+  await s.wait(2 * MINUTE)
+  await s.annotatePlan('agents', { 'drover.io/abort': s.hash().slice(0, 8) })
+  await s.until('the node is released', () => s.slots().length === 0)
+  await s.annotatePlan('agents', { 'drover.io/abort': null })
+  await s.wait(3 * MINUTE)
+  expect(fewestReady(s, 'web')).toBe(2)
+})
+
+story('drains that time out do not take one pod each', withApps(anApp('web', 6)), async (s) => {
+  failNewPods(s, () => true)
+  await s.begin(undefined, PROTECT)
+  await s.apply(policy({ drain: { timeout: '1m', onTimeout: 'Release', maxBlockedNodes: 2 } }))
+  await s.apply(agents({ drain: {} }))
+  await s.wait(4 * MINUTE)
+  expect(fewestReady(s, 'web')).toBe(5)
+})

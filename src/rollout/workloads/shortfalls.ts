@@ -1,0 +1,56 @@
+/**
+ * A node's record forgets its moves when the node fails or is released. So the Plan stores what is
+ * still missing, or the next drain would take that damage for the normal state and add to it.
+ */
+import type { PlanState } from '../../api/memory.ts'
+import { isSameWhenStored } from '../health/record.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { WorkloadID } from '../reconcile/workload.ts'
+import { allMoves } from './moves.ts'
+import { isAcceptedWorkload } from './stalls.ts'
+import { tallyOf } from './tally.ts'
+
+type Shortfalls = NonNullable<PlanState['shortfalls']>
+
+/** Replacements that start sooner cost no write of the Plan. */
+const USUAL_START_MS = 30_000
+
+const POLL_MS = 30_000
+
+/** The persisted state has a bounded size. */
+const MAX_SHORTFALLS = 40
+
+/** Undefined when the persisted state does not change. */
+export function rememberShortfalls(rollout: Rollout, reconcile: Reconcile): Shortfalls | undefined {
+  if (rollout.hash === '' || rollout.rules.problem !== undefined) return undefined
+  const stored = rollout.state.shortfalls ?? {}
+  const matters =
+    rollout.rules.workloads === 'Protect' &&
+    rollout.rollingBack === undefined &&
+    unfinishedOf(rollout).length > 0
+  const next = matters ? currentShortfalls(stored, rollout, reconcile) : {}
+  return isSameWhenStored(next, stored) ? undefined : next
+}
+
+function currentShortfalls(stored: Shortfalls, rollout: Rollout, reconcile: Reconcile): Shortfalls {
+  const open = new Map(Object.entries(stored).filter(([id]) => !hasRecovered(id, reconcile)))
+  for (const [id, [first]] of allMoves(reconcile)) {
+    if (first?.work.plan !== rollout.key || open.has(id) || open.size >= MAX_SHORTFALLS) continue
+    if (isLate(id, reconcile)) open.set(id, { ready: first.ready, node: first.node.name })
+  }
+  return Object.fromEntries([...open].filter(([id]) => !isAcceptedWorkload(id, rollout, reconcile)))
+}
+
+function hasRecovered(id: WorkloadID, reconcile: Reconcile): boolean {
+  if (reconcile.ask('workload', id, POLL_MS, {})?.ok !== true) return false
+  const tally = tallyOf(id, reconcile)
+  return tally === undefined || tally.replacements.are === 'NotNeeded'
+}
+
+function isLate(id: WorkloadID, reconcile: Reconcile): boolean {
+  const tally = tallyOf(id, reconcile)
+  if (tally === undefined || tally.replacements.are === 'NotNeeded') return false
+  if (tally.replacements.are !== 'Starting') return true
+  return tally.at - reconcile.timers.since('workloadShort', id).mono >= USUAL_START_MS
+}
