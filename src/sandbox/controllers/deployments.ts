@@ -35,13 +35,21 @@ async function reconcile(context: ControllerContext, key: string): Promise<undef
   const newest = sets.find((set) => set.metadata.name === name)
   const old = sets.filter((set) => set !== newest)
   const counts = nextReplicaCounts(deployment, newest, old)
-  if (newest === undefined) await createSet(context, deployment, hash, counts.newest)
+  if (newest === undefined) {
+    const answer = await client.create(REPLICA_SETS, setFor(deployment, hash, counts.newest))
+    if (!answer.ok) throw new Error(`cannot create ReplicaSet ${name}: ${answer.message}`)
+    replicaSets.learn(answer.object)
+  }
   for (const set of sets) {
     const replicas = set === newest ? counts.newest : (counts.old.get(set) ?? 0)
     if (set.spec?.replicas === replicas) continue
     await client.update(REPLICA_SETS, set, { spec: { replicas } })
   }
-  await report(context, deployment, name)
+  const all = replicaSets.by('owner', deployment.metadata.uid)
+  await writeCounts(context, DEPLOYMENTS, deployment, countsOf(deployment, all, name))
+  const failure = all.map(replicaFailureIn).find((message) => message !== undefined)
+  if (failure !== replicaFailureIn(deployment))
+    await writeReplicaFailure(context, DEPLOYMENTS, deployment, failure)
   const isComplete =
     (newest?.status?.availableReplicas ?? 0) === deployment.spec?.replicas && old.every(isEmpty)
   if (!isComplete) return undefined
@@ -53,16 +61,11 @@ async function reconcile(context: ControllerContext, key: string): Promise<undef
 const isEmpty = ({ spec, status }: ReplicaSet): boolean =>
   spec?.replicas === 0 && (status?.replicas ?? 0) === 0
 
-async function createSet(
-  { client, replicaSets }: ControllerContext,
-  deployment: Stored<Deployment>,
-  hash: string,
-  replicas: number,
-): Promise<void> {
+function setFor(deployment: Stored<Deployment>, hash: string, replicas: number): ReplicaSet {
   const name = `${deployment.metadata.name}-${hash}`
   const template = deployment.spec?.template ?? {}
   const labels = { ...template.metadata?.labels, 'pod-template-hash': hash }
-  const answer = await client.create<ReplicaSet>(REPLICA_SETS, {
+  return {
     metadata: {
       name,
       ...namespaceFieldOf(deployment),
@@ -74,28 +77,23 @@ async function createSet(
       selector: { matchLabels: labels },
       template: { ...template, metadata: { ...template.metadata, labels } },
     },
-  })
-  if (!answer.ok) throw new Error(`cannot create ReplicaSet ${name}: ${answer.message}`)
-  replicaSets.learn(answer.object)
+  }
 }
 
-async function report(
-  context: ControllerContext,
-  deployment: Stored<Deployment>,
+function countsOf(
+  deployment: Deployment,
+  all: readonly Stored<ReplicaSet>[],
   name: string,
-): Promise<void> {
+): Record<string, number> {
   const wanted = deployment.spec?.replicas ?? 1
-  const all = context.replicaSets.by('owner', deployment.metadata.uid)
   const sum = (of: (set: ReplicaSet) => number | undefined): number =>
     all.reduce((total, set) => total + (of(set) ?? 0), 0)
-  await writeCounts(context, DEPLOYMENTS, deployment, {
-    observedGeneration: deployment.metadata.generation ?? 1,
+  return {
+    observedGeneration: deployment.metadata?.generation ?? 1,
     replicas: sum((set) => set.status?.replicas),
     updatedReplicas: all.find((set) => set.metadata.name === name)?.status?.replicas ?? 0,
     readyReplicas: sum((set) => set.status?.readyReplicas),
     availableReplicas: sum((set) => set.status?.availableReplicas),
     unavailableReplicas: Math.max(0, wanted - sum((set) => set.status?.availableReplicas)),
-  })
-  const failure = all.map(replicaFailureIn).find((message) => message !== undefined)
-  await writeReplicaFailure(context, DEPLOYMENTS, deployment, failure)
+  }
 }

@@ -11,6 +11,7 @@ import {
   hasReadyCondition,
   isActivePod,
   podFromTemplate,
+  replicaFailureIn,
   writeCounts,
   writeReplicaFailure,
 } from './workloads.ts'
@@ -88,7 +89,8 @@ async function reconcile(context: ControllerContext, key: string): Promise<undef
     readyReplicas: ready,
     availableReplicas: ready,
   })
-  await writeReplicaFailure(context, REPLICA_SETS, set, failure)
+  if (failure !== replicaFailureIn(set))
+    await writeReplicaFailure(context, REPLICA_SETS, set, failure)
   if (failure !== undefined) throw new Error(failure)
   return undefined
 }
