@@ -5,7 +5,14 @@ import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { workloadObjects, type WorkloadSpec } from '../../../src/sandbox/standard-cluster.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
-import { agents, MINUTE, NEW, type Story, story } from '../../support/controller/story.ts'
+import {
+  agents,
+  agentsOnly,
+  MINUTE,
+  NEW,
+  type Story,
+  story,
+} from '../../support/controller/story.ts'
 import { policy, PROTECT } from '../../support/controller/supervision-kit.ts'
 import {
   anApp,
@@ -18,6 +25,19 @@ import {
 } from './kit.ts'
 
 const DATABASE = anApp('db', 3, { kind: 'StatefulSet', localVolume: true, spread: true })
+
+/** Unlike a taint on the server, this does not keep Drover from cordoning all agents at once. */
+const ONLY_ON_AGENTS = {
+  template: {
+    affinity: {
+      nodeAffinity: {
+        requiredDuringSchedulingIgnoredDuringExecution: {
+          nodeSelectorTerms: [agents().spec.nodeSelector],
+        },
+      },
+    },
+  },
+}
 
 const completes = (s: Story) =>
   s.until('the Plan is complete', () => s.complete('agents'), 14 * MINUTE)
@@ -44,9 +64,9 @@ story('a StatefulSet keeps the pods that it would not recreate', withApps(), asy
 
 story(
   'a drain whose budget needs another node lets that node go first',
-  withApps(DATABASE),
+  { cluster: { ...agentsOnly, workloads: [{ ...DATABASE, ...ONLY_ON_AGENTS }] } },
   async (s) => {
-    await startOnFirstAgent(s, anApp('other', 2, { minAvailable: 1 }))
+    await startOnFirstAgent(s, anApp('other', 2, { ...ONLY_ON_AGENTS, minAvailable: 1 }))
     await s.begin(undefined, PROTECT)
     await s.apply(policy({ health: { ignore: ['Deployment/default/other'] } }))
     await s.apply(agents({ drain: {}, concurrency: 3 }))
