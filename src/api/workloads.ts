@@ -11,6 +11,9 @@ export const LABEL_DETACHED = 'drover.io/detached'
 /** On the same pod: `NAME/UID` of the ReplicaSet. */
 export const ANNOTATION_DETACHED_FROM = 'drover.io/detached-from'
 
+/** On a detached pod whose other labels are gone too, so that it gets no new requests. */
+export const ANNOTATION_RETIRED = 'drover.io/retired'
+
 /** A Deployment's ReplicaSets select their pods by this label. */
 export const LABEL_TEMPLATE_HASH = 'pod-template-hash'
 

@@ -1,7 +1,12 @@
 /** The patches that take a pod out of its ReplicaSet and put it back. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { FIELD_MANAGER } from '../api/names.ts'
-import { ANNOTATION_DETACHED_FROM, LABEL_DETACHED, LABEL_TEMPLATE_HASH } from '../api/workloads.ts'
+import {
+  ANNOTATION_DETACHED_FROM,
+  ANNOTATION_RETIRED,
+  LABEL_DETACHED,
+  LABEL_TEMPLATE_HASH,
+} from '../api/workloads.ts'
 import type { Client } from '../kube/client/client.ts'
 import { listReduced } from '../kube/client/list-reduced.ts'
 import type { Ref } from '../rollout/reconcile/cluster-state.ts'
@@ -32,6 +37,16 @@ export async function sendDetach(
     ownerReferences: [{ apiVersion: 'apps/v1', kind: 'Deployment', name, uid }],
   })
 }
+
+export const sendRetire = (
+  client: Client,
+  pod: WorkloadPod,
+  labels: readonly string[],
+): Promise<void> =>
+  patchMetadata(client, pod, {
+    labels: Object.fromEntries(labels.map((key) => [key, null])),
+    annotations: { [ANNOTATION_RETIRED]: 'true' },
+  })
 
 /** The ReplicaSet then removes its surplus pod. If it is gone, the garbage collector deletes this one. */
 export async function sendReattach(client: Client, pod: WorkloadPod): Promise<void> {

@@ -191,6 +191,11 @@ async function reattachAllPods(client: Client, report: Report): Promise<void> {
       async (now) => {
         const pod = workloadPod(now as Pod, 0)
         if (pod?.isDetached !== true || pod.replicaSet === undefined) return
+        if (pod.condition.is === 'Retired') {
+          await client.delete(`/api/v1/namespaces/${namespace}/pods/${name}`, { uid: pod.uid })
+          report.done.push(`${what}: deleted, because it has been replaced`)
+          return
+        }
         if (await isOnlyWorkingPod(client, now as Pod)) {
           report.left.push(
             `${what} is the only working pod of its Deployment, and its old ReplicaSet would delete it; repair the Deployment, then delete the pod`,

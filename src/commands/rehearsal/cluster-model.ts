@@ -204,6 +204,7 @@ export class ClusterModel {
         objects.deletePodsOfJob(action.job.uid)
         return objects.jobs.delete(action.job.uid)
       case 'writePolicyStatus':
+      case 'retirePod':
       case 'shieldJob':
       case 'recheck':
       case 'event':

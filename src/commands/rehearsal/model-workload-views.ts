@@ -85,6 +85,7 @@ export class WorkloadViews {
       desired: workload.desired,
       isAddOn: false,
       isOrdered: false,
+      selectedLabels: [],
       minReadyMs: 0,
       startMs: 0,
       surgeObstacle: workload.surgeObstacle,

@@ -63,6 +63,7 @@ export async function perform(context: WriteContext, action: Action): Promise<vo
     case 'evict':
       return evictPod(context, action)
     case 'detachPod':
+    case 'retirePod':
     case 'reattachPod':
       return changeAttachment(context, action)
     case 'createJob':

@@ -8,7 +8,7 @@ import {
 } from '../../kube/client/api-error.ts'
 import type { Ref } from '../../rollout/reconcile/cluster-state.ts'
 import { questionKey } from '../../rollout/reconcile/questions.ts'
-import { sendDetach, sendReattach } from '../detached-pods.ts'
+import { sendDetach, sendReattach, sendRetire } from '../detached-pods.ts'
 import { expireDrains } from '../gather/leader-cache.ts'
 import { evictionOf, evictionPath } from '../gather/eviction-dry-run.ts'
 import {
@@ -79,9 +79,10 @@ export async function evictPod(
 
 export async function changeAttachment(
   { client, leaderCache }: WriteContext,
-  action: ActionOf<'detachPod' | 'reattachPod'>,
+  action: ActionOf<'detachPod' | 'retirePod' | 'reattachPod'>,
 ): Promise<void> {
   if (action.do === 'detachPod') await sendDetach(client, action.pod, action.deployment)
+  else if (action.do === 'retirePod') await sendRetire(client, action.pod, action.labels)
   else await sendReattach(client, action.pod)
   leaderCache.answers.delete(questionKey({ kind: 'workload', about: action.workload }))
 }

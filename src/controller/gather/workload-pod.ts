@@ -1,5 +1,6 @@
 /** Reduces a pod to what the protection of its workload needs. */
 import type { ContainerStatus, Pod } from 'kubernetes-types/core/v1.d.ts'
+import { ANNOTATION_RETIRED } from '../../api/workloads.ts'
 import { bounded } from '../../base/plain-text.ts'
 import type { PodCondition, WorkloadPod } from '../../rollout/reconcile/workload.ts'
 import { isDetachedPod, replicaSetOf, volumeClaimsOf } from '../../rollout/workloads/identity.ts'
@@ -33,8 +34,10 @@ export function workloadPod(pod: Pod, now: number): WorkloadPod | undefined {
   }
 }
 
-function conditionOf({ metadata, spec, status = {} }: Pod, now: number): PodCondition {
+function conditionOf(pod: Pod, now: number): PodCondition {
+  const { metadata, spec, status = {} } = pod
   if (metadata?.deletionTimestamp !== undefined) return { is: 'Terminating' }
+  if (isDetachedPod(pod) && metadata?.annotations?.[ANNOTATION_RETIRED]) return { is: 'Retired' }
   const { conditions = [], initContainerStatuses = [], containerStatuses = [] } = status
   const ready = conditions.find(({ type }) => type === 'Ready')
   if (ready?.status === 'True') {

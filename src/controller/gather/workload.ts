@@ -1,6 +1,7 @@
 /** Reads one workload and its pods. Nothing is watched, so the cost follows what the drains move. */
 import type { Deployment, StatefulSet } from 'kubernetes-types/apps/v1.d.ts'
 import type { Pod, Probe } from 'kubernetes-types/core/v1.d.ts'
+import { LABEL_DETACHED } from '../../api/workloads.ts'
 import { getOrSet } from '../../base/cached.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
@@ -66,6 +67,16 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
     return isSelected ? SERVICE_OBSTACLE : undefined
   }
 
+  function listPods(id: string, query: Record<string, string>): Promise<WorkloadPod[]> {
+    const [, namespace] = id.split('/')
+    return listReduced(
+      client,
+      `/api/v1/namespaces/${namespace}/pods`,
+      (pod: Pod) => (workloadOfPod(pod) === id ? workloadPod(pod, clock.wall()) : undefined),
+      { ...PAGES, query },
+    )
+  }
+
   return {
     brief: true,
     slow: true,
@@ -92,12 +103,12 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
         labelSelector: formatSelector(selector.selector),
         ...(isLarge ? { fieldSelector: 'spec.nodeName=' } : {}),
       }
-      const pods = await listReduced(
-        client,
-        `/api/v1/namespaces/${namespace}/pods`,
-        (pod: Pod) => (workloadOfPod(pod) === id ? workloadPod(pod, clock.wall()) : undefined),
-        { ...PAGES, query },
-      )
+      const pods = await listPods(id, query)
+      if (isBundledWorkload(raw)) {
+        // The selector does not find a retired pod.
+        const detached = await listPods(id, { labelSelector: LABEL_DETACHED })
+        pods.push(...detached.filter(({ uid }) => pods.every((pod) => pod.uid !== uid)))
+      }
       const isOrdered =
         kind === 'StatefulSet' && (raw as StatefulSet).spec?.podManagementPolicy !== 'Parallel'
       const present = { ...presentWorkload(raw, pods), isOrdered }
@@ -116,6 +127,10 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
   }
 }
 
+/** The namespace matters, because a tenant can copy the annotations that name a bundled chart. */
+const isBundledWorkload = ({ metadata = {} }: Deployment): boolean =>
+  originOf(metadata) === 'Release' && ADD_ON_NAMESPACES.includes(metadata.namespace ?? '')
+
 export function presentWorkload(
   { metadata = {}, spec }: Deployment,
   pods: readonly WorkloadPod[],
@@ -129,8 +144,8 @@ export function presentWorkload(
     state: 'Present',
     ref: { namespace, name, uid },
     desired: replicas,
-    // A tenant can copy the annotations that name a bundled chart.
-    isAddOn: originOf(metadata) === 'Release' && ADD_ON_NAMESPACES.includes(namespace),
+    isAddOn: isBundledWorkload({ metadata }),
+    selectedLabels: Object.keys(spec?.selector?.matchLabels ?? {}),
     isOrdered: false,
     minReadyMs: minReadySeconds * 1000,
     startMs: (Math.max(progressDeadlineSeconds, ...probed) + minReadySeconds) * 1000,

@@ -93,6 +93,12 @@ export type Action =
       readonly pod: WorkloadPod
     }
   | { readonly do: 'reattachPod'; readonly workload: WorkloadID; readonly pod: WorkloadPod }
+  | {
+      readonly do: 'retirePod'
+      readonly workload: WorkloadID
+      readonly pod: WorkloadPod
+      readonly labels: readonly string[]
+    }
   | { readonly do: 'createJob'; readonly job: Job }
   /**
    * `startJob` raises the parallelism and shields the Job; `shieldJob` only shields it. SUC ignores

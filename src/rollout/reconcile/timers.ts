@@ -68,6 +68,7 @@ const CONTINUOUS = [
     'mayNeedUncordon',
     'evictionsBlocked',
     'workloadStatus',
+    'podRetired',
     'workloadShort',
     'detachRefused',
     'detachEnded',

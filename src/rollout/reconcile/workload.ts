@@ -18,6 +18,8 @@ export interface PresentWorkload {
   readonly isAddOn: boolean
   /** A StatefulSet that creates a pod only while all earlier ones are Ready. */
   readonly isOrdered: boolean
+  /** The keys of its selector's `matchLabels`. */
+  readonly selectedLabels: readonly string[]
   readonly minReadyMs: number
   /** How long its own settings allow a pod to start. */
   readonly startMs: number
@@ -49,6 +51,8 @@ export type PodCondition =
   | { readonly is: 'Ready'; readonly since: number; readonly keepsCrashing: boolean }
   /** No container runs while it is `Creating`. */
   | { readonly is: 'Creating' | 'Starting' | 'Terminating' }
+  /** Detached, taken out of its Services, and about to be evicted. */
+  | { readonly is: 'Retired' }
   | { readonly is: 'Failing' | 'Unschedulable'; readonly why: string }
 
 export interface ReplicaSetOfPod {

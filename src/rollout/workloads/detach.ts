@@ -15,6 +15,9 @@ const REFUSED_MS = 20_000
 /** A patch that was sent just before the release has arrived or timed out by then. */
 const LATE_PATCH_MS = 20_000
 
+/** kube-proxy updates its rules at most once a second. */
+const RETIRE_MS = 3_000
+
 export interface Detachment {
   readonly tally: Tally
   readonly pod: WorkloadPod
@@ -41,6 +44,26 @@ export function detachPods(
       { do: 'detachPod', workload: tally.id, deployment: tally.ref, pod },
     ])
 }
+
+/**
+ * K3s's CoreDNS and Traefik close their ports as soon as they are told to stop, before kube-proxy
+ * has dropped them. Their Services select the same labels as their Deployments.
+ */
+export const stopsAbruptly = ({ isAddOn, selectedLabels }: Tally): boolean =>
+  isAddOn && selectedLabels.length > 0
+
+/** Takes a detached pod out of its Services. That is never undone. */
+export function retirePod(
+  { id, selectedLabels }: Tally,
+  pod: WorkloadPod,
+  reconcile: Reconcile,
+): void {
+  if (pod.condition.is === 'Retired') return
+  reconcile.step(stepAbout(pod), [{ do: 'retirePod', workload: id, pod, labels: selectedLabels }])
+}
+
+export const isOutOfTraffic = ({ condition, uid }: WorkloadPod, { timers }: Reconcile): boolean =>
+  condition.is === 'Retired' && timers.elapsed('podRetired', uid, RETIRE_MS)
 
 export function returnPod(workload: WorkloadID, pod: WorkloadPod, reconcile: Reconcile): void {
   reconcile.step(stepAbout(pod), [{ do: 'reattachPod', workload, pod }])
@@ -93,7 +116,14 @@ function reattach(id: WorkloadID, node: NodeView, reconcile: Reconcile): boolean
     return isFinal
   }
   read(workloadPollMs(reconcile.now.mono - since))
-  for (const pod of pods) if (!isLastResort(pod, tally.pods)) returnPod(id, pod, reconcile)
+  for (const pod of pods) {
+    if (pod.condition.is === 'Retired' || (stopsAbruptly(tally) && tally.ready >= tally.desired)) {
+      retirePod(tally, pod, reconcile)
+      const isSent = reconcile.cluster.observed.evictions.get(pod.uid)?.sent === true
+      if (isOutOfTraffic(pod, reconcile) && !isSent)
+        reconcile.step(stepAbout(pod), [{ do: 'deletePod', pod }])
+    } else if (!isLastResort(pod, tally.pods)) returnPod(id, pod, reconcile)
+  }
   return false
 }
 

@@ -7,7 +7,7 @@ import type { DrainPod } from '../reconcile/questions.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow } from '../reconcile/stamps.ts'
 import type { WorkloadPod } from '../reconcile/workload.ts'
-import { refusalToDetach } from './detach.ts'
+import { isOutOfTraffic, refusalToDetach, stopsAbruptly } from './detach.ts'
 import { grantsOf } from './grants.ts'
 import { volumeClaimsOf } from './identity.ts'
 import { lacksPodOfFailedNode, type Move, movesOf } from './moves.ts'
@@ -37,7 +37,7 @@ export type Pace =
   | { readonly next: 'Evict'; readonly pods: readonly DrainPod[] }
   /** No other pod takes their place first. */
   | { readonly next: 'Interrupt'; readonly pods: readonly DrainPod[]; readonly why: string }
-  | { readonly next: 'Detach' | 'Reattach'; readonly pod: WorkloadPod }
+  | { readonly next: 'Detach' | 'Retire' | 'Reattach'; readonly pod: WorkloadPod }
   | { readonly next: 'AwaitReplacement' }
   | { readonly next: 'AwaitTurn' }
 
@@ -74,7 +74,7 @@ export function paceOf(
 
   const detached = own.filter((pod) => listedPod(pod, tally)?.isDetached === true)
   const available = Math.min(tally.desired, staying + own.length - detached.length)
-  if (detached.length > 0 && available > 0) return { next: 'Evict', pods: detached }
+  if (detached.length > 0 && available > 0) return paceOfReplaced(detached, situation, reconcile)
 
   const size = Math.max(tally.expected, Math.min(tally.desired, available + leaving))
   const room = available - Math.max(1, size - allowanceOf(size, situation))
@@ -132,6 +132,21 @@ function countOthers(
   const others = tally.steady.filter(({ uid }) => !ownUIDs.has(uid))
   const leaving = others.filter(isLeaving).length
   return { staying: others.length - leaving, leaving }
+}
+
+/** Retiring a pod would also take it out of its budget, so one with a budget is only evicted. */
+function paceOfReplaced(
+  pods: readonly DrainPod[],
+  { tally, budgets }: Situation,
+  reconcile: Reconcile,
+): Pace {
+  const hasNoBudget =
+    budgets !== undefined && pods.every((pod) => budgetsFor(pod, budgets).length === 0)
+  if (!stopsAbruptly(tally) || !hasNoBudget) return { next: 'Evict', pods }
+  const serving = pods
+    .flatMap((pod) => listedPod(pod, tally) ?? [])
+    .find((pod) => !isOutOfTraffic(pod, reconcile) && refusalToDetach(pod, reconcile) === undefined)
+  return serving === undefined ? { next: 'Evict', pods } : { next: 'Retire', pod: serving }
 }
 
 function paceOfLastPod({ node, tally, own, budgets }: Situation, reconcile: Reconcile): Pace {

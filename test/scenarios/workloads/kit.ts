@@ -38,8 +38,10 @@ export function readyCounts({ sandbox }: World, app: string): number[] {
   for (const { ref, before, after, status, dryRun } of sandbox.history) {
     if (status >= 300 || dryRun) continue
     const pod = (after ?? before) as Pod | undefined
-    if (ref.resource === 'pods' && pod?.metadata?.labels?.['app'] === app) {
-      if (after && podReady(pod) && !pod.metadata.deletionTimestamp) ready.add(pod.metadata.uid)
+    if (ref.resource === 'pods' && pod?.metadata?.name?.startsWith(`${app}-`)) {
+      const isSelected = pod.metadata.labels?.['app'] === app
+      if (after && isSelected && podReady(pod) && !pod.metadata.deletionTimestamp)
+        ready.add(pod.metadata.uid)
       else ready.delete(pod.metadata.uid)
       if (counts.length > 0) counts.push(ready.size)
     }

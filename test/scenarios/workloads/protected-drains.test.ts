@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
-import { settingsFor } from '../../support/controller/harness.ts'
+import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
 import { MINUTE, PLANS, type Story, story } from '../../support/controller/story.ts'
 import { AGENTS, policy, PROTECT } from '../../support/controller/supervision-kit.ts'
 import { supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
@@ -184,6 +184,19 @@ test.each([0, 2])(
     expect((await run.done()).code).toBe(0)
 
     expect(fewestReady(cluster, 'coredns')).toBe(1)
+    const writes = cluster.sandbox.history.filter(
+      ({ user, ref }) => user === CONTROLLER && ref.name?.startsWith('coredns'),
+    )
+    const retired = writes.find(
+      ({ verb, after }) => verb === 'patch' && !after?.metadata.labels?.['app'],
+    )
+    const stopped = writes.find(
+      ({ verb, ref }) => verb !== 'patch' && ref.name === retired?.ref.name,
+    )
+    expect(stopped!.mono - retired!.mono).toBeGreaterThanOrEqual(3000)
+    expect(JSON.stringify(cluster.sandbox.server.peekAll('pods'))).not.toContain(
+      'drover.io/detached',
+    )
     expect(podsOfApp(cluster, 'coredns').map(({ metadata }) => metadata?.annotations)).toEqual([
       { image: 'new' },
     ])

@@ -8,7 +8,7 @@ import type { DrainPod } from '../../reconcile/questions.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { WorkloadID } from '../../reconcile/workload.ts'
-import { detachPods, returnPod } from '../../workloads/detach.ts'
+import { detachPods, retirePod, returnPod } from '../../workloads/detach.ts'
 import { grantEviction, MAX_WORKLOAD_AGE_MS } from '../../workloads/grants.ts'
 import { volumeClaimsOf, workloadOfPod, workloadText } from '../../workloads/identity.ts'
 import { readyBefore, recordMoves, workloadPollMs } from '../../workloads/moves.ts'
@@ -74,8 +74,10 @@ export function protectWorkloads(
     pace.next === 'Detach' ? { tally, pod: pace.pod } : [],
   )
   detachPods(node, wanted, reconcile)
-  for (const { tally, pace } of paced)
+  for (const { tally, pace } of paced) {
+    if (pace.next === 'Retire') retirePod(tally, pace.pod, reconcile)
     if (pace.next === 'Reattach') returnPod(tally.id, pace.pod, reconcile)
+  }
 
   // What will be down goes last: it is down for less time, and the replacements may need it.
   const othersGoFirst = unread.length > 0 || paced.some(isStillMoving)
