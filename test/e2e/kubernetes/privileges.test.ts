@@ -14,6 +14,7 @@ import { runController } from '../../../src/controller/run.ts'
 import { missingPermissions } from '../../../src/controller/setup/self-check.ts'
 import { parseSettings } from '../../../src/controller/setup/settings.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
+import { podReady } from '../../../src/kube/objects/pod-disruption-budget.ts'
 import { followAudit, type Asked } from './asked.ts'
 import { type Cluster, NAMESPACE, NEW, OLD, type Plan, startCluster } from './cluster.ts'
 import { etcdSnapshot, snapshotDefinition } from '../../../src/sandbox/etcd-snapshots.ts'
@@ -32,6 +33,10 @@ const own = lacking('least privilege', ['audit-log', 'kubelet', 'all-nodes'])
 const isCRD = ({ resource }: Rule): boolean => resource === 'customresourcedefinitions'
 const locksKured = ({ resource, verb }: Rule): boolean =>
   resource === 'daemonsets' && verb === 'patch'
+
+/** A rollout continues without these, and names the workloads in events. */
+const onlyProtects = ({ verb, resource }: Rule): boolean =>
+  ['patch pods', 'list services', 'list replicasets'].includes(`${verb} ${resource}`)
 
 /**
  * Without these permissions the controller cannot write to a Plan's status, or no Plan is affected.
@@ -86,6 +91,8 @@ const ENDPOINTS: Readonly<Record<string, string>> = {
   ServiceAccount: 'api/v1 serviceaccounts',
   Secret: 'api/v1 secrets',
   Pod: 'api/v1 pods',
+  Deployment: 'apis/apps/v1 deployments',
+  ReplicaSet: 'apis/apps/v1 replicasets',
   DaemonSet: 'apis/apps/v1 daemonsets',
   PodDisruptionBudget: 'apis/policy/v1 poddisruptionbudgets',
   RolloutPolicy: 'apis/drover.io/v1alpha1 rolloutpolicies',
@@ -350,6 +357,39 @@ async function furnish(id: string, server: boolean, kured: boolean): Promise<voi
   )
 }
 
+/** Gives the Plan `drains` workloads to protect. */
+async function addProtectedWorkloads(id: string): Promise<void> {
+  for (const kind of ['Deployment', 'ReplicaSet']) {
+    const labels = { app: kind.toLowerCase() }
+    const spec = {
+      nodeSelector: { scenario: id, part: 'a' },
+      terminationGracePeriodSeconds: 1,
+      containers: [{ name: 'main', image: IMAGE }],
+    }
+    await create({
+      apiVersion: 'apps/v1',
+      kind,
+      metadata: { name: labels.app, namespace: id },
+      spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    })
+  }
+  await cluster.until(
+    `${id}: its workloads are Ready`,
+    async () => (await cluster.pods(id)).filter(podReady).length === 5,
+  )
+  const patch = { spec: { workloads: 'Protect', health: { onDegraded: 'Report' } } }
+  await cluster.kubectl(
+    '--namespace',
+    id,
+    'patch',
+    'rolloutpolicy',
+    'drains',
+    '--type=merge',
+    '--patch',
+    JSON.stringify(patch),
+  )
+}
+
 const says = (plan: Plan | undefined, type: string): string => {
   const found = plan?.status?.conditions?.find((condition) => condition.type === type)
   return `${found?.status} ${found?.reason}`
@@ -405,6 +445,7 @@ own.concurrent(
       const scene = await stage('whole')
       try {
         await furnish(scene.id, true, true)
+        await addProtectedWorkloads(scene.id)
         scene.start()
         await play(scene, () => false)
         expect(scene.refused()).toEqual([])
@@ -425,6 +466,7 @@ own.concurrent(
 )
 
 for (const [index, rule] of RULES.filter((one) => !isCRD(one) || one.verb === 'get').entries()) {
+  if (onlyProtects(rule)) continue
   const line = lineOf(rule)
   own.concurrent(
     `without: ${line}`,
