@@ -1,6 +1,6 @@
 /** How the tests on real clusters count outages. */
 import { expect, test } from '@jest/globals'
-import { outagesIn } from '../e2e/distributions/traffic/outages.ts'
+import { metRollingUpdate, outagesIn } from '../e2e/distributions/traffic/outages.ts'
 
 test('an outage ends when the same client reaches the same target, in the order of sending', () => {
   const route = { node: 'a', target: 'dns' }
@@ -17,4 +17,15 @@ test('an outage ends when the same client reaches the same target, in the order 
     { ...route, at: 1000, error: 'timeout', failed: 2, seconds: 0.4 },
     { ...route, at: 1600, error: 'refused', failed: 1, seconds: 0 },
   ])
+})
+
+test.each([
+  ['dns', 'coredns-1', 1000, true],
+  ['dns', 'coredns-1', -1000, false],
+  ['dns', 'coredns-1', 4000, false],
+  ['dns', 'traefik-1', 1000, false],
+  ['dns', 'rke2-coredns-1', 1000, false],
+  ['single', 'single-1', 1000, false],
+])('a failure of %s is excused by deleting %s %d ms earlier: %s', (target, pod, at, excused) => {
+  expect(metRollingUpdate({ node: 'a', target, at }, [{ pod, at: 0 }])).toBe(excused)
 })

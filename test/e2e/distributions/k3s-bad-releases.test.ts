@@ -4,8 +4,8 @@ import { breakNewPodsIn, dropPodTrafficIn } from './faults.ts'
 import { upgradeTo } from './operator.ts'
 import { findReleases } from './releases.ts'
 import { untilRequestsSucceed } from './traffic/clients.ts'
-import { measureTraffic } from './traffic/measure.ts'
-import { hasFailed, outagesIn, type SentRequest } from './traffic/outages.ts'
+import { avoidableFailures, measureTraffic } from './traffic/measure.ts'
+import { hasFailed, type SentRequest } from './traffic/outages.ts'
 import {
   PLAIN_INSTALL,
   TRAFFIC_SCENARIO_MS,
@@ -20,7 +20,7 @@ test.each([
   ['drops the traffic of Ready pods', dropPodTrafficIn],
   ['breaks new pods', breakNewPodsIn],
 ])(
-  'a release that %s stops at the first node, and the rollback adds no failed request',
+  'a release that %s stops at the first node, and the rollback adds no avoidable failure',
   (_, addFault) =>
     withServingCluster(previousPatch, async (cluster) => {
       for (const machine of cluster.machines) await addFault(machine, newest)
@@ -39,7 +39,7 @@ test.each([
       await expectUpgraded(cluster, previousPatch)
       await untilRequestsSucceed(cluster)
       const broken = new Set(stopped.requests.filter(hasFailed).map(routeOf))
-      const added = outagesIn(rollback.requests).filter((outage) => !broken.has(routeOf(outage)))
+      const added = avoidableFailures(rollback).filter((request) => !broken.has(routeOf(request)))
       expect(added).toEqual([])
     }),
   TRAFFIC_SCENARIO_MS,

@@ -5,12 +5,11 @@ import { type RealCluster, untilNodesRun } from '../cluster.ts'
 import type { PatchReleases, RealRelease } from '../releases.ts'
 import { deleteBlockingBudget, untilRolledOut } from '../traffic/applications.ts'
 import {
+  avoidableFailures,
   describeTraffic,
   type MeasuredTraffic,
   measureTraffic,
-  requestsToMovable,
 } from '../traffic/measure.ts'
-import { hasFailed } from '../traffic/outages.ts'
 import { PLAIN_INSTALL, withServingCluster } from '../traffic/serving-cluster.ts'
 import { installRealSuc, missingSucFiles, upgradeWithRealSuc } from './suc.ts'
 
@@ -63,8 +62,8 @@ function figuresOf(runs: readonly Run[]): readonly Figure[] {
   const protecting = runs.filter(({ mode }) => mode === 'Protect')
   const reporting = runs.filter(({ mode }) => mode === 'Report')
   if (protecting.length === 0) return []
-  const failed = protecting.flatMap(requestsToMovable).filter(hasFailed).length
-  const failures = { name: 'failed requests with Protect', measured: failed, unit: '', limit: 0 }
+  const failed = protecting.flatMap(avoidableFailures).length
+  const failures = { name: 'avoidable failures with Protect', measured: failed, unit: '', limit: 0 }
   if (reporting.length === 0) return [failures]
   const ratio = medianSeconds(protecting) / medianSeconds(reporting)
   return [

@@ -4,15 +4,14 @@ import type { RealCluster } from '../cluster.ts'
 import { note } from '../until.ts'
 import { STATEFUL_APPLICATION } from './applications.ts'
 import { REQUEST_LOGGED_MS, requestsFrom } from './clients.ts'
-import { hasFailed, outagesIn, type SentRequest } from './outages.ts'
-import { recordTimeline, type TimelineEntry } from './timeline.ts'
+import { hasFailed, metRollingUpdate, outagesIn, type SentRequest } from './outages.ts'
+import { type ClusterTimeline, recordTimeline, type TimelineEntry } from './timeline.ts'
 
 /** Pods that the operation removed last are still stopping when it ends. */
 const AFTERMATH_MS = 10_000
 
-export interface MeasuredTraffic {
+export interface MeasuredTraffic extends ClusterTimeline {
   readonly requests: readonly SentRequest[]
-  readonly evictions: number
   readonly seconds: number
 }
 
@@ -26,19 +25,25 @@ export async function measureTraffic(
   const [outcome] = await Promise.allSettled([operation()])
   const end = Date.now()
   await setTimeout(AFTERMATH_MS + REQUEST_LOGGED_MS)
-  const { entries, evictions } = await stopRecording()
+  const timeline = await stopRecording()
   const requests = cluster.machines.flatMap((machine) =>
     requestsFrom(machine, start, end + AFTERMATH_MS),
   )
-  const traffic = { requests, evictions, seconds: (end - start) / 1000 }
-  note(`timeline:\n${traceOf(entries, requests)}\n${describeTraffic(traffic)}`)
+  const traffic = { ...timeline, requests, seconds: (end - start) / 1000 }
+  note(`timeline:\n${traceOf(timeline.entries, requests)}\n${describeTraffic(traffic)}`)
   if (outcome.status === 'rejected') throw outcome.reason
   return traffic
 }
 
-/** Includes those to DNS and Traefik. */
-export const requestsToMovable = ({ requests }: MeasuredTraffic): readonly SentRequest[] =>
-  requests.filter(({ target }) => target !== STATEFUL_APPLICATION)
+export function avoidableFailures({
+  requests,
+  deletions,
+}: MeasuredTraffic): readonly SentRequest[] {
+  return requests
+    .filter(hasFailed)
+    .filter(({ target }) => target !== STATEFUL_APPLICATION)
+    .filter((request) => !metRollingUpdate(request, deletions))
+}
 
 export function describeTraffic({ requests, evictions, seconds }: MeasuredTraffic): string {
   const targets = [...new Set(requests.map(({ target }) => target))].toSorted()

@@ -1,4 +1,4 @@
-/** Groups failed requests into outages. */
+/** Groups failed requests into outages, and recognizes those that Drover cannot prevent. */
 
 export interface SentRequest {
   /** When it was sent, in milliseconds since the epoch. */
@@ -35,4 +35,27 @@ export function outagesIn(requests: readonly SentRequest[]): readonly TrafficOut
     }
   }
   return outages
+}
+
+export interface PodDeletion {
+  readonly pod: string
+  /** When the watch reported it. */
+  readonly at: number
+}
+
+/** K3s's CoreDNS and Traefik close their ports at SIGTERM, while kube-proxy still sends to them. */
+const ABRUPT_POD_PREFIXES: Readonly<Record<string, string>> = {
+  dns: 'coredns-',
+  traefik: 'traefik-',
+}
+const WATCH_DELAY_MS = 500
+const ENDPOINT_REMOVAL_MS = 3000
+
+/** Whether the request was sent just as the add-on's own rolling update stopped one of its pods. */
+export function metRollingUpdate(request: SentRequest, deletions: readonly PodDeletion[]): boolean {
+  const prefix = ABRUPT_POD_PREFIXES[request.target]
+  if (prefix === undefined) return false
+  return deletions
+    .filter(({ pod }) => pod.startsWith(prefix))
+    .some(({ at }) => request.at >= at - WATCH_DELAY_MS && request.at <= at + ENDPOINT_REMOVAL_MS)
 }

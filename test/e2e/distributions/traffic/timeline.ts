@@ -4,6 +4,7 @@ import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { isReady, type RealCluster } from '../cluster.ts'
 import type { RealMachine } from '../machine.ts'
 import { watchThrough } from '../server-api.ts'
+import type { PodDeletion } from './outages.ts'
 
 const RECONNECT_MS = 500
 
@@ -15,6 +16,8 @@ export interface TimelineEntry {
 export interface ClusterTimeline {
   readonly entries: readonly TimelineEntry[]
   readonly evictions: number
+  /** Of pods that Drover neither evicted nor detached. */
+  readonly deletions: readonly PodDeletion[]
 }
 
 /** Returns a function that ends the recording. */
@@ -24,6 +27,8 @@ export function recordTimeline(cluster: RealCluster): () => Promise<ClusterTimel
   const entries: TimelineEntry[] = []
   const states = new Map<string, string>()
   const evicted = new Set<string | undefined>()
+  const detached = new Set<string | undefined>()
+  const deletions = new Map<string | undefined, PodDeletion>()
   cluster.signal.addEventListener('abort', () => recording.abort())
 
   function record(subject: string, state: string): void {
@@ -33,8 +38,13 @@ export function recordTimeline(cluster: RealCluster): () => Promise<ClusterTimel
   }
 
   void keepWatching<Pod>(cluster, 'pods', recording.signal, (pod, type) => {
-    if (isEvicted(pod)) evicted.add(pod.metadata?.uid)
-    const subject = `pod ${pod.metadata?.name} on ${pod.spec?.nodeName ?? 'no node'}`
+    const { uid, name = '', deletionTimestamp } = pod.metadata ?? {}
+    if (isEvicted(pod)) evicted.add(uid)
+    if (isDetached(pod)) detached.add(uid)
+    const isByDrover = evicted.has(uid) || detached.has(uid)
+    if (deletionTimestamp !== undefined && !isByDrover && !deletions.has(uid))
+      deletions.set(uid, { pod: name, at: Date.now() })
+    const subject = `pod ${name} on ${pod.spec?.nodeName ?? 'no node'}`
     record(subject, type === 'DELETED' ? 'gone' : stateOf(pod))
   })
   void keepWatching<Node>(cluster, 'nodes', recording.signal, ({ metadata, spec, status }) => {
@@ -45,7 +55,11 @@ export function recordTimeline(cluster: RealCluster): () => Promise<ClusterTimel
   return async () => {
     recording.abort()
     for (const machine of cluster.machines) entries.push(...(await restartsOf(machine)))
-    return { entries: entries.filter(({ at }) => at >= start), evictions: evicted.size }
+    return {
+      entries: entries.filter(({ at }) => at >= start),
+      evictions: evicted.size,
+      deletions: [...deletions.values()],
+    }
   }
 }
 
@@ -67,12 +81,14 @@ async function keepWatching<T>(
 const isEvicted = ({ status }: Pod): boolean =>
   status?.conditions?.some(({ reason }) => reason === 'EvictionByEvictionAPI') === true
 
+const isDetached = ({ metadata }: Pod): boolean =>
+  metadata?.labels?.['drover.io/detached'] !== undefined
+
 function stateOf(pod: Pod): string {
   if (isEvicted(pod)) return 'evicted'
   if (pod.metadata?.deletionTimestamp !== undefined) return 'deleted'
   const readiness = isReady(pod.status) ? 'Ready' : `not Ready (${pod.status?.phase})`
-  const isDetached = pod.metadata?.labels?.['drover.io/detached'] !== undefined
-  return isDetached ? `${readiness}, detached` : readiness
+  return isDetached(pod) ? `${readiness}, detached` : readiness
 }
 
 async function restartsOf({ name, unit, on }: RealMachine): Promise<readonly TimelineEntry[]> {

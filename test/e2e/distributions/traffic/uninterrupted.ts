@@ -4,8 +4,7 @@ import { expectUpgraded } from '../expectations.ts'
 import { upgradeTo } from '../operator.ts'
 import type { PatchReleases } from '../releases.ts'
 import { untilRequestsSucceed } from './clients.ts'
-import { measureTraffic, requestsToMovable } from './measure.ts'
-import { outagesIn } from './outages.ts'
+import { avoidableFailures, measureTraffic } from './measure.ts'
 import { PLAIN_INSTALL, withServingCluster } from './serving-cluster.ts'
 
 export function upgradeWithoutOutage({ previousPatch, newest }: PatchReleases): Promise<void> {
@@ -17,7 +16,7 @@ export function upgradeWithoutOutage({ previousPatch, newest }: PatchReleases): 
     })
 
     expect(traffic.evictions).toBeGreaterThan(0)
-    expect(outagesIn(requestsToMovable(traffic))).toEqual([])
+    expect(avoidableFailures(traffic)).toEqual([])
     expect(await cluster.list('pods', '--all-namespaces', '--selector=drover.io/detached')).toEqual(
       [],
     )
