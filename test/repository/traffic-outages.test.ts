@@ -22,7 +22,7 @@ test('an outage ends when the same client reaches the same target, in the order 
 test.each([
   ['dns', 'coredns-1', 1000, true],
   ['dns', 'coredns-1', -1000, false],
-  ['dns', 'coredns-1', 4000, false],
+  ['dns', 'coredns-1', 6000, false],
   ['dns', 'traefik-1', 1000, false],
   ['dns', 'rke2-coredns-1', 1000, false],
   ['single', 'single-1', 1000, false],

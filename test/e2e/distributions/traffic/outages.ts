@@ -49,7 +49,8 @@ const ABRUPT_POD_PREFIXES: Readonly<Record<string, string>> = {
   traefik: 'traefik-',
 }
 const WATCH_DELAY_MS = 500
-const ENDPOINT_REMOVAL_MS = 3000
+/** Just after a restart of the server, this takes almost four seconds on two cores. */
+const ENDPOINT_REMOVAL_MS = 5000
 
 /** Whether the request was sent just as the add-on's own rolling update stopped one of its pods. */
 export function metRollingUpdate(request: SentRequest, deletions: readonly PodDeletion[]): boolean {
