@@ -26,7 +26,9 @@ export function breakNewPodsIn(machine: RealMachine, release: RealRelease): Prom
   const file = '/root/broken.conflist'
   const plugins = [{ type: 'bridge', bridge: 'broken0', mtu: 1 }]
   machine.write(file, JSON.stringify({ name: 'broken', cniVersion: '1.0.0', plugins }))
-  return configureOnly(machine, release, `flannel-cni-conf: ${file}`)
+  // containerd uses the first file in this folder.
+  const active = `${machine.dataDir}/agent/etc/cni/net.d/00-broken.conflist`
+  return runAtStart(machine, release, { cause: `cp ${file} ${active}`, clear: `rm -f ${active}` })
 }
 
 /** With that release, the machine forwards nothing. The kubelet still reaches its pods. */
