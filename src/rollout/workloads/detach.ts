@@ -15,8 +15,8 @@ const REFUSED_MS = 20_000
 /** A patch that was sent just before the release has arrived or timed out by then. */
 const LATE_PATCH_MS = 20_000
 
-/** kube-proxy updates its rules at most once a second. */
-const RETIRE_MS = 3_000
+/** kube-proxy usually needs under a second, but almost four just after its server's restart. */
+const RETIRE_MS = 5_000
 
 export interface Detachment {
   readonly tally: Tally

@@ -193,7 +193,7 @@ test.each([0, 2])(
     const stopped = writes.find(
       ({ verb, ref }) => verb !== 'patch' && ref.name === retired?.ref.name,
     )
-    expect(stopped!.mono - retired!.mono).toBeGreaterThanOrEqual(3000)
+    expect(stopped!.mono - retired!.mono).toBeGreaterThanOrEqual(5000)
     expect(JSON.stringify(cluster.sandbox.server.peekAll('pods'))).not.toContain(
       'drover.io/detached',
     )
