@@ -110,7 +110,8 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
         pods.push(...detached.filter(({ uid }) => pods.every((pod) => pod.uid !== uid)))
       }
       const isOrdered =
-        kind === 'StatefulSet' && (raw as StatefulSet).spec?.podManagementPolicy !== 'Parallel'
+        kind === 'StatefulSet' &&
+        (raw.spec as StatefulSet['spec'])?.podManagementPolicy !== 'Parallel'
       const present = { ...presentWorkload(raw, pods), isOrdered }
       if (isLarge)
         return {

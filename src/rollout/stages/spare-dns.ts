@@ -10,7 +10,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { detachPods } from '../workloads/detach.ts'
 import { recordMoves, workloadPollMs } from '../workloads/moves.ts'
 import { isAcceptedWorkload } from '../workloads/stalls.ts'
-import { isServing, tallyOf } from '../workloads/tally.ts'
+import { isPodServing, tallyOf } from '../workloads/tally.ts'
 import { runsOrInstallsBadRelease } from './drain/skip.ts'
 import { type ClaimedNode, inPhase, type Stage } from './stage.ts'
 
@@ -41,7 +41,7 @@ export const requireSpareDNS: Stage<ClaimedNode> = (visit, reconcile) => {
   if (tally?.isAddOn !== true || tally.desired !== 1 || tally.surgeObstacle !== undefined)
     return undefined
   const [pod] = tally.serving
-  const hasSpare = tally.pods.some((other) => other.isDetached && isServing(other, reconcile))
+  const hasSpare = tally.pods.some((other) => other.isDetached && isPodServing(other, reconcile))
   if (hasSpare || pod === undefined) return undefined
   if (work.moved?.ready[CORE_DNS] === undefined) recordMoves(visit, { [CORE_DNS]: 1 }, reconcile)
   else detachPods(node, [{ tally, pod }], reconcile)

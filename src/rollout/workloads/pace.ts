@@ -33,7 +33,7 @@ export interface PacedDrain {
   readonly bypassesBudgets: boolean
 }
 
-export type Pace =
+export type NextMove =
   | { readonly next: 'Evict'; readonly pods: readonly DrainPod[] }
   /** No other pod takes their place first. */
   | { readonly next: 'Interrupt'; readonly pods: readonly DrainPod[]; readonly why: string }
@@ -56,7 +56,7 @@ export function paceOf(
   tally: Tally,
   own: readonly DrainPod[],
   reconcile: Reconcile,
-): Pace {
+): NextMove {
   const moves = movesOf(tally.id, reconcile)
   const turn = moves.findIndex(({ node }) => node.name === drain.node.name)
   const ahead = moves
@@ -139,7 +139,7 @@ function paceOfReplaced(
   pods: readonly DrainPod[],
   { tally, budgets }: Situation,
   reconcile: Reconcile,
-): Pace {
+): NextMove {
   const hasNoBudget =
     budgets !== undefined && pods.every((pod) => budgetsFor(pod, budgets).length === 0)
   if (!stopsAbruptly(tally) || !hasNoBudget) return { next: 'Evict', pods }
@@ -149,7 +149,7 @@ function paceOfReplaced(
   return serving === undefined ? { next: 'Evict', pods } : { next: 'Retire', pod: serving }
 }
 
-function paceOfLastPod({ node, tally, own, budgets }: Situation, reconcile: Reconcile): Pace {
+function paceOfLastPod({ node, tally, own, budgets }: Situation, reconcile: Reconcile): NextMove {
   const [pod = {}] = own
   const listed = listedPod(pod, tally)
   const why =
@@ -189,7 +189,7 @@ function paceWithoutReplacement(
   { tally, own, budgets = [] }: Situation,
   why: string,
   { timers }: Reconcile,
-): Pace {
+): NextMove {
   const [pod, another] = tally.pods
   const hasBudget = own.some((candidate) => budgetsFor(candidate, budgets).length > 0)
   if (pod?.isDetached !== true || another !== undefined || !hasBudget)

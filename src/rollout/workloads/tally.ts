@@ -50,7 +50,7 @@ export const tallyOf = (id: WorkloadID, reconcile: Reconcile): Tally | undefined
     const answer = reconcile.answer('workload', id)
     if (answer?.ok !== true || answer.value.state !== 'Present') return undefined
     const read = { ...answer.value, id, at: answer.at }
-    const serving = read.pods.filter((pod) => !pod.isDetached && isServing(pod, reconcile))
+    const serving = read.pods.filter((pod) => !pod.isDetached && isPodServing(pod, reconcile))
     const steady = serving.filter((pod) => isSteady(pod, read, reconcile))
     const ready = steady.length + (read.unlisted?.ready ?? 0)
     const expected = Math.min(read.desired, readyBefore(id, reconcile))
@@ -58,7 +58,7 @@ export const tallyOf = (id: WorkloadID, reconcile: Reconcile): Tally | undefined
     return { ...counts, replacements: replacementsOf(counts, reconcile) }
   })
 
-export const isServing = ({ condition, node }: WorkloadPod, reconcile: Reconcile): boolean =>
+export const isPodServing = ({ condition, node }: WorkloadPod, reconcile: Reconcile): boolean =>
   condition.is === 'Ready' && reconcile.nodeNamed(node)?.ready === 'True'
 
 function isSteady(

@@ -208,6 +208,18 @@ const CASES: readonly Case[] = [
     after: (s) => completes(s),
   },
   {
+    in: ['WorkloadsFailing'],
+    command: RETRY,
+    cluster: { ...blocked, agents: 2, workloads: [anApp('web', 2), anApp('mail', 2)] },
+    async before(s) {
+      failNewPods(s, (node) => node.running === NEW)
+      await s.apply(policy({ workloads: 'Protect' }))
+      await s.apply(plan({ drain: {} }))
+      await waitsFor(s, 'WorkloadsFailing')
+    },
+    after: (s) => completes(s),
+  },
+  {
     in: ['Stuck soak'],
     command: 'drover status',
     cluster: withDNS,

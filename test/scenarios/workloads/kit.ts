@@ -24,7 +24,7 @@ export async function beginProtected(s: Story, spec: object = {}): Promise<void>
 }
 
 export const podsOfApp = ({ sandbox }: World, app: string): Pod[] =>
-  (sandbox.server.peekAll('pods') as readonly Pod[]).filter(
+  (sandbox.server.peekAll('pods') as unknown as Pod[]).filter(
     ({ metadata }) => metadata?.labels?.['app'] === app,
   )
 

@@ -32,7 +32,7 @@ export async function playWorkloads(scenario: WorkloadScenario, trace?: Note): P
   const cluster = await createDrainedCluster(scenario)
   const { sandbox, invariants } = cluster
   const note: Note = (text) =>
-    void print(`${new Date(sandbox.clock.wall()).toISOString().slice(11, 23)} ${text}`)
+    print(`${new Date(sandbox.clock.wall()).toISOString().slice(11, 23)} ${text}`)
   print(JSON.stringify(scenario))
   sandbox.server.onWrite((write) => {
     const text = describeWrite(write)

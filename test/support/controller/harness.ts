@@ -41,7 +41,7 @@ export interface World {
           applying?: string[]
           latestHash?: string
           conditions?: { type: string; status: string; reason: string; message: string }[]
-          nodeStatuses?: { name: string; phase: string; message?: string }[]
+          nodeStatuses?: { name: string; phase: string; reason?: string; message?: string }[]
         }
       }
     | undefined

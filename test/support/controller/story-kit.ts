@@ -57,7 +57,10 @@ export interface Story extends World {
   wait(ms: number): Promise<void>
   /** A condition as `status reason: message`, or an empty text. */
   condition(plan: string, type: string): string
-  nodeStatus(plan: string, node: string): { phase: string; message?: string } | undefined
+  nodeStatus(
+    plan: string,
+    node: string,
+  ): { phase: string; reason?: string; message?: string } | undefined
   record(node: string): NodeRecordRead
   cordoned(node: string): boolean
   label(node: string, plan?: string): string | undefined

@@ -41,7 +41,7 @@ test('an empty policy has only defaults', () => {
       maxBlockedNodes: { kind: 'count', count: 1 },
     },
     etcdSnapshot: { maxAgeMs: 86_400_000, policy: 'Off' },
-    health: { onDegraded: 'Report', ignore: [], namespaces: [] },
+    health: { ignore: [], namespaces: [] },
     gates: [],
     hooks: { before: [], after: [] },
     release: { minAgeMs: 0, staggerMs: 0, minorsBehind: 0, block: [] },
@@ -158,7 +158,7 @@ test('every field is decoded', () => {
     },
     etcdSnapshot: { maxAgeMs: 3_600_000, policy: 'Require' },
     // Gates and hooks are read in decode-gates.test.ts.
-    health: { onDegraded: 'Report', ignore: [], namespaces: [] },
+    health: { ignore: [], namespaces: [] },
     gates: [],
     hooks: { before: [], after: [] },
     release: {

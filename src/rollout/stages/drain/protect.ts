@@ -12,9 +12,15 @@ import { detachPods, retirePod, returnPod } from '../../workloads/detach.ts'
 import { grantEviction, MAX_WORKLOAD_AGE_MS } from '../../workloads/grants.ts'
 import { volumeClaimsOf, workloadOfPod, workloadText } from '../../workloads/identity.ts'
 import { readyBefore, recordMoves, workloadPollMs } from '../../workloads/moves.ts'
-import { listedPod, type Pace, type PacedDrain, paceOf, uidOfPod } from '../../workloads/pace.ts'
+import {
+  listedPod,
+  type NextMove,
+  type PacedDrain,
+  paceOf,
+  uidOfPod,
+} from '../../workloads/pace.ts'
 import { awaitWorkload, isAcceptedWorkload } from '../../workloads/stalls.ts'
-import { isServing, type Tally, tallyOf } from '../../workloads/tally.ts'
+import { isPodServing, type Tally, tallyOf } from '../../workloads/tally.ts'
 
 export interface ProtectedDrain extends PacedDrain {
   readonly rollout: Rollout
@@ -38,7 +44,7 @@ interface Group {
 }
 
 interface PacedGroup extends Group {
-  readonly pace: Pace
+  readonly pace: NextMove
 }
 
 export function protectWorkloads(
@@ -156,7 +162,7 @@ function isReadyByEitherRead(pod: DrainPod, tally: Tally): boolean {
 function baselineOf({ id, pods, unlisted }: Tally, reconcile: Reconcile): number {
   const working = pods.filter(
     (pod) =>
-      isServing(pod, reconcile) && pod.condition.is === 'Ready' && !pod.condition.keepsCrashing,
+      isPodServing(pod, reconcile) && pod.condition.is === 'Ready' && !pod.condition.keepsCrashing,
   )
   return Math.max(readyBefore(id, reconcile), working.length + (unlisted?.ready ?? 0))
 }

@@ -27,6 +27,7 @@ const STOP: Permission = {
 }
 const CRD = 'plans.upgrade.cattle.io'
 const UPGRADE_JOBS = 'system:serviceaccount:system-upgrade:system-upgrade'
+const ON_AGENT_1 = { nodeSelector: { 'kubernetes.io/hostname': 'agent-1' } }
 const BROKEN = 'registry.example.com/broken'
 
 /**
@@ -95,6 +96,7 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
       agents: 4,
       workloads: [
         { name: 'web', replicas: 12, minAvailable: 10 },
+        { name: 'single', replicas: 1, template: ON_AGENT_1 },
         { name: 'exporter', kind: 'DaemonSet', replicas: 1 },
         { name: 'kured', namespace: 'kube-system', kind: 'DaemonSet', replicas: 1 },
       ],
@@ -139,6 +141,7 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
       spec: {
         planNames: ['agent-plan'],
         drain: { volumeDetachTimeout: '1m' },
+        workloads: 'Protect',
         coordinate: { kured: true },
       },
     })
@@ -149,6 +152,17 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
       kind: 'RolloutPolicy',
       metadata: { name: 'servers', namespace: 'system-upgrade' },
       spec: { planNames: ['server-plan'], etcdSnapshot: { policy: 'Require' } },
+    })
+    const labels = { app: 'bare' }
+    const containers = [{ name: 'main', image: 'registry.example/app:1' }]
+    await world.apply({
+      apiVersion: 'apps/v1',
+      kind: 'ReplicaSet',
+      metadata: { name: 'bare', namespace: 'default' },
+      spec: {
+        selector: { matchLabels: labels },
+        template: { metadata: { labels }, spec: { ...ON_AGENT_1, containers } },
+      },
     })
     world.controller('second')
     await world.apply(serverPlan())

@@ -65,6 +65,7 @@ test('defaults are those of SUC, and for other settings as documented', () => {
     trustedNamespaces: undefined,
     failureLog: true,
     supervise: 'Off',
+    workloads: 'Report',
     selfCheck: true,
     channelAgreementMs: 60_000,
     channelTimeoutMs: 10_000,
