@@ -41,6 +41,13 @@ const isRefused = ({ cause }: Unread): boolean => cause === 'Refused'
 
 const listOf = ({ kind, except }: Unread): string => `${kind} ${except.join()}`
 
+function isStillRefused(client: Client, { kind, except }: Unread): Promise<boolean> {
+  const group = kind === 'Job' ? 'batch' : 'apps'
+  const scope = except.length === 0 ? `/namespaces/${ADD_ON_NAMESPACE}` : ''
+  const path = `/apis/${group}/v1${scope}/${kind.toLowerCase()}s`
+  return client.get(path, { query: { limit: '1' } }).then(() => false, isRefusal)
+}
+
 export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
   let known: readonly Unread[] = []
   let reads = 0
@@ -75,7 +82,11 @@ export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
     if (news === undefined) return report
     if (reported !== undefined) throw new CommandError('ClusterUnreadable', news.why)
     await process.clock.sleep(FIRST_REPEAT_MS)
-    return readOnce(namespaces)
+    // One list stands for all, so that older roles cost only one more request.
+    if (!(await isStillRefused(client, news))) return readOnce(namespaces)
+    refusals = new Map([...refusals.keys()].map((list) => [list, REFUSALS_TO_BELIEVE]))
+    known = report.unread.filter(({ except }) => except.length > 0)
+    return report
   }
 
   return {

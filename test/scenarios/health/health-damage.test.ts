@@ -154,7 +154,7 @@ for (const rbac of ['current', 'older']) {
       const perMinute = times.map(
         (from) => times.filter((at) => at >= from && at < from + MINUTE - 100).length,
       )
-      expect(Math.max(...perMinute)).toBe(rbac === 'older' ? 11 : 8)
+      expect(Math.max(...perMinute)).toBe(rbac === 'older' ? 12 : 8)
       // `drover upgrade` relies on this for its last check.
       const pauses = times
         .filter((at) => at > upgradedAt)

@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals'
 import { whenAborted } from '../../../../src/base/abort.ts'
 import { NEW } from '../../../support/controller/harness.ts'
-import { PROTECT } from '../../../support/controller/supervision-kit.ts'
+import { AUTO, PROTECT } from '../../../support/controller/supervision-kit.ts'
 import type { Cluster } from './harness.ts'
 import { cordoned, supervisedCluster, upgraded } from './rollback-kit.ts'
 
@@ -39,7 +39,7 @@ test('under Protect, a cluster that is degraded after the last node fails the up
 })
 
 test('under Report, the result names an application that did not return', async () => {
-  const cluster = await supervisedCluster({ cluster: { agents: 1, workloads } })
+  const cluster = await supervisedCluster({ cluster: { agents: 1, workloads } }, AUTO)
   cluster.sandbox.programs.set('registry.example/app', () => Promise.resolve(1))
 
   const { code, out } = await cluster.run(`--to ${NEW} --yes -o json`)

@@ -137,7 +137,7 @@ test.each([
   ['twice', [2, 3], ['all', 'failed', 'failed', 'all']],
   ['from some time on', [2, 3, 4], ['all', 'failed', 'failed', 'some']],
   ['in the first read', [1], ['all', 'all', 'all', 'all']],
-  ['only at the start', [1, 2], ['some', 'all', 'all', 'all']],
+  ['twice at the start', [1, 2], [...Array.from({ length: 10 }, () => 'some'), 'all']],
   ['always', [1, 2, 3, 4, 5], ['some', 'some', 'some', 'some']],
 ])('a list that is refused %s', async (_name, refused, expected) => {
   let attempt = 0
