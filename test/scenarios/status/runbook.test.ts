@@ -7,6 +7,7 @@ import { expect, test } from '@jest/globals'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { documentedKeys, keysOf } from '../../support/docs/json-keys.ts'
 import { OLD, serverPlan } from '../../support/controller/harness.ts'
+import { PROTECT } from '../../support/controller/supervision-kit.ts'
 import { anApp, failNewPods } from '../workloads/kit.ts'
 import { inShell } from './shell.ts'
 import {
@@ -157,6 +158,15 @@ async function restore(s: Story): Promise<void> {
   })
   await waitsFor(s, 'RestoredState')
   await unblocked(s)
+}
+
+async function breakNetwork(s: Story): Promise<void> {
+  s.crash()
+  await s.begin('drover-2', PROTECT)
+  s.sandbox.releases.set(NEW, 'services')
+  await s.apply(plan())
+  await waitsFor(s, 'PreviousFailure')
+  expect(s.events('NetworkBroken')).not.toEqual([])
 }
 
 async function goesBack(s: Story): Promise<void> {
@@ -433,6 +443,18 @@ const CASES: readonly Case[] = [
     after: (s) => completes(s),
   },
   { in: ['RestoredState'], command: ROLLBACK, cluster: blocked, before: restore, after: goesBack },
+  { in: ['NetworkBroken'], command: ROLLBACK, before: breakNetwork, after: goesBack },
+  {
+    in: ['NetworkBroken'],
+    command: RETRY,
+    async before(s) {
+      await breakNetwork(s)
+      // Its last probes have failed too.
+      await s.wait(5 * 60_000)
+      s.sandbox.releases.delete(NEW)
+    },
+    after: (s) => completes(s),
+  },
   { in: ['PreviousFailure'], command: ROLLBACK, before: fail, after: goesBack },
   {
     in: ['ClusterDegraded'],
