@@ -30,6 +30,9 @@ const BROKEN = 'registry.example.com/broken'
 
 const PERMISSIONS = [...neededPermissions(NAMESPACE, LEASE), ...OPTIONAL]
 
+/** A rollout continues without these; see test/scenarios/workloads/limits.test.ts. */
+const ONLY_PROTECT = ['list replicasets', 'patch pods', 'list services']
+
 /** Each verb of each row, with a name for the test. */
 const EACH = PERMISSIONS.flatMap((row) =>
   row.verbs.map(
@@ -40,7 +43,7 @@ const EACH = PERMISSIONS.flatMap((row) =>
         verb,
       ] as const,
   ),
-)
+).filter(([name]) => !ONLY_PROTECT.includes(name))
 
 /**
  * Without these permissions the controller cannot write to a Plan's status, or no Plan is affected.

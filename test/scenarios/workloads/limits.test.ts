@@ -1,5 +1,6 @@
 /** What is left of the protection when a pod cannot be detached. */
 import { expect } from '@jest/globals'
+import { workloadObjects } from '../../../src/sandbox/standard-cluster.ts'
 import { CONTROLLER } from '../../support/controller/harness.ts'
 import { MINUTE, type Story, story } from '../../support/controller/story.ts'
 import { anApp, beginProtected, fewestReady, podsOfApp, withApps } from './kit.ts'
@@ -39,3 +40,17 @@ story('a pod whose hash a Service selects keeps its label', APPS, async (s) => {
   })
   await expectOnlyPaced(s, /default\/single .*a Service selects/)
 })
+
+story(
+  'without the permission to list ReplicaSets, one that has no Deployment is drained and named',
+  {
+    ...withApps(),
+    sandbox: { allow: (user, { resource }) => user !== CONTROLLER || resource !== 'replicasets' },
+  },
+  async (s) => {
+    await s.apply({ ...workloadObjects(anApp('bare', 1))[0], kind: 'ReplicaSet' })
+    await beginProtected(s)
+    await s.until('the Plan is complete', () => s.complete('agents'), 9 * MINUTE)
+    expect(s.events('WorkloadNotProtected')[0]?.message).toMatch(/default\/bare .*list replicasets/)
+  },
+)
