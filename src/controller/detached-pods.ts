@@ -1,6 +1,5 @@
 /** The patches that take a pod out of its ReplicaSet and put it back. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import { FIELD_MANAGER } from '../api/names.ts'
 import {
   ANNOTATION_DETACHED_FROM,
   ANNOTATION_RETIRED,
@@ -13,14 +12,13 @@ import type { Ref } from '../rollout/reconcile/cluster-state.ts'
 import type { WorkloadPod } from '../rollout/reconcile/workload.ts'
 import { isLastResort } from '../rollout/workloads/detach.ts'
 import { workloadOfPod } from '../rollout/workloads/identity.ts'
+import { PATCH_OPTIONS } from './act/write.ts'
 import { workloadPod } from './gather/workload-pod.ts'
-
-const OPTIONS = { fieldManager: FIELD_MANAGER, timeoutMs: 15_000 }
 
 async function patchMetadata(client: Client, pod: WorkloadPod, metadata: object): Promise<void> {
   const { namespace, name, uid, resourceVersion } = pod
   const patch = { metadata: { uid, resourceVersion, ...metadata } }
-  await client.mergePatch(`/api/v1/namespaces/${namespace}/pods/${name}`, patch, OPTIONS)
+  await client.mergePatch(`/api/v1/namespaces/${namespace}/pods/${name}`, patch, PATCH_OPTIONS)
 }
 
 /** The Deployment owns the pod meanwhile, so that deleting it deletes the pod even without Drover. */

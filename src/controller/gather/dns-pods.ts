@@ -1,6 +1,8 @@
 /** Reads the cluster's Ready DNS pods, which are the peers of the network probe. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { DnsPod } from '../../rollout/reconcile/questions.ts'
+import { podReady } from '../../kube/objects/pod-disruption-budget.ts'
+import { ANNOTATION_MIRROR_POD } from '../../rollout/stages/drain/filters.ts'
 import type { Reader, Sources } from './reader.ts'
 
 /**
@@ -30,10 +32,10 @@ export function dnsPodsReader({ client }: Sources): Reader<'dnsPods'> {
 }
 
 /** Any kubelet can create a mirror pod. */
-const isServing = ({ metadata, status }: Pod): boolean =>
-  metadata?.deletionTimestamp === undefined &&
-  metadata?.annotations?.['kubernetes.io/config.mirror'] === undefined &&
-  status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True'
+const isServing = (pod: Pod): boolean =>
+  pod.metadata?.deletionTimestamp === undefined &&
+  pod.metadata?.annotations?.[ANNOTATION_MIRROR_POD] === undefined &&
+  podReady(pod)
 
 function addressOf({ spec, status }: Pod): DnsPod[] {
   const address = status?.podIP ?? ''
