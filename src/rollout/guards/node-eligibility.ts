@@ -26,14 +26,16 @@ export const requireReadableRecord: NodeGuard = (_rollout, node) =>
           `(${node.record.error}); correct or remove it`,
       )
 
+export const isNodeOnHold = ({ hold }: NodeView): boolean => hold !== undefined && hold !== 'false'
+
 export const requireNodeNotOnHold: NodeGuard = (_rollout, node) =>
-  node.hold === undefined || node.hold === 'false'
-    ? undefined
-    : blocker(
+  isNodeOnHold(node)
+    ? blocker(
         'NodeHeld',
         `upgrades of node ${node.name} are on hold${reasonGiven(node.hold)}; ` +
           'to resume, remove annotation drover.io/hold from the node',
       )
+    : undefined
 
 export const requireNotDeleting: NodeGuard = (_rollout, node) =>
   node.deleting ? blocker('NodeDeleting', `node ${node.name} is being deleted`) : undefined

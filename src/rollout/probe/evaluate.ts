@@ -11,7 +11,8 @@ import { isSameVersion } from '../../api/release.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import { type ProbePodState, runProbePod } from './run-pod.ts'
+import { probeNode } from './probe-node.ts'
+import type { ProbePodState } from './run-pod.ts'
 
 /** Each round has a new pod and the current peers. Together they outlast a restart of kube-proxy. */
 const ROUNDS = 3
@@ -19,6 +20,9 @@ const ROUND_MS = 40_000
 
 /** The CNI's own pod may have to restart first. */
 const START_MS = 180_000
+
+/** The pod was admitted before the upgrade. An API server that is starting rejects it for a moment. */
+const REJECTED_MS = 45_000
 
 const ACTIVITY: Readonly<Record<ProbeCheck, string>> = {
   Start: 'start',
@@ -32,26 +36,31 @@ const activities = (checks: readonly ProbeCheck[]): string =>
     .map((check) => ACTIVITY[check])
     .join(' or ')
 
+/** For a node that has a baseline. An unreadable policy is no request to skip the probe. */
 export function isProbeEnabled({ rules, plan }: Rollout, version: string): boolean {
   const skipped = plan.metadata.annotations[ANNOTATION_SKIP_PROBE]
   if (skipped !== undefined && isSameVersion(skipped, version)) return false
-  return rules.workloads === 'Protect'
+  return rules.workloads === 'Protect' || rules.problem !== undefined
 }
 
 /** A rollback is never probed: the node's peers may be the broken ones. */
 export const wantsProbe = (rollout: Rollout): boolean =>
+  rollout.rules.workloads === 'Protect' &&
   rollout.disruptive &&
   rollout.rollingBack === undefined &&
   isProbeEnabled(rollout, rollout.version)
 
 /** Undefined until the pod has ended. */
-export function probeBaselineOf(state: ProbePodState): NodeProbe | undefined {
+export function probeBaselineOf(
+  state: ProbePodState,
+  wanted: readonly ProbeCheck[],
+): NodeProbe | undefined {
   if (state.is === 'Pending') return undefined
   if (state.is === 'Impossible') return { passed: [], unchecked: uncheckedText([state.why]) }
   if (state.is !== 'Finished')
     return { passed: [], unchecked: `the probe pod did not run before the upgrade (${state.why})` }
   const { passed, failed } = state.result
-  const gaps = untried(PROBE_CHECKS, state.result)
+  const gaps = untried(wanted, state.result)
   if (failed.length > 0) gaps.push(`a pod could not ${activities(failed)} before the upgrade`)
   return { passed, unchecked: uncheckedText(gaps) }
 }
@@ -76,11 +85,11 @@ export function verifyNetwork(
   checks: readonly ProbeCheck[],
   reconcile: Reconcile,
 ): ProbeVerdict {
-  const run = { node, checks, tryMs: ROUND_MS, startMs: START_MS }
+  const run = { node, checks, tryMs: ROUND_MS, startMs: START_MS, rejectedMs: REJECTED_MS }
   const cannot = `a new pod on node ${node.name} cannot`
   let message = `checking the pod network of node ${node.name} with a new pod`
   for (let round = 1; round <= ROUNDS; round++) {
-    const state = runProbePod({ ...run, occasion: `${occasion} ${round}` }, reconcile)
+    const state = probeNode({ ...run, occasion: `${occasion} ${round}` }, round, reconcile)
     if (state.is === 'Pending') return { is: 'Pending', message }
     if (state.is === 'Impossible') return { is: 'Done', unchecked: uncheckedText([state.why]) }
     if (state.is === 'Finished') {

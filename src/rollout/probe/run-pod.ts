@@ -1,21 +1,21 @@
 /** Runs one probe pod. The pod holds the result, and is deleted once no reconcile asks for it. */
 import { createHash } from 'node:crypto'
-import { PROBE_ROLE, type ProbeCheck, type ProbeResult } from '../../api/probe.ts'
+import { PROBE_ROLE, type ProbeResult } from '../../api/probe.ts'
 import { safeName } from '../../suc/names.ts'
-import type { NodeView, PodView } from '../reconcile/cluster-state.ts'
+import type { PodView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { payloadImageOf } from '../supervision/payload-image.ts'
 import { probePod } from './pod.ts'
-import { probeTargets } from './targets.ts'
+import { type ProbeSubject, probeTargets } from './targets.ts'
 
-export interface ProbeRun {
-  readonly node: NodeView
+export interface ProbeRun extends ProbeSubject {
   /** Each value gets a new pod. */
   readonly occasion: string
-  readonly checks: readonly ProbeCheck[]
   readonly tryMs: number
   /** How long the pod may take to start. Undefined while nothing waits for it. */
   readonly startMs: number | undefined
+  /** How long the API server has to keep rejecting the pod. */
+  readonly rejectedMs: number
 }
 
 export type ProbePodState =
@@ -38,13 +38,16 @@ export function runProbePod(run: ProbeRun, reconcile: Reconcile): ProbePodState 
   const pod = pods.get(name)
   const state =
     pod?.node === run.node.name ? observe(pod, run, reconcile) : create(name, run, reconcile)
-  if (state.is !== 'Pending' || run.startMs === undefined) return state
-  // Each deletion of the pod restarts the other timers.
-  const limitMs = CREATE_MS + 2 * run.startMs + run.tryMs
+  const limitMs = probeLimitMs(run)
+  if (state.is !== 'Pending' || limitMs === undefined) return state
   return reconcile.timers.elapsed('probing', name, limitMs)
     ? { is: 'Impossible', why: 'the probe pod reported no result' }
     : PENDING
 }
+
+/** The deadline of the whole run, because each deletion of the pod restarts the other timers. */
+export const probeLimitMs = ({ startMs, tryMs }: ProbeRun): number | undefined =>
+  startMs === undefined ? undefined : CREATE_MS + 2 * startMs + tryMs
 
 function nameOf({ node, occasion }: ProbeRun): string {
   const id = createHash('sha256').update(`${node.uid} ${node.bootID} ${occasion}`).digest('hex')
@@ -57,14 +60,17 @@ function create(name: string, run: ProbeRun, reconcile: Reconcile): ProbePodStat
   if (runtime === undefined)
     return { is: 'Impossible', why: "Drover's image is unknown; set DROVER_SUPERVISE_IMAGE" }
   const about = `${PROBE_ROLE} ${name}`
-  const targets = probeTargets(run.node, run.checks, reconcile)
+  const targets = probeTargets(run, reconcile)
   if (targets !== undefined && !reconcile.hasStep(about)) {
     const request = { ...targets, tryMs: run.tryMs }
     const pod = probePod({ name, node: run.node.name, request, runtime, settings })
     reconcile.step(about, [{ do: 'createPod', pod }])
   }
   const refusal = observed.writeErrors.get(about)?.blocker
-  if (refusal?.endedBy === 'person')
+  if (
+    refusal?.endedBy === 'person' &&
+    reconcile.timers.elapsed('probeMissing', name, run.rejectedMs)
+  )
     return { is: 'Impossible', why: `the probe pod was rejected: ${refusal.message}` }
   return reconcile.timers.elapsed('probeMissing', name, CREATE_MS)
     ? { is: 'Impossible', why: 'the probe pod could not be created' }

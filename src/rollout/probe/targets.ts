@@ -7,19 +7,30 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 const MAX_PEERS = 3
 const MAX_AGE_MS = 5_000
 
+export interface ProbeSubject {
+  /** Where the pod runs. */
+  readonly node: NodeView
+  readonly checks: readonly ProbeCheck[]
+  /** For a witness, the node whose DNS pods it has to reach. */
+  readonly toward?: NodeView
+}
+
 /**
  * Leaves out the checks that no pod could answer: DNS may be Pending because of this very cordon.
  * Returns undefined until the DNS pods are read.
  */
 export function probeTargets(
-  node: NodeView,
-  wanted: readonly ProbeCheck[],
+  { node, checks: wanted, toward }: ProbeSubject,
   reconcile: Reconcile,
 ): Omit<ProbeRequest, 'tryMs'> | undefined {
   const answer = reconcile.ask('dnsPods', '', MAX_AGE_MS)
   if (answer?.ok !== true) return undefined
+  function isPeer(name: string): boolean {
+    if (toward !== undefined) return name === toward.name
+    return name !== node.name && isReliablePeer(reconcile.nodeNamed(name))
+  }
   const peers = answer.value
-    .filter((pod) => pod.node !== node.name && isReliable(reconcile.nodeNamed(pod.node)))
+    .filter((pod) => isPeer(pod.node))
     .slice(0, MAX_PEERS)
     .map(({ address }) => address)
   const isPossible: Record<ProbeCheck, boolean> = {
@@ -32,7 +43,7 @@ export function probeTargets(
 }
 
 /** Silence from a node that is restarting or broken says nothing about the one that asks. */
-function isReliable(node: NodeView | undefined): boolean {
+export function isReliablePeer(node: NodeView | undefined): boolean {
   if (node?.ready !== 'True') return false
   const { work, past = {} } = recordOf(node)
   const isRestarting = work?.startedAt !== undefined && work.provenAt === undefined

@@ -22,7 +22,7 @@ import {
   verifyNetwork,
   wantsProbe,
 } from '../probe/evaluate.ts'
-import { runProbePod } from '../probe/run-pod.ts'
+import { probeNode } from '../probe/probe-node.ts'
 
 /** Short, because a cluster in which a check never passes waits this long for each node. */
 const BASELINE_TRY_MS = 5_000
@@ -43,8 +43,10 @@ function takeBaseline(
   const failure = recordOf(node).past?.[work.plan]
   if (failure?.probe !== undefined && !isMachineIntact(failure)) return failure.probe
   const occasion = `before ${claimOf(node, work)}`
-  const run = { node, occasion, checks: PROBE_CHECKS, tryMs: BASELINE_TRY_MS, startMs }
-  return probeBaselineOf(runProbePod(run, reconcile))
+  const isOnlyNode = reconcile.cluster.nodes.length === 1
+  const checks = PROBE_CHECKS.filter((check) => check !== 'Peer' || !isOnlyNode)
+  const run = { node, occasion, checks, tryMs: BASELINE_TRY_MS, startMs, rejectedMs: 0 }
+  return probeBaselineOf(probeNode(run, 1, reconcile), checks)
 }
 
 /** Has no deadline, because the Jobs that follow may still be pulling the same image. */

@@ -29,9 +29,9 @@ export type BadRelease =
 /**
  * The node and its running pods stay Ready. `newPods`: new pods on the pod network stay in
  * ContainerCreating. `podTraffic`: nothing reaches or leaves its pods. `services`: its pods reach
- * other pods, but no Service.
+ * other pods, but no Service. `overlay`: nothing passes between its pods and those of other nodes.
  */
-export type NetworkFault = 'newPods' | 'podTraffic' | 'services'
+export type NetworkFault = 'newPods' | 'podTraffic' | 'services' | 'overlay'
 
 /** The static pods of RKE2 other than etcd and the API server. */
 export type LateStaticPod =

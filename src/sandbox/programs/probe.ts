@@ -38,11 +38,17 @@ function passes(
   if (!forwards(machine)) return false
   if (check !== 'Peer' && hasNetworkFault(fleet, machine, 'services')) return false
   if (check === 'Service') return true
+  function reaches(host: Machine | undefined): boolean {
+    if (host === undefined || !forwards(host)) return false
+    return (
+      host === machine || ![host, machine].some((end) => hasNetworkFault(fleet, end, 'overlay'))
+    )
+  }
   return [...fleet.pods.all()].some(
     ({ metadata, spec, status }) =>
       metadata.labels?.['k8s-app'] === 'kube-dns' &&
       status?.phase === 'Running' &&
       (check === 'DNS' || peers.includes(status.podIP ?? '')) &&
-      forwards(fleet.kubelets.get(spec?.nodeName ?? '')?.machine),
+      reaches(fleet.kubelets.get(spec?.nodeName ?? '')?.machine),
   )
 }

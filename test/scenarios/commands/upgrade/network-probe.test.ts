@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { storyOf } from '../../../support/controller/story-kit.ts'
-import { IMAGE, PROTECT } from '../../../support/controller/supervision-kit.ts'
+import { IMAGE, policy, PROTECT } from '../../../support/controller/supervision-kit.ts'
 import type { Cluster } from './harness.ts'
 import {
   cordoned,
@@ -136,7 +136,7 @@ test('a kube-proxy that syncs for a minute fails no node', async () => {
   cluster.sandbox.releases.clear()
 
   expect(await run.done()).toMatchObject({ code: 0 })
-  expect(gaps(cluster)).toContain('no DNS pod was available to check that pods reach a pod')
+  expect(gaps(cluster)).toBe('')
 })
 
 test.each([
@@ -158,4 +158,76 @@ test.each([
   await upgraded(cluster)
 
   expect(gaps(cluster)).toContain(text)
+})
+
+async function clusterWithDnsOnServer(): Promise<Cluster> {
+  const cluster = await supervisedCluster({ cluster: { agents: 2 } }, PROTECT)
+  const { template } = DNS.spec
+  const spec = { ...template.spec, nodeSelector: { 'kubernetes.io/hostname': 'server-1' } }
+  await cluster.apply({ ...DNS, spec: { ...DNS.spec, template: { ...template, spec } } })
+  await cluster.wait(() => false, 15_000)
+  return cluster
+}
+
+test('another node notices that the server with the only DNS pod has become unreachable', async () => {
+  const cluster = await clusterWithDnsOnServer()
+  cluster.sandbox.releases.set(NEW, 'overlay')
+
+  expect(await cluster.run(UPGRADE)).toMatchObject({ code: 3 })
+  expect([installs(cluster), cordoned(cluster)]).toEqual([[`server-1 ${NEW}`], ['server-1']])
+})
+
+test('a witness whose own network breaks does not fail the server', async () => {
+  const cluster = await clusterWithDnsOnServer()
+  const run = cluster.start(UPGRADE)
+  await cluster.wait(() => cordoned(cluster).length > 0)
+  machineOf(cluster, 'agent-1').trouble.network = 'overlay'
+
+  expect(await run.done()).toMatchObject({ code: 0 })
+  expect(gaps(cluster)).toBe('')
+})
+
+test('a node on hold is no witness', async () => {
+  const cluster = await clusterWithDnsOnServer()
+  for (const name of ['agent-1', 'agent-2'])
+    await cluster.patch(`/api/v1/nodes/${name}`, {
+      metadata: { annotations: { 'drover.io/hold': 'true' } },
+    })
+  cluster.start(UPGRADE)
+  await cluster.wait(() => installs(cluster).length > 0)
+
+  expect(gaps(cluster)).toContain('no DNS pod was available to check that pods reach a pod')
+})
+
+test('one rejection after the restart does not skip the probe', async () => {
+  let rejections = 0
+  const cluster = await probedCluster({
+    cluster: { agents: 0 },
+    sandbox: {
+      admit: (_user, { verb }, body) =>
+        verb === 'create' && isProbe(body) && rejections-- > 0 ? { webhook: 'policy' } : undefined,
+    },
+  })
+  cluster.sandbox.releases.set(NEW, 'services')
+  const run = cluster.start(UPGRADE)
+  await cluster.wait(() => cordoned(cluster).length > 0)
+  rejections = 1
+
+  expect(await run.done()).toMatchObject({ code: 3 })
+})
+
+test('a second policy that makes the rules unusable does not skip the probe', async () => {
+  const cluster = await supervisedCluster(
+    { cluster: { agents: 0 } },
+    { ...PROTECT, DROVER_WORKLOADS: 'Report' },
+  )
+  const protecting = policy({ workloads: 'Protect' })
+  await cluster.apply(protecting)
+  cluster.sandbox.releases.set(NEW, 'services')
+  cluster.start(UPGRADE)
+  await cluster.wait(() => installs(cluster).length > 0)
+  await cluster.apply({ ...protecting, metadata: { ...protecting.metadata, name: 'second' } })
+  await cluster.wait(() => false, 5 * MINUTE)
+
+  expect(cordoned(cluster)).toEqual(['server-1'])
 })
