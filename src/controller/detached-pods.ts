@@ -32,7 +32,7 @@ export async function sendDetach(
   await patchMetadata(client, pod, {
     labels: { [LABEL_TEMPLATE_HASH]: null, [LABEL_DETACHED]: replicaSet.hash },
     annotations: { [ANNOTATION_DETACHED_FROM]: `${replicaSet.name}/${replicaSet.uid}` },
-    ownerReferences: [{ apiVersion: 'apps/v1', kind: 'Deployment', name, uid }],
+    ownerReferences: [{ apiVersion: 'apps/v1', kind: 'Deployment', name, uid }, ...pod.otherOwners],
   })
 }
 
@@ -53,7 +53,10 @@ export async function sendReattach(client: Client, pod: WorkloadPod): Promise<vo
   await patchMetadata(client, pod, {
     labels: { [LABEL_TEMPLATE_HASH]: hash, [LABEL_DETACHED]: null },
     annotations: { [ANNOTATION_DETACHED_FROM]: null },
-    ownerReferences: [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid, controller: true }],
+    ownerReferences: [
+      { apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid, controller: true },
+      ...pod.otherOwners,
+    ],
   })
 }
 

@@ -25,12 +25,13 @@ import { messageOf } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
 import type { Settings } from '../base/settings.ts'
 import { plural } from '../base/text.ts'
-import { isConflict, isNotFound } from '../kube/client/api-error.ts'
+import { isConflict, isForbidden, isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { safeName } from '../suc/names.ts'
 import { ADDED_STATUS_FIELDS, ADDED_CONDITIONS } from '../api/plan.ts'
 import { cordonIsOurs, recordOf, slotName } from '../rollout/reconcile/node.ts'
 import type { JobView, NodeView } from '../rollout/reconcile/cluster-state.ts'
+import { workloadText } from '../rollout/workloads/identity.ts'
 import { isOnlyWorkingPod, sendReattach } from './detached-pods.ts'
 import { workloadPod } from './gather/workload-pod.ts'
 import { releaseKuredLock } from './release-kured-lock.ts'
@@ -77,9 +78,9 @@ export async function releaseAllNodes(
     upgrading: new Set(),
   }
   const { namespace } = options
-  // First, because the node records are what reminds a controller of these pods.
-  await reattachAllPods(client, report)
   const { items: nodes } = await client.list('/api/v1/nodes')
+  // First, because the node records are what reminds a controller of these pods.
+  await reattachPods(client, await listDetachedPods(client, nodes, report), report)
   for (const raw of nodes) {
     const node = nodeView(raw)
     if (node?.record === undefined) continue
@@ -177,9 +178,31 @@ async function retryOnConflict(
   }
 }
 
-async function reattachAllPods(client: Client, report: Report): Promise<void> {
-  const { items } = await client.list('/api/v1/pods', { query: { labelSelector: LABEL_DETACHED } })
-  for (const raw of items) {
+/** The permission for this is needed only if a node record says that there are any. */
+async function listDetachedPods(
+  client: Client,
+  nodes: readonly JsonObject[],
+  { left }: Report,
+): Promise<readonly JsonObject[]> {
+  try {
+    return (await client.list('/api/v1/pods', { query: { labelSelector: LABEL_DETACHED } })).items
+  } catch (error) {
+    if (!isForbidden(error)) throw error
+    const views = nodes.flatMap((raw) => nodeView(raw) ?? [])
+    for (const id of new Set(views.flatMap((node) => recordOf(node).detached ?? [])))
+      left.push(
+        `${workloadText(id)} may have a detached pod; run the command again with permission to list and patch pods in all namespaces`,
+      )
+    return []
+  }
+}
+
+async function reattachPods(
+  client: Client,
+  pods: readonly JsonObject[],
+  report: Report,
+): Promise<void> {
+  for (const raw of pods) {
     const { namespace, name } = (raw as Pod).metadata ?? {}
     const what = `pod ${namespace}/${name}`
     await retryOnConflict(

@@ -1,9 +1,15 @@
 /** Reduces a pod to what the protection of its workload needs. */
 import type { ContainerStatus, Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import { ANNOTATION_RETIRED } from '../../api/workloads.ts'
 import { bounded } from '../../base/plain-text.ts'
 import type { PodCondition, WorkloadPod } from '../../rollout/reconcile/workload.ts'
-import { isDetachedPod, replicaSetOf, volumeClaimsOf } from '../../rollout/workloads/identity.ts'
+import {
+  isDetachedPod,
+  replicaSetOf,
+  volumeClaimsOf,
+  workloadOfPod,
+} from '../../rollout/workloads/identity.ts'
 
 const MAX_CLAIMS = 8
 const MAX_REASON_LENGTH = 200
@@ -30,8 +36,17 @@ export function workloadPod(pod: Pod, now: number): WorkloadPod | undefined {
     condition: conditionOf(pod, now),
     claims: volumeClaimsOf(pod).slice(0, MAX_CLAIMS),
     replicaSet: replicaSetOf(pod),
+    revision: replicaSetOf(pod)?.hash ?? pod.metadata?.labels?.['controller-revision-hash'],
     isDetached: isDetachedPod(pod),
+    otherOwners: otherOwnersOf(pod),
   }
+}
+
+function otherOwnersOf(pod: Pod): OwnerReference[] {
+  const { namespace, ownerReferences = [] } = pod.metadata ?? {}
+  return ownerReferences
+    .filter(({ controller }) => controller !== true)
+    .filter(({ kind, name }) => `${kind}/${namespace}/${name}` !== workloadOfPod(pod))
 }
 
 function conditionOf(pod: Pod, now: number): PodCondition {

@@ -1,4 +1,5 @@
 /** What is read of a Deployment, StatefulSet or ReplicaSet whose pods a drain moves. Types only. */
+import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import type { Ref } from './cluster-state.ts'
 
 /** `Kind/namespace/name` */
@@ -43,7 +44,11 @@ export interface WorkloadPod extends Ref {
   readonly claims: readonly string[]
   /** Undefined unless it belongs to a Deployment. */
   readonly replicaSet: ReplicaSetOfPod | undefined
+  /** Identifies its template. Undefined in a plain ReplicaSet. */
+  readonly revision: string | undefined
   readonly isDetached: boolean
+  /** Apart from its controller, and the Deployment that stands in for that. */
+  readonly otherOwners: readonly OwnerReference[]
 }
 
 export type PodCondition =

@@ -1,9 +1,19 @@
 /** What is left of the protection when a pod cannot be detached. */
 import { expect } from '@jest/globals'
+import { releaseAllNodes } from '../../../src/controller/release-all.ts'
+import { createClient } from '../../../src/kube/client/client.ts'
 import { workloadObjects } from '../../../src/sandbox/standard-cluster.ts'
-import { CONTROLLER } from '../../support/controller/harness.ts'
+import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
 import { MINUTE, type Story, story } from '../../support/controller/story.ts'
-import { anApp, beginProtected, fewestReady, podsOfApp, withApps } from './kit.ts'
+import {
+  anApp,
+  beginProtected,
+  detachedOfApp,
+  failNewPods,
+  fewestReady,
+  podsOfApp,
+  withApps,
+} from './kit.ts'
 
 const APPS = withApps(anApp('single', 1), anApp('pair', 2))
 
@@ -54,3 +64,60 @@ story(
     expect(s.events('WorkloadNotProtected')[0]?.message).toMatch(/default\/bare .*list replicasets/)
   },
 )
+
+const releaseAllAs = (s: Story, user: string) =>
+  s.sandbox.finish(
+    releaseAllNodes(createClient(s.sandbox.process('cli', user)), {
+      ...settingsFor(),
+      keepFailures: false,
+      now: false,
+    }),
+  )
+
+async function crashWithDetachedPod(s: Story): Promise<void> {
+  failNewPods(s, () => true)
+  await beginProtected(s)
+  await s.until('the pod is detached', () => detachedOfApp(s, 'single').length === 1)
+  s.crash()
+}
+
+story(
+  'a user who may not list all pods can release nodes, and learns of detached pods',
+  {
+    ...withApps(anApp('single', 1)),
+    sandbox: {
+      allow: (user, { resource, namespace }) =>
+        user !== 'operator' || resource !== 'pods' || Boolean(namespace),
+    },
+  },
+  async (s) => {
+    await crashWithDetachedPod(s)
+    expect((await releaseAllAs(s, 'operator')).left).toEqual([
+      expect.stringContaining('default/single may have a detached pod'),
+    ])
+    expect(s.slots()).toEqual([])
+    await releaseAllAs(s, 'admin')
+    expect(detachedOfApp(s, 'single')).toEqual([])
+    expect((await releaseAllAs(s, 'operator')).left).toEqual([])
+  },
+)
+
+story('a detached pod keeps its other owners', withApps(anApp('single', 1)), async (s) => {
+  const { name, ownerReferences = [] } = podsOfApp(s, 'single')[0]!.metadata!
+  const { uid } = s.sandbox.server
+    .peekAll('nodes')
+    .find(({ metadata }) => metadata.name === 'server-1')!.metadata
+  const owner = { apiVersion: 'v1', kind: 'Node', name: 'server-1', uid }
+  await s.patch(`/api/v1/namespaces/default/pods/${name}`, {
+    metadata: { ownerReferences: [...ownerReferences, owner] },
+  })
+  const owners = () =>
+    podsOfApp(s, 'single')
+      .find(({ metadata }) => metadata?.name === name)
+      ?.metadata?.ownerReferences?.map(({ kind }) => kind)
+
+  await crashWithDetachedPod(s)
+  expect(owners()).toEqual(['Deployment', 'Node'])
+  await releaseAllAs(s, 'admin')
+  expect(owners()).toEqual(['ReplicaSet', 'Node'])
+})
