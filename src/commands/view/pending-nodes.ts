@@ -10,6 +10,7 @@ import {
   defaultEndedBy,
   type EndedBy,
 } from '../../api/reasons.ts'
+import { SUPERVISED } from '../../api/supervision.ts'
 import { clusterStateOf } from '../cluster/state.ts'
 import {
   checkWaiting,
@@ -47,9 +48,16 @@ export function reconcileOf({
   )
   for (const [key, rollout] of reconcile.rollouts) {
     const { latestHash: hash, latestVersion: version } = rollout.plan.status
-    if (hash !== '' && version !== '') reconcile.rollouts.set(key, { ...rollout, hash, version })
+    if (hash !== '' && version !== '')
+      reconcile.rollouts.set(key, { ...rollout, hash, version, rules: reportedRules(rollout) })
   }
   return reconcile
+}
+
+/** The controller's default for `supervise` is not among a command's settings. */
+function reportedRules({ rules, plan }: Rollout): Rollout['rules'] {
+  const isSupervised = plan.status.conditions.some(({ type }) => type === SUPERVISED)
+  return isSupervised && rules.supervise === 'Off' ? { ...rules, supervise: 'Auto' } : rules
 }
 
 /**
