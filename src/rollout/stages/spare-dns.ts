@@ -7,8 +7,11 @@ import { blocker } from '../../api/reasons.ts'
 import { parseVersion, runsExactly } from '../../api/version.ts'
 import { claimOf, isTrustedApiServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { WorkloadPod } from '../reconcile/workload.ts'
 import { detachPods } from '../workloads/detach.ts'
 import { recordMoves, workloadPollMs } from '../workloads/moves.ts'
+import { uidOfPod } from '../workloads/pace.ts'
+import { obstacleToReplacing } from '../workloads/replace-first.ts'
 import { isAcceptedWorkload } from '../workloads/stalls.ts'
 import { isPodServing, tallyOf } from '../workloads/tally.ts'
 import { runsOrInstallsBadRelease } from './drain/skip.ts'
@@ -18,6 +21,8 @@ const CORE_DNS = 'Deployment/kube-system/coredns'
 
 /** The upgrade starts without a spare after this long. */
 const GIVE_UP_MS = 30_000
+
+const POD_POLL_MS = 5_000
 
 export const requireSpareDNS: Stage<ClaimedNode> = (visit, reconcile) => {
   const { rollout, node, work } = visit
@@ -43,9 +48,25 @@ export const requireSpareDNS: Stage<ClaimedNode> = (visit, reconcile) => {
   const [pod] = tally.serving
   const hasSpare = tally.pods.some((other) => other.isDetached && isPodServing(other, reconcile))
   if (hasSpare || pod === undefined) return undefined
+  const detaching = detachingOf(pod, reconcile)
+  if (detaching === 'Refused') return undefined
+  if (detaching === 'Unknown') return waiting
   if (work.moved?.ready[CORE_DNS] === undefined) recordMoves(visit, { [CORE_DNS]: 1 }, reconcile)
   else detachPods(node, [{ tally, pod }], reconcile)
   return waiting
+}
+
+/** The same rules as in a drain: a budget may say that the pod is not to be touched. */
+function detachingOf(
+  { node, uid }: WorkloadPod,
+  reconcile: Reconcile,
+): 'Allowed' | 'Refused' | 'Unknown' {
+  const view = reconcile.ask('drain', node, POD_POLL_MS)
+  const budgets = reconcile.ask('budgets', 'all', POD_POLL_MS)
+  if (view?.ok !== true || budgets?.ok !== true) return 'Unknown'
+  const pod = view.value.pods.find((candidate) => uidOfPod(candidate) === uid)
+  if (pod === undefined) return 'Unknown'
+  return obstacleToReplacing(pod, undefined, budgets.value) === undefined ? 'Allowed' : 'Refused'
 }
 
 /** Each server applies its manifests when it starts. In a rollback, others may never have changed. */

@@ -155,7 +155,9 @@ test('a release on which two applications fail ends with exit 3, and the rollbac
   expect(out + err).toMatch(/new pods do not work on upgraded nodes/i)
   expect(out + err).toContain('drover --context prod rollback')
 
-  expect((await cluster.run('rollback --yes')).code).toBe(0)
+  const rollback = await cluster.run('rollback --yes')
+  expect(rollback.code).toBe(0)
+  expect(rollback.out + rollback.err).not.toContain('CannotRollBack')
   await cluster.wait(() => false, 6 * MINUTE)
   expect([fewestReady(cluster, 'shop'), fewestReady(cluster, 'mail')]).toEqual([5, 5])
   expect(readyCounts(cluster, 'shop').at(-1)).toBe(6)
@@ -215,4 +217,17 @@ test('a rollback starts no CoreDNS pod on a node with the bad release', async ()
   cluster.start('rollback --yes')
   expect(await cluster.wait(() => cluster.versions().includes(K3S.from))).toBe(true)
   expect(readyCounts(cluster, 'coredns')).toEqual(before)
+})
+
+test('a CoreDNS pod whose budget allows no disruption is not set aside', async () => {
+  const workloads = [anApp('coredns', 1, { namespace: 'kube-system', maxUnavailable: 0 })]
+  const cluster = await supervisedCluster({ cluster: { version: K3S.from, agents: 0, workloads } })
+  await cluster.patch('/apis/apps/v1/namespaces/kube-system/deployments/coredns', {
+    metadata: { annotations: { 'objectset.rio.cattle.io/owner-name': 'coredns' } },
+  })
+  const names = () => podsOfApp(cluster, 'coredns').map(({ metadata }) => metadata?.name)
+  const before = names()
+
+  expect((await cluster.run(`--to ${K3S.to} --yes`)).code).toBe(0)
+  expect(names()).toEqual(before)
 })
