@@ -272,8 +272,8 @@ const planState = z.looseObject({
     .optional(),
   probe: planProbeSchema.optional(),
   /**
-   * The workloads that lack pods since a drain: how many were Ready before, and the drained node.
-   * They outlast the hash.
+   * The workloads that lack pods since a drain: how many were Ready before, and the node that was
+   * drained or on which they fail. Unlike `workloads`, they outlast the hash.
    */
   shortfalls: z
     .record(z.string().regex(WORKLOAD_ID), z.looseObject({ ready: z.number(), node: z.string() }))

@@ -36,7 +36,11 @@ export const requireWorkloadsWorking: PlanGuard = (rollout, reconcile) => {
 
 function failingOnUpgradedNodes(rollout: Rollout, reconcile: Reconcile): readonly Tally[] {
   if (!rollout.kubernetesUpgrade || rollout.rollingBack !== undefined) return []
-  const tallies = [...allMoves(reconcile).keys()].flatMap((id) => tallyOf(id, reconcile) ?? [])
+  const ids = new Set([
+    ...allMoves(reconcile).keys(),
+    ...Object.keys(rollout.state.shortfalls ?? {}),
+  ])
+  const tallies = [...ids].flatMap((id) => tallyOf(id, reconcile) ?? [])
   if (tallies.some(isDownUntilUncordon)) return []
   const isUpgraded = (name: string): boolean =>
     runsExactly(reconcile.nodeNamed(name)?.kubeletVersion ?? '', rollout.version)

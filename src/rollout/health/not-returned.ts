@@ -1,6 +1,6 @@
 /**
- * The workloads of any namespace that lack more pods than before the rollout. They are only named:
- * tenants control them, so they are no components and decide nothing.
+ * The workloads of any namespace that lack more pods than before the rollout. Tenants control
+ * them, so they are no components and revoke no version.
  */
 import type { HealthRecord } from '../../api/memory.ts'
 import type { MissingWorkload } from '../../api/plan.ts'
@@ -68,6 +68,16 @@ function worseThanBefore(
     .filter((fault) => !onlyKubeSystem || isInKubeSystem(fault))
     .filter((fault) => increaseOf(lackOf(fault, reconcile), missing[shortDigest(idOf(fault))]) > 0)
 }
+
+/** Those that had all their pods before the rollout, and lack some now. */
+export const newlyShortWorkloads = (
+  report: AddOnReport,
+  record: HealthRecord,
+  reconcile: Reconcile,
+): readonly AddOnFault[] =>
+  worseThanBefore(report, record, reconcile).filter(
+    (fault) => record.workloadsBefore?.missing[shortDigest(idOf(fault))] === undefined,
+  )
 
 /** Those without any pod come first. */
 export function findNotReturned(

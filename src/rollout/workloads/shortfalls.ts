@@ -7,6 +7,7 @@ import { isSameWhenStored } from '../health/record.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
+import { findLateFailures } from './late-failures.ts'
 import { allMoves } from './moves.ts'
 import { isAcceptedWorkload } from './stalls.ts'
 import { tallyOf } from './tally.ts'
@@ -39,6 +40,8 @@ function currentShortfalls(stored: Shortfalls, rollout: Rollout, reconcile: Reco
     if (first?.work.plan !== rollout.key || open.has(id) || open.size >= MAX_SHORTFALLS) continue
     if (isLate(id, reconcile)) open.set(id, { ready: first.ready, node: first.node.name })
   }
+  for (const { id, ready, node } of findLateFailures(rollout, reconcile))
+    if (!open.has(id) && open.size < MAX_SHORTFALLS) open.set(id, { ready, node })
   return Object.fromEntries([...open].filter(([id]) => !isAcceptedWorkload(id, rollout, reconcile)))
 }
 

@@ -1,0 +1,62 @@
+/**
+ * A replacement can be Ready at first, and fail after its node is done. The health's report of all
+ * workloads shows which to read, so no request is made while they work.
+ */
+import { runsExactly } from '../../api/version.ts'
+import { WORKLOAD_ID } from '../../api/workloads.ts'
+import { newlyShortWorkloads } from '../health/not-returned.ts'
+import { storedRecord } from '../health/record.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
+import { isAcceptedWorkload } from './stalls.ts'
+import { type Tally, tallyOf } from './tally.ts'
+
+const POLL_MS = 30_000
+
+/** Each costs two requests in every poll. */
+const MAX_SUSPECTS = 20
+
+export interface LateFailure {
+  readonly id: WorkloadID
+  /** How many pods would be Ready without it. */
+  readonly ready: number
+  readonly node: string
+}
+
+export function findLateFailures(rollout: Rollout, reconcile: Reconcile): readonly LateFailure[] {
+  if (!rollout.kubernetesUpgrade) return []
+  return suspects(rollout, reconcile).flatMap((id) => {
+    reconcile.ask('workload', id, POLL_MS, {})
+    const tally = tallyOf(id, reconcile)
+    return (tally && lateFailureOf(tally, rollout, reconcile)) ?? []
+  })
+}
+
+function suspects(rollout: Rollout, reconcile: Reconcile): readonly WorkloadID[] {
+  const answer = reconcile.answer('addOns', '')
+  if (answer?.ok !== true || 'refused' in answer.value) return []
+  return newlyShortWorkloads(answer.value, storedRecord(reconcile), reconcile)
+    .map(({ kind, namespace = 'kube-system', name }) => `${kind}/${namespace}/${name}`)
+    .filter((id) => WORKLOAD_ID.test(id) && !isAcceptedWorkload(id, rollout, reconcile))
+    .slice(0, MAX_SUSPECTS)
+}
+
+const isFailing = ({ condition }: WorkloadPod): boolean =>
+  condition.is === 'Failing' || (condition.is === 'Ready' && condition.keepsCrashing)
+
+/** Undefined if anything points to another cause: a new template, or a failure on an old node. */
+function lateFailureOf(
+  { id, pods, serving }: Tally,
+  { version }: Rollout,
+  reconcile: Reconcile,
+): LateFailure | undefined {
+  const { beganAt = 0 } = storedRecord(reconcile)
+  const isNewOnUpgradedNode = ({ node, createdAt }: WorkloadPod): boolean =>
+    createdAt >= beganAt && runsExactly(reconcile.nodeNamed(node)?.kubeletVersion ?? '', version)
+  const failing = pods.filter(isFailing)
+  const [first] = failing
+  if (first === undefined || !failing.every(isNewOnUpgradedNode)) return undefined
+  if (pods.some(({ revision }) => revision !== first.revision)) return undefined
+  return { id, ready: new Set([...serving, ...failing]).size, node: first.node }
+}
