@@ -4,7 +4,7 @@ import type { Selection } from './selectors.ts'
 import { parseSelection } from './selectors.ts'
 import { checkListOptions } from './query.ts'
 import { badRequest, expired, tooLargeRevision } from './status.ts'
-import type { ServerStore } from './store.ts'
+import type { ServerStore, Table } from './store.ts'
 import type { ApiObject, Resource } from './types.ts'
 import { qualified } from './types.ts'
 
@@ -48,7 +48,7 @@ export function listPage(
   const objects = current ? table.objects : store.snapshot(qualified(resource), from.rv)
   if (objects === undefined)
     throw expired(expiredToken, encodeToken({ rv: present, after: from.after }))
-  const keys = current ? table.keys() : [...objects.keys()].sort()
+  const keys = current ? candidateKeys(table, namespace, selection) : [...objects.keys()].sort()
 
   const page: ApiObject[] = []
   let last = ''
@@ -84,7 +84,7 @@ export function selected(
 ): readonly ApiObject[] {
   const table = store.table(qualified(resource))
   const found: ApiObject[] = []
-  for (const key of table.keys()) {
+  for (const key of candidateKeys(table, namespace, selection)) {
     const object = table.objects.get(key)
     if (
       object !== undefined &&
@@ -94,6 +94,15 @@ export function selected(
       found.push(object)
   }
   return found
+}
+
+function candidateKeys(
+  table: Table,
+  namespace: string | undefined,
+  { exact }: Selection,
+): readonly string[] {
+  if (exact?.field === 'spec.nodeName') return table.keysOn(exact.value)
+  return namespace === undefined ? table.keys() : table.keysIn(namespace)
 }
 
 function inNamespace(object: ApiObject, namespace: string | undefined): boolean {

@@ -1,3 +1,5 @@
+import { getOrSet } from '../../base/cached.ts'
+import { fieldValue } from './selectors.ts'
 import { deepFreeze } from './json.ts'
 import type { ApiObject, StoreChange } from './types.ts'
 
@@ -6,6 +8,9 @@ export interface Table {
   readonly objects: ReadonlyMap<string, ApiObject>
   /** Keys in list order. */
   keys(): readonly string[]
+  /** The same for one namespace, and for the pods of one node, as the watch cache indexes them. */
+  keysIn(namespace: string): readonly string[]
+  keysOn(node: string): readonly string[]
   /** The retained changes of this resource, oldest first. */
   readonly log: readonly StoreChange[]
   /**
@@ -59,8 +64,17 @@ function positionOf(key: string, sorted: readonly string[]): number {
 interface MutableTable extends Table {
   readonly objects: Map<string, ApiObject>
   sorted: readonly string[] | undefined
+  readonly byNode: Map<string, Set<string>>
   log: StoreChange[]
   since: number
+}
+
+function indexByNode({ byNode }: MutableTable, { before, after, type }: StoreChange): void {
+  const key = keyOf(after.metadata.namespace, after.metadata.name)
+  const keysBeside = (pod: ApiObject): Set<string> =>
+    getOrSet(byNode, fieldValue(pod, 'spec.nodeName'), () => new Set())
+  if (before !== undefined) keysBeside(before).delete(key)
+  if (type !== 'DELETED') keysBeside(after).add(key)
 }
 
 /** Creates a store that retains at least the last `window` changes. */
@@ -77,12 +91,19 @@ export function createServerStore(options: { window: number; freeze: boolean }):
     const fresh: MutableTable = {
       objects: new Map(),
       sorted: undefined,
+      byNode: new Map(),
       log: [],
       since: 0,
       keys: () => {
         fresh.sorted ??= [...fresh.objects.keys()].sort()
         return fresh.sorted
       },
+      keysIn(namespace) {
+        const keys = fresh.keys()
+        const first = positionOf(keyOf(namespace, ''), keys)
+        return keys.slice(first, positionOf(keyOf(namespace, '\uffff'), keys))
+      },
+      keysOn: (node) => [...(fresh.byNode.get(node) ?? [])].sort(),
     }
     tables.set(resource, fresh)
     return fresh
@@ -91,6 +112,7 @@ export function createServerStore(options: { window: number; freeze: boolean }):
   function commit(resource: string, change: StoreChange): void {
     if (options.freeze) deepFreeze(change.after)
     table(resource).log.push(change)
+    if (resource === 'pods') indexByNode(table(resource), change)
     remembered++
     // Discard half of the changes at once, so that the average cost per change stays constant.
     if (remembered > 2 * options.window) forget(revision - options.window)
