@@ -32,7 +32,7 @@ export const requireNodeNotOnHold: NodeGuard = (_rollout, node) =>
   isNodeOnHold(node)
     ? blocker(
         'NodeHeld',
-        `upgrades of node ${node.name} are on hold${reasonGiven(node.hold)}; ` +
+        `upgrades of node ${node.name} are on hold${reasonGiven(node.hold ?? '')}; ` +
           'to resume, remove annotation drover.io/hold from the node',
       )
     : undefined

@@ -68,7 +68,8 @@ export function probeBaselineOf(
 function untried(wanted: readonly ProbeCheck[], { passed, failed }: ProbeResult): string[] {
   const missing = wanted.filter((check) => !passed.includes(check) && !failed.includes(check))
   if (missing.length === 0) return []
-  return [`no DNS pod was available to check that pods ${activities(missing)}`]
+  const lacking = missing.includes('DNS') ? 'DNS pod' : 'other node'
+  return [`no ${lacking} was available to check that pods ${activities(missing)}`]
 }
 
 const uncheckedText = (gaps: readonly string[]): string | undefined =>
@@ -89,7 +90,7 @@ export function verifyNetwork(
   const cannot = `a new pod on node ${node.name} cannot`
   let message = `checking the pod network of node ${node.name} with a new pod`
   for (let round = 1; round <= ROUNDS; round++) {
-    const state = probeNode({ ...run, occasion: `${occasion} ${round}` }, round, reconcile)
+    const state = probeNode({ ...run, occasion: `${occasion} ${round}` }, reconcile)
     if (state.is === 'Pending') return { is: 'Pending', message }
     if (state.is === 'Impossible') return { is: 'Done', unchecked: uncheckedText([state.why]) }
     if (state.is === 'Finished') {

@@ -1,6 +1,6 @@
 /**
- * Tries the checks of one node once. If all DNS pods are on that node, its own pod has no peer. A
- * pod on another node, the witness, then sends the query in the other direction.
+ * Tries the checks of one node once. If all DNS pods are on that node, its own pod has no peer.
+ * Pods on other nodes, the witnesses, then send the query in the other direction.
  */
 import type { ProbeResult } from '../../api/probe.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
@@ -11,26 +11,28 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { probeLimitMs, type ProbePodState, type ProbeRun, runProbePod } from './run-pod.ts'
 import { isReliablePeer } from './targets.ts'
 
-/** @param round counts from 1. Each round has another witness, so a broken one fails no node. */
-export function probeNode(run: ProbeRun, round: number, reconcile: Reconcile): ProbePodState {
+/** One answer is enough, so a witness that is broken itself neither fails nor excuses the node. */
+const MAX_WITNESSES = 3
+
+export function probeNode(run: ProbeRun, reconcile: Reconcile): ProbePodState {
   const own = runProbePod(run, reconcile)
   if (own.is !== 'Finished' || !needsWitness(run, own.result)) return own
-  const witnesses = witnessesOf(run.node, reconcile)
-  const witness = witnesses[(round - 1) % witnesses.length]
-  if (witness === undefined) return own
   const occasion = `witness ${run.node.uid} ${run.occasion}`
-  const other = runProbePod(
-    { ...run, node: witness, occasion, checks: ['Peer'], toward: run.node },
-    reconcile,
-  )
-  // The witness may change, and its pod's deadline with it.
-  if (other.is === 'Pending' && !isOverdue(run, occasion, reconcile)) return other
-  if (other.is !== 'Finished') return own
-  const combined = (outcome: keyof ProbeResult): ProbeResult['passed'] => [
-    ...own.result[outcome],
-    ...other.result[outcome].filter((check) => check === 'Peer'),
-  ]
-  return { is: 'Finished', result: { passed: combined('passed'), failed: combined('failed') } }
+  const states = witnessesOf(run.node, reconcile)
+    .slice(0, MAX_WITNESSES)
+    .map((node) =>
+      runProbePod({ ...run, node, occasion, checks: ['Peer'], toward: run.node }, reconcile),
+    )
+  const results = states.flatMap((state) => (state.is === 'Finished' ? state.result : []))
+  const { passed, failed } = own.result
+  if (results.some((result) => result.passed.includes('Peer')))
+    return { is: 'Finished', result: { passed: [...passed, 'Peer'], failed } }
+  // The witnesses may change, and their pods' deadlines with them.
+  if (states.some(({ is }) => is === 'Pending') && !isOverdue(run, occasion, reconcile))
+    return { is: 'Pending' }
+  if (results.some((result) => result.failed.includes('Peer')))
+    return { is: 'Finished', result: { passed, failed: [...failed, 'Peer'] } }
+  return own
 }
 
 function isOverdue(run: ProbeRun, occasion: string, { timers }: Reconcile): boolean {
@@ -50,5 +52,5 @@ function witnessesOf(probed: NodeView, { cluster, rollouts }: Reconcile): NodeVi
     .filter((node) => node.name !== probed.name && isLinuxMachine(node) && isReliablePeer(node))
     .filter((node) => !node.unschedulable && !isNodeOnHold(node))
     .filter((node) => plans.some(({ selected }) => selected.has(node.name)))
-    .toSorted(inOrder(firstIf(isLabeledServer), (a, b) => (a.name < b.name ? -1 : 1)))
+    .toSorted(inOrder<NodeView>(firstIf(isLabeledServer), (a, b) => (a.name < b.name ? -1 : 1)))
 }

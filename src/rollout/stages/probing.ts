@@ -46,7 +46,7 @@ function takeBaseline(
   const isOnlyNode = reconcile.cluster.nodes.length === 1
   const checks = PROBE_CHECKS.filter((check) => check !== 'Peer' || !isOnlyNode)
   const run = { node, occasion, checks, tryMs: BASELINE_TRY_MS, startMs, rejectedMs: 0 }
-  return probeBaselineOf(probeNode(run, 1, reconcile), checks)
+  return probeBaselineOf(probeNode(run, reconcile), checks)
 }
 
 /** Has no deadline, because the Jobs that follow may still be pulling the same image. */

@@ -169,13 +169,20 @@ async function clusterWithDnsOnServer(): Promise<Cluster> {
   return cluster
 }
 
-test('another node notices that the server with the only DNS pod has become unreachable', async () => {
-  const cluster = await clusterWithDnsOnServer()
-  cluster.sandbox.releases.set(NEW, 'overlay')
+test.each([
+  ['agent-1', 'overlay'],
+  ['agent-2', 'newPods'],
+] as const)(
+  'another node notices that the only DNS pod has become unreachable, although %s has the fault %s',
+  async (name, fault) => {
+    const cluster = await clusterWithDnsOnServer()
+    machineOf(cluster, name).trouble.network = fault
+    cluster.sandbox.releases.set(NEW, 'overlay')
 
-  expect(await cluster.run(UPGRADE)).toMatchObject({ code: 3 })
-  expect([installs(cluster), cordoned(cluster)]).toEqual([[`server-1 ${NEW}`], ['server-1']])
-})
+    expect(await cluster.run(UPGRADE)).toMatchObject({ code: 3 })
+    expect([installs(cluster), cordoned(cluster)]).toEqual([[`server-1 ${NEW}`], ['server-1']])
+  },
+)
 
 test('a witness whose own network breaks does not fail the server', async () => {
   const cluster = await clusterWithDnsOnServer()
@@ -196,22 +203,29 @@ test('a node on hold is no witness', async () => {
   cluster.start(UPGRADE)
   await cluster.wait(() => installs(cluster).length > 0)
 
-  expect(gaps(cluster)).toContain('no DNS pod was available to check that pods reach a pod')
+  expect(gaps(cluster)).toContain('no other node was available to check that pods reach a pod')
 })
 
-test('one rejection after the restart does not skip the probe', async () => {
-  let rejections = 0
+test('a brief rejection after the restart does not skip the probe', async () => {
+  let isRejecting = false
   const cluster = await probedCluster({
     cluster: { agents: 0 },
     sandbox: {
       admit: (_user, { verb }, body) =>
-        verb === 'create' && isProbe(body) && rejections-- > 0 ? { webhook: 'policy' } : undefined,
+        verb === 'create' && isProbe(body) && isRejecting ? { webhook: 'policy' } : undefined,
     },
   })
   cluster.sandbox.releases.set(NEW, 'services')
   const run = cluster.start(UPGRADE)
   await cluster.wait(() => cordoned(cluster).length > 0)
-  rejections = 1
+  isRejecting = true
+  await cluster.wait(() =>
+    cluster.sandbox.history.some(
+      ({ ref, status }) => ref.resource === 'pods' && [400, 403].includes(status),
+    ),
+  )
+  await cluster.wait(() => false, 20_000)
+  isRejecting = false
 
   expect(await run.done()).toMatchObject({ code: 3 })
 })
