@@ -235,7 +235,7 @@ test('a second policy that makes the rules unusable does not skip the probe', as
     { cluster: { agents: 0 } },
     { ...PROTECT, DROVER_WORKLOADS: 'Report' },
   )
-  const protecting = policy({ workloads: 'Protect' })
+  const protecting = policy({ workloads: 'Protect', planNames: ['server-plan'] })
   await cluster.apply(protecting)
   cluster.sandbox.releases.set(NEW, 'services')
   cluster.start(UPGRADE)
