@@ -276,7 +276,15 @@ const planState = z.looseObject({
    * drained or on which they fail. Unlike `workloads`, they outlast the hash.
    */
   shortfalls: z
-    .record(z.string().regex(WORKLOAD_ID), z.looseObject({ ready: z.number(), node: z.string() }))
+    .record(
+      z.string().regex(WORKLOAD_ID),
+      z.looseObject({
+        ready: z.number(),
+        node: z.string(),
+        /** Its pods crash on nodes with this version, and on no others. */
+        crashesOn: z.string().optional(),
+      }),
+    )
     .optional(),
   /** The source of the condition Supervised, for one hash. */
   supervision: z.looseObject({ hash: z.string(), notes: z.array(supervisionNote) }).optional(),

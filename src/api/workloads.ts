@@ -20,3 +20,6 @@ export const LABEL_TEMPLATE_HASH = 'pod-template-hash'
 /** `Kind/namespace/name`. The parts go into requests, and come from owner references and node records. */
 export const WORKLOAD_ID =
   /^(Deployment|StatefulSet|ReplicaSet)\/[a-z0-9][-a-z0-9]{0,62}\/[a-z0-9][-.a-z0-9]{0,252}$/
+
+/** This many are evidence against a release. One can be broken for reasons of its own. */
+export const FAILING_WORKLOADS = 2

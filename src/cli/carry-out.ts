@@ -145,7 +145,7 @@ export async function writeAndWatch(context: UpgradeContext): Promise<UpgradeRes
     Scheduled: `\n${follow}\nStart it now with: ${shellCommand(command, ['start'], { '--version': version.text })}`,
     Failed: `${undo}\nFor details and other options, run: ${command} status`,
     Stalled: `\nThe rollout continues once that is resolved. ${follow}${offeredUndo}`,
-    Upgraded: unhealthy.length === 0 ? '' : undo,
+    Upgraded: unhealthy.length > 0 || ending.failsProtection === true ? undo : '',
   }
   return {
     outcome: finalOutcome(ending, proposal),

@@ -1,7 +1,11 @@
 /** What `drover upgrade` says about the cluster once all nodes are upgraded, and when it says it. */
+import { parseMemory } from '../../api/memory.ts'
+import { ANNOTATION_MEMORY } from '../../api/names.ts'
 import type { ComponentHealth, MissingWorkload, Plan } from '../../api/plan.ts'
+import { FAILING_WORKLOADS } from '../../api/workloads.ts'
 import { componentsSummary } from '../../rollout/health/cluster-health.ts'
 import { ADD_ON_POLL_MS } from '../../rollout/health/read-add-ons.ts'
+import { workloadText } from '../../rollout/workloads/identity.ts'
 import { missingApplications, uncheckedNetwork } from '../view/outlook.ts'
 
 /** By then the status shows a read of the workloads from after the last node. */
@@ -20,7 +24,7 @@ export interface Aftermath {
   /** What is worse than before the upgrade. */
   readonly unhealthy: readonly ComponentHealth[]
   readonly workloadsNotReturned: readonly MissingWorkload[]
-  /** A Plan that protects workloads finds the cluster degraded. */
+  /** A Plan that protects workloads finds the cluster degraded, or several of them crashing. */
   readonly failsProtection: boolean
 }
 
@@ -46,6 +50,12 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
   const missing = onePerName(plans.flatMap(({ status }) => missingApplications(status)))
   if (missing.length > 0)
     warnings.push(`some workloads have not returned: ${componentsSummary(missing)}`)
+  const crashing = [...new Set(plans.flatMap(crashingWorkloadsOf))]
+  const areWorkloadsFailing = crashing.length >= FAILING_WORKLOADS
+  if (areWorkloadsFailing)
+    warnings.push(
+      `new pods do not work on upgraded nodes: ${crashing.slice(0, 3).map(workloadText).join(', ')}`,
+    )
   const sentences = [
     ...warnings.map((warning) => `Warning: ${warning}`),
     ...plans.flatMap(({ status }) => uncheckedNetwork(status) ?? []).map((gap) => `Note: ${gap}`),
@@ -57,9 +67,11 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
     workloadsNotReturned: onePerName(
       plans.flatMap(({ status }) => status.workloadsNotReturned ?? []),
     ),
-    failsProtection: plans.some(
-      ({ status }) => status.workloads === 'Protect' && status.health?.state === 'Degraded',
-    ),
+    failsProtection:
+      areWorkloadsFailing ||
+      plans.some(
+        ({ status }) => status.workloads === 'Protect' && status.health?.state === 'Degraded',
+      ),
   }
   if (reports.length === 0) return { afterMs: 0, notes: [], ...findings }
   return {
@@ -67,6 +79,14 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
     notes: ["All nodes are done. Checking the cluster's health"],
     ...findings,
   }
+}
+
+function crashingWorkloadsOf({ metadata, status }: Plan): readonly string[] {
+  const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
+  const shortfalls = state.ok ? state.memory?.shortfalls : undefined
+  return Object.entries(shortfalls ?? {})
+    .filter(([, { crashesOn }]) => crashesOn === status.latestVersion)
+    .map(([id]) => id)
 }
 
 /** A soak may take days, so the command reports it instead of waiting for it. */

@@ -36,7 +36,6 @@ export function workloadPod(pod: Pod, now: number): WorkloadPod | undefined {
     condition: conditionOf(pod, now),
     claims: volumeClaimsOf(pod).slice(0, MAX_CLAIMS),
     replicaSet: replicaSetOf(pod),
-    revision: replicaSetOf(pod)?.hash ?? pod.metadata?.labels?.['controller-revision-hash'],
     isDetached: isDetachedPod(pod),
     otherOwners: otherOwnersOf(pod),
   }
@@ -57,8 +56,10 @@ function conditionOf(pod: Pod, now: number): PodCondition {
   const ready = conditions.find(({ type }) => type === 'Ready')
   if (ready?.status === 'True') {
     const since = timeOf(ready.lastTransitionTime)
-    const keepsCrashing = containerStatuses.some((container) => isBetweenCrashes(container, now))
-    return { is: 'Ready', since, keepsCrashing }
+    const restarts = containerStatuses
+      .filter((container) => isBetweenCrashes(container, now))
+      .map(({ restartCount }) => restartCount)
+    return { is: 'Ready', since, recentCrashes: Math.max(0, ...restarts) }
   }
   const scheduled = conditions.find(({ type }) => type === 'PodScheduled')
   // A nominated pod waits only for those that it has preempted.
@@ -80,12 +81,9 @@ function failureOf({ ready, state = {}, restartCount }: ContainerStatus): string
 }
 
 /** It has not yet run much longer than before its last crash. */
-function isBetweenCrashes(
-  { restartCount, state, lastState }: ContainerStatus,
-  now: number,
-): boolean {
+function isBetweenCrashes({ state, lastState }: ContainerStatus, now: number): boolean {
   const last = lastState?.terminated
-  if (restartCount < 3 || last === undefined) return false
+  if (last === undefined) return false
   const lastRunMs = timeOf(last.finishedAt) - timeOf(last.startedAt)
   return lastRunMs < STABLE_MS && now - timeOf(state?.running?.startedAt) < 2 * lastRunMs + 5_000
 }

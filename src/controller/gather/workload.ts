@@ -7,6 +7,7 @@ import { isForbidden } from '../../kube/client/api-error.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { compileLabelSelector, formatSelector } from '../../kube/objects/selector.ts'
 import type { PresentWorkload, WorkloadPod } from '../../rollout/reconcile/workload.ts'
+import { isCrashingPod } from '../../rollout/workloads/crashes.ts'
 import { workloadOfPod } from '../../rollout/workloads/identity.ts'
 import {
   hashSelectedBy,
@@ -77,6 +78,26 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
     )
   }
 
+  async function crashingTemplateAt(
+    { status }: Pick<StatefulSet, 'status'>,
+    pods: readonly WorkloadPod[],
+  ): Promise<number | undefined> {
+    const pod = pods.find(isCrashingPod)
+    if (pod === undefined) return undefined
+    if (pod.replicaSet === undefined)
+      return status?.currentRevision === status?.updateRevision ? 0 : undefined
+    try {
+      const { items } = await client.list<Deployment>(
+        `/apis/apps/v1/namespaces/${pod.namespace}/replicasets`,
+        { query: { fieldSelector: `metadata.name=${pod.replicaSet.name}` } },
+      )
+      return Date.parse(items[0]?.metadata?.creationTimestamp ?? '') || undefined
+    } catch (error) {
+      if (isForbidden(error)) return undefined
+      throw error
+    }
+  }
+
   return {
     brief: true,
     slow: true,
@@ -112,7 +133,11 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
       const isOrdered =
         kind === 'StatefulSet' &&
         (raw.spec as StatefulSet['spec'])?.podManagementPolicy !== 'Parallel'
-      const present = { ...presentWorkload(raw, pods), isOrdered }
+      const present = {
+        ...presentWorkload(raw, pods),
+        isOrdered,
+        crashingTemplateAt: await crashingTemplateAt(raw as Pick<StatefulSet, 'status'>, pods),
+      }
       if (isLarge)
         return {
           ...present,

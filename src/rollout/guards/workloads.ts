@@ -1,8 +1,9 @@
 /** No further node is claimed while the workloads that earlier drains have moved do not work. */
 import { blocker } from '../../api/reasons.ts'
 import { runsExactly } from '../../api/version.ts'
+import { FAILING_WORKLOADS } from '../../api/workloads.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
+import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import { allMoves } from '../workloads/moves.ts'
 import {
   ACCEPT_ADVICE,
@@ -18,11 +19,10 @@ import type { PlanGuard } from './guard.ts'
 const FAILING_MS = 360_000
 
 export const requireWorkloadsWorking: PlanGuard = (rollout, reconcile) => {
-  if (rollout.rules.workloads !== 'Protect') return undefined
+  if (rollout.rules.workloads !== 'Protect' || unfinishedOf(rollout).length === 0) return undefined
   const stalled = stalledWorkloads(rollout, reconcile)
   const failing = failingOnUpgradedNodes(rollout, reconcile)
-  // One application can be broken for reasons of its own.
-  if (failing.length < 2 && !failing.some(({ isAddOn }) => isAddOn)) {
+  if (failing.length < FAILING_WORKLOADS && !failing.some(({ isAddOn }) => isAddOn)) {
     const [first] = stalled
     return first && stallBlocker(first[0], reconcile, first[1])
   }
@@ -41,7 +41,8 @@ function failingOnUpgradedNodes(rollout: Rollout, reconcile: Reconcile): readonl
     ...Object.keys(rollout.state.shortfalls ?? {}),
   ])
   const tallies = [...ids].flatMap((id) => tallyOf(id, reconcile) ?? [])
-  if (tallies.some(isDownUntilUncordon)) return []
+  const moving = tallies.filter(({ id }) => allMoves(reconcile).has(id))
+  if (moving.some(isDownUntilUncordon)) return []
   const isUpgraded = (name: string): boolean =>
     runsExactly(reconcile.nodeNamed(name)?.kubeletVersion ?? '', rollout.version)
   return tallies.filter(({ id, replacements }) => {

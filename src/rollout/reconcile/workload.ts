@@ -28,6 +28,11 @@ export interface PresentWorkload {
   readonly surgeObstacle: string | undefined
   /** Those that have not finished. */
   readonly pods: readonly WorkloadPod[]
+  /**
+   * When the template of its crashing pods was created, or 0 if that is no update. Undefined if no
+   * pod crashes, or if the age is unknown.
+   */
+  readonly crashingTemplateAt?: number | undefined
   /** Set for a large workload, whose `pods` are only those without a node. From its status. */
   readonly unlisted?:
     | { readonly ready: number; readonly starting: number; readonly resourceVersion: string }
@@ -44,16 +49,14 @@ export interface WorkloadPod extends Ref {
   readonly claims: readonly string[]
   /** Undefined unless it belongs to a Deployment. */
   readonly replicaSet: ReplicaSetOfPod | undefined
-  /** Identifies its template. Undefined in a plain ReplicaSet. */
-  readonly revision: string | undefined
   readonly isDetached: boolean
   /** Apart from its controller, and the Deployment that stands in for that. */
   readonly otherOwners: readonly OwnerReference[]
 }
 
 export type PodCondition =
-  /** `since` is by the node's clock. A pod that `keepsCrashing` is Ready between two crashes. */
-  | { readonly is: 'Ready'; readonly since: number; readonly keepsCrashing: boolean }
+  /** `since` is by the node's clock. `recentCrashes` is 0 once it has far outlasted its last run. */
+  | { readonly is: 'Ready'; readonly since: number; readonly recentCrashes: number }
   /** No container runs while it is `Creating`. */
   | { readonly is: 'Creating' | 'Starting' | 'Terminating' }
   /** Detached, taken out of its Services, and about to be evicted. */

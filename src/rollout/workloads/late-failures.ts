@@ -9,12 +9,13 @@ import { storedRecord } from '../health/record.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
+import { isCrashingPod } from './crashes.ts'
 import { isAcceptedWorkload } from './stalls.ts'
 import { type Tally, tallyOf } from './tally.ts'
 
 const POLL_MS = 30_000
 
-/** Each costs two requests in every poll. */
+/** Each costs up to four requests in every poll. */
 const MAX_SUSPECTS = 20
 
 export interface LateFailure {
@@ -42,21 +43,18 @@ function suspects(rollout: Rollout, reconcile: Reconcile): readonly WorkloadID[]
     .slice(0, MAX_SUSPECTS)
 }
 
-const isFailing = ({ condition }: WorkloadPod): boolean =>
-  condition.is === 'Failing' || (condition.is === 'Ready' && condition.keepsCrashing)
-
 /** Undefined if anything points to another cause: a new template, or a failure on an old node. */
 function lateFailureOf(
-  { id, pods, serving }: Tally,
+  { id, pods, serving, crashingTemplateAt }: Tally,
   { version }: Rollout,
   reconcile: Reconcile,
 ): LateFailure | undefined {
   const { beganAt = 0 } = storedRecord(reconcile)
   const isNewOnUpgradedNode = ({ node, createdAt }: WorkloadPod): boolean =>
     createdAt >= beganAt && runsExactly(reconcile.nodeNamed(node)?.kubeletVersion ?? '', version)
-  const failing = pods.filter(isFailing)
+  const failing = pods.filter(isCrashingPod)
   const [first] = failing
   if (first === undefined || !failing.every(isNewOnUpgradedNode)) return undefined
-  if (pods.some(({ revision }) => revision !== first.revision)) return undefined
+  if (crashingTemplateAt === undefined || crashingTemplateAt >= beganAt) return undefined
   return { id, ready: new Set([...serving, ...failing]).size, node: first.node }
 }

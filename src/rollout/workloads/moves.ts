@@ -47,6 +47,9 @@ export const movesOf = (id: WorkloadID, reconcile: Reconcile): readonly Move[] =
 const shortfallsOf = (id: WorkloadID, { rollouts }: Reconcile): { ready: number; node: string }[] =>
   [...rollouts.values()].flatMap(({ state }) => state.shortfalls?.[id] ?? [])
 
+export const crashesOnTarget = (id: WorkloadID, { rollouts }: Reconcile): boolean =>
+  [...rollouts.values()].some(({ state, version }) => state.shortfalls?.[id]?.crashesOn === version)
+
 export function readyBefore(id: WorkloadID, reconcile: Reconcile): number {
   const known = [...movesOf(id, reconcile), ...shortfallsOf(id, reconcile)]
   return Math.max(0, ...known.map(({ ready }) => ready))

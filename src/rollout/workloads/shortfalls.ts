@@ -4,8 +4,10 @@
  */
 import type { PlanState } from '../../api/memory.ts'
 import { isSameWhenStored } from '../health/record.ts'
+import { AFTERMATH_MS } from '../health/watch.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { stampNow } from '../reconcile/stamps.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
 import { findLateFailures } from './late-failures.ts'
 import { allMoves } from './moves.ts'
@@ -26,12 +28,19 @@ const MAX_SHORTFALLS = 40
 export function rememberShortfalls(rollout: Rollout, reconcile: Reconcile): Shortfalls | undefined {
   if (rollout.hash === '' || rollout.rules.problem !== undefined) return undefined
   const stored = rollout.state.shortfalls ?? {}
-  const matters =
-    rollout.rules.workloads === 'Protect' &&
-    rollout.rollingBack === undefined &&
-    unfinishedOf(rollout).length > 0
-  const next = matters ? currentShortfalls(stored, rollout, reconcile) : {}
+  const next = nextShortfalls(stored, rollout, reconcile)
   return isSameWhenStored(next, stored) ? undefined : next
+}
+
+function nextShortfalls(stored: Shortfalls, rollout: Rollout, reconcile: Reconcile): Shortfalls {
+  const { rules, rollingBack, state, version } = rollout
+  if (rules.workloads !== 'Protect' || rollingBack !== undefined) return {}
+  if (unfinishedOf(rollout).length > 0) return currentShortfalls(stored, rollout, reconcile)
+  // No drain is left to hold back, but crashes still decide the rollout's result.
+  if (state.health === undefined || stampNow(reconcile) >= state.health.activeAt + AFTERMATH_MS)
+    return {}
+  const crashes = Object.entries(stored).filter(([, { crashesOn }]) => crashesOn === version)
+  return currentShortfalls(Object.fromEntries(crashes), rollout, reconcile)
 }
 
 function currentShortfalls(stored: Shortfalls, rollout: Rollout, reconcile: Reconcile): Shortfalls {
@@ -41,7 +50,8 @@ function currentShortfalls(stored: Shortfalls, rollout: Rollout, reconcile: Reco
     if (isLate(id, reconcile)) open.set(id, { ready: first.ready, node: first.node.name })
   }
   for (const { id, ready, node } of findLateFailures(rollout, reconcile))
-    if (!open.has(id) && open.size < MAX_SHORTFALLS) open.set(id, { ready, node })
+    if (open.has(id) || open.size < MAX_SHORTFALLS)
+      open.set(id, { ready, node, ...open.get(id), crashesOn: rollout.version })
   return Object.fromEntries([...open].filter(([id]) => !isAcceptedWorkload(id, rollout, reconcile)))
 }
 

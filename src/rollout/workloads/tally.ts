@@ -5,8 +5,9 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow } from '../reconcile/stamps.ts'
 import type { TimerKind } from '../reconcile/timers.ts'
 import type { PresentWorkload, WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
+import { failingBetweenCrashes } from './crashes.ts'
 import { workloadText } from './identity.ts'
-import { movesOf, readyBefore } from './moves.ts'
+import { crashesOnTarget, movesOf, readyBefore } from './moves.ts'
 
 /** Lets kube-proxy learn of a new pod, and catches one without a probe that exits at once. */
 const SETTLE_MS = 2_000
@@ -49,7 +50,9 @@ export const tallyOf = (id: WorkloadID, reconcile: Reconcile): Tally | undefined
   reconcile.once(`tally ${id}`, () => {
     const answer = reconcile.answer('workload', id)
     if (answer?.ok !== true || answer.value.state !== 'Present') return undefined
-    const read = { ...answer.value, id, at: answer.at }
+    const { pods: listed } = answer.value
+    const pods = crashesOnTarget(id, reconcile) ? listed.map(failingBetweenCrashes) : listed
+    const read = { ...answer.value, pods, id, at: answer.at }
     const serving = read.pods.filter((pod) => !pod.isDetached && isPodServing(pod, reconcile))
     const steady = serving.filter((pod) => isSteady(pod, read, reconcile))
     const ready = steady.length + (read.unlisted?.ready ?? 0)
@@ -91,9 +94,8 @@ function replacementsOf(counts: Omit<Tally, 'replacements'>, reconcile: Reconcil
   )
   const unready = alive.filter((pod) => !steady.includes(pod))
   // Creation times are rounded down, and the stamp is only close to the API server's clock.
-  const created = unready.filter(
-    ({ createdAt }) => createdAt >= (moves[0]?.at ?? 0) - CLOCK_MARGIN_MS,
-  )
+  const since = crashesOnTarget(id, reconcile) ? 0 : (moves[0]?.at ?? 0) - CLOCK_MARGIN_MS
+  const created = unready.filter(({ createdAt }) => createdAt >= since)
   const failing = created.filter(({ condition }) => condition.is === 'Failing')
   const unschedulable = created.filter(({ condition }) => condition.is === 'Unschedulable')
   const waiting: Replacements =

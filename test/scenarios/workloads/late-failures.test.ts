@@ -10,38 +10,70 @@ import { anApp, failNewPods, fewestReady, withApps } from './kit.ts'
 const APPS = ['web', 'api']
 const UPGRADE = `--to ${NEW} --yes --agent-concurrency 1 --timeout 25m`
 
-function clusterWithApps(): Promise<Cluster> {
-  const { cluster } = withApps(...APPS.map((name) => anApp(name, 5)))
-  return supervisedCluster({ cluster: { ...cluster, agents: 5 } })
-}
+const on = (node: string) => ({ template: { nodeSelector: { 'kubernetes.io/hostname': node } } })
 
-test('pods that crash a minute after they start on the new release stop the rollout', async () => {
-  const cluster = await clusterWithApps()
+const hold = (cluster: Cluster, node: string, value: string | null) =>
+  cluster.patch(`/api/v1/nodes/${node}`, { metadata: { annotations: { 'drover.io/hold': value } } })
+
+function crashAfterAMinute({ sandbox }: Cluster, laterRunsMs = 0): void {
   const hasCrashed = new Set<string | undefined>()
-  cluster.sandbox.programs.set('registry.example/app', async ({ metadata }, node, io) => {
+  sandbox.programs.set('registry.example/app', async ({ metadata }, node, io) => {
     if (node.running !== NEW) return whenAborted(io.killed).then(() => 0)
-    if (!hasCrashed.has(metadata.uid)) await pause(io.clock, MINUTE, io.killed)
+    await pause(io.clock, hasCrashed.has(metadata.uid) ? laterRunsMs : MINUTE, io.killed)
     hasCrashed.add(metadata.uid)
     return 1
   })
+}
 
+async function expectBlamedOnRelease(cluster: Cluster): Promise<void> {
   const { code, out, err } = await cluster.run(UPGRADE)
-
-  expect(code).toBe(3)
   expect(out + err).toMatch(/new pods do not work on upgraded nodes/i)
-  expect(Math.min(...APPS.map((app) => fewestReady(cluster, app)))).toBeGreaterThan(0)
+  expect(out + err).toContain('drover --context prod rollback')
+  expect(code).toBe(3)
+}
+
+test.each([0, MINUTE])(
+  'late crashes stop the rollout, if each restart runs for %i ms',
+  async (laterRunsMs) => {
+    const apps = withApps(...APPS.map((name) => anApp(name, 5)))
+    const cluster = await supervisedCluster({ cluster: { ...apps.cluster, agents: 5 } })
+    crashAfterAMinute(cluster, laterRunsMs)
+
+    await expectBlamedOnRelease(cluster)
+    expect(Math.min(...APPS.map((app) => fewestReady(cluster, app)))).toBeGreaterThan(0)
+  },
+)
+
+test('crashes that come too late to stop a node still fail the upgrade', async () => {
+  const cluster = await supervisedCluster(withApps(...APPS.map((name) => anApp(name, 3))))
+  crashAfterAMinute(cluster)
+
+  await expectBlamedOnRelease(cluster)
+})
+
+test('an application whose node stays cordoned does not excuse the crashes of others', async () => {
+  const apps = APPS.map((name) => anApp(name, 1, on('agent-2')))
+  const cluster = await supervisedCluster(withApps(...apps, anApp('bound', 1, on('agent-1'))))
+  await cluster.patch('/api/v1/nodes/agent-1', { spec: { unschedulable: true } })
+  crashAfterAMinute(cluster)
+  for (const node of ['agent-2', 'agent-3']) await hold(cluster, node, 'true')
+  cluster.start(UPGRADE)
+  await cluster.wait(() => installs(cluster).length === 1)
+  await hold(cluster, 'agent-2', null)
+  await cluster.wait(() => installs(cluster).length === 2)
+  await cluster.wait(() => false, 4 * MINUTE)
+
+  await hold(cluster, 'agent-3', null)
+  await cluster.wait(() => false, 2 * MINUTE)
+
+  expect(installs(cluster)).toHaveLength(2)
 })
 
 test('new templates that fail on an upgraded node are not blamed on the release', async () => {
-  const onFirstAgent = { template: { nodeSelector: { 'kubernetes.io/hostname': 'agent-1' } } }
   const cluster = await supervisedCluster(
-    withApps(...APPS.map((name) => anApp(name, 4, onFirstAgent))),
+    withApps(...APPS.map((name) => anApp(name, 1, on('agent-1')))),
   )
-  const hold = (value: string | null) =>
-    cluster.patch('/api/v1/nodes/agent-3', {
-      metadata: { annotations: { 'drover.io/hold': value } },
-    })
-  await hold('true')
+  await hold(cluster, 'agent-3', 'true')
   cluster.start(UPGRADE)
   await cluster.wait(() => installs(cluster).length === 2)
   await cluster.wait(() => false, 2 * MINUTE)
@@ -52,7 +84,7 @@ test('new templates that fail on an upgraded node are not blamed on the release'
     })
   await cluster.wait(() => false, 2 * MINUTE)
 
-  await hold(null)
+  await hold(cluster, 'agent-3', null)
 
   expect(await cluster.wait(() => installs(cluster).length === 3, 2 * MINUTE)).toBe(true)
 })

@@ -22,6 +22,9 @@ import {
 import { awaitWorkload, isAcceptedWorkload } from '../../workloads/stalls.ts'
 import { isPodServing, type Tally, tallyOf } from '../../workloads/tally.ts'
 
+/** After this many crashes, a pod counts as broken even while it is Ready. */
+const CRASH_LOOP = 3
+
 export interface ProtectedDrain extends PacedDrain {
   readonly rollout: Rollout
   readonly work: Work
@@ -162,7 +165,9 @@ function isReadyByEitherRead(pod: DrainPod, tally: Tally): boolean {
 function baselineOf({ id, pods, unlisted }: Tally, reconcile: Reconcile): number {
   const working = pods.filter(
     (pod) =>
-      isPodServing(pod, reconcile) && pod.condition.is === 'Ready' && !pod.condition.keepsCrashing,
+      isPodServing(pod, reconcile) &&
+      pod.condition.is === 'Ready' &&
+      pod.condition.recentCrashes < CRASH_LOOP,
   )
   return Math.max(readyBefore(id, reconcile), working.length + (unlisted?.ready ?? 0))
 }
