@@ -42,9 +42,9 @@ const ONLY_ON_AGENTS = {
 const completes = (s: Story) =>
   s.until('the Plan is complete', () => s.complete('agents'), 14 * MINUTE)
 
-async function startOnFirstAgent(s: Story, app: WorkloadSpec): Promise<void> {
+async function startOnFirstAgent(s: Story, ...apps: WorkloadSpec[]): Promise<void> {
   for (const node of ['agent-2', 'agent-3']) await s.setCordon(node, true)
-  for (const object of workloadObjects(app)) await s.apply(object)
+  for (const object of apps.flatMap(workloadObjects)) await s.apply(object)
   await s.wait(MINUTE)
   for (const node of ['agent-2', 'agent-3']) await s.setCordon(node, false)
 }
@@ -168,3 +168,19 @@ story('drains that time out do not take one pod each', withApps(anApp('web', 6))
   await s.wait(4 * MINUTE)
   expect(fewestReady(s, 'web')).toBe(5)
 })
+
+story(
+  'a drain ends although reading all its workloads takes half a minute',
+  withApps(),
+  async (s) => {
+    const names = Array.from({ length: 40 }, (_, n) => `app${n}`)
+    await startOnFirstAgent(s, ...names.map((name) => anApp(name, 1)))
+    await beginProtected(s, {
+      nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } },
+    })
+    await s.until('the node is cordoned', () => s.cordoned('agent-1'))
+    s.sandbox.server.faults.latencyMs = [750, 750]
+    await completes(s)
+    expect(names.filter((name) => fewestReady(s, name) === 0)).toEqual([])
+  },
+)

@@ -79,11 +79,13 @@ export function protectWorkloads(
   const paced = groups
     .filter(({ tally }) => tally.expected > 0)
     .map((group) => ({ ...group, pace: paceOf(drain, group.tally, group.pods, reconcile) }))
-  const wanted = paced.flatMap(({ tally, pace }) =>
+  // With many workloads, their reads are never all recent at once. Each moves when its own is.
+  const current = paced.filter(({ tally }) => reconcile.now.mono - tally.at <= MAX_WORKLOAD_AGE_MS)
+  const wanted = current.flatMap(({ tally, pace }) =>
     pace.next === 'Detach' ? { tally, pod: pace.pod } : [],
   )
   detachPods(node, wanted, reconcile)
-  for (const { tally, pace } of paced) {
+  for (const { tally, pace } of current) {
     if (pace.next === 'Retire') retirePod(tally, pace.pod, reconcile)
     if (pace.next === 'Reattach') returnPod(tally.id, pace.pod, reconcile)
   }
@@ -96,7 +98,7 @@ export function protectWorkloads(
     ...due.filter((pod) => othersGoFirst && podReady(pod) && hasClaims(pod)),
   ])
   const unreplaced = new Map<DrainPod, string>()
-  for (const { tally, pace, pods } of paced) {
+  for (const { tally, pace, pods } of current) {
     if (pace.next !== 'Evict' && pace.next !== 'Interrupt') continue
     if (othersGoFirst && (pace.next === 'Interrupt' || pods.some(hasClaims))) continue
     for (const pod of pace.pods) {
@@ -136,7 +138,7 @@ function readGroups(
   for (const [id, all] of groupedBy(present, workloadOfPod)) {
     if (id === undefined || isAcceptedWorkload(id, drain.rollout, reconcile)) continue
     const answer = reconcile.ask('workload', id, workloadPollMs(now.mono - drain.since), {})
-    if (answer?.ok !== true || answer.at < Math.max(drain.since, now.mono - MAX_WORKLOAD_AGE_MS)) {
+    if (answer?.ok !== true || answer.at < drain.since) {
       unread.push(id)
       continue
     }
