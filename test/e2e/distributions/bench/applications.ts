@@ -3,7 +3,7 @@ import { exceeded, type Figure, line, median } from '../../../../bench/figure.ts
 import type { Distribution } from '../../../../src/api/version.ts'
 import { type RealCluster, untilNodesRun } from '../cluster.ts'
 import type { PatchReleases, RealRelease } from '../releases.ts'
-import { deleteBlockingBudget, untilRolledOut } from '../traffic/applications.ts'
+import { deleteBlockingBudget } from '../traffic/applications.ts'
 import {
   avoidableFailures,
   describeTraffic,
@@ -91,11 +91,12 @@ async function installDrover(cluster: RealCluster): Promise<void> {
 
 async function installReportingDrover(cluster: RealCluster): Promise<void> {
   await installDrover(cluster)
-  const namespace = '--namespace=system-upgrade'
-  const patch = JSON.stringify({ data: { DROVER_WORKLOADS: 'Report' } })
-  await cluster.kubectl(namespace, 'patch', 'configmap/default-controller-env', '--patch', patch)
-  await cluster.kubectl(namespace, 'rollout', 'restart', 'deployment/drover')
-  await untilRolledOut(cluster, 'system-upgrade', 'deployment/drover')
+  await cluster.apply({
+    apiVersion: 'drover.io/v1alpha1',
+    kind: 'RolloutPolicy',
+    metadata: { name: 'default', namespace: 'system-upgrade' },
+    spec: { workloads: 'Report' },
+  })
 }
 
 async function upgradeWithDrover(cluster: RealCluster, { version }: RealRelease): Promise<void> {
