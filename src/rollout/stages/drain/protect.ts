@@ -123,7 +123,8 @@ const hasClaims = (pod: DrainPod): boolean => volumeClaimsOf(pod).length > 0
 
 function isStillMoving({ pace, pods }: PacedGroup): boolean {
   if (pace.next === 'Evict') return pace.pods.length < pods.length && !pods.some(hasClaims)
-  return pace.next !== 'Interrupt'
+  // A pod is retired only after its replacement is Ready.
+  return pace.next !== 'Interrupt' && pace.next !== 'Retire'
 }
 
 function readGroups(
