@@ -17,7 +17,8 @@ import type { Component } from './states.ts'
 import { isProtectedRolloutPending } from './watch.ts'
 
 /** A server reads its manifests every 15 seconds (k3s, pkg/deploy), and then replaces the Jobs. */
-const APPEAR_MS = 45_000
+const SCAN_MS = 15_000
+const APPEAR_MS = 3 * SCAN_MS
 
 /** The same if the Jobs are certain to be replaced, and none has been. */
 const REPLACE_MS = 300_000
@@ -58,9 +59,24 @@ export function chartWaitOf({ charts }: HealthRecord, reconcile: Reconcile): Cha
   const running = reconcile.timers.since('serversDone', `running ${version}`)
   if (isUpgrading) return { is: 'LastServer', version }
   const since = reconcile.timers.since('serversDone', version)
+  if (!isProtectedRolloutPending(reconcile))
+    return { is: 'Jobs', version, since, appearMs: APPEAR_MS }
   // A server applies its manifests when it starts, so the Jobs appear while it is being verified.
-  const passedMs = isProtectedRolloutPending(reconcile) ? Math.floor(since.mono - running.mono) : 0
-  return { is: 'Jobs', version, since, appearMs: Math.max(0, APPEAR_MS - passedMs) }
+  const remainingMs = appearanceMs(version, running, reconcile) - (since.mono - running.mono)
+  return { is: 'Jobs', version, since, appearMs: Math.max(0, Math.ceil(remainingMs)) }
+}
+
+/**
+ * How long after `running` all Jobs have appeared. K3s has its charts in one manifest (k3s,
+ * manifests/traefik.yaml), so a new Job shows that the server has applied them.
+ */
+function appearanceMs(version: string, running: Moment, reconcile: Reconcile): number {
+  if (parseVersion(version)?.distribution !== 'k3s') return APPEAR_MS
+  const answer = reconcile.answer('addOns', '')
+  if (answer?.ok !== true || 'refused' in answer.value) return APPEAR_MS
+  const createdMs = (answer.value.chartsCreatedAt ?? 0) - stampOf(running)
+  const isNew = createdMs > -APPEAR_MS
+  return isNew ? Math.min(APPEAR_MS, createdMs + SCAN_MS) : APPEAR_MS
 }
 
 /** The monotonic time of the first read that can end the wait. */
