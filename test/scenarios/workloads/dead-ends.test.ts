@@ -184,3 +184,40 @@ story(
     expect(names.filter((name) => fewestReady(s, name) === 0)).toEqual([])
   },
 )
+
+const FIRST_AGENT = { 'kubernetes.io/hostname': 'agent-1' }
+
+story(
+  'a replacement that needs a database on the cordoned node does not block its drain',
+  withApps(anApp('db', 1, { kind: 'StatefulSet', template: { nodeSelector: FIRST_AGENT } })),
+  async (s) => {
+    await startOnFirstAgent(s, anApp('web', 1))
+    failNewPods(s, (_node, app) => app === 'web' && readyCounts(s, 'db').at(-1) === 0)
+    await s.begin(undefined, PROTECT)
+    await s.apply(
+      policy({ drain: { rules: [{ podSelector: { matchLabels: { app: 'web' } }, order: 1 }] } }),
+    )
+    await s.apply(agents({ drain: {}, nodeSelector: { matchLabels: FIRST_AGENT } }))
+    await completes(s)
+    expect(s.events('WorkloadInterrupted').at(-1)?.message).toMatch(/default\/web .*may depend on/)
+    expect(readyCounts(s, 'web').at(-1)).toBe(1)
+  },
+)
+
+story(
+  'pods that share a volume leave together if the first cannot start elsewhere',
+  withApps(),
+  async (s) => {
+    const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'shared' } }]
+    await startOnFirstAgent(s, anApp('web', 2, { template: { volumes } }))
+    const isAttached = () => podsOfApp(s, 'web').some(({ spec }) => spec?.nodeName === 'agent-1')
+    for (const name of ['agent-2', 'agent-3'])
+      Object.defineProperty(s.sandbox.machines.get(name)!.trouble, 'network', {
+        get: () => (isAttached() ? 'newPods' : undefined),
+      })
+    await beginProtected(s, { nodeSelector: { matchLabels: FIRST_AGENT } })
+    await completes(s)
+    expect(s.events('WorkloadInterrupted')[0]?.message).toContain('needs a volume that is in use')
+    expect(readyCounts(s, 'web').at(-1)).toBe(2)
+  },
+)

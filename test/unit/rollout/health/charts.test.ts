@@ -76,3 +76,19 @@ test.each([
     expect(status.applying).toEqual(applying)
   },
 )
+
+test.each([
+  ['20 seconds', 20_000, false],
+  ['5 seconds', 5000, true],
+  ['an hour', 60 * MINUTE, true],
+])("under Protect, with K3s's newest Job %s old", (_age, ageMs, waits) => {
+  const charts = { version: 'v1.33.3+k3s1', at: NOW.wall - MINUTE }
+  const found = componentsOf({
+    minutes: 0,
+    policy: { workloads: 'Protect' },
+    health: { ...WATCH, round: 1, phase: 'Active', baseline: {}, charts },
+    nodes: () => [upgraded({ kubeletVersion: 'v1.33.4+k3s1' }), aNode('a')],
+    report: () => ({ chartsCreatedAt: NOW.wall - ageMs }),
+  })
+  expect(found).toEqual(waits ? ['Charts Settling AwaitingCharts'] : [])
+})
