@@ -66,6 +66,7 @@ const CONTINUOUS = [
     'podReady',
     'unplaced',
     'mayNeedUncordon',
+    'budgetsUnreadable',
     'evictionsBlocked',
     'workloadStatus',
     'podRetired',

@@ -17,6 +17,9 @@ import { firstBrokenInOrder, isDownUntilUncordon, ordinalOf, type Tally, tallyOf
 /** How long a drain waits for something that its own cordon may be preventing. */
 const DOUBT_MS = 120_000
 
+/** A read of the budgets also fails while an API server restarts, which takes less time. */
+const UNREADABLE_MS = 120_000
+
 /** A drain that a budget has blocked for this long lets the others go first. */
 const BLOCKED_MS = 300_000
 
@@ -152,8 +155,12 @@ function paceOfReplaced(
 function paceOfLastPod({ node, tally, own, budgets }: Situation, reconcile: Reconcile): NextMove {
   const [pod = {}] = own
   const listed = listedPod(pod, tally)
+  const obstacle = obstacleToReplacing(pod, tally.surgeObstacle, budgets ?? [])
+  const needsBudgets = obstacle === undefined && budgets === undefined
+  if (needsBudgets && !reconcile.timers.elapsed('budgetsUnreadable', node.uid, UNREADABLE_MS))
+    return { next: 'AwaitReplacement' }
   const why =
-    obstacleToReplacing(pod, tally.surgeObstacle, budgets ?? []) ??
+    obstacle ??
     (budgets === undefined ? 'the PodDisruptionBudgets cannot be read' : undefined) ??
     (listed === undefined ? undefined : refusalToDetach(listed, reconcile))
   if (why === undefined)

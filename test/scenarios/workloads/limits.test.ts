@@ -121,3 +121,21 @@ story('a detached pod keeps its other owners', withApps(anApp('single', 1)), asy
   await releaseAllAs(s, 'admin')
   expect(owners()).toEqual(['ReplicaSet', 'Node'])
 })
+
+story(
+  'budgets that cannot be read for a minute cost no pod',
+  withApps(anApp('single', 1)),
+  async (s) => {
+    const { faults } = s.sandbox
+    const node = podsOfApp(s, 'single')[0]?.spec?.nodeName ?? ''
+    faults.exposed = ({ user, resource }) =>
+      user === CONTROLLER && resource === 'poddisruptionbudgets'
+    faults.rates = { serverError: 1 }
+    await beginProtected(s)
+    await s.until('its node is cordoned', () => s.cordoned(node))
+    await s.wait(MINUTE)
+    faults.rates = {}
+    await s.until('the Plan is complete', () => s.complete('agents'))
+    expect(fewestReady(s, 'single')).toBe(1)
+  },
+)
