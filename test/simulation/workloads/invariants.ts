@@ -56,7 +56,22 @@ export class WorkloadInvariants {
   }
 
   strayPods(): string[] {
-    return [...this.objects.pods.values()].filter(isStrayPod).map(({ metadata }) => metadata.name)
+    return [...this.objects.pods.values()]
+      .filter(isStrayPod)
+      .filter((pod) => !this.wouldBeLostOnReturn(pod))
+      .map(({ metadata }) => metadata.name)
+  }
+
+  /** No other pod works, and its ReplicaSet was scaled to zero while it was away. */
+  private wouldBeLostOnReturn(pod: Stored<Pod>): boolean {
+    const others = this.objects
+      .podsOf(applicationOf(pod))
+      .filter(({ metadata }) => metadata.uid !== pod.metadata.uid && !metadata.deletionTimestamp)
+    const hash = pod.metadata.labels?.['drover.io/detached']
+    const hasSibling = others.some(
+      ({ metadata }) => metadata.labels?.['pod-template-hash'] === hash,
+    )
+    return isServingPod(pod) && others.length > 0 && !hasSibling && !others.some(isServingPod)
   }
 
   checkNothingDetached(when: string): void {
