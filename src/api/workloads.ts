@@ -23,3 +23,6 @@ export const WORKLOAD_ID =
 
 /** This many are evidence against a release. One can be broken for reasons of its own. */
 export const FAILING_WORKLOADS = 2
+
+/** Longer than the kubelet's longest back-off, so each pod has had another try. */
+export const WORKLOADS_FAILING_MS = 360_000

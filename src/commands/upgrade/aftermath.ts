@@ -2,7 +2,7 @@
 import { parseMemory } from '../../api/memory.ts'
 import { ANNOTATION_MEMORY } from '../../api/names.ts'
 import type { ComponentHealth, MissingWorkload, Plan } from '../../api/plan.ts'
-import { FAILING_WORKLOADS } from '../../api/workloads.ts'
+import { FAILING_WORKLOADS, WORKLOADS_FAILING_MS } from '../../api/workloads.ts'
 import { componentsSummary } from '../../rollout/health/cluster-health.ts'
 import { ADD_ON_POLL_MS } from '../../rollout/health/read-add-ons.ts'
 import { workloadText } from '../../rollout/workloads/identity.ts'
@@ -74,8 +74,9 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
       ),
   }
   if (reports.length === 0) return { afterMs: 0, notes: [], ...findings }
+  const observeMs = areWorkloadsFailing ? WORKLOADS_FAILING_MS : OBSERVE_MS
   return {
-    afterMs: settling.length > 0 || isRecovering ? SETTLE_MS : OBSERVE_MS,
+    afterMs: settling.length > 0 || isRecovering ? SETTLE_MS : observeMs,
     notes: ["All nodes are done. Checking the cluster's health"],
     ...findings,
   }

@@ -1,7 +1,7 @@
 /** No further node is claimed while the workloads that earlier drains have moved do not work. */
 import { blocker } from '../../api/reasons.ts'
 import { runsExactly } from '../../api/version.ts'
-import { FAILING_WORKLOADS } from '../../api/workloads.ts'
+import { FAILING_WORKLOADS, WORKLOADS_FAILING_MS } from '../../api/workloads.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import { allMoves } from '../workloads/moves.ts'
@@ -15,9 +15,6 @@ import {
 import { isDownUntilUncordon, shortageText, type Tally, tallyOf } from '../workloads/tally.ts'
 import type { PlanGuard } from './guard.ts'
 
-/** Longer than the kubelet's longest back-off, so each pod has had another try. */
-const FAILING_MS = 360_000
-
 export const requireWorkloadsWorking: PlanGuard = (rollout, reconcile) => {
   if (rollout.rules.workloads !== 'Protect' || unfinishedOf(rollout).length === 0) return undefined
   const stalled = stalledWorkloads(rollout, reconcile)
@@ -28,7 +25,10 @@ export const requireWorkloadsWorking: PlanGuard = (rollout, reconcile) => {
   }
   const examples = failing.slice(0, 3).map((tally) => shortageText(tally))
   const message = `new pods do not work on upgraded nodes: ${examples.join('; ')}`
-  if (!reconcile.timers.elapsed('workloadsFailing', rollout.key, FAILING_MS) && stalled.size === 0)
+  if (
+    !reconcile.timers.elapsed('workloadsFailing', rollout.key, WORKLOADS_FAILING_MS) &&
+    stalled.size === 0
+  )
     return blocker('WaitingForWorkload', message)
   for (const { id } of failing) noteStall(id, rollout, reconcile)
   return blocker('WorkloadsFailing', `${message}; ${ACCEPT_ADVICE}`)

@@ -1,8 +1,9 @@
 /** A pod that crashes is Ready again after each restart, until its next crash. */
 import type { WorkloadPod } from '../reconcile/workload.ts'
 
+/** One crash is common: many programs exit when an API server or their database restarts. */
 export const isCrashingPod = ({ condition }: WorkloadPod): boolean =>
-  condition.is === 'Failing' || (condition.is === 'Ready' && condition.recentCrashes > 0)
+  condition.is === 'Failing' || (condition.is === 'Ready' && condition.recentCrashes > 1)
 
 /** For a workload that is known to crash, so that a restart is not taken for its recovery. */
 export function failingBetweenCrashes(pod: WorkloadPod): WorkloadPod {

@@ -55,6 +55,7 @@ function lateFailureOf(
   const failing = pods.filter(isCrashingPod)
   const [first] = failing
   if (first === undefined || !failing.every(isNewOnUpgradedNode)) return undefined
+  if (pods.some(({ replicaSet }) => replicaSet?.uid !== first.replicaSet?.uid)) return undefined
   if (crashingTemplateAt === undefined || crashingTemplateAt >= beganAt) return undefined
   return { id, ready: new Set([...serving, ...failing]).size, node: first.node }
 }

@@ -88,3 +88,38 @@ test('new templates that fail on an upgraded node are not blamed on the release'
 
   expect(await cluster.wait(() => installs(cluster).length === 3, 2 * MINUTE)).toBe(true)
 })
+
+/** As if something that they need were down for a while. */
+function crashTemporarily({ sandbox }: Cluster, firstRunMs: number, outageMs: number): void {
+  let crashAt: number | undefined
+  sandbox.programs.set('registry.example/app', async (_pod, _node, { clock, killed }) => {
+    crashAt ??= clock.mono() + firstRunMs
+    if (clock.mono() > crashAt + outageMs) return whenAborted(killed).then(() => 0)
+    await pause(clock, Math.max(1, crashAt - clock.mono()), killed)
+    return 1
+  })
+}
+
+test('applications that have recovered from one crash hold no node back', async () => {
+  const slow = { ...on('agent-1'), readyAfterMs: MINUTE }
+  const cluster = await supervisedCluster(withApps(...APPS.map((name) => anApp(name, 1, slow))))
+  await cluster.wait(() => false, 2 * MINUTE)
+  crashTemporarily(cluster, 5 * MINUTE, 0)
+  await hold(cluster, 'agent-3', 'true')
+  cluster.start(UPGRADE)
+  await cluster.wait(() => installs(cluster).length === 2)
+  await cluster.wait(() => false, 8 * MINUTE)
+
+  await hold(cluster, 'agent-3', null)
+
+  expect(await cluster.wait(() => installs(cluster).length === 3, 2 * MINUTE)).toBe(true)
+})
+
+test('the result waits for applications that crash only for a while after the last node', async () => {
+  const apps = withApps(...APPS.map((name) => anApp(name, 1, on('agent-1'))))
+  const cluster = await supervisedCluster({ cluster: { ...apps.cluster, agents: 2 } })
+  await cluster.wait(() => false, MINUTE)
+  crashTemporarily(cluster, 15_000, 2 * MINUTE)
+
+  expect(await cluster.run(UPGRADE)).toMatchObject({ code: 0 })
+})

@@ -22,3 +22,25 @@ test.each([
   })
   expect(new Set(violations.map(({ invariant }) => invariant))).toEqual(new Set(expected))
 })
+
+test('a stuck update that is scaled up during a drain does not stop the rollout', async () => {
+  const { violations } = await playWorkloads({
+    seed: 660204,
+    mode: 'Protect',
+    agents: 2,
+    concurrency: 3,
+    plans: 'TwoPools',
+    release: 'Good',
+    idleMs: 720_000,
+    hasApiFaults: false,
+    applications: [
+      { name: 'single', replicas: 1 },
+      { name: 'stuck', replicas: 2, trait: 'StuckRollout' },
+    ],
+    disturbances: [
+      { kind: 'scale', after: 'eviction', delayMs: 0 },
+      { kind: 'delete application', after: 'detach', delayMs: 0 },
+    ],
+  })
+  expect(violations).toEqual([])
+})
