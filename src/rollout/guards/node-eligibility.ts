@@ -9,7 +9,7 @@ import type { PlanKey } from '../../api/record.ts'
 import { type TaintOutlook, taintOutlook, untoleratedTaints } from '../../kube/objects/taints.ts'
 import { applyJobName, nodePart } from '../../suc/names.ts'
 import { tolerationsOf } from '../../suc/pod.ts'
-import { recordOf } from '../reconcile/node.ts'
+import { isNodeOnHold, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { JobView, NodeView, ClusterState } from '../reconcile/cluster-state.ts'
 import { needsManualRetry } from './failures.ts'
@@ -25,8 +25,6 @@ export const requireReadableRecord: NodeGuard = (_rollout, node) =>
         `cannot parse annotation drover.io/node-upgrade on node ${node.name} ` +
           `(${node.record.error}); correct or remove it`,
       )
-
-export const isNodeOnHold = ({ hold }: NodeView): boolean => hold !== undefined && hold !== 'false'
 
 export const requireNodeNotOnHold: NodeGuard = (_rollout, node) =>
   isNodeOnHold(node)

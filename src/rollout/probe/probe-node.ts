@@ -4,9 +4,8 @@
  */
 import type { ProbeResult } from '../../api/probe.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
-import { isNodeOnHold } from '../guards/node-eligibility.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { isLabeledServer, isLinuxMachine } from '../reconcile/node.ts'
+import { isLabeledServer, isLinuxMachine, isNodeOnHold } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { probeLimitMs, type ProbePodState, type ProbeRun, runProbePod } from './run-pod.ts'
 import { isReliablePeer } from './targets.ts'

@@ -185,3 +185,5 @@ export function isVirtual(node: NodeView): boolean {
 
 /** The upgrade images of RKE2 and K3s are for Linux machines. */
 export const isLinuxMachine = (node: NodeView): boolean => !node.windows && !isVirtual(node)
+
+export const isNodeOnHold = ({ hold }: NodeView): boolean => hold !== undefined && hold !== 'false'
