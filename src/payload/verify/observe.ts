@@ -68,6 +68,8 @@ export interface Observation {
 /** The checks up to a responding kubelet. */
 export const SERVICE_CHECKS = 4
 
+export const NOT_READY = 'the node is not Ready'
+
 const KUBELET_PORT = 10250
 const HEALTH = ['http://127.0.0.1:10248/healthz', 'http://[::1]:10248/healthz']
 
@@ -134,7 +136,7 @@ async function observeNode(
         ? {}
         : { readyUnknown: `the node reports the version ${readiness.kubeletVersion}` }
     case 'NotReady':
-      return { problem: 'the node is not Ready', cause: readiness.cause }
+      return { problem: NOT_READY, cause: readiness.cause }
     case 'NoAnswer':
       return role === 'server'
         ? { problem: 'the API server does not answer', cause: readiness.cause }

@@ -5,7 +5,7 @@
 import { messageOf } from '../../base/errors.ts'
 import type { Host } from '../machine/host.ts'
 import { replacementDetector } from './intervention.ts'
-import { type Expected, type Observation, observe, SERVICE_CHECKS } from './observe.ts'
+import { type Expected, NOT_READY, type Observation, observe, SERVICE_CHECKS } from './observe.ts'
 import type { PayloadOptions } from '../options.ts'
 import { progressDetector } from './progress.ts'
 import { failureCauseOf } from '../find/static-pods.ts'
@@ -64,6 +64,7 @@ export async function verifyService(
   const hasProgressed = progressDetector(host, options.dataDir)
   const known = new Map<string, boolean>()
   const verdictOn = healthTracker(host, options, known)
+  const withLastAnswer = lastAnswerTracker()
   const logged = new Set([''])
   let progressAt = startedAt
   let observedAt = startedAt
@@ -75,7 +76,7 @@ export async function verifyService(
       if (await isReplaced())
         return { ok: false, problem: `${options.binary} was replaced`, goneAt }
       options.onPoll?.()
-      seen = await observe(host, options, known)
+      seen = withLastAnswer(await observe(host, options, known))
       problem = seen.problem
       goneAt = seen.old ? undefined : (goneAt ?? clock.wall())
       const verdict = verdictOn(seen)
@@ -108,6 +109,24 @@ export async function verifyService(
     }
     const isKubeletUp = seen !== undefined && seen.checksPassed >= SERVICE_CHECKS
     await clock.sleep(isKubeletUp ? SLOW_POLL_MS : POLL_MS, signal)
+  }
+}
+
+/** A node that was not Ready stays so until the API server says otherwise. */
+function lastAnswerTracker(): (seen: Observation) => Observation {
+  let notReady: Observation | undefined
+  return (seen) => {
+    if (seen.problem === NOT_READY) notReady = seen
+    if (seen.problem !== '' || notReady === undefined) return seen
+    if (seen.readyUnknown === undefined) {
+      notReady = undefined
+      return seen
+    }
+    return {
+      ...seen,
+      problem: 'the node was not Ready when the API server last answered',
+      cause: notReady.cause,
+    }
   }
 }
 

@@ -94,6 +94,20 @@ test('an outage of the API server neither hides the fault nor uses up the time',
   expect((await run(afterOutage(Number.POSITIVE_INFINITY))).result.result).toBe('RolledBack')
 })
 
+test('a node that was last seen not Ready is not accepted because the API server falls silent', async () => {
+  const silentUntil = (end: number) =>
+    agent((own) => {
+      if (now(own) < 60_000) return 'False'
+      return now(own) < end ? 'refused' : 'True'
+    })
+
+  const { result } = await run(silentUntil(Number.POSITIVE_INFINITY))
+
+  expect(result.result).toBe('RolledBack')
+  expect(result.message).toContain(`last answered: ${NO_NETWORK}, 900 s after the restart`)
+  expect((await run(silentUntil(800_000))).result.result).toBe('Upgraded')
+})
+
 test("the old kubelet's last status does not count for the new one", async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
