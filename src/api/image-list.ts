@@ -1,8 +1,9 @@
 /** The images that a release needs on every node, and what a Plan keeps of their check. */
+import { createHash } from 'node:crypto'
 import * as z from 'zod'
 import { bounded } from '../base/plain-text.ts'
 import { parseImage } from '../kube/objects/image.ts'
-import { parseVersion } from './version.ts'
+import { parseVersion, toTagForm } from './version.ts'
 
 /** The value of drover.io/role on the pods that check a node, and the name of their container. */
 export const IMAGE_CHECK_ROLE = 'image-check'
@@ -24,6 +25,12 @@ export type ParsedImageList =
 
 export const formatImageList = ({ version, images }: ImageList): string =>
   [version, ...images].map((line) => `${line}\n`).join('')
+
+/** The same for equal lists, so that the Plans of one upgrade share the check. */
+export function imageListId({ version, images }: ImageList): string {
+  const text = [toTagForm(version), ...images.toSorted()].join()
+  return createHash('sha256').update(text).digest('hex').slice(0, 16)
+}
 
 /** No release uses `latest`, so a bare name is a mistake. */
 export function isPinnedImage(text: string): boolean {

@@ -1,13 +1,14 @@
 /** What the confirmation of `drover upgrade` says about registries and the release's images. */
-import { ANNOTATION_IMAGES } from '../../api/names.ts'
-import { parseImageList } from '../../api/image-list.ts'
+import { ANNOTATION_IMAGES, ANNOTATION_MEMORY } from '../../api/names.ts'
+import { imageListId, parseImageList } from '../../api/image-list.ts'
+import { parseMemory } from '../../api/memory.ts'
 import { isSameVersion } from '../../api/release.ts'
 import { parseVersion } from '../../api/version.ts'
 import { plural, upToFive } from '../../base/text.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import { clusterRegistryOf } from './cluster-registry.ts'
 import type { Inventory } from './inventory.ts'
-import type { UpgradeProposal } from './propose.ts'
+import type { PlanChange, UpgradeProposal } from './propose.ts'
 
 export function registryText({ changes }: UpgradeProposal, { servers }: Inventory): string[] {
   const image = changes.find(({ action }) => action === 'create')?.plan.spec.upgrade.image
@@ -36,15 +37,24 @@ export function imageCheckText(
       `The Plans' image list is for ${earlier}, so the images of ${version.text} are not checked. To check them, add --images.`,
     ]
   }
+  const count = plural(images.needed.length, 'image')
+  const id = imageListId({ version: version.text, images: images.needed })
+  if (changes.some((change) => passedListId(change) === id))
+    return [`The check for the release's ${count} has passed, and is not repeated.`]
   const skipped = [...new Set(images.skipped.map(imageBasename))]
   const takesSteps = nodes.some(
     ({ kubeletVersion }) => version.minor - (parseVersion(kubeletVersion) ?? version).minor > 1,
   )
   return [
-    `Before the first node gets ${version.text}, a privileged pod on every Ready node looks for the release's ${plural(images.needed.length, 'image')}, and pulls those that it lacks.`,
+    `Before the first node gets ${version.text}, a privileged pod on every Ready node looks for the release's ${count}, and pulls those that it lacks.`,
     ...(skipped.length === 0
       ? []
       : [`These images belong to disabled add-ons, and are not checked: ${upToFive(skipped)}.`]),
     ...(takesSteps ? ['The images of the releases in between are not checked.'] : []),
   ]
+}
+
+function passedListId({ plan }: PlanChange): string | undefined {
+  const state = parseMemory(plan.metadata.annotations[ANNOTATION_MEMORY])
+  return state.ok ? state.memory?.images?.id : undefined
 }

@@ -1,9 +1,7 @@
 /** Finds the image list that applies to a Plan, and the nodes that need its images. */
-import { createHash } from 'node:crypto'
-import { type PassedImageCheck, parseImageList } from '../../api/image-list.ts'
+import { imageListId, type PassedImageCheck, parseImageList } from '../../api/image-list.ts'
 import { ANNOTATION_IMAGES } from '../../api/names.ts'
 import { isSameVersion } from '../../api/release.ts'
-import { toTagForm } from '../../api/version.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -11,7 +9,6 @@ import type { Rollout } from '../reconcile/rollout.ts'
 
 export interface ImageCheck {
   readonly is: 'Valid'
-  /** The same for equal lists, so that the Plans of one upgrade share the check. */
   readonly id: string
   readonly version: string
   readonly images: readonly string[]
@@ -32,9 +29,7 @@ export interface CheckedNode {
 const listIn = cachedByObject(
   (annotations: Readonly<Record<string, string>>): ImageCheck | InvalidList => {
     const list = parseImageList(annotations[ANNOTATION_IMAGES] ?? '')
-    if (list.is === 'Invalid') return list
-    const text = [toTagForm(list.version), ...list.images.toSorted()].join()
-    return { ...list, id: createHash('sha256').update(text).digest('hex').slice(0, 16) }
+    return list.is === 'Invalid' ? list : { ...list, id: imageListId(list) }
   },
 )
 

@@ -168,6 +168,19 @@ test('the list applies to no later version and to no rollback, and its result is
   expect(stored(cluster).metadata.annotations['drover.io/rollout']).toContain('"images":{"id":""}')
 })
 
+test('the confirmation promises no check that has already passed', async () => {
+  const cluster = await lackingOn([])
+  await cluster.run(`${TO_NEW} --yes --no-wait`)
+  await cluster.wait(() => installs(cluster).length > 0)
+
+  const same = await cluster.run(`${TO_NEW} --dry-run`)
+  const longer = await cluster.run(`${TO_NEW} --images ${listFile('rancher/pause:v1')} --dry-run`)
+
+  expect(flat(same.out)).toContain("The check for the release's 2 images has passed")
+  expect(flat(same.out)).not.toContain('a privileged pod on every Ready node')
+  expect(flat(longer.out)).toContain("every Ready node looks for the release's 3 images")
+})
+
 test('a rollout that waits for images can be set back', async () => {
   const cluster = await lackingOn(['agent-2'])
   await upgraded(cluster)
