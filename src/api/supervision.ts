@@ -48,5 +48,8 @@ export const PAYLOAD_WARNINGS = [
 
 export type WarningReason = (typeof PAYLOAD_WARNINGS)[number]['reason']
 
+/** How long the payload waits by default for a start that makes no progress. */
+export const DEFAULT_TIMEOUT_MS = 240_000
+
 /** How long the payload waits by default for a start that keeps making progress. */
 export const DEFAULT_MAX_WAIT_MS = 900_000

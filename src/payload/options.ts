@@ -1,4 +1,4 @@
-import { DEFAULT_MAX_WAIT_MS, type RpmMode } from '../api/supervision.ts'
+import { DEFAULT_MAX_WAIT_MS, DEFAULT_TIMEOUT_MS, type RpmMode } from '../api/supervision.ts'
 
 /** Options of the payload. Durations are in milliseconds. */
 export interface PayloadOptions {
@@ -92,7 +92,7 @@ export const DEFAULTS: PayloadOptions = {
   quorumCheck: true,
   quorumWaitMs: 120_000,
   stableMs: 10_000,
-  timeoutMs: 240_000,
+  timeoutMs: DEFAULT_TIMEOUT_MS,
   maxWaitMs: DEFAULT_MAX_WAIT_MS,
   rollbackTimeoutMs: 180_000,
   maxCrashes: 4,

@@ -1,7 +1,7 @@
 /** Decides how the machine's repositories must change to offer a release, and changes them. */
 import { posix } from 'node:path'
 import type { MachineFiles } from '../machine/host.ts'
-import { discard } from '../swap/replace.ts'
+import { rewriteHostFile } from '../swap/host-file.ts'
 import type { WantedRelease } from './database.ts'
 import { packageRefusal } from './programs.ts'
 import {
@@ -98,18 +98,6 @@ export async function changeRepositories(
   machine: MachineFiles,
   { changes }: RepositoryPlan,
 ): Promise<void> {
-  for (const [file, text] of changes) {
-    const path = machine.real(pathOf(file))
-    const next = `${path}.drover-next`
-    try {
-      machine.write(next, text)
-      await machine.keepAttributes(path, next)
-      machine.sync(next)
-      machine.rename(next, path)
-    } catch (error) {
-      discard(machine, next)
-      throw error
-    }
-    machine.sync(posix.dirname(path))
-  }
+  for (const [file, text] of changes)
+    await rewriteHostFile(machine, machine.real(pathOf(file)), text)
 }

@@ -5,7 +5,7 @@
 import { posix } from 'node:path'
 import type { Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
-import { discard } from './replace.ts'
+import { rewriteHostFile } from './host-file.ts'
 
 /** Returns the file that HOME was added to; undefined when it was not needed or not possible. */
 export async function ensureHome({ machine }: Host, service: Service): Promise<string | undefined> {
@@ -19,22 +19,9 @@ export async function ensureHome({ machine }: Host, service: Service): Promise<s
   )
   const path = own.findLast((file) => machine.unwritable(posix.dirname(file)) === undefined)
   if (path === undefined) return undefined
-  const text = machine.text(path)
-  if (text !== undefined && /^HOME=/m.test(text)) return undefined
-  const next = `${path}.drover-next`
-  try {
-    machine.write(
-      next,
-      `${text === undefined || text === '' || text.endsWith('\n') ? (text ?? '') : `${text}\n`}HOME=/root\n`,
-    )
-    if (text === undefined) machine.setMode(next, 0o644)
-    else await machine.keepAttributes(path, next)
-    machine.sync(next)
-    machine.rename(next, path)
-  } catch (error) {
-    discard(machine, next)
-    throw error
-  }
-  machine.sync(posix.dirname(path))
+  const text = machine.text(path) ?? ''
+  if (/^HOME=/m.test(text)) return undefined
+  const separator = text === '' || text.endsWith('\n') ? '' : '\n'
+  await rewriteHostFile(machine, path, `${text}${separator}HOME=/root\n`)
   return path
 }

@@ -3,12 +3,10 @@
  * roll a Ready node back. The Job's next pod reports the verdict. If no such pod can run, only time
  * shows that the standby has accepted the release.
  */
+import { DEFAULT_TIMEOUT_MS } from '../../api/supervision.ts'
 import { parseDuration } from '../../kube/objects/duration.ts'
 import type { StartedUpgrade } from './stage.ts'
 import { changedVersion } from './verification-rules.ts'
-
-/** The payload's default for `--timeout`: it gives up after this long without progress. */
-const DEFAULT_TIMEOUT_MS = 240_000
 
 /** To put the old binary back and stop the service. */
 const ROLLBACK_MS = 60_000

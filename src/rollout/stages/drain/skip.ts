@@ -28,7 +28,10 @@ export function skipsDrain(rollout: Rollout, node: NodeView, reconcile: Reconcil
   )
 }
 
-/** Without a network plugin, evicted pods never finish terminating. */
+/**
+ * Without a network plugin, evicted pods never finish terminating (`stopPodSandbox` in containerd's
+ * internal/cri/server/sandbox_stop.go).
+ */
 const cannotBeDrained = (rollout: Rollout, node: NodeView): boolean =>
   rollout.rollingBack !== undefined &&
   repairsUnready(rollout, node) &&
