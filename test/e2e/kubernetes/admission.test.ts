@@ -374,6 +374,15 @@ own('a rollout under the policies', () => {
     expect(await patch(OPERATOR, plan, loss)).toEqual(
       denied('drover-operators', 'drover.io/allow-crd-loss'),
     )
+    const images = (list: string | null) => ({
+      metadata: { annotations: { 'drover.io/images': list } },
+    })
+    const ownList = images('v1.99.0+rke2r1\nexample.com/large:v1\n')
+    expect(await patch(OPERATOR, plan, ownList)).toEqual(denied('drover-operators', 'images'))
+    expect(await patch(ADMIN, plan, images('v1.99.0+rke2r1\nrancher/pause:v1\n'))).toEqual(ALLOWED)
+    expect(await patch(OPERATOR, plan, ownList)).toEqual(denied('drover-operators', 'images'))
+    // That overrides the check.
+    expect(await patch(OPERATOR, plan, images(null))).toEqual(ALLOWED)
 
     const config = await cluster.plane.kubeconfig(OPERATOR, NAMESPACE)
     const annotate = (...annotations: readonly string[]) =>

@@ -1,6 +1,8 @@
 import { expect, test } from '@jest/globals'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import { NEW, OLD } from '../../../support/controller/harness.ts'
+import { releaseAllNodes } from '../../../../src/controller/release-all.ts'
+import { createClient } from '../../../../src/kube/client/client.ts'
+import { NEW, OLD, settingsFor } from '../../../support/controller/harness.ts'
 import { storyOf } from '../../../support/controller/story-kit.ts'
 import { AUTO, IMAGE } from '../../../support/controller/supervision-kit.ts'
 import { type Cluster, createCluster, flat, type RunOptions } from './harness.ts'
@@ -179,6 +181,24 @@ test('the confirmation promises no check that has already passed', async () => {
   expect(flat(same.out)).toContain("The check for the release's 2 images has passed")
   expect(flat(same.out)).not.toContain('a privileged pod on every Ready node')
   expect(flat(longer.out)).toContain("every Ready node looks for the release's 3 images")
+})
+
+test('uninstall deletes the pods of a check', async () => {
+  const cluster = await createCluster({ installed: false })
+  const controller = cluster.controller('drover-1', AUTO)
+  cluster.sandbox.images.missing.add('rancher/hardened-coredns:v2')
+  await cluster.wait(() => false, 5000)
+  await cluster.run(`${TO_NEW} --yes --no-wait`)
+  expect(await cluster.wait(() => checkPods(cluster).length > 0)).toBe(true)
+  controller.crash()
+
+  const { signal } = new AbortController()
+  const client = createClient(cluster.sandbox.process('uninstall', 'person'), { signal })
+  const options = { ...settingsFor(), keepFailures: false, now: true }
+  const { done } = await cluster.sandbox.finish(releaseAllNodes(client, options))
+
+  expect(done).toContainEqual(expect.stringContaining("used to check for a release's images"))
+  expect(checkPods(cluster)).toEqual([])
 })
 
 test('a rollout that waits for images can be set back', async () => {
