@@ -28,7 +28,7 @@ export type StaticPod = EarlyPod | (typeof LATE_PODS)[number]
 const POD_LOGS = '/var/log/pods'
 const MAX_CAUSE = 300
 /** The usage text that follows a rejected flag can have 100 kB. */
-const LOG_BYTES = 256 * 1024
+export const POD_LOG_BYTES = 256 * 1024
 /** The kernel truncates process names. */
 const MAX_COMM = 15
 
@@ -104,7 +104,7 @@ const uidOf = (manifest: string): string => /^ {2}uid: "?([0-9a-f]+)/m.exec(mani
  * has ended since.
  */
 export const wasStarted = (machine: MachineFiles, dataDir: string, pod: StaticPod): boolean =>
-  lastLogOf(machine, dataDir, pod) !== undefined
+  podLogsOf(machine, dataDir, pod).length > 0
 
 /**
  * Returns the error that the pod's container has logged, or which image was not started. Never
@@ -114,10 +114,10 @@ export function failureCauseOf(machine: MachineFiles, dataDir: string, pod: Stat
   try {
     if (!hasManifest(machine, dataDir, pod))
       return `RKE2 has not written ${staticPodManifestPath(dataDir, pod)}`
-    const log = lastLogOf(machine, dataDir, pod)
+    const log = podLogsOf(machine, dataDir, pod).at(-1)
     if (log === undefined)
       return `no container with image ${staticPodImage(machine, dataDir, pod)} has been started`
-    return shortenLine(errorLineOf(machine.tail(log, LOG_BYTES) ?? ''), MAX_CAUSE)
+    return shortenLine(errorLineOf(machine.tail(log, POD_LOG_BYTES) ?? ''), MAX_CAUSE)
   } catch (error) {
     return `cannot read the pod's log: ${messageOf(error)}`
   }
@@ -155,12 +155,12 @@ export function logFolderOf(
   return folder && `${POD_LOGS}/${folder}/${pod}`
 }
 
-function lastLogOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string | undefined {
-  const logs = logFolderOf(machine, dataDir, pod)
-  if (logs === undefined) return undefined
-  // One file for each start of the container: 0.log, 1.log, …
-  const last = (machine.list(logs) ?? [])
+/** One file for each start of the container that the kubelet has kept, the oldest first. */
+export function podLogsOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string[] {
+  const folder = logFolderOf(machine, dataDir, pod)
+  if (folder === undefined) return []
+  return (machine.list(folder) ?? [])
     .filter((name) => /^\d+\.log$/.test(name))
-    .toSorted((a, b) => parseInt(b) - parseInt(a))[0]
-  return last === undefined ? undefined : `${logs}/${last}`
+    .toSorted((a, b) => parseInt(a) - parseInt(b))
+    .map((name) => `${folder}/${name}`)
 }

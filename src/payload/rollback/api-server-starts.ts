@@ -16,13 +16,11 @@ import {
 import { type Journal, STATE_FOLDER } from '../journal/journal.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import { listProcesses } from '../machine/processes.ts'
+import { REJECTED_OPTION } from '../verify/exit-error.ts'
 import { oneWayReasons } from './one-way.ts'
 
 const POD = 'kube-apiserver'
 const SERVING = 'Serving securely on'
-/** These depend only on the program and its arguments, so every start ends the same way. */
-const REJECTED_OPTION =
-  'unknown (shorthand )?flag|unrecognized feature gate|invalid argument .+ for .+ flag'
 /** The last words of a Kubernetes component, after the prefix of the container runtime. */
 const EXITED = /^\S+ std(?:err|out) F (?:Error: |panic: |F\d{4} |.*"command failed")/m
 /** What `MachineFiles.text` reads. */

@@ -56,6 +56,8 @@ export interface Observation {
   readonly kubelet?: string
   /** The static pod that is missing. */
   readonly pod?: StaticPod
+  /** The missing part, if it has no process at all. */
+  readonly absent?: 'kubelet' | StaticPod
   /**
    * Pods whose manifest is missing or has another release's image, although nothing else is wrong.
    * Either RKE2 is about to write it, or the configuration wants it so.
@@ -113,7 +115,7 @@ export async function observe(
   const processes = listProcesses(host)
   const kubelet = childrenOf(processes, service).find(({ comm }) => comm === 'kubelet')
   if (service.distribution === 'rke2' && kubelet === undefined)
-    return incomplete(2, `process ${pid} has not started the kubelet yet`)
+    return { ...incomplete(2, `process ${pid} has not started the kubelet yet`), absent: 'kubelet' }
   if (!(await kubeletResponds(host))) return incomplete(3, 'the kubelet is not responding yet')
   const identities = [identity, kubelet === undefined ? '' : identityOf(kubelet)]
   const components = await observeComponents(host, expected, service, processes, identities)
@@ -169,7 +171,7 @@ async function observeComponents(
   const failureOf = async (pod: StaticPod): Promise<Observation | undefined> => {
     const process = staticPodProcess(machine, dataDir, pod, processes)
     if (process === undefined)
-      return { ...observation(`the ${release} ${pod} pod is not running`), pod }
+      return { ...observation(`the ${release} ${pod} pod is not running`), pod, absent: pod }
     checksPassed++
     if (!(await podResponds(host, dataDir, pod)))
       return { ...observation(`the ${release} ${pod} pod is not responding`), pod }

@@ -4,6 +4,7 @@
  */
 import { messageOf } from '../../base/errors.ts'
 import type { Host } from '../machine/host.ts'
+import { crashLoopDetector } from './crash-loops.ts'
 import { replacementDetector } from './intervention.ts'
 import { type Expected, NOT_READY, type Observation, observe, SERVICE_CHECKS } from './observe.ts'
 import type { PayloadOptions } from '../options.ts'
@@ -15,6 +16,8 @@ export interface VerifyOptions
     Pick<PayloadOptions, 'stableMs' | 'timeoutMs' | 'maxWaitMs' | 'maxCrashes' | 'downMs'> {
   /** Checksum of the binary that has to run. */
   readonly sha256: string
+  /** When the service was restarted, if it was. */
+  readonly restartAt?: string | undefined
   /** Called before each observation. */
   readonly onPoll?: (() => void) | undefined
 }
@@ -62,6 +65,7 @@ export async function verifyService(
   const startedAt = clock.mono()
   const isReplaced = replacementDetector(host.machine, options.binary, options.sha256)
   const hasProgressed = progressDetector(host, options.dataDir)
+  const findCrashLoop = crashLoopsFor(host, options)
   const known = new Map<string, boolean>()
   const verdictOn = healthTracker(host, options, known)
   const withLastAnswer = lastAnswerTracker()
@@ -82,6 +86,8 @@ export async function verifyService(
       const verdict = verdictOn(seen)
       if (verdict?.ok === true) logAssumptions(seen, say)
       if (verdict !== undefined) return { ...verdict, goneAt }
+      const crashLoop = findCrashLoop(seen)
+      if (crashLoop !== undefined) return { ok: false, problem: crashLoop, goneAt }
       // Waiting for a manifest or an answer must not use up the time that the start has.
       if (settleMsOf(seen) > 0) progressAt += clock.mono() - observedAt
       if (hasProgressed(seen)) progressAt = clock.mono()
@@ -110,6 +116,15 @@ export async function verifyService(
     const isKubeletUp = seen !== undefined && seen.checksPassed >= SERVICE_CHECKS
     await clock.sleep(isKubeletUp ? SLOW_POLL_MS : POLL_MS, signal)
   }
+}
+
+/** After a rollback, nothing is gained by giving up early. */
+function crashLoopsFor(
+  host: Host,
+  { phase, restartAt, maxCrashes, downMs, dataDir }: VerifyOptions,
+): (seen: Observation) => string | undefined {
+  if (phase === 'roll-back' || restartAt === undefined || maxCrashes === 0) return () => undefined
+  return crashLoopDetector(host, { dataDir, restartAt: Date.parse(restartAt), minAgeMs: downMs })
 }
 
 /** A node that was not Ready stays so until the API server says otherwise. */

@@ -139,6 +139,11 @@ function probeOf(pod: StaticPod): string {
   return `    livenessProbe:\n      failureThreshold: 8\n      httpGet:\n${fields.map((field) => `        ${field}\n`).join('')}`
 }
 
+interface BackOff {
+  readonly exits: number
+  readonly until: number
+}
+
 /** The log of a Kubernetes component that rejects a flag. */
 const REJECTED_FLAG = [
   'Error: unknown flag: --old-flag',
@@ -229,6 +234,8 @@ export function createMachine() {
     disabled: [] as StaticPod[],
     /** Pods that exit at once with every release. */
     broken: [] as StaticPod[],
+    /** The log of such a pod, or of one that rejects a flag, by the number of its start. */
+    podExit: ((): string => REJECTED_FLAG) as (start: number) => string,
     /** Pods that run, but fail their probe. */
     unresponsive: [] as StaticPod[],
     /** Images that the configuration sets. */
@@ -259,6 +266,7 @@ export function createMachine() {
     onTime: undefined as (() => void) | undefined,
   }
 
+  const podStarts = new Map<string, number>()
   const wall = () => BOOT * 1000 + mono
   const inodeOf = (data: string): Inode => ({
     id: nextInode++,
@@ -747,7 +755,7 @@ export function createMachine() {
   }
 
   /** The kubelet ends the old pod first, then it pulls the image of the new one. */
-  function syncPods(own: number): void {
+  function syncPods(own: number, backOffs = new Map<string, BackOff>()): void {
     if (!procs.has(own)) return
     for (const pod of state.pods) {
       const { uid, image, proc, fits } = podOf(pod)
@@ -759,9 +767,7 @@ export function createMachine() {
         state.broken.includes(pod) ||
         inodeAt(manifestOf(pod))?.data.includes('--old-flag')
       ) {
-        put(`/var/log/pods/kube-system_${pod}-node-1_${uid}/${pod}/0.log`, {
-          inode: inodeOf(REJECTED_FLAG),
-        })
+        crash(`/var/log/pods/kube-system_${pod}-node-1_${uid}/${pod}`, backOffs)
       } else {
         // The kubelet mounts this file into each container.
         const mountinfo = `812 790 8:2 /var/lib/kubelet/pods/${uid}/containers/${pod}/1a2b3c4d /dev/termination-log rw - ext4 /dev/sda2 rw\n`
@@ -776,7 +782,19 @@ export function createMachine() {
         })
       }
     }
-    later(1000, () => syncPods(own))
+    later(1000, () => syncPods(own, backOffs))
+  }
+
+  /** Each kubelet restarts a container at once, and then ever later. It keeps the last two logs. */
+  function crash(folder: string, backOffs: Map<string, BackOff>): void {
+    const { exits, until } = backOffs.get(folder) ?? { exits: 0, until: 0 }
+    if (mono < until) return
+    const delay = exits === 0 ? 0 : Math.min(5000 * 2 ** exits, 300_000)
+    backOffs.set(folder, { exits: exits + 1, until: mono + delay })
+    const start = podStarts.get(folder) ?? 0
+    podStarts.set(folder, start + 1)
+    put(`${folder}/${start}.log`, { inode: inodeOf(state.podExit(start)) })
+    entries.delete(`${folder}/${start - 2}.log`)
   }
 
   /** Returns the image of a static pod that answers. */

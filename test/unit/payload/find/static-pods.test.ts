@@ -108,7 +108,7 @@ describe('what does not answer in the end is said', () => {
     expect(result).toMatchObject({
       result: 'RolledBack',
       message: expect.stringContaining(
-        'the new kube-apiserver pod is not running: Error: unknown flag: --old-flag, after 240 s without progress',
+        'the new kube-apiserver pod exited 3 times with the same error: unknown flag: --old-flag',
       ),
     })
     expect(answering(machine)).toEqual(

@@ -99,7 +99,7 @@ describe('RKE2 with an etcd that does not start', () => {
   test('stays if only a payload that was then killed has seen it serve', async () => {
     const machine = withLogs({ '0.log': SERVED, '1.log': REJECTED })
     const nextLog = machine.state.onTime
-    const killAt = machine.host.clock.mono() + 60_000
+    const killAt = machine.host.clock.mono() + 15_000
     await runAndKill(machine, () => {
       nextLog?.()
       return machine.host.clock.mono() > killAt
