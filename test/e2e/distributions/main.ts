@@ -1,4 +1,4 @@
-/** `npm run test:distributions -- [SCENARIO… | --bench | --bench-install | --bench-applications …]` */
+/** `npm run test:distributions -- [SCENARIO… | --bench[-speed | -install | -applications …]]` */
 import { basename } from 'node:path'
 import { messageOf } from '../../../src/base/errors.ts'
 import { runIsolated, runNodeIsolated, say, type Suite } from '../nodes/isolated-jest.ts'
@@ -6,6 +6,7 @@ import { FOLDER_VARIABLE, type Layout } from '../nodes/layout.ts'
 import { compareTraffic, parseTrafficRuns } from './bench/applications.ts'
 import { compareModes } from './bench/compare-modes.ts'
 import { measureInstallation } from './bench/install.ts'
+import { compareSpeed } from './bench/speed.ts'
 import { missingSucFiles, SUC_IMAGE_ARCHIVE } from './bench/suc.ts'
 import { bootstrapDebian, RPM_PACKAGES } from './debian.ts'
 import { addSavedImages } from './image-store.ts'
@@ -43,10 +44,12 @@ function bench(needed: readonly RealRelease[], measure: () => Promise<number>): 
 }
 
 function run(releases: RealReleases, args: readonly string[]): Promise<number> {
-  const { previousMinor, newest } = releases.rke2
+  const { previousMinor, oldestPatch, previousPatch, newest } = releases.rke2
   const k3s = releases.k3s.newest
   if (args[0] === '--bench')
     return bench([previousMinor, newest], () => compareModes(previousMinor, newest))
+  if (args[0] === '--bench-speed')
+    return bench([oldestPatch, previousPatch, newest], () => compareSpeed(releases.rke2))
   if (args[0] === '--bench-install') return bench([k3s], () => measureInstallation(k3s))
   if (args[0] === '--bench-applications') {
     const { distribution, modes } = parseTrafficRuns(args.slice(1))

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import type { NodeList } from 'kubernetes-types/core/v1.d.ts'
+import type { Node, NodeList } from 'kubernetes-types/core/v1.d.ts'
 import type { RealMachine } from './machine.ts'
 
 export const REQUEST_MS = 3000
@@ -11,6 +11,8 @@ export const REQUEST_MS = 3000
 export interface ServerApi {
   /** Returns true if the server has confirmed the write. */
   createConfigMap(name: string): Promise<boolean>
+  /** Undefined if the server does not answer. */
+  nodes(): Promise<readonly Node[] | undefined>
   /** Returns their names; undefined if the server does not answer. */
   cordonedNodes(): Promise<readonly string[] | undefined>
 }
@@ -36,13 +38,18 @@ export function connectToApi(server: RealMachine, signal: AbortSignal): ServerAp
     })
   }
 
+  async function listNodes(query: string): Promise<readonly Node[] | undefined> {
+    const body = await send('GET', `nodes${query}`)
+    return body === undefined ? undefined : (JSON.parse(body) as NodeList).items
+  }
+
   return {
     createConfigMap: async (name) =>
       (await send('POST', 'namespaces/default/configmaps', { metadata: { name } })) !== undefined,
+    nodes: () => listNodes(''),
     async cordonedNodes() {
-      const body = await send('GET', 'nodes?fieldSelector=spec.unschedulable%3Dtrue')
-      if (body === undefined) return undefined
-      return (JSON.parse(body) as NodeList).items.flatMap(({ metadata }) => metadata?.name ?? [])
+      const nodes = await listNodes('?fieldSelector=spec.unschedulable%3Dtrue')
+      return nodes?.flatMap(({ metadata }) => metadata?.name ?? [])
     },
   }
 }
