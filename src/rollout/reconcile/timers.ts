@@ -91,6 +91,7 @@ const CONTINUOUS = [
     'silent',
     'back',
     'podUnchanged',
+    'readyAtTarget',
     'verified',
     'healthy',
     'controlPlaneDown',

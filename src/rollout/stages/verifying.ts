@@ -44,6 +44,16 @@ const hasAllItsPods = (job: JobView, pods: readonly PodView[]): boolean =>
   pods.some((pod) => pod.phase === 'Succeeded' && !pod.deleting) ||
   (job.deleting && pods.length >= Math.max(1, job.active + job.failedPods))
 
+/**
+ * Such a pod has only watched the node since its new kubelet reported, so the node's time as Ready
+ * counts from then. A script may restart the service until it ends.
+ */
+const isVerifiedByPayload = ({ work, pods }: StartedUpgrade): boolean =>
+  changedVersion(work) &&
+  pods.some(
+    ({ phase, payloadResult }) => phase === 'Succeeded' && payloadResult?.result === 'Upgraded',
+  )
+
 export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const { node, work, job, pods, key } = started
   if (work.provenAt !== undefined) return undefined
@@ -71,11 +81,12 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   }
   if (!changedVersion(work) && !hasHeartbeatSince(node, reconcile, started.since))
     return failIfOverdue(started, reconcile) ?? waiting('waiting for a new heartbeat from the node')
-  // minReady starts when the node is first seen upgraded with no pod running. A later pod of the
+  // The wait starts when the node is first seen upgraded with no pod running. A later pod of the
   // Job finds nothing to do, and does not restart the timer.
   const { reboot } = reconcile.rules(work.plan)
   // A machine may boot so quickly that the node is never seen NotReady.
   const boot = reboot === 'Off' ? key : `${key} ${node.bootID}`
+  const readySince = timers.since('readyAtTarget', boot).mono
   if (running.length > 0 && timers.peek('verified', boot) === undefined)
     return (
       stopOverdueJob(started, reconcile) ??
@@ -87,8 +98,10 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const reboots = pendingRebootMs(started) > 0
   const standbyMs = pendingStandbyMs(started)
   const stable = Math.max(requiredReadyMs(started, reconcile), standbyMs)
-  const ready = timers.since('verified', boot).mono + stable
-  if (!timers.elapsed('verified', boot, stable)) {
+  const podsEndedAt = timers.since('verified', boot).mono
+  const observedMs = isVerifiedByPayload(started) && !reboots ? podsEndedAt - readySince : 0
+  const ready = podsEndedAt + stable - observedMs
+  if (!timers.elapsed('verified', boot, stable - observedMs)) {
     const message =
       `the node runs ${node.kubeletVersion} and must stay Ready for ${stable / 1000} s` +
       (reboots ? ', because the upgrade Job may have scheduled a reboot' : '') +

@@ -522,6 +522,36 @@ describe('a node at the target', () => {
     expect(verified({ work: { provenAt: ago(0) } })).toEqual([undefined])
   })
 
+  describe('that was Ready while its pod ran', () => {
+    const waits = [`the node runs ${NEW} and must stay Ready for 10 s`]
+    const ended = (result: string) => ({
+      phase: 'Succeeded',
+      payloadResult: { drover: 1, result, message: '', final: true } as const,
+    })
+    const readyFor = (ms: number) => ({ 'readyAtTarget k boot-1': ms, 'verified k boot-1': 1000 })
+    const facts = readyFor(minReadyMs)
+
+    test('has that time counted if the payload has upgraded it', () => {
+      const pods = [ended('Upgraded')]
+      expect(verified({ pods, facts })).toEqual([undefined])
+      expect(verified({ pods, facts: readyFor(minReadyMs - 1) })).toEqual(waits)
+    })
+
+    test('has not if a script ran, or the kubelet had the version before', () => {
+      expect(verified({ pods: [{ phase: 'Succeeded' }], facts })).toEqual(waits)
+      expect(
+        verified({ pods: [ended('Upgraded')], facts, work: { from: NEW }, beat: true }),
+      ).toEqual(waits)
+    })
+
+    test('still waits for a reboot that the Plan announces', () => {
+      const work = { reboot: { bootID: 'boot-1', seconds: 120 } }
+      expect(verified({ pods: [ended('Upgraded')], facts: readyFor(200_000), work })).toEqual([
+        expect.stringContaining('must stay Ready for 120 s'),
+      ])
+    })
+  })
+
   test('that had the version before needs a heartbeat from after the start', () => {
     const waits = ['waiting for a new heartbeat from the node']
     expect([
