@@ -96,7 +96,7 @@ export const PAYLOAD: Omit<Command, 'load'> = {
     ),
     flag(
       '--max-crashes N',
-      'Number of service crashes after which the upgrade fails, provided that they span at least the duration given by --down. Set to 0 to disable this check, and the one for the kubelet and static pods of RKE2. Defaults to 4.',
+      "Number of crashes of the service, or of RKE2's kubelet or a static pod, after which the upgrade fails, provided that they span at least the duration given by --down. Set to 0 to disable this check. Defaults to 4.",
     ),
   ],
 }

@@ -40,7 +40,9 @@ export function imageCheckText(
   const count = plural(images.needed.length, 'image')
   const id = imageListId({ version: version.text, images: images.needed })
   if (changes.some((change) => passedListId(change) === id))
-    return [`The check for the release's ${count} has passed, and is not repeated.`]
+    return [
+      `The check for the release's ${count} has already run. Only nodes that were left out then, or have joined since, are still checked.`,
+    ]
   const skipped = [...new Set(images.skipped.map(imageBasename))]
   const takesSteps = nodes.some(
     ({ kubeletVersion }) => version.minor - (parseVersion(kubeletVersion) ?? version).minor > 1,

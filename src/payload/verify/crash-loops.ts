@@ -10,7 +10,8 @@ import {
   staticPodManifestPath,
 } from '../find/static-pods.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
-import { exitErrorIn, REJECTED_OPTION } from './exit-error.ts'
+import type { PayloadOptions } from '../options.ts'
+import { exitErrorIn, quoteExitError, REJECTED_OPTION } from './exit-error.ts'
 import { kubeletExitReader } from './kubelet-log.ts'
 import { type Observation, SERVICE_CHECKS } from './observe.ts'
 
@@ -18,14 +19,15 @@ import { type Observation, SERVICE_CHECKS } from './observe.ts'
  * The kubelet restarts a container at once, and then after 10, 20 and 40 seconds, so each further
  * exit would double the wait (`doBackOff` in Kubernetes' pkg/kubelet/kuberuntime).
  */
-const EXITS = 3
+const EXITS_FOR_REJECTED_OPTION = 2
 
 /** A good release exits with these too: on a starved machine, or while an old pod has its port. */
 const MAY_PASS = new RegExp(
   [
     'timeout|timed out|deadline exceeded|context canceled|PostStartHook',
-    'connection (?:refused|reset)|no route to host|\\bEOF\\b',
+    'connection (?:refused|reset)|no route to host|unreachable|no such host|\\bEOF\\b',
     'unavailable|unable to handle the request|too many requests|forbidden|unauthorized',
+    'not initialized|unable to find data in memory cache|etcdserver:',
     'leader ?election|address already in use|cannot allocate memory',
   ].join('|'),
   'i',
@@ -37,59 +39,85 @@ interface Exit {
   readonly error: string
 }
 
-export interface CrashLoopOptions {
+/** The exits of one part of the service, the oldest first. */
+interface ExitsOf {
+  readonly part: string
+  readonly exits: readonly Exit[]
+}
+
+export interface CrashLoopOptions extends Pick<PayloadOptions, 'maxCrashes' | 'downMs'> {
   readonly dataDir: string
   /** Wall-clock time. A manifest from before it may belong to the previous release. */
   readonly restartAt: number
-  /** How long ago the first of the exits must have been. */
-  readonly minAgeMs: number
 }
+
+const isRejectedOption = ({ error }: Exit): boolean => new RegExp(REJECTED_OPTION).test(error)
 
 /** Returns a function that takes each observation, and describes a crash loop once there is one. */
 export function crashLoopDetector(
-  { machine, clock }: Host,
-  { dataDir, restartAt, minAgeMs }: CrashLoopOptions,
+  host: Host,
+  options: CrashLoopOptions,
 ): (seen: Observation) => string | undefined {
-  const readKubeletErrors = kubeletExitReader(machine, dataDir)
-  const kubeletExits: Exit[] = []
-  const podExits = podExitReader(machine, dataDir)
-  const couldRunSince = dependencyTracker()
-  return (seen) => {
-    const now = clock.wall()
-    const describe = (name: string, series: readonly Exit[]): string | undefined => {
-      const [first] = series
-      if (first === undefined || series.length < EXITS) return undefined
-      if (now - first.at < minAgeMs) return undefined
-      return `${name} exited ${series.length} times with the same error: ${first.error}`
-    }
-    kubeletExits.push(...readKubeletErrors().map((error) => ({ at: now, error })))
-    const since = couldRunSince(seen, now)
-    // A part that runs at this moment may still come up.
-    const { absent } = seen
-    if (absent === 'kubelet') return describe('the kubelet', lastSeries(kubeletExits))
-    if (absent === undefined) return undefined
-    const writtenAt = machine.stat(staticPodManifestPath(dataDir, absent))?.modifiedAt ?? 0
-    if (writtenAt < restartAt) return undefined
-    const series = lastSeries(podExits(absent).filter(({ at }) => at >= writtenAt))
-    return describe(`the new ${absent} pod`, withoutExcused(series, since))
-  }
+  const watches = [watchKubelet(host, options), watchMissingPod(host, options)]
+  return (seen) =>
+    watches
+      .flatMap((watch) => watch(seen) ?? [])
+      .map((found) => describeLoop(found, host.clock.wall(), options))
+      .find((text) => text !== undefined)
 }
 
-/**
- * Drops the exits from before the pod could run. Those for a rejected option stay once it has been
- * rejected again, because the kubelet's back-off would otherwise cost minutes.
- */
-function withoutExcused(series: readonly Exit[], couldRunSince: number): readonly Exit[] {
-  const later = series.filter(({ at }) => at >= couldRunSince)
-  return later.some(({ error }) => new RegExp(REJECTED_OPTION).test(error)) ? series : later
+function describeLoop(
+  { part, exits }: ExitsOf,
+  now: number,
+  { maxCrashes, downMs }: CrashLoopOptions,
+): string | undefined {
+  const series = lastSeries(exits)
+  const [first] = series
+  if (first === undefined || now - first.at < downMs) return undefined
+  const isCertain = isRejectedOption(first)
+  if (!isCertain && MAY_PASS.test(first.error)) return undefined
+  if (series.length < Math.max(EXITS_FOR_REJECTED_OPTION, isCertain ? 0 : maxCrashes))
+    return undefined
+  return `${part} exited ${series.length} times with the same error: ${quoteExitError(first.error)}`
 }
 
 /** The exits at the end that have the same error, apart from numbers such as ports and IDs. */
 function lastSeries(exits: readonly Exit[]): readonly Exit[] {
-  const shapeOf = ({ error }: Exit): string => error.replaceAll(/\d+/g, '0')
-  const last = exits.at(-1)
-  if (last === undefined || MAY_PASS.test(last.error)) return []
-  return exits.slice(exits.findLastIndex((exit) => shapeOf(exit) !== shapeOf(last)) + 1)
+  const shapes = exits.map(({ error }) => error.replaceAll(/\d+/g, '0'))
+  return exits.slice(shapes.findLastIndex((shape) => shape !== shapes.at(-1)) + 1)
+}
+
+/** Takes each observation. Returns the exits only while the part is down after the last of them. */
+type Watch = (seen: Observation) => ExitsOf | undefined
+
+function watchKubelet({ machine, clock }: Host, { dataDir }: CrashLoopOptions): Watch {
+  const readExit = kubeletExitReader(machine, dataDir)
+  let exits: readonly Exit[] = []
+  return ({ old, kubelet }) => {
+    const error = readExit()
+    // A kubelet that responds has made progress.
+    if (old || kubelet !== undefined) exits = []
+    if (error === undefined) return undefined
+    exits = [...exits, { at: clock.wall(), error }]
+    return { part: 'the kubelet', exits }
+  }
+}
+
+function watchMissingPod({ machine, clock }: Host, options: CrashLoopOptions): Watch {
+  const { dataDir, restartAt } = options
+  const exitsOf = podExitReader(machine, dataDir)
+  const couldRunSince = dependencyTracker()
+  return (seen) => {
+    const since = couldRunSince(seen, clock.wall())
+    const pod = seen.stoppedPod
+    if (pod === undefined) return undefined
+    const writtenAt = machine.stat(staticPodManifestPath(dataDir, pod))?.modifiedAt ?? 0
+    if (writtenAt < restartAt) return undefined
+    const all = exitsOf(pod).filter(({ at }) => at >= writtenAt)
+    const counted = all.filter(({ at }) => at >= since)
+    // Once it rejects an option again, the earlier exits were not for lack of another pod.
+    return { part: `the new ${pod} pod`, exits: counted.some(isRejectedOption) ? all : counted }
+  }
 }
 
 /**
@@ -109,7 +137,10 @@ function dependencyTracker(): (seen: Observation, now: number) => number {
   }
 }
 
-/** Remembers the exits, because the kubelet keeps only a pod's last two logs. */
+/**
+ * Remembers the exits, because the kubelet keeps the log of only one container that has ended.
+ * Gives none if the latest container has logged no such error.
+ */
 function podExitReader(
   machine: MachineFiles,
   dataDir: string,
@@ -118,12 +149,13 @@ function podExitReader(
   return (pod) => {
     const byLog = byPod.get(pod) ?? new Map<string, Exit>()
     byPod.set(pod, byLog)
-    for (const log of podLogsOf(machine, dataDir, pod).filter((path) => !byLog.has(path))) {
+    const logs = podLogsOf(machine, dataDir, pod)
+    for (const log of logs.filter((path) => !byLog.has(path))) {
       const lines = (machine.tail(log, POD_LOG_BYTES) ?? '').split('\n')
       const error = lines.map(exitErrorIn).findLast((found) => found !== undefined)
       const at = machine.stat(log)?.modifiedAt
       if (error !== undefined && at !== undefined) byLog.set(log, { at, error })
     }
-    return [...byLog.values()]
+    return byLog.has(logs.at(-1) ?? '') ? [...byLog.values()] : []
   }
 }

@@ -1,13 +1,18 @@
 /** RKE2 writes the kubelet's output to a file, so the service's log shows only that it exited. */
 import type { Journal } from '../journal/journal.ts'
 import type { MachineFiles } from '../machine/host.ts'
-import { exitErrorIn } from './exit-error.ts'
+import { exitErrorIn, quoteExitError } from './exit-error.ts'
 
 /** The usage text may follow the error. */
 const READ_BYTES = 128 * 1024
-const LOG_LINE = /^(?:[IWEF]\d{4}|Error:) /
+const LOG_LINE = /^(?:[IWEF]\d{4} |Error: |\{"ts":)/
 
 const logIn = (dataDir: string): string => `${dataDir}/agent/logs/kubelet.log`
+
+/** Undefined if the kubelet has logged something else since. */
+function finalErrorIn(log: string | undefined): string | undefined {
+  return exitErrorIn(log?.split('\n').findLast((line) => LOG_LINE.test(line)) ?? '')
+}
 
 /** Adds the error with which the kubelet has exited since the restart, unless it ran afterwards. */
 export function withKubeletError(machine: MachineFiles, journal: Journal, problem: string): string {
@@ -15,21 +20,23 @@ export function withKubeletError(machine: MachineFiles, journal: Journal, proble
   const restartAt = Date.parse(journal.restartAt ?? journal.startedAt)
   try {
     if ((machine.stat(path)?.modifiedAt ?? 0) < restartAt) return problem
-    const lines = (machine.tail(path, READ_BYTES) ?? '').split('\n')
-    const error = exitErrorIn(lines.findLast((line) => LOG_LINE.test(line)) ?? '')
-    return error === undefined || problem.includes(error)
-      ? problem
-      : `${problem} (kubelet.log: ${error})`
+    const error = finalErrorIn(machine.tail(path, READ_BYTES))
+    if (error === undefined) return problem
+    const quote = quoteExitError(error)
+    return problem.includes(quote) ? problem : `${problem} (kubelet.log: ${quote})`
   } catch {
     return problem // The rollback must not depend on a log.
   }
 }
 
 /**
- * Returns a function that gives the errors with which the kubelet has exited since its last call.
- * The first call gives none.
+ * Returns a function that gives the error with which the kubelet has exited since its last call.
+ * The first call gives none. RKE2 starts the kubelet at most every five seconds.
  */
-export function kubeletExitReader(machine: MachineFiles, dataDir: string): () => readonly string[] {
+export function kubeletExitReader(
+  machine: MachineFiles,
+  dataDir: string,
+): () => string | undefined {
   const path = logIn(dataDir)
   let read: number | undefined
   return () => {
@@ -38,8 +45,6 @@ export function kubeletExitReader(machine: MachineFiles, dataDir: string): () =>
     read = size
     // A shorter file has been rotated.
     const added = size < before ? size : size - before
-    if (added === 0) return []
-    const lines = (machine.tail(path, Math.min(added, READ_BYTES)) ?? '').split('\n')
-    return lines.flatMap((line) => exitErrorIn(line) ?? [])
+    return added === 0 ? undefined : finalErrorIn(machine.tail(path, Math.min(added, READ_BYTES)))
   }
 }

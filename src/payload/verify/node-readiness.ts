@@ -10,7 +10,7 @@ import type { Host, HttpsRequest, MachineFiles } from '../machine/host.ts'
 
 export type NodeReadiness =
   | { readonly state: 'Ready'; readonly kubeletVersion: string }
-  | { readonly state: 'NotReady'; readonly cause: string }
+  | { readonly state: 'NotReady'; readonly kubeletVersion: string; readonly cause: string }
   /** This says nothing about the node. A starting API server also answers 401 and 403. */
   | { readonly state: 'NoAnswer'; readonly cause: string }
   | { readonly state: 'NoCredentials' }
@@ -61,7 +61,8 @@ function requestForOwnNode(machine: MachineFiles, dataDir: string): HttpsRequest
 function readinessOf(body: string): NodeReadiness {
   const { nodeInfo, conditions } = nodeSchema.parse(JSON.parse(body)).status
   const ready = conditions.find(({ type }) => type === 'Ready')
-  if (ready?.status === 'True') return { state: 'Ready', kubeletVersion: nodeInfo.kubeletVersion }
+  const { kubeletVersion } = nodeInfo
+  if (ready?.status === 'True') return { state: 'Ready', kubeletVersion }
   const cause = ready?.message || 'the kubelet gives no reason'
-  return { state: 'NotReady', cause: shortenLine(cause, MAX_CAUSE) }
+  return { state: 'NotReady', kubeletVersion, cause: shortenLine(cause, MAX_CAUSE) }
 }

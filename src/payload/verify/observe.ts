@@ -6,7 +6,7 @@ import type { Baseline } from './baseline.ts'
 import { findServiceOf, type Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
 import type { Journal } from '../journal/journal.ts'
-import { nodeReadiness } from './node-readiness.ts'
+import { type NodeReadiness, nodeReadiness } from './node-readiness.ts'
 import { podResponds } from './pod-probes.ts'
 import { identityOf, listProcesses, type MachineProcess } from '../machine/processes.ts'
 import { childrenOf } from '../swap/restart.ts'
@@ -56,8 +56,8 @@ export interface Observation {
   readonly kubelet?: string
   /** The static pod that is missing. */
   readonly pod?: StaticPod
-  /** The missing part, if it has no process at all. */
-  readonly absent?: 'kubelet' | StaticPod
+  /** That pod, if it has no process at all. */
+  readonly stoppedPod?: StaticPod
   /**
    * Pods whose manifest is missing or has another release's image, although nothing else is wrong.
    * Either RKE2 is about to write it, or the configuration wants it so.
@@ -65,12 +65,12 @@ export interface Observation {
   readonly unsettled?: readonly StaticPod[]
   /** Why it is unknown whether the node is Ready again, although nothing else is wrong. */
   readonly readyUnknown?: string
+  /** Only asked for when nothing else is wrong. */
+  readonly readiness?: NodeReadiness
 }
 
 /** The checks up to a responding kubelet. */
 export const SERVICE_CHECKS = 4
-
-export const NOT_READY = 'the node is not Ready'
 
 const KUBELET_PORT = 10250
 const HEALTH = ['http://127.0.0.1:10248/healthz', 'http://[::1]:10248/healthz']
@@ -115,22 +115,22 @@ export async function observe(
   const processes = listProcesses(host)
   const kubelet = childrenOf(processes, service).find(({ comm }) => comm === 'kubelet')
   if (service.distribution === 'rke2' && kubelet === undefined)
-    return { ...incomplete(2, `process ${pid} has not started the kubelet yet`), absent: 'kubelet' }
+    return incomplete(2, `process ${pid} has not started the kubelet yet`)
   if (!(await kubeletResponds(host))) return incomplete(3, 'the kubelet is not responding yet')
   const identities = [identity, kubelet === undefined ? '' : identityOf(kubelet)]
   const components = await observeComponents(host, expected, service, processes, identities)
   const onMachine = { ...components, kubelet: identityOf(kubelet ?? service.main) }
   if (onMachine.problem !== '' || expected.baseline?.nodeReady !== true) return onMachine
-  return { ...onMachine, ...(await observeNode(host, expected, service)) }
+  const readiness = await nodeReadiness(host, expected.dataDir)
+  return { ...onMachine, readiness, ...evaluateNode(readiness, expected, service) }
 }
 
 /** An agent's API servers are elsewhere, so their silence is no evidence against its release. */
-async function observeNode(
-  host: Host,
-  { dataDir, version }: Expected,
+function evaluateNode(
+  readiness: NodeReadiness,
+  { version }: Expected,
   { role }: Service,
-): Promise<Partial<Observation>> {
-  const readiness = await nodeReadiness(host, dataDir)
+): Partial<Observation> {
   switch (readiness.state) {
     case 'Ready':
       // The other release's status stays for about a minute if the kubelet reports nothing.
@@ -138,7 +138,7 @@ async function observeNode(
         ? {}
         : { readyUnknown: `the node reports the version ${readiness.kubeletVersion}` }
     case 'NotReady':
-      return { problem: NOT_READY, cause: readiness.cause }
+      return { problem: 'the node is not Ready', cause: readiness.cause }
     case 'NoAnswer':
       return role === 'server'
         ? { problem: 'the API server does not answer', cause: readiness.cause }
@@ -171,7 +171,7 @@ async function observeComponents(
   const failureOf = async (pod: StaticPod): Promise<Observation | undefined> => {
     const process = staticPodProcess(machine, dataDir, pod, processes)
     if (process === undefined)
-      return { ...observation(`the ${release} ${pod} pod is not running`), pod, absent: pod }
+      return { ...observation(`the ${release} ${pod} pod is not running`), pod, stoppedPod: pod }
     checksPassed++
     if (!(await podResponds(host, dataDir, pod)))
       return { ...observation(`the ${release} ${pod} pod is not responding`), pod }

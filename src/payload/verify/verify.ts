@@ -2,18 +2,22 @@
  * Waits until the restarted service is healthy and stable, or until it is clear that it will not
  * be.
  */
+import { runsExactly } from '../../api/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Host } from '../machine/host.ts'
 import { crashLoopDetector } from './crash-loops.ts'
 import { replacementDetector } from './intervention.ts'
-import { type Expected, NOT_READY, type Observation, observe, SERVICE_CHECKS } from './observe.ts'
+import { type Expected, type Observation, observe, SERVICE_CHECKS } from './observe.ts'
 import type { PayloadOptions } from '../options.ts'
 import { progressDetector } from './progress.ts'
 import { failureCauseOf } from '../find/static-pods.ts'
 
 export interface VerifyOptions
   extends Expected,
-    Pick<PayloadOptions, 'stableMs' | 'timeoutMs' | 'maxWaitMs' | 'maxCrashes' | 'downMs'> {
+    Pick<
+      PayloadOptions,
+      'stableMs' | 'timeoutMs' | 'maxWaitMs' | 'maxCrashes' | 'downMs' | 'rollbackFrom'
+    > {
   /** Checksum of the binary that has to run. */
   readonly sha256: string
   /** When the service was restarted, if it was. */
@@ -68,7 +72,7 @@ export async function verifyService(
   const findCrashLoop = crashLoopsFor(host, options)
   const known = new Map<string, boolean>()
   const verdictOn = healthTracker(host, options, known)
-  const withLastAnswer = lastAnswerTracker()
+  const withLastAnswer = lastAnswerTracker(options.version)
   const logged = new Set([''])
   let progressAt = startedAt
   let observedAt = startedAt
@@ -118,30 +122,27 @@ export async function verifyService(
   }
 }
 
-/** After a rollback, nothing is gained by giving up early. */
+/** The release that a rollback installs is the last resort, so it gets its whole time. */
 function crashLoopsFor(
   host: Host,
-  { phase, restartAt, maxCrashes, downMs, dataDir }: VerifyOptions,
+  options: VerifyOptions,
 ): (seen: Observation) => string | undefined {
-  if (phase === 'roll-back' || restartAt === undefined || maxCrashes === 0) return () => undefined
-  return crashLoopDetector(host, { dataDir, restartAt: Date.parse(restartAt), minAgeMs: downMs })
+  const { phase, rollbackFrom, restartAt, maxCrashes } = options
+  const isRollback = phase === 'roll-back' || rollbackFrom !== undefined
+  if (isRollback || restartAt === undefined || maxCrashes === 0) return () => undefined
+  return crashLoopDetector(host, { ...options, restartAt: Date.parse(restartAt) })
 }
 
-/** A node that was not Ready stays so until the API server says otherwise. */
-function lastAnswerTracker(): (seen: Observation) => Observation {
-  let notReady: Observation | undefined
+/** A node that was not Ready with this release stays so until the API server says otherwise. */
+function lastAnswerTracker(version: string): (seen: Observation) => Observation {
+  let cause: string | undefined
   return (seen) => {
-    if (seen.problem === NOT_READY) notReady = seen
-    if (seen.problem !== '' || notReady === undefined) return seen
-    if (seen.readyUnknown === undefined) {
-      notReady = undefined
-      return seen
-    }
-    return {
-      ...seen,
-      problem: 'the node was not Ready when the API server last answered',
-      cause: notReady.cause,
-    }
+    const { readiness } = seen
+    if (readiness?.state === 'Ready') cause = undefined
+    if (readiness?.state === 'NotReady' && runsExactly(readiness.kubeletVersion, version))
+      cause = readiness.cause
+    if (seen.problem !== '' || cause === undefined) return seen
+    return { ...seen, problem: 'the node was not Ready when the API server last answered', cause }
   }
 }
 

@@ -785,7 +785,7 @@ export function createMachine() {
     later(1000, () => syncPods(own, backOffs))
   }
 
-  /** Each kubelet restarts a container at once, and then ever later. It keeps the last two logs. */
+  /** Each kubelet restarts a container at once, and then ever later. It keeps one old log. */
   function crash(folder: string, backOffs: Map<string, BackOff>): void {
     const { exits, until } = backOffs.get(folder) ?? { exits: 0, until: 0 }
     if (mono < until) return
@@ -794,7 +794,7 @@ export function createMachine() {
     const start = podStarts.get(folder) ?? 0
     podStarts.set(folder, start + 1)
     put(`${folder}/${start}.log`, { inode: inodeOf(state.podExit(start)) })
-    entries.delete(`${folder}/${start - 2}.log`)
+    entries.delete(`${folder}/${start - 1}.log`)
   }
 
   /** Returns the image of a static pod that answers. */

@@ -178,7 +178,7 @@ test('the confirmation promises no check that has already passed', async () => {
   const same = await cluster.run(`${TO_NEW} --dry-run`)
   const longer = await cluster.run(`${TO_NEW} --images ${listFile('rancher/pause:v1')} --dry-run`)
 
-  expect(flat(same.out)).toContain("The check for the release's 2 images has passed")
+  expect(flat(same.out)).toContain("The check for the release's 2 images has already run")
   expect(flat(same.out)).not.toContain('a privileged pod on every Ready node')
   expect(flat(longer.out)).toContain("every Ready node looks for the release's 3 images")
 })

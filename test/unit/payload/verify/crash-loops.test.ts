@@ -39,8 +39,9 @@ describe('a static pod', () => {
     const { result } = await run(machine)
 
     expect(result.result).toBe('RolledBack')
-    expect(result.message).toContain(
-      `the new ${pod} pod exited 3 times with the same error: unknown flag: --old-flag;`,
+    // The kubelet may delete the first log between two polls.
+    expect(result.message).toMatch(
+      new RegExp(`new ${pod} pod exited [23] times with the same error: unknown flag: --old-flag;`),
     )
     const [firstExit = 0, restored = 0] = times
     expect(restored - firstExit).toBeGreaterThanOrEqual(20_000)
@@ -66,6 +67,39 @@ describe('a static pod', () => {
     'PostStartHook start-service-ip-repair-controllers failed',
   ])('"%s" may pass, so it gets the whole time', async (error) => {
     const machine = serverWithout('kube-apiserver', () => error)
+
+    expect((await run(machine)).result.message).toContain(TIMED_OUT)
+  })
+
+  test.each([
+    'unknown flag: --pod-eviction-timeout',
+    'invalid argument "60" for "--request-timeout" flag: missing unit',
+  ])('"%s" cannot pass, whatever the name of the option', async (error) => {
+    const { result } = await run(serverWithout('kube-apiserver', () => error))
+
+    expect(result.message).toContain(`the same error: ${error}`)
+  })
+
+  test('the whole error decides, although only its ends are quoted', async () => {
+    const words = 'some words '.repeat(20)
+    const machine = serverWithout('kube-scheduler', () => `${words}is forbidden: ${words}`)
+
+    expect((await run(machine)).result.message).toContain(TIMED_OUT)
+  })
+
+  test.each([
+    [4, 'exited 4 times'],
+    [6, 'exited 6 times'],
+  ])('other errors need --max-crashes %d exits', async (maxCrashes, text) => {
+    const machine = serverWithout('kube-scheduler', () => 'no profile')
+
+    expect((await run(machine, 'upgrade', { maxCrashes })).result.message).toContain(text)
+  })
+
+  test('a later start that ends without an error breaks the series', async () => {
+    const machine = serverWithout('kube-scheduler')
+    const { podExit } = machine.state
+    machine.state.podExit = (start) => (start < 2 ? podExit(start) : '')
 
     expect((await run(machine)).result.message).toContain(TIMED_OUT)
   })
@@ -142,8 +176,23 @@ describe('the kubelet', () => {
     expect(result.seconds).toBeLessThan(60)
   })
 
-  test('may exit twice, whatever it logged before the upgrade', async () => {
-    expect((await run(agentWhoseKubeletExits('no cgroup', 2))).result.result).toBe('Upgraded')
+  test('may exit a few times in 20 s, whatever it logged before the upgrade', async () => {
+    expect((await run(agentWhoseKubeletExits('no cgroup', 4))).result.result).toBe('Upgraded')
+  })
+
+  test('gets its whole time in a requested rollback', async () => {
+    const machine = agentWhoseKubeletExits('no cgroup', 10)
+
+    expect((await run(machine, 'upgrade', { rollbackFrom: OLD })).result.result).toBe('Upgraded')
+  })
+
+  test('may exit again after it has responded', async () => {
+    const machine = rke2Machine()
+    carry(machine, { version: NEW, behaviour: 'flapping' })
+    const log = machine.file(KUBELET_LOG, '')
+    machine.state.onTime = () => void (log.data += failed('no cgroup'))
+
+    expect((await run(machine)).result.message).not.toContain('the kubelet exited')
   })
 
   test('may wait for containerd', async () => {
@@ -156,7 +205,15 @@ describe('the kubelet', () => {
 test.each([
   ['F0101 10:00:00.000001       1 hooks.go:204] no hook', 'no hook'],
   ['panic: nil map', 'panic: nil map'],
-  ['flag provided but not defined: -old', 'flag provided but not defined: -old'],
+  ['{"ts":1.5,"caller":"cli/run.go:72","msg":"command failed","err":"no root"}', 'no root'],
+  [
+    'E0101 10:00:00.000001       1 kubelet.go:1745] "Failed to start ContainerManager" err="flag"',
+    '"Failed to start ContainerManager" err="flag"',
+  ],
+  [
+    '{"level":"warn","ts":"2026-01-01T00:00:00Z","msg":"failed to verify flags","error":"bad"}',
+    '"failed to verify flags","error":"bad"',
+  ],
   [
     '{"level":"fatal","ts":"2026-01-01T00:00:00Z","caller":"etcd.go:1","msg":"cannot start","error":"bad","stacktrace":"main"}',
     '"cannot start","error":"bad"',

@@ -108,6 +108,19 @@ test('a node that was last seen not Ready is not accepted because the API server
   expect((await run(silentUntil(800_000))).result.result).toBe('Upgraded')
 })
 
+test.each([
+  ['silence', 'refused'],
+  ['Ready', 'True'],
+] as const)("the old kubelet's NotReady is forgotten after %s", async (_, later) => {
+  const machine = rke2Machine()
+  carry(machine, { version: NEW })
+  const answerOfNew = () => (now(machine) < 30_000 ? 'Unknown' : later)
+  const answerFor = (version: string) => (version === NEW ? answerOfNew() : 'True')
+  serveOwnNode(machine, answerFor, 'rke2', () => OLD)
+
+  expect((await run(machine)).result.result).toBe('Upgraded')
+})
+
 test("the old kubelet's last status does not count for the new one", async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
