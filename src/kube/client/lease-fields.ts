@@ -20,6 +20,13 @@ export const withMetadata = (lease: JsonObject, more: JsonObject): JsonObject =>
   metadata: { ...(lease['metadata'] as JsonObject), ...more },
 })
 
+export function withoutAnnotations(lease: JsonObject, keys: readonly string[]): JsonObject {
+  const all = Object.entries(annotationsOf(lease))
+  const kept = all.filter(([key]) => !keys.includes(key))
+  if (kept.length === all.length) return lease
+  return withMetadata(lease, { annotations: Object.fromEntries(kept) })
+}
+
 export const takenFrom = (holder: string, lease: JsonObject): JsonObject =>
   withMetadata(lease, { annotations: { ...annotationsOf(lease), [TAKEN_FROM]: holder } })
 

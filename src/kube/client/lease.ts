@@ -14,6 +14,7 @@ import {
   takenFrom,
   validityMs,
   withMetadata,
+  withoutAnnotations,
 } from './lease-fields.ts'
 
 export interface LeaseOptions {
@@ -38,7 +39,7 @@ export interface LeaseOptions {
    * Must be below `renewDeadlineMs`.
    */
   readonly retryMs: number
-  /** Added to the Lease when this process acquires it. */
+  /** On the Lease from when this process acquires it until it releases it. */
   readonly annotations?: Readonly<Record<string, string>> | undefined
   /** Ends the election: the signal of `onLead` aborts, then the Lease is released. */
   readonly signal: AbortSignal
@@ -451,7 +452,8 @@ class Candidate {
         acquireTime: now,
         renewTime: now,
       }
-      if (await this.compareAndSwap(current, spec, neverAborted))
+      const lease = withoutAnnotations(current.lease, Object.keys(this.options.annotations ?? {}))
+      if (await this.compareAndSwap({ ...current, lease }, spec, neverAborted))
         this.log.info('Lease released', { lease: this.options.name, identity: this.identity })
     } catch (error) {
       this.log.warn('cannot release the leader election Lease, leaving it to expire', {
