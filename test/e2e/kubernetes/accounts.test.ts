@@ -255,6 +255,14 @@ group('people', () => {
       text: expect.stringMatching(/Plan system-upgrade\/ends: (Verifying|Done)/),
     })
     expect((await drover('logs', 'agent-3')).text).toMatch(/container upgrade/)
+    // Workloads are read only where they are protected.
+    await cluster.apply({
+      apiVersion: 'drover.io/v1alpha1',
+      kind: 'RolloutPolicy',
+      metadata: { name: 'default', namespace: NAMESPACE },
+      spec: { workloads: 'Protect' },
+    })
+    await drover('rehearse')
     await cluster.apply(...granting(operator, OPERATOR))
     const config = await cluster.plane.kubeconfig(OPERATOR, NAMESPACE)
     await cluster.kubectl(

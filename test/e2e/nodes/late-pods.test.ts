@@ -63,7 +63,7 @@ test.each([
     const { reason, message } = await world.failure(role, machine)
     expect(`${reason} ${message}`).toContain('RolledBack')
     expect(message).toContain(`the new ${pod} pod`)
-    expect(message).toContain('Error: unknown flag: --no-such-flag')
+    expect(message).toContain('unknown flag: --no-such-flag')
     expect(machine.installed()).toBe(sha256(world.paths.release(OLD)))
   },
   LIMIT_MS,

@@ -138,6 +138,7 @@ const remount = (mount: string): string =>
 
 interface Refused {
   readonly what: string
+  readonly flags?: readonly string[]
   readonly release: Release
   readonly reason: string
   /** Shell command that prepares the machine for this case. */
@@ -152,6 +153,8 @@ const REFUSED: readonly Refused[] = [
     what: 'a full disk',
     release: NEW,
     reason: 'NoSpace',
+    // The small disk is in memory, which is another reason to refuse.
+    flags: ['--no-host-check'],
     before: remount(
       `mount -t tmpfs -o size=$(( ($(wc -c <${BINARIES}/rke2) / 1024) + 512 ))k,mode=755 small ${BINARIES}`,
     ),
@@ -171,7 +174,8 @@ const REFUSED: readonly Refused[] = [
   },
 ]
 
-async function refused({ what, release, reason, before, restarts }: Refused): Promise<void> {
+async function refused(refusal: Refused): Promise<void> {
+  const { what, release, reason, before, restarts, flags = [] } = refusal
   const group = `refused-${reason.toLowerCase()}`
   const [machine] = await world.machines(group, AGENT)
   machine.put(HANGING, '/opt/rke2/bin/rke2')
@@ -190,7 +194,7 @@ async function refused({ what, release, reason, before, restarts }: Refused): Pr
   const sum = async (): Promise<string> =>
     await machine.on('/bin/sh', '-c', `sha256sum ${BINARIES}/rke2; ls -a ${BINARIES}`)
   const [file, processes] = [await sum(), await machine.services()]
-  await plan(group, release)
+  await plan(group, release, { upgrade: { image: PAYLOAD_IMAGE, args: [...ARGS, ...flags] } })
   const failure = await world.failure(group, machine)
   process.stdout.write(`${what}: ${failure.reason}: ${failure.message}\n`)
   expect(`${failure.reason} ${failure.message}`).toContain(reason)
