@@ -8,14 +8,17 @@ export const FOLDERS: readonly string[] = ['rollout', 'payload', 'commands/fleet
 
 /**
  * Beginnings of paths. These need a browser, real processes or real time. A mutant of the Linux
- * adapters could also signal or delete the wrong thing on the machine that runs it.
+ * adapters or the boot script could also signal or delete the wrong thing on the machine that runs
+ * it.
  */
 const EXCLUDED_PATHS: readonly string[] = [
   'src/commands/fleet/page/',
   'src/payload/machine/linux-',
+  'src/payload/rollback/boot/boot-script.ts',
   'test/unit/commands/fleet/hostile-member.test.ts',
   'test/unit/payload/images/air-gap.test.ts',
   'test/unit/payload/dockerfile.test.ts',
+  'test/unit/payload/layouts/layouts.test.ts',
   'test/unit/payload/machine/linux-grpc.test.ts',
   'test/unit/payload/machine/linux-host.test.ts',
   'test/unit/payload/rollback/restore-script.test.ts',
