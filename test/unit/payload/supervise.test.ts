@@ -194,7 +194,7 @@ describe('a slow start', () => {
     const machine = server(BAD)
     download(machine, LAYER, 1_000_000)
 
-    const { result } = await run(machine, 'upgrade', QUICK)
+    const { result } = await run(machine, 'upgrade', { ...QUICK, maxCrashes: 0 })
 
     expect(result).toMatchObject({
       result: 'RolledBack',
