@@ -5,7 +5,6 @@
 import { describe, expect, test } from '@jest/globals'
 import { FIELD_MANAGER } from '../../../../src/api/names.ts'
 import type { Work } from '../../../../src/api/record.ts'
-import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
 import type { JobView, NodeView, PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {
@@ -16,7 +15,6 @@ import {
   hasReachedTarget,
 } from '../../../../src/rollout/stages/verification-rules.ts'
 import { requireSoaked } from '../../../../src/rollout/stages/soaking.ts'
-import type { StartedUpgrade } from '../../../../src/rollout/stages/stage.ts'
 import {
   requireEndGatesAndHooks,
   requireVerified,
@@ -25,104 +23,19 @@ import { requireUpgraded } from '../../../../src/rollout/stages/upgrading.ts'
 import {
   actions as actionsOf,
   answers,
-  aJob,
-  aNode,
   aPlan,
   aPolicy,
-  aPulled,
   aRecord,
-  aServer,
   aWork,
-  aWorld,
   NEW,
   NOW,
   OLD,
   settings,
   OBJECT_CHECK as object,
 } from '../../../support/rollout/build.ts'
+import { ago, begun, decisionOf, type Given, outcome, P, plan } from './started-upgrade.ts'
 
-const P = 'system-upgrade/p'
-const plan = aPlan('p')
 const { timeoutMs, minReadyMs } = settings.verify
-const ago = (ms: number) => new Date(NOW.wall - ms).toISOString()
-
-interface Given {
-  readonly node?: Partial<NodeView>
-  readonly work?: Partial<Work>
-  /** Undefined: it is gone. */
-  readonly job?: Partial<JobView> | undefined
-  /** How long the facts about this upgrade have been true, in milliseconds. */
-  readonly facts?: Readonly<Record<string, number>>
-  /** A heartbeat came just now. */
-  readonly beat?: boolean
-  /** The server's static pods are gone. */
-  readonly away?: boolean
-  /** Pods of the Job. */
-  readonly pods?: readonly Partial<PodView>[]
-  readonly world?: Parameters<typeof aWorld>[0]
-}
-
-/** An upgrade that began two hours ago, unless `work` says otherwise. Its Job had ten minutes. */
-function begun({
-  node: more = {},
-  work: given = {},
-  facts = {},
-  beat = false,
-  away = false,
-  pods = [],
-  world: seen = {},
-  ...rest
-}: Given) {
-  const work = aWork(plan, {
-    startedAt: ago(7_200_000),
-    jobUID: 'uid-job',
-    ...given,
-  }) as StartedUpgrade['work']
-  const build = more.controlPlane === true ? aServer : aNode
-  const node = build('a', { kubeletVersion: NEW, ...more, record: aRecord('a', { work }) })
-  const job =
-    'job' in rest && rest.job === undefined
-      ? undefined
-      : aJob('job', 'a', { complete: true, ...rest.job })
-  const since = new Map(
-    Object.entries(facts).map(([fact, ms]) => [fact, { wall: NOW.wall - ms, mono: NOW.mono - ms }]),
-  )
-  const beats = new Map(beat ? [['a', { after: NOW.mono }]] : [])
-  const world = aWorld({
-    plans: [plan],
-    nodes: [node],
-    timers: since,
-    observed: { heartbeats: beats },
-    ...seen,
-  })
-  const pass = createReconcile(away ? { ...world, staticPods: [] } : world)
-  const ofJob = pods.map((pod, index) =>
-    aPulled(`pod-${index}`, 'a', { jobUID: 'uid-job', phase: 'Running', ...pod }),
-  )
-  const started: StartedUpgrade = {
-    rollout: undefined,
-    node,
-    work,
-    job,
-    pods: ofJob,
-    key: 'k',
-    since: 0,
-  }
-  return { started, pass }
-}
-
-/** The failure that is written to the node, or how long the node still has. */
-function outcome(stage: typeof failIfOverdue, given: Given) {
-  const { started, pass } = begun(given)
-  const standing = stage(started, pass)
-  const { steps, wakeAt } = pass.decision()
-  const [failure] = steps
-    .flatMap(({ actions }) => actions)
-    .flatMap((action) => (action.do === 'patchNode' ? (action.record.past?.[P] ?? []) : []))
-  return failure === undefined
-    ? { progress: standing, left: wakeAt === undefined ? undefined : wakeAt - NOW.mono }
-    : `${failure.reason}: ${failure.message}`
-}
 
 describe('a node that runs the old version although the payload upgraded it', () => {
   const pod = (result: string): Partial<PodView> => ({
@@ -544,6 +457,10 @@ describe('a node at the target', () => {
       ).toEqual(waits)
     })
 
+    test("has not if the payload's pod failed after its report", () => {
+      expect(verified({ pods: [{ ...ended('Upgraded'), phase: 'Failed' }], facts })).toEqual(waits)
+    })
+
     test('still waits for a reboot that the Plan announces', () => {
       const work = { reboot: { bootID: 'boot-1', seconds: 120 } }
       expect(verified({ pods: [ended('Upgraded')], facts: readyFor(200_000), work })).toEqual([
@@ -681,13 +598,6 @@ describe('a soak', () => {
     },
   )
 })
-
-/** Everything that the stage decides. */
-function decisionOf(stage: typeof failIfOverdue, given: Given) {
-  const { started, pass } = begun(given)
-  const report = stage(started, pass)
-  return { ...pass.decision(), message: report?.blockers[0]?.message }
-}
 
 describe('evidence of an upgrade', () => {
   test('needs no boot ID unless a reboot is required', () => {
