@@ -46,10 +46,12 @@ const hasAllItsPods = (job: JobView, pods: readonly PodView[]): boolean =>
 
 /**
  * Such a pod has only watched the node since its new kubelet reported, so the node's time as Ready
- * counts from then. A script may restart the service until it ends.
+ * counts from then. A script may restart the service until it ends. A Job that is not complete yet
+ * would be removed with its log.
  */
-const isVerifiedByPayload = ({ work, pods }: StartedUpgrade): boolean =>
+const isVerifiedByPayload = ({ work, job, pods }: StartedUpgrade): boolean =>
   changedVersion(work) &&
+  job?.complete === true &&
   pods.some(
     ({ phase, payloadResult }) => phase === 'Succeeded' && payloadResult?.result === 'Upgraded',
   )

@@ -17,6 +17,7 @@ const OPTIONS: VerifyOptions = {
   sha256: sha256(program({ version: OLD })),
   dataDir: '/var/lib/rancher/rke2',
   before: undefined,
+  rollbackFrom: undefined,
   stableMs: 3000,
   timeoutMs: 6000,
   maxWaitMs: 9000,

@@ -461,6 +461,11 @@ describe('a node at the target', () => {
       expect(verified({ pods: [{ ...ended('Upgraded'), phase: 'Failed' }], facts })).toEqual(waits)
     })
 
+    test('has not until its Job is complete', () => {
+      const job = { complete: false, active: 1 }
+      expect(verified({ job, pods: [ended('Upgraded')], facts })).toEqual(waits)
+    })
+
     test('still waits for a reboot that the Plan announces', () => {
       const work = { reboot: { bootID: 'boot-1', seconds: 120 } }
       expect(verified({ pods: [ended('Upgraded')], facts: readyFor(200_000), work })).toEqual([
