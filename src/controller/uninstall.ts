@@ -18,6 +18,7 @@ import { noMetrics } from '../observability/metrics.ts'
 import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
 import { createReconcileQueue } from './reconcile-queue.ts'
 import { releaseAllNodes } from './release-all.ts'
+import { NO_LEASE_ANNOTATIONS } from './setup/published-settings.ts'
 import { type LoopOptions, runLoop } from './loop.ts'
 import { newHealth } from './run.ts'
 import { createCaches } from './watch/caches.ts'
@@ -99,6 +100,7 @@ export async function uninstall(
       namespace,
       name,
       identity: process.name,
+      annotations: NO_LEASE_ANNOTATIONS,
       ...settings.lease,
       retryMs: Math.min(LEASE_RETRY_MS, settings.lease.retryMs),
       signal: stop.signal,

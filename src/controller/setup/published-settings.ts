@@ -37,6 +37,13 @@ export function leaseAnnotations(
   }
 }
 
+/** For a holder that is not a controller. */
+export const NO_LEASE_ANNOTATIONS: Readonly<Record<string, undefined>> = {
+  [ANNOTATION_SUPERVISE]: undefined,
+  [ANNOTATION_WORKLOADS]: undefined,
+  [ANNOTATION_CHECKS_IMAGES]: undefined,
+}
+
 /** @throws when the Lease exists but cannot be read */
 export async function readLeaderDefaults(
   client: Client,

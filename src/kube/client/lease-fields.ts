@@ -20,11 +20,12 @@ export const withMetadata = (lease: JsonObject, more: JsonObject): JsonObject =>
   metadata: { ...(lease['metadata'] as JsonObject), ...more },
 })
 
-export function withoutAnnotations(lease: JsonObject, keys: readonly string[]): JsonObject {
-  const all = Object.entries(annotationsOf(lease))
-  const kept = all.filter(([key]) => !keys.includes(key))
-  if (kept.length === all.length) return lease
-  return withMetadata(lease, { annotations: Object.fromEntries(kept) })
+export function changedAnnotations(
+  lease: JsonObject,
+  changes: Readonly<Record<string, string | undefined>>,
+): JsonObject {
+  const entries = Object.entries({ ...annotationsOf(lease), ...changes })
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
 }
 
 export const takenFrom = (holder: string, lease: JsonObject): JsonObject =>

@@ -9,12 +9,12 @@ import { createBackoff } from './backoff.ts'
 import type { Client } from './client.ts'
 import {
   annotationsOf,
+  changedAnnotations,
   holderOf,
   TAKEN_FROM,
   takenFrom,
   validityMs,
   withMetadata,
-  withoutAnnotations,
 } from './lease-fields.ts'
 
 export interface LeaseOptions {
@@ -39,8 +39,8 @@ export interface LeaseOptions {
    * Must be below `renewDeadlineMs`.
    */
   readonly retryMs: number
-  /** On the Lease from when this process acquires it until it releases it. */
-  readonly annotations?: Readonly<Record<string, string>> | undefined
+  /** Set on the Lease when this process acquires it. Undefined removes one. */
+  readonly annotations?: Readonly<Record<string, string | undefined>> | undefined
   /** Ends the election: the signal of `onLead` aborts, then the Lease is released. */
   readonly signal: AbortSignal
   /**
@@ -201,7 +201,7 @@ class Candidate {
     const { takeOver, annotations } = this.options
     return withMetadata(lease, {
       ...(takeOver && { ownerReferences: [{ ...takeOver }] }),
-      ...(annotations && { annotations: { ...annotationsOf(lease), ...annotations } }),
+      ...(annotations && { annotations: changedAnnotations(lease, annotations) }),
     })
   }
 
@@ -452,8 +452,7 @@ class Candidate {
         acquireTime: now,
         renewTime: now,
       }
-      const lease = withoutAnnotations(current.lease, Object.keys(this.options.annotations ?? {}))
-      if (await this.compareAndSwap({ ...current, lease }, spec, neverAborted))
+      if (await this.compareAndSwap(current, spec, neverAborted))
         this.log.info('Lease released', { lease: this.options.name, identity: this.identity })
     } catch (error) {
       this.log.warn('cannot release the leader election Lease, leaving it to expire', {

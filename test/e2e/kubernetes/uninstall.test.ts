@@ -103,9 +103,6 @@ test('it lets the upgrade that runs end, and leaves the labels of finished nodes
   expect(text).toMatch(/^Deployment drover: scaling to 0$/m)
   expect([code, text]).toEqual([0, expect.not.stringContaining('not released:')])
 
-  // As its pod would, now that the Deployment has no replicas.
-  await controller.stop()
-
   // The node whose upgrade ran in the meantime has its label, too.
   const [upgraded = '', ofWave = ''] = [
     gate.entered[0],

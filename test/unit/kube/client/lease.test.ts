@@ -153,20 +153,18 @@ describe('lease', () => {
     await Promise.all([a.ended, b.ended])
   })
 
-  test('loses the annotations of its holder when it is released, and keeps others', async () => {
+  test('gets and loses the annotations that its holder names, and keeps others', async () => {
     const clock = virtualClock()
     const server = leaseServer()
-    server.lease = { metadata: { resourceVersion: 'x', annotations: { other: 'kept' } }, spec: {} }
-    const annotations = () =>
-      (server.lease?.['metadata'] as JsonObject | undefined)?.['annotations']
-    const a = candidate('a', server, clock, { annotations: { own: 'a' } })
-    await clock.advance(0)
-    expect(annotations()).toEqual({ other: 'kept', own: 'a' })
+    const annotations = { other: 'kept', old: 'b' }
+    server.lease = { metadata: { resourceVersion: 'x', annotations }, spec: {} }
+    const a = candidate('a', server, clock, { annotations: { own: 'a', old: undefined } })
 
+    await clock.advance(0)
+
+    expect(server.lease['metadata']).toHaveProperty('annotations', { other: 'kept', own: 'a' })
     a.stop()
     await a.ended
-
-    expect(annotations()).toEqual({ other: 'kept' })
   })
 
   test('of a holder that died is taken when its own duration has passed unchanged, by our watch alone', async () => {
