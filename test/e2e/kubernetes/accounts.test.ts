@@ -255,14 +255,6 @@ group('people', () => {
       text: expect.stringMatching(/Plan system-upgrade\/ends: (Verifying|Done)/),
     })
     expect((await drover('logs', 'agent-3')).text).toMatch(/container upgrade/)
-    // Workloads are read only where they are protected.
-    await cluster.apply({
-      apiVersion: 'drover.io/v1alpha1',
-      kind: 'RolloutPolicy',
-      metadata: { name: 'default', namespace: NAMESPACE },
-      spec: { workloads: 'Protect' },
-    })
-    await drover('rehearse')
     await cluster.apply(...granting(operator, OPERATOR))
     const config = await cluster.plane.kubeconfig(OPERATOR, NAMESPACE)
     await cluster.kubectl(
@@ -307,10 +299,20 @@ group('people', () => {
       rule.group === one.group &&
       rule.resource === one.resource &&
       (rule.namespace ?? one.namespace) === one.namespace
-    const after = asked.filter(({ allowed }) => allowed)
     expect(
       asked.filter((one) => !one.allowed && rules.some((rule) => covers(rule, one)) === false),
     ).toEqual([])
+
+    // Workloads are read only where they are protected. `rehearse` also tries reads that it can
+    // do without.
+    await cluster.apply({
+      apiVersion: 'drover.io/v1alpha1',
+      kind: 'RolloutPolicy',
+      metadata: { name: 'default', namespace: NAMESPACE },
+      spec: { workloads: 'Protect' },
+    })
+    expect((await drover('rehearse')).text).toContain('drains')
+    const after = followAudit(cluster.plane.auditLog)(OPERATOR).filter(({ allowed }) => allowed)
     const unused = rules.filter((rule) => !after.some((one) => covers(rule, one)))
     expect(unused.map(lineOf)).toEqual([])
   }, 300_000)
