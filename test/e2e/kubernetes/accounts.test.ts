@@ -314,6 +314,7 @@ group('people', () => {
     expect((await drover('rehearse')).text).toContain('drains')
     const after = followAudit(cluster.plane.auditLog)(OPERATOR).filter(({ allowed }) => allowed)
     const unused = rules.filter((rule) => !after.some((one) => covers(rule, one)))
-    expect(unused.map(lineOf)).toEqual([])
+    // A ReplicaSet is read only for a pod that crashes, which no pod does here.
+    expect(unused.map(lineOf)).toEqual(['list replicasets.apps'])
   }, 300_000)
 })
