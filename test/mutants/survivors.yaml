@@ -97,6 +97,16 @@
   kind: gap
   reason: No test reads the mode of a placed image archive.
 
+- file: src/payload/images/images.ts
+  name: "removeSuperseded: always true: own.modifiedAt <= previous.modifiedAt"
+  kind: gap
+  reason: No test has a tarball under upstream's name that is newer than the previous release's.
+
+- file: src/payload/images/listed-images.ts
+  name: "requireListedImages: left out: checkOwners(host.machine, crictl.program)"
+  kind: gap
+  reason: No test gives the image check a crictl that another user can change.
+
 - file: src/payload/images/runtime-archive.ts
   name: "placeRuntimeArchive: left out: say(`exported ${name} to ${archive}`)"
   kind: wording
@@ -107,6 +117,11 @@
   kind: gap
   reason: No test finds the old binary back in place before the restart was recorded.
 
+- file: src/payload/machine/mounts.ts
+  name: "mountOf: never true: point === '/'"
+  kind: gap
+  reason: No test has a binary on the root file system whose mount matters.
+
 - file: src/payload/machine/yaml-file.ts
   name: "readYamlEntries: never true: !isMap(document.contents)"
   kind: gap
@@ -116,6 +131,31 @@
   name: "certainSyntaxError: never true: !root"
   kind: gap
   reason: No test has a syntax error in a document without content.
+
+- file: src/payload/packages/database.ts
+  name: "runTransaction: bound moved: clock.mono() >= deadline"
+  kind: gap
+  reason: No test releases rpm's lock exactly at the deadline.
+
+- file: src/payload/packages/download.ts
+  name: "download: left out: machine.makeDirectory(DOWNLOAD_FOLDER)"
+  kind: gap
+  reason: No test has a download that needs its folder to exist.
+
+- file: src/payload/packages/download.ts
+  name: "download: always true: plan.ids.length > 0 (2)"
+  kind: gap
+  reason: No test downloads packages on a machine that has no repository of RKE2.
+
+- file: src/payload/packages/repositories.ts
+  name: "requireChangeable: bound moved: (machine.stat(path)?.size ?? 0) > MAX_BYTES"
+  kind: gap
+  reason: No test has a repository file of exactly 1 MiB.
+
+- file: src/payload/packages/sync.ts
+  name: "follow: always true: packages !== undefined"
+  kind: gap
+  reason: No test changes only the repository, because the packages already match.
 
 - file: src/payload/prechecks/build-date.ts
   name: "checkBuildDate: left out: checkOwners(host.machine, running)"
@@ -132,6 +172,21 @@
   kind: gap
   reason: No test has a kubelet drop-in with the right apiVersion and another kind.
 
+- file: src/payload/prechecks/eviction-thresholds.ts
+  name: "evictionThresholds: bound moved: bytes > 0"
+  kind: gap
+  reason: No test tells a threshold of zero from none.
+
+- file: src/payload/prechecks/host-system.ts
+  name: "refuseAlpineBuild: always true: machine.stat(APK_DATABASE) === undefined"
+  kind: gap
+  reason: Only the test of layouts has Alpine, and mutants do not run it.
+
+- file: src/payload/prechecks/host-system.ts
+  name: "refuseAlpineBuild: never true: (await machine.find(APK_DATABASE, /\\nP:k3s\\n/)) === undefined"
+  kind: gap
+  reason: Only the test of layouts has Alpine, and mutants do not run it.
+
 - file: src/payload/prechecks/kubelet-drop-ins.ts
   name: "kubeletDropIns: bound moved: order(a) < order(b)"
   kind: equivalent
@@ -141,6 +196,11 @@
   name: "readNextStart: always true: !startsBinary"
   kind: gap
   reason: No test has a unit that starts the binary itself beside a script that selects a configuration.
+
+- file: src/payload/prechecks/prechecks.ts
+  name: "checkTarget: always true: release.images.length > 0"
+  kind: gap
+  reason: No test has an unusable folder of images with a release that brings none.
 
 - file: src/payload/prechecks/registries-file.ts
   name: "mismatches: always true: isScalar(node) (3)"
@@ -161,6 +221,21 @@
   name: "withoutSecrets: always true: isSecret(flag)"
   kind: gap
   reason: No test checks that an ordinary --flag=value keeps its value.
+
+- file: src/payload/prechecks/space-needs.ts
+  name: "imagesToPull: always true: packed > 0 && unpacked > 0"
+  kind: gap
+  reason: No test has a running runtime of unknown size.
+
+- file: src/payload/prechecks/space-needs.ts
+  name: "imagesToPull: never true: repository === undefined"
+  kind: equivalent
+  reason: OWN_IMAGE matches both groups or neither.
+
+- file: src/payload/prechecks/space-needs.ts
+  name: "imagesToPull: never true: running === runtime"
+  kind: gap
+  reason: No test has an unpacked runtime whose image containerd lacks.
 
 - file: src/payload/prechecks/start-check.ts
   name: "placeOfSetting: always true: start >= 0 && index >= 0"
@@ -212,6 +287,16 @@
   kind: gap
   reason: No test rolls back a minor step that has replaced only etcd's manifest beside a running API server.
 
+- file: src/payload/rollback/boot/boot-rollback.ts
+  name: "installBootRollback: always true: journal.phase === 'replace'"
+  kind: gap
+  reason: No test has the disk fail under the boot script after the swap.
+
+- file: src/payload/rollback/boot/boot-rollback.ts
+  name: "mayGoBack: always true: runsExactly(journal.from.version, options.rollbackFrom)"
+  kind: gap
+  reason: No test boots during a requested rollback of a node that runs another version than the bad one.
+
 - file: src/payload/rollback/script/recorded-service.ts
   name: "exportsOf: always true: !OF_ONE_RUN.test(name)"
   kind: gap
@@ -242,6 +327,11 @@
   kind: gap
   reason: No test checks that the wait ends as soon as the processes are gone.
 
+- file: src/payload/swap/unpacked.ts
+  name: "syncTree: never true: kind === 'other'"
+  kind: gap
+  reason: No test has a socket or device in an unpacked release.
+
 - file: src/payload/upgrade.ts
   name: "install: always true: from === ''"
   kind: wording
@@ -261,6 +351,11 @@
   name: "planWork: always true: stale (2)"
   kind: gap
   reason: No test checks that no backup is taken when the old binary is in place and no service runs.
+
+- file: src/payload/upgrade.ts
+  name: "upgrade: always true: error instanceof Refusal"
+  kind: gap
+  reason: No test checks that downloads stay after an unexpected error.
 
 - file: src/payload/verify/baseline.ts
   name: "observeBaseline: always true: distribution === 'rke2'"

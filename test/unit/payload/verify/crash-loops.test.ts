@@ -133,6 +133,17 @@ describe('a static pod', () => {
     expect(result.message).toContain(TIMED_OUT)
   })
 
+  test('a release that something else has started gets its whole time', async () => {
+    const machine = rke2Machine('server', NEW, PODS)
+    machine.advance(60_000)
+    carry(machine, { version: NEW })
+    machine.state.broken = ['kube-apiserver']
+    for (const { pid, comm } of machine.procs.values())
+      if (comm === 'kube-apiserver') machine.procs.delete(pid)
+
+    expect((await run(machine)).result.message).toContain(TIMED_OUT)
+  })
+
   test('the previous release gets its whole time', async () => {
     const machine = serverWithout('kube-apiserver')
     machine.state.onStart = () => void (machine.state.broken = ['kube-apiserver'])

@@ -60,8 +60,9 @@ test('a node that is Ready at once costs no time', async () => {
   const unasked = rke2Machine()
   carry(unasked, { version: NEW })
 
-  const { result } = await run(agent(() => 'True'))
+  const { result, said } = await run(agent(() => 'True'))
 
+  expect(said.join('\n')).not.toContain('cannot verify')
   expect(result).toEqual((await run(unasked)).result)
   expect(result.result).toBe('Upgraded')
 })
