@@ -1,4 +1,6 @@
+import { spawn } from 'node:child_process'
 import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { hierarchies } from '../nodes/cgroups.ts'
@@ -13,8 +15,7 @@ import { note, until } from './until.ts'
 const { previousPatch, newest } = findReleases().rke2
 const UPGRADE = ['upgrade', '--to', newest.version, '--yes']
 const LIMIT_MS = 30 * 60_000
-/** Of each 100,000 microseconds. */
-const STARVED_QUOTA = 40_000
+const STARVED_CORES = 0.25
 
 const binaryOf = ({ path, binary }: RealMachine): number => statSync(path(binary)).ino
 
@@ -57,12 +58,20 @@ async function startUpgrade(cluster: RealCluster) {
   return cluster.drover(...UPGRADE)
 }
 
-function limitProcessor({ name }: RealMachine, quota: number): void {
-  const file = hierarchies()
-    .map((tree) => join(tree, process.env[CGROUP_VARIABLE] ?? '', name, 'cpu.cfs_quota_us'))
-    .find((path) => existsSync(path))
-  if (file === undefined) throw new Error(`${name} has no control group for the processor.`)
-  writeFileSync(file, String(quota))
+/**
+ * Each busy process gets the same share as the machine. A quota would not do: with cgroup v1, it
+ * keeps containers with a higher limit from starting.
+ */
+function starveMachines({ signal }: RealCluster): void {
+  const group = hierarchies()
+    .map((tree) => join(tree, process.env[CGROUP_VARIABLE] ?? ''))
+    .find((folder) => existsSync(join(folder, 'cpu.shares')))
+  if (group === undefined) throw new Error('The machines have no control group for the processor.')
+  for (let count = 0; count < availableParallelism() / STARVED_CORES - 1; count++) {
+    const busy = spawn('sh', ['-c', 'while :; do :; done'], { stdio: 'ignore' })
+    signal.addEventListener('abort', () => busy.kill('SIGKILL'))
+    writeFileSync(join(group, 'cgroup.procs'), String(busy.pid))
+  }
 }
 
 test(
@@ -74,7 +83,7 @@ test(
         await rollBack(cluster, 'kube-apiserver', hasApiServerExited)
         await rollBack(cluster, 'kubelet', hasKubeletExited)
 
-        limitProcessor(cluster.machine('server-1'), STARVED_QUOTA)
+        starveMachines(cluster)
         await (await startUpgrade(cluster)).exitsWith(0)
         await expectUpgraded(cluster, newest)
       },
