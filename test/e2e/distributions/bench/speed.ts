@@ -1,11 +1,11 @@
 /**
- * Shows where the seconds of a patch upgrade go, on one cluster of five RKE2 machines: with real SUC,
- * with Drover, and with bare restarts. Each run installs a release whose images the machines lack.
+ * Shows where the seconds of a patch upgrade go, on one cluster of five RKE2 machines: with bare
+ * restarts, with Drover, and with real SUC.
  */
+import { setMaxListeners } from 'node:events'
 import { copyFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { exceeded, type Figure, line } from '../../../../bench/figure.ts'
-import { toTagForm } from '../../../../src/api/version.ts'
 import { FOLDER_VARIABLE, layout } from '../../nodes/layout.ts'
 import { type RealCluster, withCluster } from '../cluster.ts'
 import { writeDocumentedPlans } from '../plans.ts'
@@ -43,22 +43,35 @@ const totalOf = (nodes: readonly NodeTimes[]): number =>
 /** Returns the exit code. */
 export function compareSpeed(releases: PatchReleases): Promise<number> {
   const { oldestPatch, previousPatch, newest } = releases
-  const hasSuc = missingSucFiles().length === 0
-  if (!hasSuc) console.log(`SUC is not run. It needs ${missingSucFiles().join(', ')}.\n`)
-  const release = hasSuc ? oldestPatch : previousPatch
-  const spec = { release, parts: PARTS, supervise: 'NotInstalled', limitMs: LIMIT_MS } as const
-  return withCluster(spec, async (cluster) => {
-    if (hasSuc) await installRealSuc(cluster)
-    const suc = hasSuc ? await measure('SUC', cluster, previousPatch, withPlans) : undefined
+  const spec = { parts: PARTS, supervise: 'NotInstalled', limitMs: LIMIT_MS } as const
+  return withCluster({ ...spec, release: oldestPatch }, async (cluster) => {
+    // Each run's recorders listen for the end.
+    setMaxListeners(0, cluster.signal)
+    const bare = await measure('Bare restarts', cluster, previousPatch, withBareRestarts)
     await cluster.drover(...PLAIN_INSTALL).exitsWith(0)
     const drover = await measure('Drover', cluster, newest, withPlans)
-    await cluster.drover('uninstall', '--yes').exitsWith(0)
-    await forgetOtherReleases(cluster, newest)
-    const bare = await measure('Bare restarts', cluster, oldestPatch, withBareRestarts)
+    const suc = await measureSuc(cluster, releases)
     const figures = figuresOf(drover, bare, suc)
     for (const figure of figures) console.log(line(figure))
     return figures.some(exceeded) ? 1 : 0
   })
+}
+
+/** Repeats Drover's step. The machines still have its images, which favors SUC. */
+async function measureSuc(
+  cluster: RealCluster,
+  { previousPatch, newest }: PatchReleases,
+): Promise<Run | undefined> {
+  if (missingSucFiles().length > 0) {
+    console.log(`SUC was not run. It needs ${missingSucFiles().join(', ')}.\n`)
+    return undefined
+  }
+  await cluster.drover('uninstall', '--delete', '--yes').exitsWith(0)
+  await measure('Bare restarts, going back', cluster, previousPatch, withBareRestarts)
+  const labels = ['server-plan', 'agent-plan'].map((plan) => `plan.upgrade.cattle.io/${plan}-`)
+  await cluster.kubectl('label', 'nodes', '--all', ...labels)
+  await installRealSuc(cluster)
+  return measure('SUC', cluster, newest, withPlans)
 }
 
 type Upgrade = (cluster: RealCluster, to: RealRelease, courses: readonly Course[]) => Promise<void>
@@ -105,17 +118,6 @@ const withBareRestarts: Upgrade = async (cluster, to, courses) => {
     await until(`${name} is up`, () => hasReached(course, 'up'))
     await cluster.kubectl('uncordon', name)
   }
-}
-
-/** A machine that still has a release's images and programs would start it faster. */
-async function forgetOtherReleases({ machines }: RealCluster, current: RealRelease): Promise<void> {
-  const tag = toTagForm(current.version)
-  const script = `
-    find "$0/data" -mindepth 1 -maxdepth 1 ! -name '${tag}-*' -exec rm -r {} +
-    ctr="$0/bin/ctr --address /run/k3s/containerd/containerd.sock --namespace k8s.io images"
-    $ctr list --quiet | grep -E 'rke2-runtime|hardened-kubernetes' | grep -v -e '${tag}' -e @ |
-      xargs --no-run-if-empty $ctr remove`
-  for (const { on, dataDir } of machines) await on('sh', '-ec', script, dataDir)
 }
 
 /** SUC may cordon the next node before all is up, which shows as a negative time. */
