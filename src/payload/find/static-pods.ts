@@ -123,11 +123,15 @@ export function failureCauseOf(machine: MachineFiles, dataDir: string, pod: Stat
   }
 }
 
+/** Removes what the container runtime puts before each line of a pod's log. */
+export const withoutRuntimePrefix = (line: string): string =>
+  line.replace(/^\S+ (?:stdout|stderr) [FP] /, '')
+
 /** The last line is the last choice, because usage text or a stack trace may follow the error. */
 function errorLineOf(log: string): string {
   const lines = log
     .split('\n')
-    .map((line) => line.replace(/^\S+ (?:stdout|stderr) [FP] /, ''))
+    .map(withoutRuntimePrefix)
     .filter((line) => line.trim() !== '')
   return (
     lines.findLast((line) => severityOf(line) === 'fatal') ??

@@ -16,10 +16,11 @@ import { kubeletExitReader } from './kubelet-log.ts'
 import { type Observation, SERVICE_CHECKS } from './observe.ts'
 
 /**
- * The kubelet restarts a container at once, and then after 10, 20 and 40 seconds, so each further
- * exit would double the wait (`doBackOff` in Kubernetes' pkg/kubelet/kuberuntime).
+ * Enough for a rejected option. The kubelet restarts a container at once, and then after 10, 20 and
+ * 40 seconds, so each further exit would double the wait (`doBackOff` in Kubernetes'
+ * pkg/kubelet/kuberuntime).
  */
-const EXITS_FOR_REJECTED_OPTION = 2
+const MIN_EXITS = 2
 
 /** A good release exits with these too: on a starved machine, or while an old pod has its port. */
 const MAY_PASS = new RegExp(
@@ -76,8 +77,8 @@ function describeLoop(
   if (first === undefined || now - first.at < downMs) return undefined
   const isCertain = isRejectedOption(first)
   if (!isCertain && MAY_PASS.test(first.error)) return undefined
-  if (series.length < Math.max(EXITS_FOR_REJECTED_OPTION, isCertain ? 0 : maxCrashes))
-    return undefined
+  const needed = isCertain ? MIN_EXITS : Math.max(MIN_EXITS, maxCrashes)
+  if (series.length < needed) return undefined
   return `${part} exited ${series.length} times with the same error: ${quoteExitError(first.error)}`
 }
 

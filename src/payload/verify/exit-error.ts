@@ -1,5 +1,6 @@
 /** Recognizes the line with which a Kubernetes component or etcd exits. */
 import { shortenLine } from '../../base/log-excerpt.ts'
+import { withoutRuntimePrefix } from '../find/static-pods.ts'
 
 const MAX_QUOTE = 200
 
@@ -23,11 +24,8 @@ const LAST_WORDS: readonly RegExp[] = [
 export const REJECTED_OPTION =
   'unknown (shorthand )?flag|unrecognized feature gate|invalid argument .+ for .+ flag'
 
-/** What the container runtime puts before each line. */
-const RUNTIME_PREFIX = /^\S+ std(?:out|err) [FP] /
-
 export function exitErrorIn(line: string): string | undefined {
-  const own = line.replace(RUNTIME_PREFIX, '')
+  const own = withoutRuntimePrefix(line)
   return LAST_WORDS.flatMap((pattern) => pattern.exec(own)?.[1] ?? []).at(0)
 }
 
