@@ -15,6 +15,10 @@ const schema = z.object({
   to: z.string().max(256).optional(),
   /** Name of the etcd snapshot that `prepare` took. */
   snapshot: z.string().max(256).optional(),
+  /** From `prepare --ahead`: whether `prepare` has to run again for a backup. */
+  needsBackup: z.boolean().optional(),
+  /** With `Upgraded`: how long the new release had been healthy when it was accepted. */
+  stableSeconds: z.number().optional(),
   /** What the backup lacks, such as its copy in S3. */
   backupWarning: z.string().max(512).optional(),
   /** What an operator should do although the command succeeded. */

@@ -109,6 +109,7 @@ export function payloadOptions(
     rollback: !flag('no-rollback'),
     imageCheck: !flag('no-image-check'),
     backupOnly: flag('backup-only'),
+    ahead: flag('ahead'),
     keepBackups: backupCount(text('keep-backups') ?? String(DEFAULTS.keepBackups)),
     standby: !flag('no-standby'),
     snapshot: oneOf('snapshot', text('snapshot') ?? 'on', ['on', 'off'] as const) === 'on',

@@ -26,6 +26,8 @@ export interface PayloadOptions {
   readonly imageCheck: boolean
   /** `prepare` only takes an etcd snapshot. */
   readonly backupOnly: boolean
+  /** `prepare` takes no backup, because the node's turn has not come. */
+  readonly ahead: boolean
   /** At least 1, and infinite if none is to be removed; see retention.ts. Default 3. */
   readonly keepBackups: number
   /** Start a standby before the binary is replaced. */
@@ -83,6 +85,7 @@ export const DEFAULTS: PayloadOptions = {
   rollback: true,
   imageCheck: true,
   backupOnly: false,
+  ahead: false,
   keepBackups: 3,
   standby: true,
   snapshot: true,
@@ -116,6 +119,10 @@ export interface Success {
   readonly from?: string
   readonly to?: string
   readonly snapshot?: string
+  /** With `ahead`: whether `prepare` has to run again for a backup. */
+  readonly needsBackup?: boolean
+  /** How long the new release had been healthy when it was accepted. */
+  readonly stableSeconds?: number
   /** What the backup lacks. At most 512 characters. */
   readonly backupWarning?: string | undefined
   /** What an operator should do although the command succeeded. At most 512 characters. */

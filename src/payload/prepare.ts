@@ -1,6 +1,7 @@
 /**
  * `drover payload prepare`: runs `upgrade`'s checks before the node is cordoned and backs up a
- * server's datastore. With `--rpm=sync` it downloads packages. Changes nothing else.
+ * server's datastore. It also fetches what the restart needs, but changes nothing that the service
+ * uses.
  */
 import { checkArchitecture, checkTarget } from './prechecks/prechecks.ts'
 import { checkBuildDate } from './prechecks/build-date.ts'
@@ -15,6 +16,7 @@ import { downloadPackages } from './packages/sync.ts'
 import { checkPrograms } from './prechecks/file-permissions.ts'
 import { readAttempt } from './machine/pod-info.ts'
 import { pullImages } from './images/pull.ts'
+import { stageRuntimeArchive } from './images/runtime-archive.ts'
 import { readRelease } from './find/release.ts'
 import { Refusal } from './refusal.ts'
 import { warnAboutPackage } from './prechecks/rpm.ts'
@@ -119,7 +121,10 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
   const change = { from: from ?? '', to: to.text }
   await requireControlPlaneImages(host, run, service, release, change)
   await downloadPackages(host, run, service, { ...release, version: to.text })
-  const backup = await backUpBeforeCordon(host, run, service, change, release.size)
+  await stageRuntimeArchive(host, { service, release, version: to.text }, say)
+  const backup = options.ahead
+    ? { needsBackup: service.role === 'server' }
+    : await backUpBeforeCordon(host, run, service, change, release.size)
   return {
     result: 'Prepared',
     message: `ready for ${to.text}`,

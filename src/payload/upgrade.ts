@@ -342,7 +342,7 @@ async function install(
   await startStandby(host, run, journal)
   await placeImages(host, journal.dataDir, release.images, plan.to)
   if (plan.stale && target.service !== undefined)
-    await placeRuntimeArchive(host, target.service, release, say)
+    await placeRuntimeArchive(host, { service: target.service, release, version: plan.to }, say)
   if (journal.from.version !== '')
     writeRollbackInstructions(machine, journal, target.service, run.options)
   if (!plan.inPlace) {
@@ -373,5 +373,6 @@ async function install(
     message: from === '' ? `upgraded to ${plan.to}` : `upgraded from ${from} to ${plan.to}`,
     ...(from === '' ? {} : { from }),
     to: plan.to,
+    stableSeconds: run.options.stableMs / 1000,
   }
 }

@@ -61,6 +61,10 @@ export const PAYLOAD: Omit<Command, 'load'> = {
       'Make "prepare" only take an etcd snapshot. The controller sets this on an etcd member before it upgrades a server without etcd.',
     ),
     flag(
+      '--ahead',
+      'Make "prepare" take no backup. The controller sets this on the next nodes while it upgrades others.',
+    ),
+    flag(
       '--keep-backups N|all',
       "How many of Drover's own recent backups to keep on a server. The last one before a step that only a restore can undo is kept too. Defaults to 3.",
     ),

@@ -1,12 +1,13 @@
 /**
  * RKE2 unpacks its kubelet and containerd from the image `rke2-runtime` before containerd runs. It
  * searches the archives below `agent/images` and otherwise downloads the image, even if containerd
- * has it (`Stage` in RKE2's pkg/bootstrap). So the payload exports the image to an archive for the
- * duration of the restart. The archive only saves time: every failure here is logged and ignored.
+ * has it (`Stage` in RKE2's pkg/bootstrap). So the payload exports the image ahead of time, and lets
+ * RKE2 find it during the restart. The archive only saves time: every failure here is logged and ignored.
  */
+import { createHash } from 'node:crypto'
 import { messageOf } from '../../base/errors.ts'
 import type { Service } from '../find/find-service.ts'
-import type { Host } from '../machine/host.ts'
+import type { Host, MachineFiles } from '../machine/host.ts'
 import { imagesFolder, removeImages } from './images.ts'
 import { missingSpaceForExport } from '../prechecks/disk-space.ts'
 import { checkOwners } from '../prechecks/file-permissions.ts'
@@ -29,76 +30,118 @@ const TAIL_BYTES = 2048
  * (`checkPreloadedImages` in pkg/images). The search includes subfolders, and skips files with an
  * unknown extension (`FindImage` in rancher/wharfie's pkg/tarfile).
  */
-function pathsIn(dataDir: string): {
-  readonly folder: string
-  readonly archive: string
-  readonly partial: string
-} {
-  const folder = `${imagesFolder(dataDir)}/runtime.drover-export`
-  return {
-    folder,
-    archive: `${folder}/rke2-runtime.tar`,
-    partial: `${folder}/rke2-runtime.partial`,
-  }
+const folderIn = (dataDir: string): string => `${imagesFolder(dataDir)}/runtime.drover-export`
+
+/** RKE2 ignores the archive under this name, so it can wait for the upgrade. */
+function stagedPath(dataDir: string, image: string): string {
+  const mark = createHash('sha256').update(image).digest('hex').slice(0, 16)
+  return `${folderIn(dataDir)}/${mark}.staged`
 }
 
-/** Call this after `pullImages`. Replaces what an interrupted upgrade has left. */
-export async function placeRuntimeArchive(
+/** The pod that prepared the node ahead may still be ending, so each export has its own file. */
+const partialPath = ({ clock }: Host, dataDir: string): string =>
+  `${folderIn(dataDir)}/${clock.wall()}.partial`
+
+export interface RuntimeExport {
+  readonly service: Service
+  readonly release: PackagedRelease
+  readonly version: string
+}
+
+type Say = (text: string) => void
+
+/**
+ * Call this after `pullImages`. Returns the image's name if its archive is staged. Removes all other
+ * files, such as those of an interrupted export or of another release.
+ */
+export async function stageRuntimeArchive(
   host: Host,
-  service: Service,
-  release: PackagedRelease,
-  say: (text: string) => void,
-): Promise<void> {
+  { service, release, version }: RuntimeExport,
+  say: Say,
+): Promise<string | undefined> {
   const { machine } = host
   const { dataDir } = service.configuration
-  const { folder, archive, partial } = pathsIn(dataDir)
-  removeRuntimeArchive(host, dataDir, say)
+  const folder = folderIn(dataDir)
   try {
     const name = await runtimeImage(host, service, release)
-    if (name === undefined) return
+    if (name !== undefined && isComplete(machine, stagedPath(dataDir, name))) return name
+    removeRuntimeArchive(host, dataDir, say)
+    if (name === undefined) return undefined
     machine.makeDirectory(folder)
     if (machine.freeBytes(folder) < MIN_FREE_BYTES)
       throw new Error(`less than 1 GiB is free in ${folder}`)
-    const shortage = await missingSpaceForExport(host, service, release, name)
+    const shortage = await missingSpaceForExport(host, service, release, { name, version })
     if (shortage !== undefined) throw new Error(shortage)
+    const partial = partialPath(host, dataDir)
     await exportImage(host, `${dataDir}/bin/ctr`, name, partial)
     machine.sync(partial)
-    machine.rename(partial, archive)
-    machine.sync(folder)
+    machine.rename(partial, stagedPath(dataDir, name))
+    say(`exported ${name} to ${folder}`)
+    return name
+  } catch (error) {
+    return giveUp(host, dataDir, error, say)
+  }
+}
+
+/** Call this right before the swap. Stages the archive if `prepare` has not. */
+export async function placeRuntimeArchive(
+  host: Host,
+  wanted: RuntimeExport,
+  say: Say,
+): Promise<void> {
+  const { machine } = host
+  const { dataDir } = wanted.service.configuration
+  const name = await stageRuntimeArchive(host, wanted, say)
+  if (name === undefined) return
+  try {
+    machine.rename(stagedPath(dataDir, name), `${folderIn(dataDir)}/rke2-runtime.tar`)
+    machine.sync(folderIn(dataDir))
     // RKE2 updates this list only when it downloads the image. Otherwise the old image would stay
     // pinned in containerd instead of the new.
-    if (machine.stat(runtimeList(dataDir)) !== undefined) {
-      // Not `writeAtomically`, whose temporary file would be directly in `agent/images`.
-      machine.write(partial, `${name}\n`)
-      await machine.keepAttributes(runtimeList(dataDir), partial)
-      machine.rename(partial, runtimeList(dataDir))
-      machine.sync(imagesFolder(dataDir))
-    }
-    say(`exported ${name} to ${archive}`)
+    if (machine.stat(runtimeList(dataDir)) === undefined) return
+    // Not `writeAtomically`, whose temporary file would be directly in `agent/images`.
+    const partial = partialPath(host, dataDir)
+    machine.write(partial, `${name}\n`)
+    await machine.keepAttributes(runtimeList(dataDir), partial)
+    machine.rename(partial, runtimeList(dataDir))
+    machine.sync(imagesFolder(dataDir))
   } catch (error) {
-    say(
-      `cannot export the rke2-runtime image from containerd, so RKE2 may have to download it after the restart: ${messageOf(error)}`,
-    )
-    removeRuntimeArchive(host, dataDir, say)
+    giveUp(host, dataDir, error, say)
   }
+}
+
+function giveUp(host: Host, dataDir: string, error: unknown, say: Say): undefined {
+  say(
+    `cannot export the rke2-runtime image from containerd, so RKE2 may have to download it after the restart: ${messageOf(error)}`,
+  )
+  removeRuntimeArchive(host, dataDir, say)
+  return undefined
 }
 
 /**
  * Call this when the new release has started or failed. RKE2 would import the archive into
  * containerd at every start.
  */
-export function removeRuntimeArchive(
-  host: Host,
-  dataDir: string,
-  say: (text: string) => void,
-): void {
-  const { folder, archive, partial } = pathsIn(dataDir)
+export function removeRuntimeArchive(host: Host, dataDir: string, say: Say): void {
+  const folder = folderIn(dataDir)
   try {
-    if ((host.machine.list(folder) ?? []).length > 0) removeImages(host, [archive, partial])
+    const paths = (host.machine.list(folder) ?? []).map((name) => `${folder}/${name}`)
+    removeImages(host, paths)
   } catch (error) {
     say(`cannot remove the temporary image archive in ${folder}: ${messageOf(error)}`)
   }
 }
+
+/** Returns whether there was one. The next upgrade exports it again if there is room. */
+export function removeStagedArchive({ machine }: Host, dataDir: string): boolean {
+  const folder = folderIn(dataDir)
+  const names = (machine.list(folder) ?? []).filter((name) => /\.(?:staged|partial)$/.test(name))
+  for (const name of names) machine.remove(`${folder}/${name}`)
+  return names.length > 0
+}
+
+const isComplete = (machine: MachineFiles, path: string): boolean =>
+  machine.tail(path, TAIL_BYTES)?.includes(LAST_FILE_CONTENT) === true
 
 /**
  * Exports the image for this machine's platform, which is the default. Fails if containerd has
@@ -117,6 +160,6 @@ async function exportImage(host: Host, ctr: string, name: string, path: string):
   if (result.code === 124)
     throw new Error(`"ctr images export" took longer than ${EXPORT_MS / 1000} s`)
   if (result.code !== 0) throw new Error(result.stderr.trim().split('\n').at(-1))
-  if (host.machine.tail(path, TAIL_BYTES)?.includes(LAST_FILE_CONTENT) !== true)
+  if (!isComplete(host.machine, path))
     throw new Error('"ctr images export" wrote an incomplete archive')
 }

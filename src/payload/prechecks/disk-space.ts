@@ -60,17 +60,19 @@ export async function missingSpaceForExport(
   host: Host,
   service: Service,
   release: PackagedRelease,
-  image: string,
+  { name, version }: { readonly name: string; readonly version: string },
 ): Promise<string | undefined> {
   const { machine } = host
   const { dataDir } = service.configuration
-  // Only an upgrade image without archives leads to an export, so no archive needs the version.
-  const files = copiedFiles(machine, service, release, '')
+  const files = [
+    ...copiedFiles(machine, service, release, version),
+    ...pendingBackup(machine, service, version),
+  ]
   const thresholds = evictionThresholds(machine, service)
   if (hasAmpleSpace(machine, service, files, thresholds)) return undefined
-  const bytes = (await packedBytes(host, service, image)) ?? 0
+  const bytes = (await packedBytes(host, service, name)) ?? 0
   const archive = { what: 'the archive', folder: imagesFolder(dataDir), bytes }
-  const estimated = await estimatedNeeds(host, service, release, '')
+  const estimated = await estimatedNeeds(host, service, release, version)
   return findShortage(machine, [archive, ...files, ...estimated], thresholds)
 }
 

@@ -40,8 +40,10 @@ function prepare(request: ModelRequest, machine: Machine, { clock }: ProgramIo):
   if (refusal !== undefined) return refusal
   const { to } = request
   const isInstalled = machine.running === to && machine.onDisk === to
-  const snapshot = isInstalled ? undefined : saveSnapshotOn(machine, request, clock)
-  return { ...prepared, from: machine.running, to, snapshot }
+  const checked = { ...prepared, from: machine.running, to }
+  if (isInstalled) return checked
+  if (request.isAhead) return { ...checked, needsBackup: machine.spec.role === 'server' }
+  return { ...checked, snapshot: saveSnapshotOn(machine, request, clock) }
 }
 
 async function upgrade(

@@ -220,7 +220,12 @@ export function createMachine() {
     /** Results of the machine's programs, by the beginning of their command line. */
     programs: new Map<
       string,
-      { code: number; stdout: string; stderr?: string; effect?: () => void }
+      {
+        code: number
+        stdout: string
+        stderr?: string
+        effect?: (command: readonly string[]) => void
+      }
     >(),
     ran: [] as string[],
     /** How long the supervisor waits before it restarts the service, in milliseconds. */
@@ -898,7 +903,7 @@ export function createMachine() {
       state.ran.push(text)
       const known = [...state.programs].find(([start]) => text.startsWith(start))?.[1]
       if (known !== undefined) {
-        known.effect?.()
+        known.effect?.(command)
         return { code: known.code, stdout: known.stdout, stderr: known.stderr ?? '' }
       }
       if (command[1] === 'etcd-snapshot') return etcdSnapshot(command)

@@ -7,6 +7,8 @@ export interface ModelOutcome {
   readonly from?: string | undefined
   readonly to?: string | undefined
   readonly snapshot?: string | undefined
+  readonly needsBackup?: boolean
+  readonly stableSeconds?: number
   readonly warning?: string | undefined
   readonly packageWarning?: string | undefined
 }

@@ -15,6 +15,7 @@ export interface ModelRequest {
   readonly rollsBack: boolean
   readonly backsUp: boolean
   readonly backupOnly: boolean
+  readonly isAhead: boolean
 }
 
 export function modelRequestOf({ metadata, spec }: Pod, { args, env }: ProgramIo): ModelRequest {
@@ -33,5 +34,6 @@ export function modelRequestOf({ metadata, spec }: Pod, { args, env }: ProgramIo
     rollsBack: !flag('no-rollback'),
     backsUp: env['DROVER_PAYLOAD_SNAPSHOT'] !== 'off',
     backupOnly: flag('backup-only'),
+    isAhead: flag('ahead'),
   }
 }

@@ -5,7 +5,7 @@ import { minorStepsOf } from '../../machines/release-order.ts'
 import type { ModelBaseline } from './disk.ts'
 
 const POLL_MS = 1000
-const STABLE_MS = 10_000
+export const STABLE_MS = 10_000
 /** The payload's default for a start without progress. */
 export const TIMEOUT_MS = 240_000
 

@@ -60,7 +60,10 @@ test('before the cordon, if there is a prepare container; upgrade then pulls not
 
   expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
   expect(pulled(machine)).toHaveLength(3)
-  expect(lastingSteps(machine)).toEqual(['folder /var/lib/rancher/rke2/server/db/snapshots'])
+  expect(lastingSteps(machine)).toEqual([
+    `folder ${FOLDER}/runtime.drover-export`,
+    'folder /var/lib/rancher/rke2/server/db/snapshots',
+  ])
   expect((await run(machine)).result.result).toBe('Upgraded')
   expect(pulled(machine)).toHaveLength(3)
 })

@@ -22,8 +22,8 @@ function setCtr(
   machine: Machine,
   { command = EXPORT, code = 0, stderr = '', data = COMPLETE } = {},
 ): void {
-  const effect = (): void => {
-    machine.file(PARTIAL, data).onDisk = ''
+  const effect = (words: readonly string[]): void => {
+    machine.file(words.at(-2) ?? '', data).onDisk = ''
   }
   machine.state.programs.set(command, { code, stdout: '', stderr, effect })
 }
@@ -69,7 +69,9 @@ test.each([
 
     expect(await upgrade(machine)).toMatchObject({ result: 'Upgraded', atRestarts: [PLACED] })
 
-    expect(exportCommands(machine)).toEqual([`${EXPORT} --local ${PARTIAL} ${stored}${RUNTIME}`])
+    expect(
+      exportCommands(machine).map((line) => line.replace(/\d+\.partial/, 'N.partial')),
+    ).toEqual([`${EXPORT} --local ${FOLDER}/N.partial ${stored}${RUNTIME}`])
     expect(machine.names(FOLDER)).toEqual([])
     expect(machine.names(IMAGES)).toEqual(['runtime.drover-export'])
   },
@@ -81,6 +83,73 @@ test('an agent gets the archive too, and its pull list names the new image', asy
 
   expect(await upgrade(machine)).toMatchObject({ result: 'Upgraded', atRestarts: [PLACED] })
   expect(machine.inodeAt(LIST)?.data).toBe(`index.docker.io/${RUNTIME}\n`)
+})
+
+describe('prepare', () => {
+  const STAGED = [expect.stringMatching(/^[0-9a-f]{16}\.staged$/)]
+
+  test('exports the image once, under a name that RKE2 ignores until the upgrade', async () => {
+    const machine = prepared(rke2Machine())
+    const listed = `index.docker.io/${imagesOf({ version: OLD }).runtime}\n`
+    machine.file(LIST, listed)
+
+    await run(machine, 'prepare', { ahead: true })
+    await run(machine, 'prepare')
+    machine.powerLoss('kept')
+
+    expect(machine.names(FOLDER)).toEqual(STAGED)
+    expect(machine.inodeAt(LIST)?.data).toBe(listed)
+    expect(await upgrade(machine)).toMatchObject({ result: 'Upgraded', atRestarts: [PLACED] })
+    expect(exportCommands(machine)).toHaveLength(1)
+    expect(machine.names(FOLDER)).toEqual([])
+  })
+
+  test('replaces the archive of a release that was never installed', async () => {
+    const machine = prepared(undefined, { version: NEW.replace('rke2r1', 'rke2r2') })
+    await run(machine, 'prepare')
+    const [other] = machine.names(FOLDER)
+
+    await run(prepared(machine), 'prepare')
+
+    expect(machine.names(FOLDER)).toEqual(STAGED)
+    expect(machine.names(FOLDER)).not.toContain(other)
+  })
+
+  test('leaves an archive that is exported again if it has been cut short', async () => {
+    const machine = prepared()
+    await run(machine, 'prepare')
+    machine.file(`${FOLDER}/${machine.names(FOLDER)[0]}`, 'lay')
+
+    expect((await upgrade(machine)).atRestarts).toEqual([PLACED])
+  })
+
+  test('leaves an archive that gives way if the upgrade needs its space', async () => {
+    const machine = prepared()
+    await run(machine, 'prepare')
+    const [staged = ''] = machine.names(FOLDER)
+    const free = () => (machine.names(FOLDER).includes(staged) ? 0 : 1024 ** 3 - 1)
+    Object.defineProperty(machine.state, 'free', { get: free, set: () => {} })
+
+    expect(await upgrade(machine, { spaceCheck: false })).toMatchObject({
+      result: 'Upgraded',
+      atRestarts: [{}],
+    })
+  })
+
+  test.each([
+    ['server', true],
+    ['agent', false],
+  ] as const)(
+    'with --ahead takes no backup, and says whether the %s needs one',
+    async (role, needsBackup) => {
+      const machine = prepared(rke2Machine(role))
+
+      const { result } = await run(machine, 'prepare', { ahead: true })
+
+      expect(result).toMatchObject({ result: 'Prepared', needsBackup })
+      expect(machine.state.ran.filter((command) => command.includes('etcd-snapshot'))).toEqual([])
+    },
+  )
 })
 
 test('ctr 1.6 is run again without --local', async () => {

@@ -112,7 +112,10 @@ test("the runtime's archive is left out where only the upgrade fits", async () =
     state.images.add(image)
     state.sizes.set(image, 100 * MIB)
     const service = onlyService(findServices(host), undefined)
-    return await missingSpaceForExport(host, service, await readRelease(host, '/opt'), image)
+    return await missingSpaceForExport(host, service, await readRelease(host, '/opt'), {
+      name: image,
+      version: NEW,
+    })
   }
   expect(await problemWith(1619)).toContain('100 MiB for the archive')
   expect(await problemWith(1620)).toBeUndefined()
