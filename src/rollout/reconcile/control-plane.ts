@@ -36,18 +36,21 @@ export function podDown(name: string, pod: StaticPodView | undefined): string | 
  * each component, and the API server must run the kubelet's release.
  *
  * @param before the server at the start of its upgrade, if known
+ * @param isVerifiedOnMachine the payload has seen each component run as its manifest describes
  */
 export function componentNotRecovered(
   node: NodeView,
   before: Work['server'],
   reconcile: Reconcile,
+  isVerifiedOnMachine = false,
 ): string | undefined {
   for (const [name, pod] of componentsOf(node, reconcile)) {
     if (pod === undefined) continue
     const revision = before?.[pod.component]
     const release = releaseOfImage(pod)
     if (revision !== undefined) {
-      if (revision === pod.revision && isRestarted(node, before) && !isKept(pod, node, reconcile))
+      const looksOld = revision === pod.revision && isRestarted(node, before)
+      if (looksOld && !isVerifiedOnMachine && !isKept(pod, node, reconcile))
         return `pod ${name} has not been restarted by the new kubelet yet`
     } else if (
       pod.component === 'kube-apiserver' &&

@@ -10,7 +10,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type StaticPodProblem, staticPodProblem } from '../reconcile/static-pods.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { causeOfFailedJob } from './jobs/failing-pods.ts'
-import { finalRefusal, refusalText } from './jobs/payload-result.ts'
+import { finalRefusal, refusalText, upgradedResultIn } from './jobs/payload-result.ts'
 import { isUnschedulable } from './jobs/unscheduled-pods.ts'
 import { fail, type Failure } from './outcomes.ts'
 import {
@@ -230,11 +230,12 @@ function versionLagMs({ job, pods }: StartedUpgrade, minReadyMs: number): number
  * does not wait for them.
  */
 export function controlPlaneProblem(
-  { node, work }: Pick<StartedUpgrade, 'node' | 'work'>,
+  { node, work, pods }: Pick<StartedUpgrade, 'node' | 'work' | 'pods'>,
   reconcile: Reconcile,
 ): StaticPodProblem | undefined {
   if (!work.disruptive) return undefined
-  const message = componentNotRecovered(node, work.server, reconcile)
+  const isVerifiedOnMachine = upgradedResultIn(pods) !== undefined
+  const message = componentNotRecovered(node, work.server, reconcile, isVerifiedOnMachine)
   if (message !== undefined) return { state: 'Down', message }
   return staticPodProblem(node, work.staticPods, reconcile)
 }

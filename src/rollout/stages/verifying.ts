@@ -22,6 +22,7 @@ import {
   failIfLeftNotReady,
   failIfOverdue,
 } from './verification-rules.ts'
+import { observedByPayloadMs, readyTimesOf } from './observed-time.ts'
 import { pendingRebootMs } from './reboot.ts'
 import { isRolledBackWork, inPhase, hasTimeLeft, type Stage, type StartedUpgrade } from './stage.ts'
 import { pendingStandbyMs } from './standby.ts'
@@ -44,18 +45,6 @@ const hasAllItsPods = (job: JobView, pods: readonly PodView[]): boolean =>
   pods.some((pod) => pod.phase === 'Succeeded' && !pod.deleting) ||
   (job.deleting && pods.length >= Math.max(1, job.active + job.failedPods))
 
-/**
- * Such a pod has only watched the node since its new kubelet reported, so the node's time as Ready
- * counts from then. A script may restart the service until it ends. A Job that is not complete yet
- * would be removed with its log.
- */
-const isVerifiedByPayload = ({ work, job, pods }: StartedUpgrade): boolean =>
-  changedVersion(work) &&
-  job?.complete === true &&
-  pods.some(
-    ({ phase, payloadResult }) => phase === 'Succeeded' && payloadResult?.result === 'Upgraded',
-  )
-
 export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const { node, work, job, pods, key } = started
   if (work.provenAt !== undefined) return undefined
@@ -65,6 +54,10 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const running = pods.filter(
     (pod) => mayRun(pod) && !(isUnschedulable(pod) && changedVersion(work)),
   )
+  const { reboot } = reconcile.rules(work.plan)
+  // A machine may boot so quickly that the node is never seen NotReady.
+  const boot = reboot === 'Off' ? key : `${key} ${node.bootID}`
+  if (node.ready === 'True') timers.since('nodeReady', boot)
   const problem = node.ready === 'True' ? controlPlaneProblem(started, reconcile) : undefined
   if (problem?.state === 'MayBeReplaced') return waiting(problem.message)
   const unavailable =
@@ -83,12 +76,9 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   }
   if (!changedVersion(work) && !hasHeartbeatSince(node, reconcile, started.since))
     return failIfOverdue(started, reconcile) ?? waiting('waiting for a new heartbeat from the node')
+  const readyTimes = readyTimesOf(boot, reconcile)
   // The wait starts when the node is first seen upgraded with no pod running. A later pod of the
   // Job finds nothing to do, and does not restart the timer.
-  const { reboot } = reconcile.rules(work.plan)
-  // A machine may boot so quickly that the node is never seen NotReady.
-  const boot = reboot === 'Off' ? key : `${key} ${node.bootID}`
-  const readySince = timers.since('readyAtTarget', boot).mono
   if (running.length > 0 && timers.peek('verified', boot) === undefined)
     return (
       stopOverdueJob(started, reconcile) ??
@@ -101,7 +91,7 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const standbyMs = pendingStandbyMs(started)
   const stable = Math.max(requiredReadyMs(started, reconcile), standbyMs)
   const podsEndedAt = timers.since('verified', boot).mono
-  const observedMs = isVerifiedByPayload(started) && !reboots ? podsEndedAt - readySince : 0
+  const observedMs = reboots ? 0 : observedByPayloadMs(started, readyTimes, podsEndedAt)
   const ready = podsEndedAt + stable - observedMs
   if (!timers.elapsed('verified', boot, stable - observedMs)) {
     const message =

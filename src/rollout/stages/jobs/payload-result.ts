@@ -22,6 +22,12 @@ export function finalRefusal(pods: readonly PodView[]): PayloadResult | undefine
   return refusals.find(({ result }) => result !== 'AlreadyTried') ?? refusals[0]
 }
 
+/** The result of a pod whose payload has restarted the service and verified it. */
+export const upgradedResultIn = (pods: readonly PodView[]): PayloadResult | undefined =>
+  pods.find(
+    ({ phase, payloadResult }) => phase === 'Succeeded' && payloadResult?.result === 'Upgraded',
+  )?.payloadResult
+
 export const refusalText = ({ result, message }: PayloadResult): string =>
   `the upgrade image reported ${result}: ${message}`
 
