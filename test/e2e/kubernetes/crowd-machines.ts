@@ -4,11 +4,13 @@
  */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
+import { COPY_CONTAINER } from '../../../src/api/names.ts'
 import { systemClock } from '../../../src/base/clock.ts'
 import { silentLog } from '../../../src/base/log.ts'
 import { connect } from '../../../src/kube/client/config.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
+import { scriptProgram } from '../../../src/sandbox/programs/script.ts'
 import { versionOfTag } from '../../../src/sandbox/programs/upgrade.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
 import { startMachines } from './machines.ts'
@@ -120,7 +122,9 @@ const send = (message: Message): void => void process.send?.(message)
 /** An upgrade image that takes a fixed time. */
 const upgrade =
   (ms: number): ImageProgram =>
-  async (_pod, machine, io) => {
+  async (pod, machine, io) => {
+    // A supervised pod only copies the binary out of this image.
+    if (io.container.name === COPY_CONTAINER) return scriptProgram(pod, machine, io)
     const target = versionOfTag(io.version)
     if (!(await pause(io.clock, ms, io.killed))) return 143
     // The first pod of an upgrade cannot report its success, so the Job starts a second one unless

@@ -6,7 +6,8 @@
  * The exit code is 1 if one was, if a node is not done, or if the rollout cost more than allowed.
  *
  * With `--against COMMIT`, that commit and this checkout each run the Plan in a new cluster, for
- * each value in `--min-ready 0s,10s`. A table compares them.
+ * each value in `--min-ready 0s,10s`. A table compares them. `--supervised` runs the model of the
+ * payload instead of a script, and has no limit on requests.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -36,6 +37,7 @@ const HEARTBEAT_MS = 10_000
 /** A machine that gets too little CPU time must not count as a lost node. */
 const NODE_GRACE_SECONDS = 60
 const UPGRADE_MS = 1000
+const SUPERVISED = { DROVER_SUPERVISE: 'Auto', DROVER_SUPERVISE_IMAGE: 'drover:1' }
 const REGISTER_SECONDS = 600
 /** Pause before the Plan is applied, so that the controller's start is not counted. */
 const REST_MS = 10_000
@@ -52,6 +54,7 @@ interface Settings {
   readonly nodes: number
   readonly concurrency: number
   readonly minReady: string
+  readonly supervised: boolean
   /** The folder whose controller runs. */
   readonly folder: string
 }
@@ -75,6 +78,7 @@ async function main(): Promise<boolean> {
       concurrency: { type: 'string', default: '50' },
       'min-ready': { type: 'string', default: '0s' },
       against: { type: 'string' },
+      supervised: { type: 'boolean', default: false },
     },
   })
   const whole = (name: 'nodes' | 'concurrency'): number => {
@@ -83,7 +87,11 @@ async function main(): Promise<boolean> {
       throw new Error(`--${name} is ${values[name]}, expected is a whole number above 0`)
     return value
   }
-  const size = { nodes: whole('nodes'), concurrency: whole('concurrency') }
+  const size = {
+    nodes: whole('nodes'),
+    concurrency: whole('concurrency'),
+    supervised: values.supervised,
+  }
   const release = values.against === undefined ? undefined : await buildRelease(values.against)
   const rows: string[] = []
   let passed = true
@@ -165,13 +173,18 @@ async function measure(
 /** Runs the Plan to its end and returns what it cost. */
 async function rollOut(
   cluster: Cluster,
-  { nodes, concurrency, minReady, folder }: Settings,
+  { nodes, concurrency, minReady, supervised, folder }: Settings,
 ): Promise<Cost> {
   const { flags, env } = startOf(readFileSync(join(folder, 'Dockerfile'), 'utf8'))
   const controller = await cluster.controller({
     flags,
     folder,
-    env: { ...env, DROVER_METRICS_ADDRESS: '127.0.0.1:0', DROVER_VERIFY_MIN_READY: minReady },
+    env: {
+      ...env,
+      DROVER_METRICS_ADDRESS: '127.0.0.1:0',
+      DROVER_VERIFY_MIN_READY: minReady,
+      ...(supervised ? SUPERVISED : {}),
+    },
   })
   const read = (file: string): string =>
     readFileSync(`/proc/${controller.child.pid}/${file}`, 'utf8')
@@ -217,7 +230,7 @@ async function rollOut(
       name: 'API requests a node, watches, Leases and Events aside',
       measured: perNode,
       unit: '',
-      limit: REQUESTS_A_NODE,
+      ...(supervised ? {} : { limit: REQUESTS_A_NODE }),
     },
     { name: 'Events a node', measured: sum(isEvent) / nodes, unit: '' },
     { name: 'nodes a second', measured: nodes / seconds, unit: '' },

@@ -96,11 +96,15 @@ async function milestoneTests(
     async up() {
       const status = node()?.status
       const isBack = status?.nodeInfo?.kubeletVersion === release.version && isReady(status)
-      return isBack && (await runsLatePods(machine, release))
+      return isBack && (await runsLatePods(machine, release)) && (await isActive(machine))
     },
     uncordoned: async () => node()?.spec?.unschedulable !== true,
   }
 }
+
+/** An agent's unit becomes active some 15 s after its node and its kube-proxy are back. */
+const isActive = async ({ on, unit }: RealMachine): Promise<boolean> =>
+  (await on('systemctl', 'show', '--value', '--property=ActiveState', unit)).trim() === 'active'
 
 /** RKE2 starts them last. The API shows them up to a minute late, so this looks at the machine. */
 async function runsLatePods(machine: RealMachine, { version }: RealRelease): Promise<boolean> {
