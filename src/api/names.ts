@@ -73,10 +73,10 @@ export const ANNOTATION_HISTORY = 'drover.io/history'
 export const ANNOTATION_ATTEMPT = 'drover.io/attempt'
 /** On Jobs: the ID of the claim for which the Job was created. */
 export const ANNOTATION_CLAIM = 'drover.io/claim'
-/**
- * On Drover's pull pods and prepare Jobs: their role (`pull` or `prepare`), the node, and the Plan.
- */
+/** On Drover's helper pods and prepare Jobs: their role, and on some the node and the Plan. */
 export const LABEL_ROLE = 'drover.io/role'
+/** The role of a pod that prepares a node before its claim. */
+export const AHEAD_ROLE = 'prepare-ahead'
 export const LABEL_OUR_NODE = 'drover.io/node'
 export const LABEL_OUR_PLAN = 'drover.io/plan'
 /** On pull pods: a digest of what they pull, and how. */

@@ -10,6 +10,7 @@ import {
   ANNOTATION_MEMORY,
   ANNOTATION_RECORD,
   FIELD_MANAGER,
+  AHEAD_ROLE,
   LABEL_CONTROLLER,
   LABEL_IN_FLIGHT,
   LABEL_NODE,
@@ -48,6 +49,7 @@ const MAX_ATTEMPTS = 4
 /** The pods that the controller creates itself, by their role. */
 const HELPER_PODS = {
   pull: { kind: 'image pull', purpose: 'pre-pull an image' },
+  [AHEAD_ROLE]: { kind: 'preparation', purpose: 'prepare a node ahead' },
   [PROBE_ROLE]: { kind: 'probe', purpose: 'probe the network' },
   [IMAGE_CHECK_ROLE]: { kind: 'image check', purpose: "check for a release's images" },
 } as const

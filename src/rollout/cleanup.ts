@@ -1,10 +1,17 @@
 /**
  * Cleans up what is no longer needed: cordons and records without work, Jobs without a record, and
- * unused pods that pull, probe or check images.
+ * unused pods that pull, prepare, probe or check images.
  */
 import { parseAttemptMark } from '../api/attempt.ts'
 import { IMAGE_CHECK_ROLE } from '../api/image-list.ts'
-import { LABEL_NODE, LABEL_OUR_NODE, LABEL_PLAN, LABEL_ROLE, planLabel } from '../api/names.ts'
+import {
+  AHEAD_ROLE,
+  LABEL_NODE,
+  LABEL_OUR_NODE,
+  LABEL_PLAN,
+  LABEL_ROLE,
+  planLabel,
+} from '../api/names.ts'
 import { blocker } from '../api/reasons.ts'
 import type { DrainTimeoutRecord, PlanKey } from '../api/record.ts'
 import { messageOf } from '../base/errors.ts'
@@ -227,6 +234,7 @@ function cleanUpPods(reconcile: Reconcile): void {
   const { settings } = reconcile.cluster
   const wantedByRole = new Map<string | undefined, ReadonlySet<string>>([
     ['pull', reconcile.wantedPulls],
+    [AHEAD_ROLE, reconcile.wantedAheadPods],
     [PROBE_ROLE, reconcile.wantedProbes],
     [IMAGE_CHECK_ROLE, wantedImagePods(reconcile)],
   ])

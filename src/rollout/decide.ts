@@ -19,6 +19,7 @@ import { createReconcile, type Reconcile } from './reconcile/reconcile.ts'
 import { type Rollout, targetOf } from './reconcile/rollout.ts'
 import type { ClusterState } from './reconcile/cluster-state.ts'
 import { readPlans } from './plans/read.ts'
+import { prepareAhead } from './stages/ahead/next-nodes.ts'
 import { admit } from './stages/pick-nodes.ts'
 import type { Admission } from './stages/stage.ts'
 import { advanceNodes } from './stages/advance-nodes.ts'
@@ -59,11 +60,12 @@ function reconcilePlan(rollout: Rollout, reconcile: Reconcile): void {
   warnAboutOfflineNodes(rollout, reconcile)
   warnAboutRisks(rollout, reconcile)
   warnAboutCrds(rollout, reconcile)
-  // Advance the claimed nodes, then claim the next ones.
+  // Advance the claimed nodes, then claim or prepare the next ones.
   const slots = advanceNodes(rollout, reconcile)
   const admission = hasAdoptionList(rollout)
     ? admit(rollout, slots, blockers, reconcile)
     : NO_CLAIMS
+  prepareAhead(rollout, admission.line, blockers, reconcile)
   // Report.
   const progress = progressOf(rollout, slots, admission, reconcile)
   const delivered = { told: notify(progress, reconcile), announced: announce(progress, reconcile) }

@@ -1,6 +1,6 @@
 /** Runs the Jobs and image pulls of the cluster model, and applies their effects to the nodes. */
 import { IMAGE_CHECK_ROLE } from '../../api/image-list.ts'
-import { LABEL_NODE, LABEL_ROLE } from '../../api/names.ts'
+import { AHEAD_ROLE, LABEL_NODE, LABEL_ROLE } from '../../api/names.ts'
 import type { Work } from '../../api/record.ts'
 import { COMPONENTS } from '../../kube/objects/node-config.ts'
 import type {
@@ -30,7 +30,12 @@ export function resumeRunningWork(context: JobContext): void {
   const { objects, clock, durations } = context
   for (const node of objects.nodes.values()) addAwaitedStaticPods(node, objects)
   for (const pod of objects.pods.values())
-    if (isProbe(pod) || isImageCheck(pod) || (!pod.pulled && pod.labels[LABEL_ROLE] === 'pull'))
+    if (
+      isProbe(pod) ||
+      isImageCheck(pod) ||
+      isAhead(pod) ||
+      (!pod.pulled && pod.labels[LABEL_ROLE] === 'pull')
+    )
       pullImage(pod, context)
   for (const job of objects.jobs.values()) {
     if (job.failed !== undefined || job.suspend || job.parallelism === 0) continue
@@ -67,6 +72,8 @@ const isProbe = ({ labels }: PodView): boolean => labels[LABEL_ROLE] === PROBE_R
 
 const isImageCheck = ({ labels }: PodView): boolean => labels[LABEL_ROLE] === IMAGE_CHECK_ROLE
 
+const isAhead = ({ labels }: PodView): boolean => labels[LABEL_ROLE] === AHEAD_ROLE
+
 /** Probes pass, unless they have already failed. Missing images are assumed to arrive. */
 function outcomeOf(pod: PodView): Partial<PodView> {
   if (isProbe(pod))
@@ -75,7 +82,7 @@ function outcomeOf(pod: PodView): Partial<PodView> {
   return { payloadResult: { drover: 1, result: 'Prepared', message: 'rehearsed', final: true } }
 }
 
-/** Ends a pod that pulls, probes or checks images. */
+/** Ends a pod that pulls, prepares, probes or checks images. */
 export function pullImage(pod: PodView, { objects, clock, durations }: JobContext): void {
   clock.after(isProbe(pod) ? PROBE_MS : durations.pullMs, () => {
     if (!objects.pods.has(pod.uid)) return

@@ -124,6 +124,25 @@ export const NODE_GUARDS: readonly NodeGuard[] = [
   ...BUDGET_GUARDS,
 ]
 
+/** A node is prepared ahead only if these pass. The others mostly wait for nodes in progress. */
+export const AHEAD_GUARDS: readonly NodeGuard[] = [
+  requireReadableRecord,
+  requireNodeNotOnHold,
+  requireNotDeleting,
+  requireHostname,
+  requireNotBusy,
+  requireDrainRetryDue,
+  requireEarlierWavesDone,
+  requireNotManagedElsewhere,
+  requireVersionAllowed,
+  requireEtcdUpgradePath,
+  requireOptionsAccepted,
+  requireCrdsKept,
+  requireReady,
+  requireNotCordonedByOthers,
+  requireTaintsTolerated,
+]
+
 /**
  * Guards of the Plan that run again, against fresh reads, when a claim is confirmed and right
  * before the upgrade Job starts.

@@ -61,7 +61,7 @@ function evaluateGates(context: GateContext, reconcile: Reconcile): GateResult {
   return { blockers, failed }
 }
 
-const hasGates = ({ gates }: Rules, at: GatePosition): boolean =>
+export const hasGates = ({ gates }: Rules, at: GatePosition): boolean =>
   gates.some((gate) => gate.at.includes(at))
 
 function evaluateGate(

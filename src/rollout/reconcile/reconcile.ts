@@ -53,6 +53,8 @@ export interface Reconcile extends SlotLedger {
   readonly wantedPulls: Set<string>
   /** Names of the probe pods to keep. */
   readonly wantedProbes: Set<string>
+  /** The same for pods that prepare a node ahead. */
+  readonly wantedAheadPods: Set<string>
   /**
    * UIDs of Jobs that are removed as soon as they have ended, because another node needs their
    * name.
@@ -166,6 +168,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
     rollouts: new Map(),
     wantedPulls: new Set(),
     wantedProbes: new Set(),
+    wantedAheadPods: new Set(),
     unwantedJobs: new Set(),
     blockedClaims: new Set(),
     servers: cluster.nodes.filter(isServer),

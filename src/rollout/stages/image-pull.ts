@@ -61,6 +61,9 @@ export interface Pulls {
 const podNameOf = ({ plan, hash }: Rollout, node: NodeView): string =>
   pullPodName(plan.metadata.name, node.name, hash)
 
+export const hasPullPod = (rollout: Rollout, node: NodeView, { pods }: Pulls): boolean =>
+  pods.has(podNameOf(rollout, node))
+
 /** Keeps the node's pull pod, which would otherwise be deleted. */
 export const keepPull = (rollout: Rollout, node: NodeView, reconcile: Reconcile): unknown =>
   reconcile.wantedPulls.add(podNameOf(rollout, node))

@@ -14,18 +14,21 @@ import { claimKey } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
+import { MAX_AHEAD, willBePreparedAhead } from './ahead/next-nodes.ts'
+import { findAheadPod } from './ahead/pod.ts'
 import { skipAlreadyDone } from './already-done.ts'
 import { precheckDrain } from './drain/precheck.ts'
 import { requireRoomForPods } from './drain/room.ts'
-import { requireImageOnNode, keepPull, isPodAccepted, type Pulls, pullPods } from './image-pull.ts'
+import {
+  hasPullPod,
+  requireImageOnNode,
+  keepPull,
+  isPodAccepted,
+  type Pulls,
+  pullPods,
+} from './image-pull.ts'
 import { releaseImageBlockers } from './release-images.ts'
 import type { Admission, Slots } from './stage.ts'
-
-/**
- * Beyond the free slots, the image is pulled ahead on as many nodes as can finish at once, up to
- * this limit.
- */
-const MAX_PULLS_AHEAD = 50
 
 /**
  * Each further group of this many passed-over nodes has its pods read less often: 5,000 of them
@@ -96,9 +99,22 @@ const requireReleaseImages: ClaimCheck = (node, { rollout }, reconcile) =>
   releaseImageBlockers(rollout, node, reconcile)
 
 const requireImagePulled: ClaimCheck = (node, selection, reconcile) => {
-  const found = requireImageOnNode(selection.rollout, node, selection.pulls, reconcile)
+  const { rollout, pulls } = selection
+  if (isPulledByAheadPod(node, selection, reconcile)) {
+    pulls.left--
+    return undefined
+  }
+  const found = requireImageOnNode(rollout, node, pulls, reconcile)
   if (found?.reason === 'Pulling') awaitNode(node, selection, reconcile)
   return found && [found]
+}
+
+/** A node that cannot be claimed yet gets no second pod only to pull the same image. */
+function isPulledByAheadPod(node: NodeView, selection: Selection, reconcile: Reconcile): boolean {
+  const { rollout, pulls } = selection
+  if (findAheadPod(rollout, node, reconcile)?.pulled === true) return true
+  if (hasFreeSlot(node, selection) || hasPullPod(rollout, node, pulls)) return false
+  return willBePreparedAhead(rollout, node, reconcile)
 }
 
 const requireNoNodeAhead: ClaimCheck = (node, selection, reconcile) => {
@@ -123,9 +139,12 @@ function awaitNode(node: NodeView, selection: Selection, reconcile: Reconcile): 
 const requirePodAccepted: ClaimCheck = (node, { rollout }, reconcile) =>
   isPodAccepted(rollout, node, reconcile) ? undefined : []
 
-const requireFreeSlot: ClaimCheck = (node, { rollout, again, free }) => {
-  if ((again.has(node) ? free.again : free.others) > 0) return undefined
-  const limit = rollout.plan.spec.concurrency ?? 0
+const hasFreeSlot = (node: NodeView, { again, free }: Selection): boolean =>
+  (again.has(node) ? free.again : free.others) > 0
+
+const requireFreeSlot: ClaimCheck = (node, selection) => {
+  if (hasFreeSlot(node, selection)) return undefined
+  const limit = selection.rollout.plan.spec.concurrency ?? 0
   return [
     blocker('ConcurrencyReached', `the Plan's concurrency limit of ${limit} has been reached`),
   ]
@@ -255,7 +274,7 @@ function beginSelection(rollout: Rollout, slots: Slots, reconcile: Reconcile): S
       : { again: shared, others: shared }
   for (const found of failureLimitBlockers(rollout, reconcile))
     if (found !== undefined) reconcile.blockPlan(rollout.key, found)
-  const left = Math.max(0, room.others) + Math.min(MAX_PULLS_AHEAD, limit) + again.size
+  const left = Math.max(0, room.others) + Math.min(MAX_AHEAD, limit) + again.size
   const pulls = { pods: pullPods(rollout, reconcile), left, slow: 0, failed: 0 }
   return { rollout, again, free: room, pulls, passedOver: 0, awaited: undefined, readAhead: 0 }
 }

@@ -8,6 +8,7 @@ import type { Supervision } from '../../api/record.ts'
 import type { SupervisionObstacle } from '../../api/supervision.ts'
 import { formatTime } from '../../base/clock.ts'
 import { checkJobName } from '../../suc/names.ts'
+import type { PodView } from '../reconcile/cluster-state.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
 import { warnings } from '../reconcile/events.ts'
 import { jobRef } from '../reconcile/job.ts'
@@ -19,6 +20,7 @@ import {
   wantsSupervision,
 } from '../supervision/obstacles.ts'
 import { payloadImageOf } from '../supervision/payload-image.ts'
+import { aheadResultOf } from './ahead/result.ts'
 import { recordWork } from './claim.ts'
 import { applyJob, jobInputOf, supervisorOf } from './jobs/apply-job.ts'
 import { dryRunOf } from './jobs/dry-run.ts'
@@ -93,6 +95,15 @@ function checkMachine(
     return inPhase('Preflight', blocker('DryRunPending', message))
   }
   const name = checkJobName(rollout.plan.metadata.name, node.name, work.hash)
+  if (reconcile.jobNamed(rollout.ref.namespace, name) === undefined) {
+    const ahead = aheadResultOf(rollout, node, reconcile)
+    if (ahead.is === 'Passed') return recordSupervised(visit, [ahead.pod], supervisor, reconcile)
+    if (ahead.is === 'Running')
+      return inPhase(
+        'Preflight',
+        blocker('Preparing', `pod ${ahead.pod.name} is checking the node`),
+      )
+  }
   const progress = runPreflightJob(visit, { kind: 'check', name, build: jobs.check }, reconcile)
   return handleCheck(visit, progress, supervisor, reconcile)
 }
@@ -100,9 +111,10 @@ function checkMachine(
 function handleCheck(
   visit: ClaimedNode,
   progress: JobProgress,
-  { image }: SupervisedPodOptions,
+  supervisor: SupervisedPodOptions,
   reconcile: Reconcile,
 ): NodeReport | undefined {
+  const { image } = supervisor
   const obstacle = obstacleOf(progress, reconcile)
   if (obstacle !== undefined) return fallBack(visit, obstacle, reconcile)
   if (progress.is === 'waiting' || progress.is === 'running') return progress.report
@@ -119,6 +131,16 @@ function handleCheck(
       blocker('Preparing', "repeating the checks with Drover's new image"),
     )
   }
+  return recordSupervised(visit, pods, supervisor, reconcile)
+}
+
+/** @param pods those that have run the checks */
+function recordSupervised(
+  visit: ClaimedNode,
+  pods: readonly PodView[],
+  { image }: SupervisedPodOptions,
+  reconcile: Reconcile,
+): undefined {
   const warning = pods.flatMap(({ payloadResult }) => payloadResult?.warning ?? []).at(-1)
   if (warning !== undefined)
     warnOnce(visit, warnings(visit.node, visit.rollout, 'PackageInstalled', warning), reconcile)

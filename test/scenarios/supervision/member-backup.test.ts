@@ -31,7 +31,7 @@ const history = ({ sandbox }: Cluster): string[] =>
     .toSorted((a, b) => a.at - b.at)
     .flatMap(({ name, what, detail }) => {
       if (what === 'replaced') return MEMBERS.includes(name) ? 'member' : 'API server'
-      const prepares = what === 'programStart' && detail.includes('payload prepare')
+      const prepares = what === 'programStart' && /payload prepare(?!.*--ahead)/.test(detail)
       return prepares && MEMBERS.includes(name) ? `snapshot on ${name}` : []
     })
 

@@ -15,6 +15,7 @@ import {
 } from '../../support/controller/supervision-kit.ts'
 
 const SUPERVISED = ['drover prepare', 'drover upgrade']
+const withoutAhead = (program: string) => program.replace(' --ahead', '')
 const withoutUid = (labels = {}) =>
   Object.entries(labels).filter(([key]) => !key.endsWith('controller-uid'))
 const applyJobs = (s: Story) =>
@@ -32,7 +33,7 @@ story('the checks run before the cordon, and the payload upgrades', {}, async (s
   await s.until('complete', () => s.complete('agents'))
   expect(cordoned).toEqual([false, true])
   for (const name of AGENTS) {
-    expect(programsOn(s, name)).toEqual(SUPERVISED)
+    expect(programsOn(s, name).map(withoutAhead)).toEqual(SUPERVISED)
     expect([machine(s, name).running, s.cordoned(name), s.record(name)]).toEqual([NEW, false, {}])
   }
   expect(s.condition('agents', 'Supervised')).toBe('True Supervised: ')
@@ -84,17 +85,22 @@ story('a custom command runs as it is, even under Required', {}, async (s) => {
   expect(s.condition('agents', 'Supervised')).toBe('')
 })
 
-story("the Plan's own prepare runs first", { cluster: { servers: 3, agents: 1 } }, async (s) => {
-  await s.begin(undefined, AUTO)
-  await s.apply(serverPlan())
-  await s.apply(agentPlan())
-  await s.until('complete', () => s.complete('agent-plan'))
-  expect(programsOn(s, 'server-2')).toEqual(SUPERVISED)
-  expect(programsOn(s, 'agent-1')).toEqual([
-    'rancher/rke2-upgrade prepare server-plan',
-    ...SUPERVISED,
-  ])
-})
+story(
+  "the Plan's own prepare runs before the upgrade",
+  { cluster: { servers: 3, agents: 1 } },
+  async (s) => {
+    await s.begin(undefined, AUTO)
+    await s.apply(serverPlan())
+    await s.apply(agentPlan())
+    await s.until('complete', () => s.complete('agent-plan'))
+    expect(programsOn(s, 'server-2')).toEqual(SUPERVISED)
+    expect(programsOn(s, 'agent-1')).toEqual([
+      'drover prepare --ahead',
+      'rancher/rke2-upgrade prepare server-plan',
+      'drover upgrade',
+    ])
+  },
+)
 
 story("the image and its pull secrets come from the controller's pod", {}, async (s) => {
   const labels = { app: 'drover', 'upgrade.cattle.io/controller': 'system-upgrade-controller' }
@@ -131,7 +137,9 @@ story('a release that does not start is rolled back', {}, async (s) => {
   expect(failureOf(s, node)?.message).toContain('RolledBack')
   expect([machine(s, node).running, machine(s, node).ready]).toEqual([OLD, true])
   await s.wait(30 * MINUTE)
-  expect(AGENTS.flatMap((name) => programsOn(s, name))).toEqual(SUPERVISED)
+  expect(programsOn(s, node)).toEqual(SUPERVISED)
+  const others = AGENTS.filter((name) => name !== node)
+  expect(others.flatMap((name) => programsOn(s, name))).toEqual(['drover prepare --ahead'])
 })
 
 story('a downgrade that the policy allows is passed to the payload', {}, async (s) => {
@@ -140,7 +148,7 @@ story('a downgrade that the policy allows is passed to the payload', {}, async (
   await s.apply(policy({ versionPath: { allow: [`${OLD}>${older}`] } }))
   await s.apply(agents({ version: older }))
   await s.until('complete', () => s.complete('agents'))
-  expect(programsOn(s, 'agent-1')).toEqual(
+  expect(programsOn(s, 'agent-1').map(withoutAhead)).toEqual(
     SUPERVISED.map((program) => `${program} --allow-downgrade --allow-skip`),
   )
 })
@@ -206,3 +214,28 @@ story('etcdSnapshot Require stops a server that has fallen back', servers, async
   await s.annotatePlan('server-plan', { 'drover.io/retry': '1' })
   await s.until('complete', () => s.complete('server-plan'))
 })
+
+story(
+  'a server whose etcd looks unchanged does not wait for it once the payload has verified it',
+  { cluster: { servers: 1, agents: 0 } },
+  async (s) => {
+    const server = machine(s, 'server-1')
+    server.trouble.keepsStartTimes = true
+    await s.begin(undefined, AUTO)
+    // This release has the same etcd image.
+    const version = OLD.replace(/r1$/, 'r2')
+    await s.apply(serverPlan({ version }))
+    const isVerified = () =>
+      s
+        .jobs()
+        .some(
+          ({ metadata, status }) =>
+            metadata.name.startsWith('apply-') &&
+            status?.conditions?.some(({ type }) => type === 'Complete'),
+        )
+    await s.until('the payload has verified it', isVerified)
+    // Its later pods may still be replaced for 90 s.
+    await s.until('complete', () => s.complete('server-plan'), 95_000)
+    expect(server.running).toBe(version)
+  },
+)

@@ -5,7 +5,7 @@ import { touchesOf } from './touch.ts'
 
 /**
  * Promise 7. Before a controller cordons a node, the Plan's upgrade image must have been pulled
- * there (a pull pod shows its imageID), and an apply pod of that Plan and hash must have passed a
+ * there (a pod shows its imageID), and an apply pod of that Plan and hash must have passed a
  * server-side dry run. The drain's forecast only reads, so it cannot be checked here.
  */
 export function lookBeforeCordon(mirror: Mirror): Checker {
@@ -15,11 +15,13 @@ export function lookBeforeCordon(mirror: Mirror): Checker {
 
   function notePull(write: HistoryWrite): void {
     const pod = write.after as SeenPod | undefined
-    if (pod?.metadata?.labels?.['drover.io/role'] !== 'pull') return
-    const image = pod.spec?.containers?.[0]?.image ?? ''
-    const here = (pod.status?.containerStatuses ?? []).some(
-      (status) => (status.imageID ?? '') !== '',
-    )
+    const role = pod?.metadata?.labels?.['drover.io/role']
+    if (pod === undefined || (role !== 'pull' && role !== 'prepare-ahead')) return
+    // The first container of either pod runs the upgrade image.
+    const [first] = [...(pod.spec?.initContainers ?? []), ...(pod.spec?.containers ?? [])]
+    const [status] = pod.status?.initContainerStatuses ?? pod.status?.containerStatuses ?? []
+    const image = first?.image ?? ''
+    const here = (status?.imageID ?? '') !== ''
     if (here) pulled.add(`${mirror.nodes.get(pod.spec?.nodeName ?? '')?.metadata.uid}|${image}`)
   }
 

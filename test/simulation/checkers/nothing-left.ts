@@ -2,7 +2,7 @@ import { drainImpossible } from './excuses.ts'
 import type { Checker } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { isDone, selectedBy, type Truth } from './plans.ts'
-import { isLive, keyOf, recordOf, type SeenPod, slotsOf } from './seen.ts'
+import { isLive, keyOf, recordOf, type SeenNode, type SeenPod, slotsOf } from './seen.ts'
 import { placeOf } from './touch.ts'
 
 /**
@@ -81,6 +81,11 @@ export function nothingLeft(mirror: Mirror, truth: Truth): Checker {
     )
   }
 
+  const isAwaited = (node: SeenNode): boolean =>
+    [...mirror.plans.values()].some(
+      (plan) => selectedBy(plan, mirror).includes(node) && !isDone(node, plan),
+    )
+
   function things(): readonly string[] {
     const broken: string[] = []
     for (const pod of mirror.pods.values()) {
@@ -88,6 +93,13 @@ export function nothingLeft(mirror: Mirror, truth: Truth): Checker {
       checks += 1
       if (truth.well(pod.spec?.nodeName ?? ''))
         broken.push(`pull pod ${pod.metadata.name} was left on ${pod.spec?.nodeName}`)
+    }
+    for (const { metadata, spec } of mirror.pods.values()) {
+      if (metadata.labels?.['drover.io/role'] !== 'prepare-ahead') continue
+      checks += 1
+      const node = mirror.nodes.get(spec?.nodeName ?? '')
+      if (node !== undefined && truth.well(node.metadata.name) && !isAwaited(node))
+        broken.push(`pod ${metadata.name} was left on ${node.metadata.name}`)
     }
     for (const job of mirror.jobs.values()) {
       const place = placeOf(job, mirror)

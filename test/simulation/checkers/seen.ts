@@ -123,6 +123,7 @@ export interface SeenPod {
   }
   readonly status?: {
     readonly phase?: string
+    readonly initContainerStatuses?: readonly { readonly imageID?: string }[]
     readonly containerStatuses?: readonly {
       readonly imageID?: string
       readonly state?: {

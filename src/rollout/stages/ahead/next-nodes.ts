@@ -1,0 +1,135 @@
+/**
+ * While supervised upgrades are in progress, the next nodes pull their images and run their checks.
+ * That only saves time: a node without a usable result gets a check Job after its claim.
+ */
+import { entrypointArgs } from '../../../api/classify.ts'
+import { AHEAD_ROLE } from '../../../api/names.ts'
+import type { Blocker } from '../../../api/reasons.ts'
+import { runsExactly } from '../../../api/version.ts'
+import { AHEAD_GUARDS } from '../../guards/all-guards.ts'
+import { earlierPlans } from '../../guards/earlier-plans.ts'
+import { hasGates } from '../../guards/gates.ts'
+import { everyBlocker } from '../../guards/guard.ts'
+import type { NodeView } from '../../reconcile/cluster-state.ts'
+import { recordOf, workOn } from '../../reconcile/node.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import { type Rollout, unfinishedOf } from '../../reconcile/rollout.ts'
+import { expectsSupervision, wantsSupervision } from '../../supervision/obstacles.ts'
+import { aheadPod, aheadPodName, findAheadPod } from './pod.ts'
+import { isRecentPass, RESULT_LASTS_MS } from './result.ts'
+
+/** As many nodes are prepared ahead as can finish at once, up to this limit. */
+export const MAX_AHEAD = 50
+
+/** Limits the work of a reconcile when guards block most of the queue. */
+const MAX_CANDIDATES = 200
+
+/** Hooks and a `prepare` of the user's own may have to come before anything else on the node. */
+function allowsAhead(rollout: Rollout): boolean {
+  const { prepare } = rollout.plan.spec
+  return (
+    wantsSupervision(rollout) &&
+    rollout.hash !== '' &&
+    rollout.rollingBack === undefined &&
+    rollout.rules.hooks.before.length === 0 &&
+    (prepare === undefined || entrypointArgs(prepare)?.[0] === 'prepare')
+  )
+}
+
+function isCandidate(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
+  return (
+    expectsSupervision(rollout, node, reconcile) &&
+    !runsExactly(node.kubeletVersion, rollout.version) &&
+    recordOf(node).past?.[rollout.key] === undefined &&
+    reconcile.timers.peek('passedOver', `${rollout.key} ${node.uid}`) === undefined &&
+    everyBlocker(AHEAD_GUARDS, rollout, node, reconcile).every(
+      ({ reason }) => reason === 'AheadOfServers',
+    )
+  )
+}
+
+/** For each node in progress: whether it is supervised; undefined until that is decided. */
+const supervisionOf = ({ key }: Rollout, reconcile: Reconcile) =>
+  reconcile
+    .nodesInSlots(key)
+    .filter((node) => !reconcile.isFailed(node, key))
+    .map((node) => workOn(node, key)?.supervision?.state)
+
+/** Then the node needs no pull pod while it waits for a slot. */
+export const willBePreparedAhead = (
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+): boolean =>
+  allowsAhead(rollout) &&
+  supervisionOf(rollout, reconcile).some((state) => state !== 'Unsupervised') &&
+  isCandidate(rollout, node, reconcile)
+
+/** @param line the nodes that wait for their claim, the next one first */
+export function prepareAhead(
+  rollout: Rollout,
+  line: readonly NodeView[],
+  planBlockers: readonly Blocker[],
+  reconcile: Reconcile,
+): void {
+  if (!allowsAhead(rollout)) return
+  const keep = (node: NodeView): unknown =>
+    reconcile.wantedAheadPods.add(aheadPodName(rollout, node, reconcile))
+  for (const node of reconcile.nodesInSlots(rollout.key)) {
+    const isUndecided = workOn(node, rollout.key)?.supervision === undefined
+    if (isUndecided && !reconcile.isFailed(node, rollout.key)) keep(node)
+  }
+  const isOpen = planBlockers.every(({ reason }) => reason === 'WaitingForPlan')
+  const isDue = isOpen && isTurnNear(rollout, planBlockers, reconcile)
+  for (const node of nextNodes(rollout, line, reconcile)) {
+    const pod = findAheadPod(rollout, node, reconcile)
+    if (pod === undefined && isDue) create(rollout, node, reconcile)
+    if (isOpen) keep(node)
+    else if (pod !== undefined && isRecentPass(pod, reconcile)) {
+      // The wait may be short, such as that for the charts after the last server.
+      keep(node)
+      reconcile.wakeAtWall(pod.createdAt + RESULT_LASTS_MS)
+    }
+  }
+}
+
+function nextNodes(
+  rollout: Rollout,
+  line: readonly NodeView[],
+  reconcile: Reconcile,
+): readonly NodeView[] {
+  const limit = Math.min(MAX_AHEAD, rollout.plan.spec.concurrency ?? 0)
+  const next: NodeView[] = []
+  for (const node of line.slice(0, MAX_CANDIDATES)) {
+    if (next.length >= limit) break
+    if (isCandidate(rollout, node, reconcile)) next.push(node)
+  }
+  return next
+}
+
+/** A node has passed the checks for this release, and the Plan's next nodes follow it directly. */
+function isTurnNear(
+  rollout: Rollout,
+  planBlockers: readonly Blocker[],
+  reconcile: Reconcile,
+): boolean {
+  if (planBlockers.length === 0) return supervisionOf(rollout, reconcile).includes('Supervised')
+  // These gates are not evaluated during the wait for another Plan.
+  if (hasGates(rollout.rules, 'PlanStart')) return false
+  const earlier = earlierPlans(rollout, reconcile).map((name) =>
+    reconcile.rollouts.get(`${rollout.ref.namespace}/${name}`),
+  )
+  if (!earlier.every((other) => other?.version === rollout.version)) return false
+  const remaining = earlier.flatMap((other) =>
+    other === undefined ? [] : unfinishedOf(other).map((node) => workOn(node, other.key)),
+  )
+  return (
+    remaining.length > 0 && remaining.every((work) => work?.supervision?.state === 'Supervised')
+  )
+}
+
+function create(rollout: Rollout, node: NodeView, reconcile: Reconcile): void {
+  const pod = aheadPod(rollout, node, reconcile)
+  if (pod !== undefined)
+    reconcile.step(`${AHEAD_ROLE} ${pod.metadata?.name}`, [{ do: 'createPod', pod }])
+}

@@ -1,0 +1,36 @@
+/** What the pod that has prepared a node ahead means for the node's check Job. */
+import type { NodeView, PodView } from '../../reconcile/cluster-state.ts'
+import { isServer } from '../../reconcile/node.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import type { Rollout } from '../../reconcile/rollout.ts'
+import { isUnschedulable } from '../jobs/unscheduled-pods.ts'
+import { findAheadPod } from './pod.ts'
+
+/** From the pod's creation. The upgrade pod repeats all checks, but only after the drain. */
+export const RESULT_LASTS_MS = 300_000
+
+/** A check Job would repeat the pod's work, so a claimed node waits this long for it. */
+const AWAITED_MS = 120_000
+
+export type AheadResult =
+  | { readonly is: 'Running' | 'Passed'; readonly pod: PodView }
+  /** Only a check Job can fail a node, or make it fall back to the stock script. */
+  | { readonly is: 'Unusable' }
+
+export const isRecentPass = (pod: PodView, { now }: Reconcile): boolean =>
+  pod.payloadResult?.result === 'Prepared' && now.wall - pod.createdAt < RESULT_LASTS_MS
+
+export function aheadResultOf(rollout: Rollout, node: NodeView, reconcile: Reconcile): AheadResult {
+  const pod = findAheadPod(rollout, node, reconcile)
+  if (pod === undefined || pod.deleting) return { is: 'Unusable' }
+  if (isWorking(pod) && !reconcile.timers.elapsed('preparingAhead', pod.uid, AWAITED_MS))
+    return { is: 'Running', pod }
+  // A server's backup is taken right before its upgrade. Labels may not show that it is a server.
+  const needsBackup = isServer(node) || pod.payloadResult?.needsBackup !== false
+  return isRecentPass(pod, reconcile) && !needsBackup ? { is: 'Passed', pod } : { is: 'Unusable' }
+}
+
+function isWorking(pod: PodView): boolean {
+  if (pod.payloadResult !== undefined || pod.cannotPull === true) return false
+  return pod.phase === 'Running' || (pod.phase === 'Pending' && !isUnschedulable(pod))
+}
