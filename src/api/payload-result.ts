@@ -4,6 +4,15 @@
  */
 import * as z from 'zod'
 
+/** How long the payload has seen the new release healthy, from when, and with which static pods. */
+const stableRun = z.object({
+  seconds: z.number(),
+  since: z.string().max(64),
+  pods: z.array(z.string().max(64)).max(16),
+})
+
+export type StableRun = Readonly<z.infer<typeof stableRun>>
+
 const schema = z.object({
   drover: z.literal(1),
   /** `Upgraded`, `AlreadyThere`, `Prepared`, or a reason for a failure from docs/reference/payload.md. */
@@ -17,8 +26,8 @@ const schema = z.object({
   snapshot: z.string().max(256).optional(),
   /** From `prepare --ahead`: whether `prepare` has to run again for a backup. */
   needsBackup: z.boolean().optional(),
-  /** With `Upgraded`: how long the new release had been healthy when it was accepted. */
-  stableSeconds: z.number().optional(),
+  /** With `Upgraded`, unless the unit or the node was unhealthy before and so was not verified. */
+  stable: stableRun.optional(),
   /** What the backup lacks, such as its copy in S3. */
   backupWarning: z.string().max(512).optional(),
   /** What an operator should do although the command succeeded. */

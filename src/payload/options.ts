@@ -1,3 +1,4 @@
+import type { StableRun } from '../api/payload-result.ts'
 import { DEFAULT_MAX_WAIT_MS, DEFAULT_TIMEOUT_MS, type RpmMode } from '../api/supervision.ts'
 
 /** Options of the payload. Durations are in milliseconds. */
@@ -121,8 +122,7 @@ export interface Success {
   readonly snapshot?: string
   /** With `ahead`: whether `prepare` has to run again for a backup. */
   readonly needsBackup?: boolean
-  /** How long the new release had been healthy when it was accepted. */
-  readonly stableSeconds?: number
+  readonly stable?: StableRun | undefined
   /** What the backup lacks. At most 512 characters. */
   readonly backupWarning?: string | undefined
   /** What an operator should do although the command succeeded. At most 512 characters. */

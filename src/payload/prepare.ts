@@ -16,7 +16,7 @@ import { downloadPackages } from './packages/sync.ts'
 import { checkPrograms } from './prechecks/file-permissions.ts'
 import { readAttempt } from './machine/pod-info.ts'
 import { pullImages } from './images/pull.ts'
-import { stageRuntimeArchive } from './images/runtime-archive.ts'
+import { stageRuntimeArchive, withRoom } from './images/runtime-archive.ts'
 import { readRelease } from './find/release.ts'
 import { Refusal } from './refusal.ts'
 import { warnAboutPackage } from './prechecks/rpm.ts'
@@ -120,11 +120,16 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
   )
   const change = { from: from ?? '', to: to.text }
   await requireControlPlaneImages(host, run, service, release, change)
-  await downloadPackages(host, run, service, { ...release, version: to.text })
+  const { dataDir } = service.configuration
+  await withRoom(host, dataDir, () =>
+    downloadPackages(host, run, service, { ...release, version: to.text }),
+  )
   await stageRuntimeArchive(host, { service, release, version: to.text }, say)
   const backup = options.ahead
     ? { needsBackup: service.role === 'server' }
-    : await backUpBeforeCordon(host, run, service, change, release.size)
+    : await withRoom(host, dataDir, () =>
+        backUpBeforeCordon(host, run, service, change, release.size),
+      )
   return {
     result: 'Prepared',
     message: `ready for ${to.text}`,

@@ -23,7 +23,8 @@ export async function runPayload(
   command: 'upgrade' | 'prepare',
   run: Run,
 ): Promise<number> {
-  raiseCpuShare(host, run)
+  // A node that is prepared ahead is still in service.
+  if (!run.options.ahead) raiseCpuShare(host, run)
   return await report(host, run, () => (command === 'upgrade' ? upgrade : prepare)(host, run))
 }
 

@@ -2,6 +2,7 @@
  * Everything that follows the swap of the binary: restart, verification and verdict. It needs only
  * the journal and the machine, so any payload can continue it, and so can the standby.
  */
+import type { StableRun } from '../api/payload-result.ts'
 import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { requiredOfNewRelease } from './verify/baseline.ts'
@@ -91,7 +92,7 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
   const apiServer = watchApiServer(host, journal)
   const verification = await verifyNewRelease(host, run, journal, before, apiServer.observe)
   removeRuntimeArchive(host, journal.dataDir, run.say)
-  if (verification.ok) return journal
+  if (verification.ok) return { ...journal, updatedAt: formatTime(host.clock.wall()) }
   await requireNoIntervention(host, run, journal)
   return await fail(
     host,
@@ -101,6 +102,14 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
     earlierRestart === undefined ? verification.goneAt : Date.parse(earlierRestart),
     apiServer,
   )
+}
+
+/** @param verified what `supervise` has returned */
+export function stableRunOf(verified: Journal, { options }: Run): StableRun | undefined {
+  const required = requiredOfNewRelease(verified)
+  if (required?.unitActive !== true || required.nodeReady !== true) return undefined
+  const since = formatTime(Date.parse(verified.updatedAt) - options.stableMs)
+  return { seconds: options.stableMs / 1000, since, pods: required.pods }
 }
 
 export async function verifyNewRelease(

@@ -29,7 +29,7 @@ import { readPrevious, replaceBinary } from './swap/replace.ts'
 import { requireRestartable } from './prechecks/restartable.ts'
 import { warnAboutPackage } from './prechecks/rpm.ts'
 import { runsInstalledBinary } from './find/running-binary.ts'
-import { placeRuntimeArchive } from './images/runtime-archive.ts'
+import { placeRuntimeArchive, withRoom } from './images/runtime-archive.ts'
 import { serviceLog } from './verify/service-log.ts'
 import { backUpBeforeSwap } from './backup/back-up.ts'
 import { etcdClusterVersion } from './etcd/etcd-cluster-version.ts'
@@ -39,7 +39,7 @@ import { awaitOldRelease } from './rollback/boot/after-boot.ts'
 import { removeUnusedBootRollback } from './rollback/boot/boot-rollback.ts'
 import { startStandby } from './rollback/standby.ts'
 import { staticPodsOf } from './find/static-pods.ts'
-import { verifyNewRelease, supervise } from './supervise.ts'
+import { verifyNewRelease, stableRunOf, supervise } from './supervise.ts'
 import { findTarget, refuseIfAlreadyTried, type TargetService } from './find/target.ts'
 import {
   checkPlanVersion,
@@ -93,7 +93,10 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
     await pullImages(host, target.service, release, say, plan.isRollback, run.options.imageCheck)
     await requireControlPlaneImages(host, run, target.service, release, changeOf(plan))
   }
-  if (!plan.inPlace) await preparePackages(host, run, target, { ...release, version: plan.to })
+  if (!plan.inPlace)
+    await withRoom(host, target.dataDir, () =>
+      preparePackages(host, run, target, { ...release, version: plan.to }),
+    )
   if (plan.stale && !plan.inPlace) await waitForQuorum(host, run, target)
   // Once the new release has run, what is broken may be its fault.
   const recorded = journal?.to.sha256 === release.sha256 ? journal.baseline : undefined
@@ -103,7 +106,9 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   const baseline = wasRestarted
     ? recorded
     : await observeBaseline(host, run, target, inheritedBaseline)
-  const backup = await ensureBackup(host, run, release, target, plan, journal)
+  const backup = await withRoom(host, target.dataDir, () =>
+    ensureBackup(host, run, release, target, plan, journal),
+  )
   run.signal.throwIfAborted()
   const now = formatTime(host.clock.wall())
   const next: Journal = {
@@ -363,6 +368,7 @@ async function install(
       : undefined
   if (file !== undefined) say(`added HOME=/root to ${file}`)
   journal = await supervise(host, run, journal)
+  const stable = stableRunOf(journal, run)
   const step = { from: journal.from.version, to: plan.to }
   const images = removeSuperseded(host, journal.dataDir, release.images, step, planned.images)
   journal = { ...journal, images }
@@ -373,6 +379,6 @@ async function install(
     message: from === '' ? `upgraded to ${plan.to}` : `upgraded from ${from} to ${plan.to}`,
     ...(from === '' ? {} : { from }),
     to: plan.to,
-    stableSeconds: run.options.stableMs / 1000,
+    stable,
   }
 }

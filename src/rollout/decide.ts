@@ -65,7 +65,7 @@ function reconcilePlan(rollout: Rollout, reconcile: Reconcile): void {
   const admission = hasAdoptionList(rollout)
     ? admit(rollout, slots, blockers, reconcile)
     : NO_CLAIMS
-  prepareAhead(rollout, admission.line, blockers, reconcile)
+  prepareAhead(rollout, admission.line, reconcile)
   // Report.
   const progress = progressOf(rollout, slots, admission, reconcile)
   const delivered = { told: notify(progress, reconcile), announced: announce(progress, reconcile) }

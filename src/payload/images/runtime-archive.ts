@@ -12,6 +12,7 @@ import { imagesFolder, removeImages } from './images.ts'
 import { missingSpaceForExport } from '../prechecks/disk-space.ts'
 import { checkOwners } from '../prechecks/file-permissions.ts'
 import { runtimeImage, runtimeList } from './pull.ts'
+import { Refusal } from '../refusal.ts'
 import type { PackagedRelease } from '../find/release.ts'
 
 const EXPORT_MS = 60_000
@@ -132,12 +133,22 @@ export function removeRuntimeArchive(host: Host, dataDir: string, say: Say): voi
   }
 }
 
-/** Returns whether there was one. The next upgrade exports it again if there is room. */
-export function removeStagedArchive({ machine }: Host, dataDir: string): boolean {
-  const folder = folderIn(dataDir)
-  const names = (machine.list(folder) ?? []).filter((name) => /\.(?:staged|partial)$/.test(name))
-  for (const name of names) machine.remove(`${folder}/${name}`)
-  return names.length > 0
+/** If the step lacks disk space and an archive is staged, removes that and runs the step again. */
+export async function withRoom<T>(
+  { machine }: Host,
+  dataDir: string,
+  step: () => Promise<T>,
+): Promise<T> {
+  try {
+    return await step()
+  } catch (error) {
+    if (!(error instanceof Refusal) || error.reason !== 'NoSpace') throw error
+    const folder = folderIn(dataDir)
+    const names = (machine.list(folder) ?? []).filter((name) => /\.(?:staged|partial)$/.test(name))
+    if (names.length === 0) throw error
+    for (const name of names) machine.remove(`${folder}/${name}`)
+    return await step()
+  }
 }
 
 const isComplete = (machine: MachineFiles, path: string): boolean =>

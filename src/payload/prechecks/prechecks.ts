@@ -4,7 +4,7 @@ import { architectureOf } from '../find/elf.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import { imagesFolder } from '../images/images.ts'
-import { removeStagedArchive } from '../images/runtime-archive.ts'
+import { withRoom } from '../images/runtime-archive.ts'
 import { Refusal } from '../refusal.ts'
 import type { PackagedRelease } from '../find/release.ts'
 import type { PayloadOptions } from '../options.ts'
@@ -74,13 +74,9 @@ export async function checkTarget(
   }
   if (options.rpm === 'refuse') await checkPackage(host, service, to)
   if (release.images.length > 0) checkImagesFolder(machine, service.configuration.dataDir)
-  try {
-    await requireDiskSpace(host, service, release, to.text, options)
-  } catch (error) {
-    // The disk has filled since the archive was staged, and the upgrade can do without it.
-    if (!removeStagedArchive(host, service.configuration.dataDir)) throw error
-    await requireDiskSpace(host, service, release, to.text, options)
-  }
+  await withRoom(host, service.configuration.dataDir, () =>
+    requireDiskSpace(host, service, release, to.text, options),
+  )
 }
 
 /**

@@ -36,13 +36,13 @@ export function podDown(name: string, pod: StaticPodView | undefined): string | 
  * each component, and the API server must run the kubelet's release.
  *
  * @param before the server at the start of its upgrade, if known
- * @param isVerifiedOnMachine the payload has seen each component run as its manifest describes
+ * @param verifiedOnMachine the components that the payload has seen run as their manifests describe
  */
 export function componentNotRecovered(
   node: NodeView,
   before: Work['server'],
   reconcile: Reconcile,
-  isVerifiedOnMachine = false,
+  verifiedOnMachine: readonly string[] = [],
 ): string | undefined {
   for (const [name, pod] of componentsOf(node, reconcile)) {
     if (pod === undefined) continue
@@ -50,7 +50,7 @@ export function componentNotRecovered(
     const release = releaseOfImage(pod)
     if (revision !== undefined) {
       const looksOld = revision === pod.revision && isRestarted(node, before)
-      if (looksOld && !isVerifiedOnMachine && !isKept(pod, node, reconcile))
+      if (looksOld && !verifiedOnMachine.includes(pod.component) && !isKept(pod, node, reconcile))
         return `pod ${name} has not been restarted by the new kubelet yet`
     } else if (
       pod.component === 'kube-apiserver' &&

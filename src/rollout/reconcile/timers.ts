@@ -140,7 +140,6 @@ const LASTING = [
     'volumesLeft',
     'jobSeen',
     'lost',
-    'firstReadyAtTarget',
     'waitsForEnd',
     'durationNoted',
   ],

@@ -1,25 +1,20 @@
 /** The time for which the payload has watched an upgraded node counts toward its Ready time. */
+import type { StableRun } from '../../api/payload-result.ts'
+import { COMPONENTS } from '../../kube/objects/node-config.ts'
+import { componentDown } from '../reconcile/control-plane.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { upgradedResultIn } from './jobs/payload-result.ts'
 import type { StartedUpgrade } from './stage.ts'
 import { changedVersion } from './verification-rules.ts'
 
-/** Monotonic times since which the API has shown this without a break. */
-export interface ReadyTimes {
-  readonly node: number
-  readonly withStaticPods: number
-  /** They were all Ready at the target before, and then something was not. */
-  readonly hasRelapsed: boolean
-}
-
-/** Call it in every reconcile in which the node and its static pods are Ready at the target. */
-export function readyTimesOf(subject: string, { timers }: Reconcile): ReadyTimes {
-  const withStaticPods = timers.since('readyAtTarget', subject).mono
-  return {
-    node: timers.since('nodeReady', subject).mono,
-    withStaticPods,
-    hasRelapsed: timers.since('firstReadyAtTarget', subject).mono < withStaticPods,
-  }
+/** Measures how long the API shows the node Ready, with its etcd and API server if it has them. */
+export function watchReadiness(
+  { node }: StartedUpgrade,
+  subject: string,
+  reconcile: Reconcile,
+): void {
+  if (node.ready === 'True' && componentDown(node, reconcile) === undefined)
+    reconcile.timers.since('nodeReady', subject)
 }
 
 /**
@@ -28,15 +23,30 @@ export function readyTimesOf(subject: string, { timers }: Reconcile): ReadyTimes
  * removed with its log.
  */
 export function observedByPayloadMs(
-  { work, job, pods }: StartedUpgrade,
-  ready: ReadyTimes,
-  podsEndedAt: number,
+  started: StartedUpgrade,
+  subject: string,
+  reconcile: Reconcile,
 ): number {
+  const { work, job, pods } = started
   const verdict = upgradedResultIn(pods)
   if (verdict === undefined || job?.complete !== true || !changedVersion(work)) return 0
-  const inApiMs = podsEndedAt - ready.withStaticPods
-  if (ready.hasRelapsed) return inApiMs
-  // The API may show the new static pods a minute after the payload has seen them on the machine.
-  const onMachineMs = Math.min((verdict.stableSeconds ?? 0) * 1000, podsEndedAt - ready.node)
-  return Math.max(inApiMs, onMachineMs)
+  const { timers } = reconcile
+  const podsEndedAt = timers.since('verified', subject).mono
+  const inApiMs = podsEndedAt - timers.since('readyAtTarget', subject).mono
+  const { stable } = verdict
+  if (stable === undefined || !coversStaticPods(stable, started, reconcile)) return inApiMs
+  // The API may show the last static pods only after the payload has watched them on the machine.
+  const nodeReadyMs = podsEndedAt - timers.since('nodeReady', subject).mono
+  return Math.max(inApiMs, Math.min(stable.seconds * 1000, nodeReadyMs))
+}
+
+/** The payload has watched the containers that run now. Both times are from the node's clock. */
+function coversStaticPods(
+  { since, pods }: StableRun,
+  { node }: StartedUpgrade,
+  reconcile: Reconcile,
+): boolean {
+  return COMPONENTS.flatMap((component) => reconcile.staticPod(node.name, component) ?? []).every(
+    (pod) => pods.includes(pod.component) && Date.parse(pod.startedAt) <= Date.parse(since),
+  )
 }

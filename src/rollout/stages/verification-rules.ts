@@ -234,8 +234,8 @@ export function controlPlaneProblem(
   reconcile: Reconcile,
 ): StaticPodProblem | undefined {
   if (!work.disruptive) return undefined
-  const isVerifiedOnMachine = upgradedResultIn(pods) !== undefined
-  const message = componentNotRecovered(node, work.server, reconcile, isVerifiedOnMachine)
+  const verifiedOnMachine = upgradedResultIn(pods)?.stable?.pods
+  const message = componentNotRecovered(node, work.server, reconcile, verifiedOnMachine)
   if (message !== undefined) return { state: 'Down', message }
   return staticPodProblem(node, work.staticPods, reconcile)
 }

@@ -22,7 +22,7 @@ import {
   failIfLeftNotReady,
   failIfOverdue,
 } from './verification-rules.ts'
-import { observedByPayloadMs, readyTimesOf } from './observed-time.ts'
+import { observedByPayloadMs, watchReadiness } from './observed-time.ts'
 import { pendingRebootMs } from './reboot.ts'
 import { isRolledBackWork, inPhase, hasTimeLeft, type Stage, type StartedUpgrade } from './stage.ts'
 import { pendingStandbyMs } from './standby.ts'
@@ -57,7 +57,7 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const { reboot } = reconcile.rules(work.plan)
   // A machine may boot so quickly that the node is never seen NotReady.
   const boot = reboot === 'Off' ? key : `${key} ${node.bootID}`
-  if (node.ready === 'True') timers.since('nodeReady', boot)
+  watchReadiness(started, boot, reconcile)
   const problem = node.ready === 'True' ? controlPlaneProblem(started, reconcile) : undefined
   if (problem?.state === 'MayBeReplaced') return waiting(problem.message)
   const unavailable =
@@ -76,7 +76,7 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   }
   if (!changedVersion(work) && !hasHeartbeatSince(node, reconcile, started.since))
     return failIfOverdue(started, reconcile) ?? waiting('waiting for a new heartbeat from the node')
-  const readyTimes = readyTimesOf(boot, reconcile)
+  timers.since('readyAtTarget', boot)
   // The wait starts when the node is first seen upgraded with no pod running. A later pod of the
   // Job finds nothing to do, and does not restart the timer.
   if (running.length > 0 && timers.peek('verified', boot) === undefined)
@@ -91,7 +91,7 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const standbyMs = pendingStandbyMs(started)
   const stable = Math.max(requiredReadyMs(started, reconcile), standbyMs)
   const podsEndedAt = timers.since('verified', boot).mono
-  const observedMs = reboots ? 0 : observedByPayloadMs(started, readyTimes, podsEndedAt)
+  const observedMs = reboots ? 0 : observedByPayloadMs(started, boot, reconcile)
   const ready = podsEndedAt + stable - observedMs
   if (!timers.elapsed('verified', boot, stable - observedMs)) {
     const message =

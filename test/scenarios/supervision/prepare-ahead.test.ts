@@ -39,11 +39,12 @@ const payloadsOn = (s: Story, name: string) =>
 
 const byText = (a: string[], b: string[]) => a.join().localeCompare(b.join())
 
-/** Delays the payload's runs that have this argument. */
-function slowDown(s: Story, argument: string, ms: number): void {
+/** Delays the payload's runs that have this argument, on one node or all. */
+function slowDown(s: Story, argument: string, ms: number, node?: string): void {
   const payload = s.sandbox.programs.get('drover')!
   s.sandbox.programs.set('drover', async (pod, host, io) => {
-    if (io.args.includes(argument) && !(await pause(io.clock, ms, io.killed))) return 143
+    const isSlow = io.args.includes(argument) && (node ?? host.name) === host.name
+    if (isSlow && !(await pause(io.clock, ms, io.killed))) return 143
     return payload(pod, host, io)
   })
 }
@@ -91,7 +92,7 @@ story(
   async (s) => {
     await s.begin(undefined, AUTO)
     await s.apply(serverPlan())
-    await s.apply(agentPlan())
+    await s.apply(agentPlan({ drain: undefined }))
     const servers = ['server-1', 'server-2', 'server-3']
     await s.until('the agent is prepared', () => payloadsOn(s, 'agent-1').length > 0)
     expect(s.complete('server-plan')).toBe(false)
@@ -233,3 +234,82 @@ story('so does a before hook', {}, async (s) => {
   await s.until('it is upgraded', () => machine(s, first).running === NEW)
   expect(created(s)).toEqual([])
 })
+
+story('so does a gate', {}, async (s) => {
+  await s.begin(undefined, AUTO)
+  const expected = [{ path: '.metadata.name', operator: 'in', values: ['default'] }]
+  const object = { apiVersion: 'v1', kind: 'Namespace', name: 'default', expect: expected }
+  await s.apply(policy({ gates: [{ name: 'freeze', at: ['NodeStart'], object }] }))
+  await s.apply(agents())
+  await s.until('complete', () => s.complete('agents'))
+  expect(created(s)).toEqual([])
+})
+
+story('an agent is checked again before a drain', {}, async (s) => {
+  await s.begin(undefined, AUTO)
+  await s.apply(agents({ drain: { force: true } }))
+  const next = await untilAhead(s)
+  machine(s, next).trouble.payload = { refusal: 'NoSpace' }
+  await s.until('it has failed', () => failureOf(s, next) !== undefined)
+  expect([failureOf(s, next)?.reason, s.cordons(next)]).toEqual(['PrepareFailed', 0])
+})
+
+story(
+  'no pod starts once failures have stopped the rollout',
+  { cluster: { ...agentsOnly, agents: 6 } },
+  async (s) => {
+    await s.begin(undefined, AUTO)
+    await s.apply(policy({ failure: { maxFailures: 1 } }))
+    await s.apply(agents({ concurrency: 2 }))
+    await s.until('two nodes are claimed', () => s.slots().length === 2)
+    const [good = '', bad = ''] = s.slots()
+    machine(s, bad).trouble.payload = { refusal: 'NoSpace' }
+    slowDown(s, 'prepare', 30 * SECOND, good)
+    await s.until('the other is upgraded', () => machine(s, good).running === NEW)
+    expect([failureOf(s, bad)?.reason, created(s)]).toEqual(['PrepareFailed', []])
+  },
+)
+
+story(
+  'no pod stays on the agents after the last server has failed',
+  { cluster: { servers: 1, agents: 2 } },
+  async (s) => {
+    s.sandbox.releases.set(NEW, 'apiServer')
+    await s.begin(undefined, AUTO)
+    await s.apply(agentPlan())
+    await s.apply(serverPlan())
+    await s.wait(20 * MINUTE)
+    expect(created(s)).not.toEqual([])
+    expect(aheadPods(s)).toEqual([])
+  },
+)
+
+story('a slow pod is deleted when the check Job takes over', {}, async (s) => {
+  await s.begin(undefined, AUTO)
+  slowDown(s, '--ahead', 9 * MINUTE)
+  await s.apply(agents())
+  const next = await untilAhead(s, 'Running')
+  await s.until('the check runs', () => payloadsOn(s, next).includes(CHECK))
+  await s.wait(SECOND)
+  expect(aheadPods(s).filter(({ spec }) => spec?.nodeName === next)).toEqual([])
+})
+
+story(
+  'if the pod is rejected, the image is still pulled ahead',
+  {
+    sandbox: {
+      admit: (_user, { resource }, body) =>
+        resource === 'pods' && JSON.stringify(body ?? null).includes('prepare-ahead')
+          ? { webhook: 'site', message: 'privileged pods need a Job' }
+          : undefined,
+    },
+  },
+  async (s) => {
+    await s.begin(undefined, AUTO)
+    slowDown(s, 'upgrade', 3 * MINUTE)
+    await s.apply(agents())
+    await s.until('the last node pulls', () => created(s, 'pull').length === 3)
+    expect(AGENTS.filter((name) => machine(s, name).running === NEW)).toHaveLength(1)
+    await s.until('complete', () => s.complete('agents'))
+  },
+)

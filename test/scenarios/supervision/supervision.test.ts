@@ -97,7 +97,7 @@ story(
     expect(programsOn(s, 'agent-1')).toEqual([
       'drover prepare --ahead',
       'rancher/rke2-upgrade prepare server-plan',
-      'drover upgrade',
+      ...SUPERVISED,
     ])
   },
 )
@@ -234,8 +234,8 @@ story(
             status?.conditions?.some(({ type }) => type === 'Complete'),
         )
     await s.until('the payload has verified it', isVerified)
-    // Its later pods may still be replaced for 90 s.
-    await s.until('complete', () => s.complete('server-plan'), 95_000)
+    // Its later pods may still be replaced for 90 s, and the Ready time follows.
+    await s.until('complete', () => s.complete('server-plan'), 105_000)
     expect(server.running).toBe(version)
   },
 )

@@ -6,6 +6,7 @@ import { entrypointArgs } from '../../../api/classify.ts'
 import { AHEAD_ROLE } from '../../../api/names.ts'
 import type { Blocker } from '../../../api/reasons.ts'
 import { runsExactly } from '../../../api/version.ts'
+import { checkJobName } from '../../../suc/names.ts'
 import { AHEAD_GUARDS } from '../../guards/all-guards.ts'
 import { earlierPlans } from '../../guards/earlier-plans.ts'
 import { hasGates } from '../../guards/gates.ts'
@@ -16,7 +17,7 @@ import type { Reconcile } from '../../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../../reconcile/rollout.ts'
 import { expectsSupervision, wantsSupervision } from '../../supervision/obstacles.ts'
 import { aheadPod, aheadPodName, findAheadPod } from './pod.ts'
-import { isRecentPass, RESULT_LASTS_MS } from './result.ts'
+import { hasPassed, isRecent, RESULT_LASTS_MS } from './result.ts'
 
 /** As many nodes are prepared ahead as can finish at once, up to this limit. */
 export const MAX_AHEAD = 50
@@ -24,13 +25,14 @@ export const MAX_AHEAD = 50
 /** Limits the work of a reconcile when guards block most of the queue. */
 const MAX_CANDIDATES = 200
 
-/** Hooks and a `prepare` of the user's own may have to come before anything else on the node. */
+/** Gates, hooks and the user's own `prepare` may have to come before anything else on the node. */
 function allowsAhead(rollout: Rollout): boolean {
   const { prepare } = rollout.plan.spec
   return (
     wantsSupervision(rollout) &&
     rollout.hash !== '' &&
     rollout.rollingBack === undefined &&
+    !hasGates(rollout.rules, 'NodeStart') &&
     rollout.rules.hooks.before.length === 0 &&
     (prepare === undefined || entrypointArgs(prepare)?.[0] === 'prepare')
   )
@@ -55,6 +57,9 @@ const supervisionOf = ({ key }: Rollout, reconcile: Reconcile) =>
     .filter((node) => !reconcile.isFailed(node, key))
     .map((node) => workOn(node, key)?.supervision?.state)
 
+const stepOf = (rollout: Rollout, node: NodeView, reconcile: Reconcile): string =>
+  `${AHEAD_ROLE} ${aheadPodName(rollout, node, reconcile)}`
+
 /** Then the node needs no pull pod while it waits for a slot. */
 export const willBePreparedAhead = (
   rollout: Rollout,
@@ -63,34 +68,47 @@ export const willBePreparedAhead = (
 ): boolean =>
   allowsAhead(rollout) &&
   supervisionOf(rollout, reconcile).some((state) => state !== 'Unsupervised') &&
-  isCandidate(rollout, node, reconcile)
+  isCandidate(rollout, node, reconcile) &&
+  !reconcile.cluster.observed.writeErrors.has(stepOf(rollout, node, reconcile))
 
-/** @param line the nodes that wait for their claim, the next one first */
+/**
+ * Call it after `admit`, which may block the Plan too.
+ * @param line the nodes that wait for their claim, the next one first
+ */
 export function prepareAhead(
   rollout: Rollout,
   line: readonly NodeView[],
-  planBlockers: readonly Blocker[],
   reconcile: Reconcile,
 ): void {
   if (!allowsAhead(rollout)) return
   const keep = (node: NodeView): unknown =>
     reconcile.wantedAheadPods.add(aheadPodName(rollout, node, reconcile))
-  for (const node of reconcile.nodesInSlots(rollout.key)) {
-    const isUndecided = workOn(node, rollout.key)?.supervision === undefined
-    if (isUndecided && !reconcile.isFailed(node, rollout.key)) keep(node)
-  }
-  const isOpen = planBlockers.every(({ reason }) => reason === 'WaitingForPlan')
-  const isDue = isOpen && isTurnNear(rollout, planBlockers, reconcile)
+  for (const node of reconcile.nodesInSlots(rollout.key))
+    if (awaitsChecks(rollout, node, reconcile)) keep(node)
+  const { blockers } = reconcile.report(rollout.key)
+  const isOpen = blockers.every(({ reason }) => reason === 'WaitingForPlan')
+  const isDue = isOpen && isTurnNear(rollout, blockers, reconcile)
   for (const node of nextNodes(rollout, line, reconcile)) {
     const pod = findAheadPod(rollout, node, reconcile)
-    if (pod === undefined && isDue) create(rollout, node, reconcile)
-    if (isOpen) keep(node)
-    else if (pod !== undefined && isRecentPass(pod, reconcile)) {
+    if (isDue) {
+      // An outdated pod is kept too, or a long upgrade would cause a new one every few minutes.
+      keep(node)
+      if (pod === undefined) create(rollout, node, reconcile)
+    } else if (pod !== undefined && isRecent(pod, reconcile) && (isOpen || hasPassed(pod))) {
       // The wait may be short, such as that for the charts after the last server.
       keep(node)
       reconcile.wakeAtWall(pod.createdAt + RESULT_LASTS_MS)
     }
   }
+}
+
+/** A check Job takes over from the pod, because both would export the same image. */
+function awaitsChecks({ key, ref, hash }: Rollout, node: NodeView, reconcile: Reconcile): boolean {
+  return (
+    workOn(node, key)?.supervision === undefined &&
+    !reconcile.isFailed(node, key) &&
+    reconcile.jobNamed(ref.namespace, checkJobName(ref.name, node.name, hash)) === undefined
+  )
 }
 
 function nextNodes(
@@ -131,5 +149,5 @@ function isTurnNear(
 function create(rollout: Rollout, node: NodeView, reconcile: Reconcile): void {
   const pod = aheadPod(rollout, node, reconcile)
   if (pod !== undefined)
-    reconcile.step(`${AHEAD_ROLE} ${pod.metadata?.name}`, [{ do: 'createPod', pod }])
+    reconcile.step(stepOf(rollout, node, reconcile), [{ do: 'createPod', pod }])
 }

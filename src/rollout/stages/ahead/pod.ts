@@ -12,7 +12,7 @@ import { jobInputOf, supervisorOf } from '../jobs/apply-job.ts'
 import { checkJob } from '../jobs/prepare-job.ts'
 
 /** Covers the payload's limits for its pulls and its export. */
-const DEADLINE_SECONDS = 600
+const DEADLINE_SECONDS = 900
 
 const sha256 = (value: unknown): string =>
   createHash('sha256').update(JSON.stringify(value)).digest('hex')

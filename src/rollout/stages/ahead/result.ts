@@ -6,7 +6,7 @@ import type { Rollout } from '../../reconcile/rollout.ts'
 import { isUnschedulable } from '../jobs/unscheduled-pods.ts'
 import { findAheadPod } from './pod.ts'
 
-/** From the pod's creation. The upgrade pod repeats all checks, but only after the drain. */
+/** From the pod's creation. The upgrade pod repeats all checks, but only after the cordon. */
 export const RESULT_LASTS_MS = 300_000
 
 /** A check Job would repeat the pod's work, so a claimed node waits this long for it. */
@@ -17,8 +17,10 @@ export type AheadResult =
   /** Only a check Job can fail a node, or make it fall back to the stock script. */
   | { readonly is: 'Unusable' }
 
-export const isRecentPass = (pod: PodView, { now }: Reconcile): boolean =>
-  pod.payloadResult?.result === 'Prepared' && now.wall - pod.createdAt < RESULT_LASTS_MS
+export const hasPassed = (pod: PodView): boolean => pod.payloadResult?.result === 'Prepared'
+
+export const isRecent = (pod: PodView, { now }: Reconcile): boolean =>
+  now.wall - pod.createdAt < RESULT_LASTS_MS
 
 export function aheadResultOf(rollout: Rollout, node: NodeView, reconcile: Reconcile): AheadResult {
   const pod = findAheadPod(rollout, node, reconcile)
@@ -27,7 +29,9 @@ export function aheadResultOf(rollout: Rollout, node: NodeView, reconcile: Recon
     return { is: 'Running', pod }
   // A server's backup is taken right before its upgrade. Labels may not show that it is a server.
   const needsBackup = isServer(node) || pod.payloadResult?.needsBackup !== false
-  return isRecentPass(pod, reconcile) && !needsBackup ? { is: 'Passed', pod } : { is: 'Unusable' }
+  // A fault that has appeared since must not cost the applications a drain.
+  if (needsBackup || rollout.plan.spec.drain !== undefined) return { is: 'Unusable' }
+  return hasPassed(pod) && isRecent(pod, reconcile) ? { is: 'Passed', pod } : { is: 'Unusable' }
 }
 
 function isWorking(pod: PodView): boolean {

@@ -9,7 +9,7 @@ import { isEtcdTooNewFor } from './checks.ts'
 import { diskOf, type ModelBaseline, type ModelSwap } from './disk.ts'
 import type { ModelOutcome } from './outcome.ts'
 import type { ModelRequest } from './request.ts'
-import { baselineOf, isServing, STABLE_MS, TIMEOUT_MS, watchStart } from './verify.ts'
+import { baselineOf, isServing, stableRunOf, TIMEOUT_MS, watchStart } from './verify.ts'
 
 /** Nobody reads it, because the container is gone too. */
 const POWER_LOST: ModelOutcome = { result: 'Interrupted', message: 'the machine lost power' }
@@ -39,9 +39,7 @@ export async function installAndVerify(
   if (outcome.result !== 'Upgraded' && outcome !== POWER_LOST)
     disk.failures.push({ request, outcome, isUnreported: killed.aborted })
   const { packageWarning } = machine.trouble.payload
-  return outcome.result === 'Upgraded'
-    ? { ...outcome, packageWarning, stableSeconds: STABLE_MS / 1000 }
-    : outcome
+  return outcome.result === 'Upgraded' ? { ...outcome, packageWarning } : outcome
 }
 
 function newSwap(
@@ -77,7 +75,13 @@ async function verdictOn(swap: ModelSwap, machine: Machine, clock: Clock): Promi
   switch (start) {
     case 'Healthy':
       swap.state = 'Verified'
-      return { result: 'Upgraded', message: `upgraded to ${to}`, from: swap.from, to }
+      return {
+        result: 'Upgraded',
+        message: `upgraded to ${to}`,
+        from: swap.from,
+        to,
+        stable: stableRunOf(swap.baseline, clock),
+      }
     case 'BinaryReplaced':
       swap.state = 'Undone'
       return {

@@ -1,4 +1,5 @@
 /** How the model of the payload ends: its termination message and its exit code. */
+import type { StableRun } from '../../../api/payload-result.ts'
 import type { ProgramIo } from '../program.ts'
 
 export interface ModelOutcome {
@@ -8,7 +9,7 @@ export interface ModelOutcome {
   readonly to?: string | undefined
   readonly snapshot?: string | undefined
   readonly needsBackup?: boolean
-  readonly stableSeconds?: number
+  readonly stable?: StableRun | undefined
   readonly warning?: string | undefined
   readonly packageWarning?: string | undefined
 }

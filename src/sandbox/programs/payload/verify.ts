@@ -1,11 +1,12 @@
 /** How the model of the payload observes a restarted service. */
-import type { Clock } from '../../../base/clock.ts'
+import type { StableRun } from '../../../api/payload-result.ts'
+import { type Clock, formatTime } from '../../../base/clock.ts'
 import type { LateStaticPod, Machine } from '../../machines/model.ts'
 import { minorStepsOf } from '../../machines/release-order.ts'
 import type { ModelBaseline } from './disk.ts'
 
 const POLL_MS = 1000
-export const STABLE_MS = 10_000
+const STABLE_MS = 10_000
 /** The payload's default for a start without progress. */
 export const TIMEOUT_MS = 240_000
 
@@ -44,6 +45,12 @@ export function isServing(machine: Machine): boolean {
   if (machine.service !== 'up') return false
   if (distro === 'k3s') return role === 'server'
   return roles.includes('control-plane') && runsPod(machine, 'kube-apiserver')
+}
+
+/** Call it when `watchStart` has found the machine healthy. */
+export function stableRunOf({ pods, isReady }: ModelBaseline, clock: Clock): StableRun | undefined {
+  if (!isReady) return undefined
+  return { seconds: STABLE_MS / 1000, since: formatTime(clock.wall() - STABLE_MS), pods: [...pods] }
 }
 
 export async function watchStart(

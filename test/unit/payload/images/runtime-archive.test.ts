@@ -136,6 +136,18 @@ describe('prepare', () => {
     })
   })
 
+  test('leaves an archive that gives way to the etcd snapshot', async () => {
+    const machine = prepared()
+    machine.file('/var/lib/rancher/rke2/server/db/etcd/member/snap/db', 'k'.repeat(2 ** 21))
+    await run(machine, 'prepare', { ahead: true })
+    const [staged = ''] = machine.names(FOLDER)
+    const free = () => (machine.names(FOLDER).includes(staged) ? 33 : 333) * 2 ** 20
+    Object.defineProperty(machine.state, 'free', { get: free, set: () => {} })
+
+    expect((await run(machine, 'prepare', { spaceCheck: false })).result.result).toBe('Prepared')
+    expect(machine.names(FOLDER)).toEqual([])
+  })
+
   test.each([
     ['server', true],
     ['agent', false],

@@ -152,6 +152,7 @@ describe('what was already broken', () => {
     expect(said).toContain(
       `warning: the ${pod} pod is already unhealthy, so it will not be verified`,
     )
+    expect(result.stable?.pods ?? []).not.toContain(pod)
   })
 
   test('does not fail the rollback', async () => {

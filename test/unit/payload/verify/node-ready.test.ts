@@ -1,5 +1,6 @@
 /** A node that was Ready before the upgrade has to become Ready again. */
 import { expect, test } from '@jest/globals'
+import { formatTime } from '../../../../src/base/clock.ts'
 import {
   BINARY,
   carry,
@@ -63,8 +64,17 @@ test('a node that is Ready at once costs no time', async () => {
   const { result, said } = await run(agent(() => 'True'))
 
   expect(said.join('\n')).not.toContain('cannot verify')
-  expect(result).toEqual((await run(unasked)).result)
+  expect({ ...result, stable: undefined }).toEqual((await run(unasked)).result)
   expect(result.result).toBe('Upgraded')
+})
+
+test('the result says since when the node has been healthy', async () => {
+  const machine = agent(() => 'True')
+
+  const { stable } = (await run(machine)).result
+
+  const since = formatTime(machine.host.clock.wall() - 10_000)
+  expect(stable).toEqual({ seconds: 10, since, pods: [] })
 })
 
 test('a node may need minutes to become Ready, and must then stay so', async () => {

@@ -450,30 +450,6 @@ describe('a node at the target', () => {
       expect(verified({ pods, facts: readyFor(minReadyMs - 1) })).toEqual(waits)
     })
 
-    describe('but whose static pods the API shows late', () => {
-      const { payloadResult, phase } = ended('Upgraded')
-      const stableFor = (stableSeconds: number) => [
-        { phase, payloadResult: { ...payloadResult, stableSeconds } },
-      ]
-      const late = { 'nodeReady k boot-1': 60_000 }
-
-      test('has the time counted for which the payload has seen them, and no more', () => {
-        expect(verified({ pods: stableFor(10), facts: late })).toEqual([undefined])
-        expect(verified({ pods: stableFor(9), facts: late })).toEqual(waits)
-        expect(verified({ pods: [ended('Upgraded')], facts: late })).toEqual(waits)
-      })
-
-      test('has not if the node was NotReady meanwhile', () => {
-        const back = { 'nodeReady k boot-1': minReadyMs - 1 }
-        expect(verified({ pods: stableFor(10), facts: back })).toEqual(waits)
-      })
-
-      test('has not if one of them was Ready, and then was not', () => {
-        const relapsed = { ...late, 'firstReadyAtTarget k boot-1': 5000 }
-        expect(verified({ pods: stableFor(10), facts: relapsed })).toEqual(waits)
-      })
-    })
-
     test('has not if a script ran, or the kubelet had the version before', () => {
       expect(verified({ pods: [{ phase: 'Succeeded' }], facts })).toEqual(waits)
       expect(
