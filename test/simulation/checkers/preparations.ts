@@ -1,9 +1,12 @@
-/** What the pods of check and backup Jobs have reported, as their kubelets wrote it. */
+/** What the pods of check and backup Jobs, and those that run ahead, have reported, as their kubelets wrote it. */
 import { runsPayload } from './classify.ts'
 import type { HistoryWrite } from './fact.ts'
 import type { Mirror } from './mirror.ts'
-import { recordOf, type SeenNode, type SeenPod } from './seen.ts'
+import { isServer, recordOf, type SeenNode, type SeenPod } from './seen.ts'
 import { sameVersion } from './versions.ts'
+
+/** A pod that has passed ahead stands for an agent's check Job for this long. */
+const AHEAD_LASTS_MS = 300_000
 
 interface Preparation {
   readonly version: string
@@ -25,34 +28,47 @@ interface Preparations {
 export function preparations(mirror: Mirror): Preparations {
   const byNodeUID = new Map<string, readonly Preparation[]>()
   const seenPods = new Set<string>()
+  /** The last pod that has passed ahead, by node UID. */
+  const ahead = new Map<string, { readonly version: string; readonly mono: number }>()
 
-  function notePod({ metadata, spec, status }: SeenPod): void {
+  function notePod({ metadata, spec, status }: SeenPod, mono: number): void {
     const end = status?.containerStatuses?.[0]?.state?.terminated
     if (end?.exitCode !== 0 || !runsPayload(spec?.containers?.[0], 'prepare')) return
-    const node = mirror.nodes.get(metadata.labels?.['drover.io/node'] ?? '')
+    const isAhead = metadata.labels?.['drover.io/role'] === 'prepare-ahead'
+    const nodeName = isAhead ? spec?.nodeName : metadata.labels?.['drover.io/node']
+    const node = mirror.nodes.get(nodeName ?? '')
     if (node === undefined || seenPods.has(metadata.uid)) return
     seenPods.add(metadata.uid)
     const { name, uid } = node.metadata
+    const version = spec?.initContainers?.[0]?.image?.split(':').at(-1) ?? ''
+    if (isAhead) return void ahead.set(uid, { version, mono })
     const preparation = {
       ...(JSON.parse(end.message ?? '{}') as Pick<Preparation, 'from' | 'snapshot'>),
-      version: spec?.initContainers?.[0]?.image?.split(':').at(-1) ?? '',
+      version,
       isCheck: spec?.nodeName === name,
     }
     byNodeUID.set(uid, [...(byNodeUID.get(uid) ?? []), preparation])
   }
 
-  function noteNode(node: SeenNode): void {
-    if (recordOf(node)?.work === undefined) byNodeUID.delete(node.metadata.uid)
+  function noteNode(node: SeenNode, mono: number): void {
+    const { uid } = node.metadata
+    const work = recordOf(node)?.work
+    if (work === undefined) return void byNodeUID.delete(uid)
+    const passed = ahead.get(uid)
+    if (passed === undefined || work.supervision === undefined) return
+    ahead.delete(uid)
+    if (isServer(node) || mono - passed.mono > AHEAD_LASTS_MS) return
+    byNodeUID.set(uid, [...(byNodeUID.get(uid) ?? []), { version: passed.version, isCheck: true }])
   }
 
   const of = ({ metadata }: SeenNode, version: string): readonly Preparation[] =>
     (byNodeUID.get(metadata.uid) ?? []).filter((one) => sameVersion(one.version, version))
 
   return {
-    see({ ref, after }) {
+    see({ ref, after, mono }) {
       if (after === undefined) return
-      if (ref.resource === 'pods') notePod(after as SeenPod)
-      if (ref.resource === 'nodes') noteNode(after as SeenNode)
+      if (ref.resource === 'pods') notePod(after as SeenPod, mono)
+      if (ref.resource === 'nodes') noteNode(after as SeenNode, mono)
     },
     isChecked: (node, version) => of(node, version).some(({ isCheck }) => isCheck),
     hasSnapshot: (node, version) =>

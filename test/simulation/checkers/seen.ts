@@ -186,6 +186,7 @@ export interface SeenRecord {
     readonly adopted?: boolean
     /** How often the apply Job was deleted under way. */
     readonly deletions?: number
+    readonly supervision?: object
   }
   readonly past?: Readonly<
     Record<

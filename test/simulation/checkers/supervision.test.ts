@@ -22,12 +22,17 @@ function claimed(role: 'server' | 'agent'): Story {
 
 function prepare(
   s: Story,
-  { nodeName = 'a', version = TARGET, exitCode = 0, result = {} } = {},
+  { nodeName = 'a', version = TARGET, exitCode = 0, result = {}, role = 'prepare' } = {},
 ): void {
   const name = `prepare-on-${nodeName}`
   const terminated = { exitCode, message: JSON.stringify(result) }
   const after = {
-    metadata: { name, namespace: NAMESPACE, uid: name, labels: { 'drover.io/node': 'a' } },
+    metadata: {
+      name,
+      namespace: NAMESPACE,
+      uid: name,
+      labels: { 'drover.io/node': 'a', 'drover.io/role': role },
+    },
     spec: {
       nodeName,
       initContainers: [{ image: `rancher/rke2-upgrade:${version}` }],
@@ -83,6 +88,18 @@ test.each([
   s.patchNode('a', { labels: { 'node-role.kubernetes.io/control-plane': 'true' } })
   prepare(s)
   prepare(s, { nodeName: 'member', result })
+  expect(upgrade(s)).toEqual(said)
+})
+
+test.each([
+  ['agent', 299_000, []],
+  ['agent', 301_000, UNCHECKED],
+  ['server', 0, UNCHECKED],
+] as const)('%s whose pod has passed ahead %i ms before: %j', (role, ms, said) => {
+  const s = claimed(role)
+  prepare(s, { role: 'prepare-ahead' })
+  s.wait(ms)
+  s.patchNode('a', { record: working('p', { supervision: { state: 'Supervised' } }) })
   expect(upgrade(s)).toEqual(said)
 })
 

@@ -305,6 +305,13 @@ const HISTORIES: readonly Case[] = [
     backups: 2,
   },
   {
+    name: 'a server that is prepared ahead takes no backup',
+    role: 'server',
+    version: OLD,
+    steps: [prepare(PATCH, 'Prepared', OLD, { env: { DROVER_PAYLOAD_AHEAD: 'true' } })],
+    backups: 0,
+  },
+  {
     name: 'a backup for another server needs etcd',
     role: 'agent',
     version: OLD,
