@@ -1,8 +1,9 @@
 /**
  * RKE2 unpacks its kubelet and containerd from the image `rke2-runtime` before containerd runs. It
  * searches the archives below `agent/images` and otherwise downloads the image, even if containerd
- * has it (`Stage` in RKE2's pkg/bootstrap). So the payload exports the image ahead of time, and lets
- * RKE2 find it during the restart. The archive only saves time: every failure here is logged and ignored.
+ * has it (`Stage` in RKE2's pkg/bootstrap). So the payload exports the image ahead of time, and
+ * lets RKE2 find it during the restart. The archive only saves time: every failure here is logged
+ * and ignored.
  */
 import { createHash } from 'node:crypto'
 import { messageOf } from '../../base/errors.ts'
