@@ -9,7 +9,7 @@ import { isEtcdTooNewFor } from './checks.ts'
 import { diskOf, type ModelBaseline, type ModelSwap } from './disk.ts'
 import type { ModelOutcome } from './outcome.ts'
 import type { ModelRequest } from './request.ts'
-import { baselineOf, isServing, stableRunOf, TIMEOUT_MS, watchStart } from './verify.ts'
+import { baselineOf, isServing, modelStableRunOf, TIMEOUT_MS, watchStart } from './verify.ts'
 
 /** Nobody reads it, because the container is gone too. */
 const POWER_LOST: ModelOutcome = { result: 'Interrupted', message: 'the machine lost power' }
@@ -80,7 +80,7 @@ async function verdictOn(swap: ModelSwap, machine: Machine, clock: Clock): Promi
         message: `upgraded to ${to}`,
         from: swap.from,
         to,
-        stable: stableRunOf(swap.baseline, clock),
+        stable: modelStableRunOf(swap.baseline, clock),
       }
     case 'BinaryReplaced':
       swap.state = 'Undone'

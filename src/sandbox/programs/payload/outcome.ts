@@ -1,6 +1,11 @@
 /** How the model of the payload ends: its termination message and its exit code. */
-import type { StableRun } from '../../../api/payload-result.ts'
 import type { ProgramIo } from '../program.ts'
+
+export interface ModelStableRun {
+  readonly seconds: number
+  readonly since: string
+  readonly pods: readonly string[]
+}
 
 export interface ModelOutcome {
   readonly result: string
@@ -9,7 +14,7 @@ export interface ModelOutcome {
   readonly to?: string | undefined
   readonly snapshot?: string | undefined
   readonly needsBackup?: boolean
-  readonly stable?: StableRun | undefined
+  readonly stable?: ModelStableRun | undefined
   readonly warning?: string | undefined
   readonly packageWarning?: string | undefined
 }

@@ -1,9 +1,9 @@
 /** How the model of the payload observes a restarted service. */
-import type { StableRun } from '../../../api/payload-result.ts'
 import { type Clock, formatTime } from '../../../base/clock.ts'
 import type { LateStaticPod, Machine } from '../../machines/model.ts'
 import { minorStepsOf } from '../../machines/release-order.ts'
 import type { ModelBaseline } from './disk.ts'
+import type { ModelStableRun } from './outcome.ts'
 
 const POLL_MS = 1000
 const STABLE_MS = 10_000
@@ -48,9 +48,12 @@ export function isServing(machine: Machine): boolean {
 }
 
 /** Call it when `watchStart` has found the machine healthy. */
-export function stableRunOf({ pods, isReady }: ModelBaseline, clock: Clock): StableRun | undefined {
+export function modelStableRunOf(
+  { pods, isReady }: ModelBaseline,
+  clock: Clock,
+): ModelStableRun | undefined {
   if (!isReady) return undefined
-  return { seconds: STABLE_MS / 1000, since: formatTime(clock.wall() - STABLE_MS), pods: [...pods] }
+  return { seconds: STABLE_MS / 1000, since: formatTime(clock.wall() - STABLE_MS), pods }
 }
 
 export async function watchStart(
