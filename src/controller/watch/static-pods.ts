@@ -42,6 +42,9 @@ export function staticPodView(raw: JsonObject): StaticPodView | undefined {
     startedAt: container?.state?.running?.startedAt ?? '',
     lastFailure: lastFailureOf(container),
     ready: metadata.deletionTimestamp === undefined && status?.conditions?.some(isReady) === true,
+    ...(container?.ready === true && status?.conditions?.some(isReset) === true
+      ? { wasReady: true }
+      : {}),
     waiting:
       waiting === undefined
         ? undefined
@@ -58,6 +61,9 @@ function lastFailureOf(container: ContainerStatus | undefined): StaticPodView['l
   const ranMs = Date.parse(ended.finishedAt ?? '') - Date.parse(ended.startedAt ?? '')
   return { exitCode: ended.exitCode, ranMs: Number.isNaN(ranMs) ? 0 : ranMs }
 }
+
+const isReset = ({ type, status }: { readonly type: string; readonly status: string }): boolean =>
+  type === 'Ready' && status === 'False'
 
 const isReady = ({ type, status }: { readonly type: string; readonly status: string }): boolean =>
   type === 'Ready' && status === 'True'

@@ -196,6 +196,8 @@ export interface StaticPodView {
   readonly lastFailure?: { readonly exitCode: number; readonly ranMs: number } | undefined
   /** The pod is Ready and is not being deleted. */
   readonly ready: boolean
+  /** Not Ready, although its container is: Kubernetes resets the pods of a node that is not Ready. */
+  readonly wasReady?: true
   /** Reason and message of a waiting container. */
   readonly waiting: PodView['waiting']
 }

@@ -71,7 +71,8 @@ export function staticPodsBeforeUpgrade(
 
 /** Only after a crash is the node's clock compared with the controller's. */
 const isWorking = (pod: StaticPodView, { now }: Reconcile): boolean =>
-  pod.ready && (!hasCrashed(pod) || now.wall - Date.parse(pod.startedAt) >= STEADY_MS)
+  (pod.ready || pod.wasReady === true) &&
+  (!hasCrashed(pod) || now.wall - Date.parse(pod.startedAt) >= STEADY_MS)
 
 const hasCrashed = ({ lastFailure }: StaticPodView): boolean =>
   lastFailure !== undefined && lastFailure.ranMs < STEADY_MS

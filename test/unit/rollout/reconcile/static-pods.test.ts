@@ -78,6 +78,7 @@ describe('the pods that are recorded at the start', () => {
   test.each<[string, Partial<StaticPodView>, boolean]>([
     ['Ready', {}, true],
     ['not Ready', { ready: false }, false],
+    ['not Ready only because its node was not', { ready: false, wasReady: true }, true],
     ['Ready between two crashes', { lastFailure: crash, startedAt: ago(29_999) }, false],
     ['steady since a crash', { lastFailure: crash, startedAt: ago(30_000) }, true],
     [
