@@ -216,10 +216,13 @@ class RunningPod implements PodRunner {
       view.state = { waiting: { reason: 'ErrImagePull', message: refusal } }
       this.queueStatus()
       await pause(this.clock, Math.min(1000, waitMs), this.stop.signal)
+      // Kubelets repeat the cause only since v1.32 (pkg/kubelet/images/image_manager.go).
+      const repeatsCause = Number(this.host.machine.running.split('.')[1]) >= 32
+      const cause = repeatsCause ? `: ErrImagePull: ${refusal}` : ''
       view.state = {
         waiting: {
           reason: 'ImagePullBackOff',
-          message: `Back-off pulling image "${image}": ErrImagePull: ${refusal}`,
+          message: `Back-off pulling image "${image}"${cause}`,
         },
       }
       this.queueStatus()
