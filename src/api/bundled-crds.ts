@@ -45,6 +45,14 @@ function crdsAfter(rows: CrdChart['rows']): ChartCrds {
   return crds
 }
 
+/** Empty if the table lacks the chart. */
+export function crdsOfRelease(name: string, release: Version): ChartCrds {
+  const chart = CRD_CHARTS.find(
+    (known) => known.name === name && known.distribution === release.distribution,
+  )
+  return crdsAfter(chart?.rows.filter(({ since }) => isAtLeast(release, since)) ?? [])
+}
+
 export function chartChanges(from: Version, to: Version): KnownChartChange[] {
   return CRD_CHARTS.flatMap((chart) => {
     if (chart.distribution !== to.distribution) return []

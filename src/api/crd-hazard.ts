@@ -2,8 +2,15 @@
  * Predicts what Helm does to a cluster's CRDs when a server applies another release's chart.
  * Sources: k3s-io/klipper-helm, entry; k3s-io/helm-controller, pkg/controllers/chart/chart.go.
  */
-import { type ChartChange, hasVersion, isAtLeast, isStepBack } from './bundled-crds.ts'
+import {
+  type ChartChange,
+  crdsOfRelease,
+  hasVersion,
+  isAtLeast,
+  isStepBack,
+} from './bundled-crds.ts'
 import { RKE2_RETRIES_CHARTS } from './known-crds.ts'
+import type { Version } from './version.ts'
 
 export const CHART_NAMESPACE = 'kube-system'
 
@@ -39,6 +46,26 @@ export interface InstalledChart {
 }
 
 export const CHART_WITHOUT_CRDS: InstalledChart = { state: 'Installed', crds: [] }
+
+/** The chart's CRDs as they will be once these releases have been installed, in this order. */
+export function afterReleases(
+  installed: InstalledChart,
+  { chart }: ChartChange,
+  releases: readonly Version[],
+): InstalledChart {
+  if (installed.crds.length === 0 || installed.state === 'Unmanaged') return installed
+  const crds = new Map(installed.crds.map((crd) => [crd.name, crd]))
+  for (const [name, set] of releases.flatMap((release) => [
+    ...crdsOfRelease(chart.name, release),
+  ])) {
+    const added = { name, kind: name, isKept: false, objects: { state: 'None' } } as const
+    const before = crds.get(name) ?? { ...added, storedVersions: [] }
+    // The release is installed only after any version that it lacks is gone.
+    const kept = before.storedVersions.filter((version) => hasVersion(set, version))
+    crds.set(name, { ...before, storage: set.storage, storedVersions: [...kept, set.storage] })
+  }
+  return { ...installed, crds: [...crds.values()] }
+}
 
 export interface RejectedCrd extends InstalledCrd {
   /** A stored version that the next chart lacks. */

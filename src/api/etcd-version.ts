@@ -7,7 +7,7 @@ import {
   type KnownRisk,
   type OldEtcd,
 } from './known-risks.ts'
-import { compareVersions, minorName, parseVersion, type Version } from './version.ts'
+import { compareVersions, minorName, releaseWith, type Version } from './version.ts'
 
 export type EtcdRisk = KnownRisk<OldEtcd>
 
@@ -18,19 +18,19 @@ export const includesEtcd36 = (version: Version): boolean => hasReached(ETCD_3_6
 
 /** For each minor version from the member's on, the first release with the etcd that is needed. */
 export function preparingReleases({ condition }: EtcdRisk, member: Version): Version[] {
-  const suffix = member.distribution === 'rke2' ? 'rke2r' : 'k3s'
   return condition.preparing
     .filter(({ minor }) => minor >= member.minor)
-    .flatMap(
-      ({ minor, patch, revision }) =>
-        parseVersion(`v1.${minor}.${patch}+${suffix}${revision}`) ?? [],
-    )
+    .map((release) => releaseWith(member, release))
 }
 
 /** The version has the etcd that is needed, and not yet the new one. */
 export const prepares = (risk: EtcdRisk, version: Version): boolean =>
   !hasReached(risk, version) &&
   preparingReleases(risk, version).some((first) => compareVersions(version, first) >= 0)
+
+/** As far as the rows tell two revisions of one patch apart. */
+export const hasSameEtcd = (a: Version, b: Version): boolean =>
+  ETCD_RISKS.every((risk) => prepares(risk, a) === prepares(risk, b))
 
 /** The first etcd version that the member would skip in an upgrade. */
 export const skippedEtcd = (member: Version, to: Version): EtcdRisk | undefined =>

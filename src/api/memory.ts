@@ -225,9 +225,11 @@ const planState = z.looseObject({
     .optional(),
   /**
    * The intermediate version on the way to a version that is more than one minor away, with `-` for
-   * `+`.
+   * `+`. `insteadOf` is the channel's revision, if that has no image.
    */
-  step: z.looseObject({ version: z.string() }).optional(),
+  step: z.looseObject({ version: z.string(), insteadOf: z.string().optional() }).optional(),
+  /** Revisions that Drover chose, and whose upgrade image a server has not found. Oldest first. */
+  withoutImage: z.array(z.string()).optional(),
   /** The releases of the Plan's channel. */
   channel: channel.optional(),
   /** Since when each request to the channel has failed. */

@@ -120,6 +120,11 @@ export const ANNOTATION_ROLLBACK_ALL = 'drover.io/rollback-all'
  * prefix keeps it from those who may write only drover.io/ annotations.
  */
 export const ANNOTATION_ALLOW_VERSION = 'rollback.drover.io/allow-version'
+/**
+ * On a Plan: the releases on the way to its version (api/upgrade-path.ts). It decides what nodes
+ * install, so it has a prefix of its own too.
+ */
+export const ANNOTATION_PATH = 'upgrade.drover.io/path'
 /** On a Plan: a version that is installed even if Helm then deletes CRDs that have objects. */
 export const ANNOTATION_ALLOW_CRD_LOSS = 'drover.io/allow-crd-loss'
 /** On a Plan: a version, and the images that every node needs for it (api/image-list.ts). */

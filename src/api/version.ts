@@ -227,6 +227,17 @@ export function minorsBetween(from: CoreVersion, to: CoreVersion): number {
   return (to.major - from.major) * 1000 + to.minor - from.minor
 }
 
+/** The official release of the same distribution that has these numbers instead. */
+export function releaseWith(
+  version: Version,
+  numbers: { readonly minor?: number; readonly patch?: number; readonly revision: number },
+): Version {
+  const { major, distribution } = version
+  const { minor = version.minor, patch = version.patch, revision } = numbers
+  const text = `v${major}.${minor}.${patch}+${distribution === 'rke2' ? 'rke2r' : 'k3s'}${revision}`
+  return { major, minor, patch, pre: [], distribution, revision, build: '', text }
+}
+
 /** `v1.33` */
 export function minorName({ major, minor }: CoreVersion): string {
   return `v${major}.${minor}`

@@ -3,6 +3,7 @@
  * anything, for `drover explain`.
  */
 import { PLAN_PATH_PREFIX } from '../api/names.ts'
+import { hasListedSteps } from '../api/upgrade-path.ts'
 import { CommandError, TransportError } from '../base/errors.ts'
 import type { Process, Transport } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
@@ -64,6 +65,7 @@ const needsAddOns = ({ policies = [], plans, settings }: ClusterState): boolean 
         view.policy.spec.workloads === 'Protect' ||
         view.policy.spec.versionPath.stepThroughMinors),
   ) ||
+  plans.some(({ plan }) => plan !== undefined && hasListedSteps(plan)) ||
   plans.some(
     (view) =>
       view.plan !== undefined && view.state.ok && view.state.memory?.health?.problems !== undefined,

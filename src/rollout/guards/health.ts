@@ -19,7 +19,13 @@ import type { Watcher } from '../health/watch.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isServer, isTrustedApiServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, targetOf, unfinishedOf, wouldInstall } from '../reconcile/rollout.ts'
+import {
+  type Rollout,
+  takesSteps,
+  targetOf,
+  unfinishedOf,
+  wouldInstall,
+} from '../reconcile/rollout.ts'
 import { unmetPlanEndGates } from './gates.ts'
 import type { PlanGuard } from './guard.ts'
 
@@ -135,7 +141,7 @@ function isAgentNext(rollout: Rollout): boolean {
 
 /** A chart may rely on that of the minor version before it, for example to keep its CRDs. */
 function beginsMinorStep(rollout: Rollout, reconcile: Reconcile): boolean {
-  if (!rollout.rules.stepThroughMinors) return false
+  if (!takesSteps(rollout)) return false
   const running = parseCore(apiServerVersions(reconcile).at(-1) ?? '')
   const next = parseCore(rollout.version)
   if (running === undefined || next === undefined || next.minor <= running.minor) return false

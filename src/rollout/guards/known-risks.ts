@@ -24,7 +24,7 @@ import { optionKey, optionText, type KubernetesProgram } from '../../kube/object
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent, upToThree } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, targetOf, wouldInstall } from '../reconcile/rollout.ts'
+import { hasStepsAhead, type Rollout, targetOf, wouldInstall } from '../reconcile/rollout.ts'
 import type { NodeGuard } from './guard.ts'
 import { overrideFor } from './skew.ts'
 import { isAllowedStep } from './versions.ts'
@@ -104,7 +104,7 @@ function runsTargetOf(program: KubernetesProgram, node: NodeView, { servers }: R
 
 /** @param charts the names of the HelmCharts; undefined if they are unknown */
 export function riskWarnings(
-  { rules }: Pick<Rollout, 'rules'>,
+  rollout: Pick<Rollout, 'rules' | 'stepping'>,
   nodes: readonly NodeView[],
   to: Version,
   charts: readonly string[] | undefined,
@@ -123,7 +123,7 @@ export function riskWarnings(
   const configured = nodes.filter(({ options }) => options !== undefined)
   return [
     // A stepping Plan adds the step that etcd needs.
-    ...(rules.stepThroughMinors ? [] : members.flatMap((node) => etcdWarning(node, to))),
+    ...(hasStepsAhead(rollout) ? [] : members.flatMap((node) => etcdWarning(node, to))),
     ...configured.flatMap((node) => optionRisks(node, to, 'Warns', reconcile)),
     ...ofCharts,
     ...(isUnknown ? [unknownVersion(to)] : []),

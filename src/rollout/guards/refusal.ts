@@ -3,7 +3,7 @@ import type { Blocker, BlockerReason } from '../../api/reasons.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, targetOf, unfinishedOf } from '../reconcile/rollout.ts'
+import { hasStepsAhead, type Rollout, targetOf, unfinishedOf } from '../reconcile/rollout.ts'
 import { requireOptionsAccepted } from './known-risks.ts'
 import { requireNodeNotOnHold } from './node-eligibility.ts'
 import { joinedAhead, requireEtcdUpgradePath, requireVersionAllowed } from './versions.ts'
@@ -26,7 +26,7 @@ export function refusalOf(
   const isTarget = version === targetOf(rollout)
   const nodes = isTarget ? unfinishedOf(rollout) : [...rollout.selected.values()]
   // Steps avoid what the other guards refuse.
-  const guards = rollout.rules.stepThroughMinors
+  const guards = hasStepsAhead(rollout)
     ? [requireOptionsAccepted]
     : [requireVersionAllowed, requireEtcdUpgradePath, requireOptionsAccepted]
   const planned = { ...rollout, version }

@@ -133,7 +133,7 @@ export const requireEtcdUpgradePath: NodeGuard = (rollout, node, reconcile) => {
     !node.etcd ||
     isAllowedStep(rollout, node) ||
     goesBack(rollout, node) ||
-    isOnlyMemberEver(node, reconcile)
+    isOnlyMemberEver(node, reconcile.cluster.nodes)
   )
     return undefined
   const to = parseVersion(toReleaseForm(rollout.version))
@@ -153,15 +153,18 @@ export const requireEtcdUpgradePath: NodeGuard = (rollout, node, reconcile) => {
  * other nodes has replaced one. Members that joined later and were removed again leave no trace in
  * the API.
  */
-function isOnlyMemberEver(node: NodeView, { cluster }: Reconcile): boolean {
-  return cluster.nodes.every(
+export function isOnlyMemberEver(node: NodeView, nodes: readonly NodeView[]): boolean {
+  return nodes.every(
     (other) =>
       other.name === node.name || (!other.etcd && other.createdAt >= node.createdAt - INSTALL_MS),
   )
 }
 
 /** Returns true when the policy allows exactly this step (`versionPath.allow`). */
-export function isAllowedStep({ rules, version }: Rollout, node: NodeView): boolean {
+export function isAllowedStep(
+  { rules, version }: Pick<Rollout, 'rules' | 'version'>,
+  node: NodeView,
+): boolean {
   return rules.allowedSteps.some(
     (step) => step.to === version && step.from === toTagForm(node.kubeletVersion),
   )

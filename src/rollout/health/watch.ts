@@ -1,7 +1,7 @@
 /** When a Plan watches the cluster's health. */
 import type { HealthState } from '../../api/memory.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, targetOf, wouldInstall } from '../reconcile/rollout.ts'
+import { type Rollout, takesSteps, targetOf, wouldInstall } from '../reconcile/rollout.ts'
 import { stampNow } from '../reconcile/stamps.ts'
 
 /** How long a Plan without a soak keeps watching after `activeAt`. */
@@ -27,7 +27,7 @@ export function dependsOnHealth(rollout: Rollout): boolean {
   const { rules, kubernetesUpgrade, stepping } = rollout
   return (
     kubernetesUpgrade &&
-    (rules.health.onDegraded === 'Stop' || rules.stepThroughMinors) &&
+    (rules.health.onDegraded === 'Stop' || takesSteps(rollout)) &&
     (stepping !== undefined || wouldInstall(rollout))
   )
 }

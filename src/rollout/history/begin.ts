@@ -155,8 +155,9 @@ function steppedRequest(
   id: string,
   last: RolloutRecord | undefined,
 ): RolloutRecord['request'] {
-  const { stepping, version } = rollout
-  const target = toReleaseForm(stepping?.target ?? version)
+  const { stepping, version, plan } = rollout
+  // The request stays the same when a lower revision replaces its target.
+  const target = toReleaseForm(plan.spec.version || (stepping?.target ?? version))
   const isNextStep = last?.request?.target === target && last.target !== target
   if (isNextStep) return last.request
   return stepping && { id, target }

@@ -7,6 +7,7 @@
  */
 import type { PlanState } from '../../api/memory.ts'
 import type { Plan } from '../../api/plan.ts'
+import { revisionWithImage } from '../../api/revisions.ts'
 import {
   compareToTarget,
   compareVersions,
@@ -31,6 +32,7 @@ import {
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { askStep } from './ask-channel.ts'
 import { isUsable } from './choose-release.ts'
+import { revisionFacts } from './revision-facts.ts'
 
 /** The version that a Plan upgrades to now. `version` is empty while the first step is unknown. */
 export interface Goal {
@@ -38,6 +40,8 @@ export interface Goal {
   readonly problem?: VersionProblem | undefined
   readonly state?: PlanState | undefined
   readonly stepping?: Stepping | undefined
+  /** See `Rollout`. */
+  readonly chosen?: Version | undefined
   readonly channel?: Channel | undefined
 }
 
@@ -65,7 +69,12 @@ export function keepStep(goal: Goal, { state }: Pick<StepContext, 'state'>): Goa
   const step = (goal.state ?? state).step?.version
   return step === undefined || goal.version === ''
     ? goal
-    : { ...goal, version: step, stepping: { target: goal.version, waits: undefined } }
+    : {
+        ...goal,
+        version: step,
+        chosen: undefined,
+        stepping: { target: goal.version, waits: undefined },
+      }
 }
 
 export function nextStep(goal: Goal, given: StepContext, reconcile: Reconcile): Goal {
@@ -101,8 +110,9 @@ function stepOfServers(
   if (low === undefined || minorsBetween(low, target) < 0) return undefined
   const stored = currentStep(goal, context, target, (step) => minorsBetween(low, step) <= 1)
   const current = stored !== undefined && isBarred(stored, goal, context) ? undefined : stored
+  const begin = (step: Version): Goal => beginChosenStep(goal, step, context, reconcile)
   if (current !== undefined && isStepInProgress(current, context))
-    return atStep(goal, current, undefined)
+    return begin(parseVersion((goal.state ?? context.state).step?.insteadOf ?? '') ?? current)
   const minors = minorsBetween(low, target)
   const ahead = minors <= 1 ? target : { ...low, minor: low.minor + 1 }
   const isReached = stored !== undefined && minorsBetween(low, stored) <= 0
@@ -112,7 +122,7 @@ function stepOfServers(
     const instead =
       current === undefined && minors > 0 ? newestOf(low, goal, context, reconcile) : undefined
     if (instead?.ok === true && compareVersions(instead.version, stored) > 0)
-      return beginStep(goal, highest(instead.version, servers), context)
+      return begin(highest(instead.version, servers))
     return atStep(
       goal,
       stored,
@@ -130,9 +140,9 @@ function stepOfServers(
     // The channel may have moved on to a release with the new etcd.
     const [known] = risk.severity === 'Blocks' ? preparingReleases(risk, low) : []
     const step = prepares(risk, newest.version) ? newest.version : known
-    if (step?.minor === low.minor) return beginStep(goal, step, context)
+    if (step?.minor === low.minor) return begin(step)
   }
-  return minors <= 1 ? undefined : beginStep(goal, highest(next.version, servers), context)
+  return minors <= 1 ? undefined : begin(highest(next.version, servers))
 }
 
 /**
@@ -237,16 +247,34 @@ function isStepInProgress(step: Version, { nodes, plan }: StepContext): boolean 
 const atStep = (goal: Goal, step: Version, waits: string | undefined): Goal => ({
   ...goal,
   version: toTagForm(step.text),
+  chosen: undefined,
   stepping: { target: goal.version, waits },
 })
 
-function beginStep(goal: Goal, step: Version, { state, writable }: StepContext): Goal {
+/** Takes a lower revision if the chosen one has no image. */
+function beginChosenStep(
+  goal: Goal,
+  chosen: Version,
+  context: StepContext,
+  reconcile: Reconcile,
+): Goal {
+  const step = revisionWithImage(chosen, revisionFacts(reconcile))
+  const replaced = step === chosen ? {} : { insteadOf: toTagForm(chosen.text) }
+  return { ...beginStep(goal, step, context, replaced), chosen }
+}
+
+function beginStep(
+  goal: Goal,
+  step: Version,
+  { state, writable }: StepContext,
+  replaced: { readonly insteadOf?: string } = {},
+): Goal {
   const version = toTagForm(step.text)
   const before = goal.state ?? state
   return {
     ...atStep(goal, step, undefined),
     ...(writable && before.step?.version !== version
-      ? { state: { ...before, step: { version } } }
+      ? { state: { ...before, step: { version, ...replaced } } }
       : {}),
   }
 }

@@ -4,10 +4,12 @@
  */
 import { classify } from '../../api/classify.ts'
 import type { Plan } from '../../api/plan.ts'
+import { pathOf } from '../../api/upgrade-path.ts'
 import { compareToTarget, isKubernetesVersion, toTagForm, type Version } from '../../api/version.ts'
 import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
+import { listedStep, withRelease } from './listed-steps.ts'
 import { selectedBy } from './node-selector.ts'
 import { type ChannelFollower, resolveChannel } from './resolve-channel.ts'
 import { rolledBackGoal } from './rollback.ts'
@@ -42,6 +44,8 @@ function nextGoal(
   reconcile: Reconcile,
 ): Goal {
   const context = { plan, state, writable }
+  const listed = listedStep(goal, plan, reconcile)
+  if (listed !== undefined) return withoutStep(listed, context)
   const otherBelow = (low: Version) =>
     nodesBelow(low, goal.version, reconcile).find((other) => other.plan !== plan)?.node
   if (rules.stepThroughMinors && isVerifiedByKubelet(plan, goal.version, rules))
@@ -89,10 +93,12 @@ function targetVersion(unresolved: Unresolved, reconcile: Reconcile): Goal {
   if (spec.version !== undefined && spec.version !== '') {
     // Forget the channel's version, so that it is not used again when the pin is removed.
     const { channel, silentSince, silenceID: _id, ...rest } = state
-    return {
+    const pinned = {
       version: toTagForm(spec.version),
       ...((channel ?? silentSince) === undefined || !writable ? {} : { state: rest }),
     }
+    const release = pathOf(plan)?.target
+    return release?.revision === 'OrLower' ? withRelease(pinned, release, reconcile) : pinned
   }
   const goal = resolveChannel(unresolved, reconcile)
   const { rollback } = unresolved.rules

@@ -10,6 +10,7 @@ import {
   type RollbackRequest,
   type RollbackStep,
 } from '../../api/rollback-request.ts'
+import { hasListedSteps } from '../../api/upgrade-path.ts'
 import { runsExactly, type Version } from '../../api/version.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
@@ -139,6 +140,8 @@ export interface Rollout extends Classification {
   readonly hash: string
   /** Set when the Plan goes to its target in steps; `version` is the current step then. */
   readonly stepping: Stepping | undefined
+  /** Set if Drover chose the revision. `version` is a lower one if this one has no image. */
+  readonly chosen?: Version | undefined
   /** Undefined for a pinned version, and until the channel has returned a release. */
   readonly channel?: Channel | undefined
   /** An operator has asked to start this version outside the maintenance windows. */
@@ -202,6 +205,14 @@ export const targetOf = ({
   readonly stepping?: Stepping | undefined
   readonly version: string
 }): string => stepping?.target ?? version
+
+/** Steps before the target may avoid what the version guards would refuse. */
+export const hasStepsAhead = ({ rules, stepping }: Pick<Rollout, 'rules' | 'stepping'>): boolean =>
+  rules.stepThroughMinors || stepping !== undefined
+
+/** Also true during the last step. */
+export const takesSteps = ({ rules, plan }: Rollout): boolean =>
+  rules.stepThroughMinors || hasListedSteps(plan)
 
 export const findRelease = (
   { channel }: Pick<Rollout, 'channel'>,

@@ -23,6 +23,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Moment } from '../reconcile/cluster-state.ts'
 import { healthStatus, workloadStatus } from './health.ts'
 import { historyOf } from './history.ts'
+import { replacementText } from './missing-revisions.ts'
 import { mainBlocker, type Progress } from './progress.ts'
 import { qualifiedStatus } from './qualified.ts'
 import { hasSoak, type Unready, unreadyOf } from './soak.ts'
@@ -149,8 +150,9 @@ function conditions(progress: Progress, reconcile: Reconcile | undefined): Wante
 function resolvedCondition(rollout: Rollout): WantedCondition[] {
   const { spec, status } = rollout.plan
   const by = spec.version !== undefined && spec.version !== '' ? 'Version' : 'Channel'
+  const message = rollout.versionProblem?.message ?? replacementText(rollout) ?? ''
   const resolved = (is: WantedCondition['status'], reason: string): WantedCondition[] => [
-    { type: 'LatestResolved', status: is, reason, message: rollout.versionProblem?.message ?? '' },
+    { type: 'LatestResolved', status: is, reason, message },
   ]
   if (rollout.version !== '') return resolved('True', by)
   if (rollout.versionProblem?.failed === true) return resolved('False', 'Error')

@@ -14,6 +14,7 @@ import type { Slots } from '../stages/stage.ts'
 import { rememberShortfalls } from '../workloads/shortfalls.ts'
 import { rememberStalls } from '../workloads/stalls.ts'
 import type { Assessment } from './health.ts'
+import { rememberMissingRevision } from './missing-revisions.ts'
 import { rememberBlocked, rememberWithdrawn } from './qualified.ts'
 import { rememberSupervision } from './supervision.ts'
 import { rememberProbe } from '../probe/plan-state.ts'
@@ -60,6 +61,7 @@ export function persistPlanState(
     supervision: rememberSupervision(rollout, reconcile),
     probe: rememberProbe(rollout, reconcile),
     images: rememberImages(rollout, reconcile),
+    withoutImage: rememberMissingRevision(rollout, reconcile),
     gate: reconcile.notes(rollout.key).gate,
   }
   const changed = [

@@ -1,0 +1,78 @@
+/** The rows of the known risks that concern how upstream publishes its releases. */
+import { parseImage } from '../kube/objects/image.ts'
+import { releaseWith, type Version } from './version.ts'
+
+interface LastPublicRelease {
+  readonly minor: number
+  readonly patch: number
+  readonly revision: number
+  readonly source: string
+}
+
+/**
+ * After a minor version's end of life, RKE2 publishes further revisions only for customers of
+ * Rancher Prime. The public channels name them all the same (rancher/rke2, channels.yaml).
+ */
+const LAST_PUBLIC_RKE2: readonly LastPublicRelease[] = [
+  { minor: 30, patch: 14, revision: 2, source: 'rancher/rke2-upgrade#45' },
+  { minor: 31, patch: 14, revision: 1, source: "RKE2's release notes for v1.31" },
+  { minor: 32, patch: 13, revision: 1, source: "RKE2's release notes for v1.32" },
+  { minor: 33, patch: 13, revision: 2, source: 'reports of third parties' },
+]
+
+/**
+ * The version, or the revision to take instead if it is known to have no public image. Nothing is
+ * known about other registries.
+ * @param image the upgrade image
+ */
+export function publicRevision(version: Version, image: string): Version {
+  const { domain, path } = parseImage(image) ?? {}
+  if (version.distribution !== 'rke2' || `${domain}/${path}` !== 'docker.io/rancher/rke2-upgrade')
+    return version
+  const last = LAST_PUBLIC_RKE2.find(
+    ({ minor, patch }) => minor === version.minor && patch === version.patch,
+  )
+  if (last === undefined || (version.revision ?? 0) <= last.revision) return version
+  return releaseWith(version, last)
+}
+
+/**
+ * All supported minor versions get their patches together. For each minor version, this is how far
+ * the patch number of the one before it is ahead: v1.35.2 came with v1.34.5. Source: the dates in
+ * RKE2's release notes. K3s follows the same patches of Kubernetes.
+ */
+const PATCH_LEAD: Readonly<Record<number, number>> = {
+  26: 5,
+  27: 3,
+  28: 4,
+  29: 5,
+  30: 4,
+  31: 4,
+  32: 4,
+  33: 4,
+  34: 4,
+  35: 3,
+  36: 4,
+}
+
+const LEADS = Object.values(PATCH_LEAD)
+
+/** The first release of a minor version came at most this many patches after that of the last. */
+const MAX_FIRST_LEAD = 4
+
+/**
+ * The patch of the minor version before that was released with this version, if that minor version
+ * still got patches. Without a row, it lies in a range.
+ */
+export function concurrentPatch({ minor, patch }: Version): {
+  readonly lowest: number
+  readonly highest: number
+} {
+  const known = PATCH_LEAD[minor]
+  const withLead = (lead: number): number =>
+    patch === 0 ? Math.min(lead, MAX_FIRST_LEAD) : patch + lead
+  return {
+    lowest: withLead(known ?? Math.min(...LEADS)),
+    highest: withLead(known ?? Math.max(...LEADS)),
+  }
+}

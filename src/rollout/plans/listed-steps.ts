@@ -1,0 +1,149 @@
+/**
+ * Follows the steps that a Plan lists in upgrade.drover.io/path. All Plans with the same path are
+ * at the same step: the first that one of them has not finished. That follows from the nodes and
+ * the slots, so nothing is stored.
+ */
+import { isAborted } from '../../api/abort.ts'
+import { planLabel } from '../../api/names.ts'
+import type { Plan } from '../../api/plan.ts'
+import type { PlanKey } from '../../api/record.ts'
+import { isSameVersion } from '../../api/release.ts'
+import { revisionWithImage } from '../../api/revisions.ts'
+import {
+  canFollow,
+  formatPath,
+  pathOf,
+  type PathRelease,
+  type PathStep,
+  type UpgradePath,
+} from '../../api/upgrade-path.ts'
+import {
+  compareToTarget,
+  compareVersionTexts,
+  minorsBetween,
+  parseVersion,
+  toTagForm,
+  type Version,
+} from '../../api/version.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import { isLabeledServer, recordOf, slotName } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { selectedBy } from './node-selector.ts'
+import { revisionFacts } from './revision-facts.ts'
+import { type Goal, withoutOffline } from './stepping.ts'
+
+/** A Plan on the path. */
+interface Follower {
+  readonly key: PlanKey
+  readonly plan: Plan
+  /** Without those that have been offline for long. */
+  readonly nodes: readonly NodeView[]
+  readonly hasServers: boolean
+}
+
+/** The goal with the revision of the release that has an image. */
+export function withRelease(goal: Goal, release: PathRelease, reconcile: Reconcile): Goal {
+  return {
+    ...goal,
+    version: toTagForm(versionOf(release, reconcile).text),
+    chosen: release.revision === 'OrLower' ? release.version : undefined,
+  }
+}
+
+const versionOf = ({ version, revision }: PathRelease, reconcile: Reconcile): Version =>
+  revision === 'OrLower' ? revisionWithImage(version, revisionFacts(reconcile)) : version
+
+/** Undefined if the Plan lists no steps that lead to its version. */
+export function listedStep(goal: Goal, plan: Plan, reconcile: Reconcile): Goal | undefined {
+  const path = pathOf(plan)
+  const target = parseVersion(goal.version)
+  if (path === undefined || path.steps.length === 0 || target === undefined) return undefined
+  // A channel may have moved since the path was written.
+  const moved = minorsBetween(path.target.version, target)
+  const listed: readonly PathStep[] =
+    moved > 0 ? [...path.steps, { ...path.target, nodes: 'All' }] : path.steps
+  const steps = listed.filter(({ version }) => canFollow(version, target))
+
+  const followers = followersOf(path, reconcile)
+  const own = followers.find((follower) => follower.plan === plan)
+  const index = steps.findIndex((step) => whyOpen(step, followers, reconcile) !== undefined)
+  if (own === undefined || index < 0) return moved === 0 ? goal : undefined
+  const step = steps.slice(index).find((next) => takes(own, next))
+  if (step === undefined) return goal
+
+  const waits = hasWork(own, versionOf(step, reconcile))
+    ? undefined
+    : whyOpen(step, followers, reconcile)
+  return { ...withRelease(goal, step, reconcile), stepping: { target: goal.version, waits } }
+}
+
+/** A node that already ran the release still needs its label, for which other Plans wait. */
+function hasWork(follower: Follower, step: Version): boolean {
+  const { metadata, status } = follower.plan
+  return (
+    whyUnfinished(follower, step) !== undefined ||
+    follower.nodes.some(({ labels }) => labels[planLabel(metadata.name)] !== status.latestHash)
+  )
+}
+
+function followersOf(path: UpgradePath, reconcile: Reconcile): readonly Follower[] {
+  const { plans, settings } = reconcile.cluster
+  const text = formatPath(path)
+  return reconcile.once(`followers of ${text}`, () =>
+    plans.flatMap(({ key, plan, namespace }) => {
+      if (plan === undefined || namespace !== settings.namespace) return []
+      const own = plan.metadata.deletionTimestamp === undefined ? pathOf(plan) : undefined
+      if (own === undefined || formatPath(own) !== text) return []
+      const nodes = withoutOffline([...selectedBy(plan, reconcile).selected.values()], reconcile)
+      return { key, plan, nodes, hasServers: nodes.some(isLabeledServer) }
+    }),
+  )
+}
+
+const takes = ({ hasServers }: Follower, { nodes }: PathStep): boolean =>
+  hasServers || nodes === 'All'
+
+/** A server is never downgraded to a step, so one that is beyond it has ended it for all nodes. */
+export const isOvertaken = (step: Version, running: readonly Version[]): boolean =>
+  running.some((version) => canFollow(step, version))
+
+/** What the step waits for; undefined once the cluster is past it. */
+function whyOpen(
+  step: PathStep,
+  followers: readonly Follower[],
+  reconcile: Reconcile,
+): string | undefined {
+  const version = versionOf(step, reconcile)
+  if (isOvertaken(version, revisionFacts(reconcile).running)) return undefined
+  // An agent that joins with an old version must not call back a server that is in progress.
+  const hasNextBegun = followers.some(
+    ({ hasServers, plan: { status } }) =>
+      hasServers &&
+      status.applying.length > 0 &&
+      compareVersionTexts(status.latestVersion, version.text) === 1,
+  )
+  for (const follower of followers.filter((candidate) => takes(candidate, step))) {
+    const nodes = hasNextBegun ? follower.nodes.filter(isLabeledServer) : follower.nodes
+    const why = whyUnfinished({ ...follower, nodes }, version)
+    if (why !== undefined) return why
+  }
+  return undefined
+}
+
+/** A node reports the version before it is verified, and may still fail. */
+function whyUnfinished({ key, plan, nodes }: Follower, { text }: Version): string | undefined {
+  const { metadata, status } = plan
+  const isAtStep = isSameVersion(status.latestVersion, text)
+  // An abort names one hash, so the next step would lift it.
+  if (isAtStep && isAborted(metadata.annotations, status.latestHash))
+    return `waiting for Plan ${metadata.name}, which was aborted`
+  const slots = new Set(isAtStep ? status.applying : [])
+  const unfinished = nodes.find(
+    (node) =>
+      (compareToTarget(node.kubeletVersion, text) ?? -1) < 0 ||
+      slots.has(slotName(node)) ||
+      isSameVersion(recordOf(node).past?.[key]?.target ?? '', text),
+  )
+  if (unfinished === undefined) return undefined
+  return `waiting for node ${unfinished.name} of Plan ${metadata.name} to finish this step`
+}

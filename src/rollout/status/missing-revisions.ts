@@ -1,0 +1,82 @@
+/** Records that a revision which Drover chose has no image, so that the Plans take a lower one. */
+import { isBlocked, isSameVersion } from '../../api/release.ts'
+import { lowerRevisions, revisionWithImage } from '../../api/revisions.ts'
+import { toReleaseForm } from '../../api/version.ts'
+import { withDefaultTag } from '../../kube/objects/image.ts'
+import { startedVersion } from '../plans/peers.ts'
+import { revisionFacts } from '../plans/revision-facts.ts'
+import type { PodView } from '../reconcile/cluster-state.ts'
+import { planEvent } from '../reconcile/events.ts'
+import { isLabeledServer } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import { pullPods } from '../stages/image-pull.ts'
+import { pullPodName } from '../stages/jobs/pull-pod.ts'
+
+/** Several of the kubelet's attempts, because a registry that is a cache can miss the first. */
+const NOT_FOUND_MS = 60_000
+
+const MAX_RECORDED = 40
+
+/** The errors of containerd and of Docker for a tag that the registry does not have. */
+const NOT_FOUND = /code = NotFound|: not found$|manifest unknown/
+
+/** The new value of `withoutImage` in the persisted state; undefined when it does not change. */
+export function rememberMissingRevision(
+  rollout: Rollout,
+  reconcile: Reconcile,
+): readonly string[] | undefined {
+  const { chosen, version, plan, rules, state, key, ref } = rollout
+  if (chosen === undefined) return undefined
+  const { withoutImage, running } = revisionFacts(reconcile)
+  if (withoutImage.has(version) || lowerRevisions(chosen, running).length === 0) return undefined
+  const image = withDefaultTag(plan.spec.upgrade.image, version)
+  const isPinned = image === plan.spec.upgrade.image
+  if (isPinned || !isImageMissing(rollout, reconcile) || isInUse(rollout, reconcile))
+    return undefined
+
+  const next = revisionWithImage(chosen, {
+    withoutImage: new Set([...withoutImage, version]),
+    running,
+  })
+  if (isBlocked(rules.release, next.text)) return undefined
+  const consequence =
+    next === chosen
+      ? `and no lower revision is left, so the Plans wait for ${toReleaseForm(next.text)}`
+      : `so the Plans install ${next.text} instead`
+  if (reconcile.timers.isNew('warned', `revision ${ref.uid} ${version}`))
+    reconcile.step(`revision ${key}`, [
+      planEvent(ref, 'Warning', 'RevisionSkipped', `The registry has no ${image}, ${consequence}`),
+    ])
+  return [...(state.withoutImage ?? []), version].slice(-MAX_RECORDED)
+}
+
+/** Only servers count, because a worker writes the status of its own pods. */
+function isImageMissing(rollout: Rollout, reconcile: Reconcile): boolean {
+  const pods = reconcile.servers.filter(isLabeledServer).flatMap(({ name }) => {
+    const pod = pullPods(rollout, reconcile).get(pullPodName(rollout.ref.name, name, rollout.hash))
+    return pod?.node === name ? pod : []
+  })
+  if (pods.some(({ pulled }) => pulled)) return false
+  const hasFailedForLong = ({ cannotPull, uid }: PodView): boolean =>
+    cannotPull === true && reconcile.timers.elapsed('pullErrors', uid, NOT_FOUND_MS)
+  return pods.filter(hasFailedForLong).some(hasJustNotFound)
+}
+
+/** During its back-off, a kubelet shows an earlier attempt's error or, before v1.32, none. */
+const hasJustNotFound = ({ waiting }: PodView): boolean =>
+  waiting?.reason === 'ErrImagePull' && NOT_FOUND.test(waiting.message)
+
+/** Once a server has begun with a revision, the other nodes need the same. */
+function isInUse({ version }: Rollout, reconcile: Reconcile): boolean {
+  if (revisionFacts(reconcile).running.some(({ text }) => isSameVersion(text, version))) return true
+  return [...reconcile.rollouts.values()].some(
+    ({ plan }) => plan.status.applying.length > 0 && startedVersion(plan, reconcile) === version,
+  )
+}
+
+/** For the condition LatestResolved. */
+export function replacementText({ chosen, version }: Rollout): string | undefined {
+  if (chosen === undefined || isSameVersion(chosen.text, version)) return undefined
+  return `${toReleaseForm(version)} replaces ${toReleaseForm(chosen.text)}, which has no upgrade image`
+}
