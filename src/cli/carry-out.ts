@@ -86,13 +86,15 @@ function dataOf(
   { outcome, message, unhealthy = [], workloadsNotReturned = [], data }: UpgradeResult,
   { target, changes }: UpgradeProposal,
 ) {
-  const { version, channel, rollback } = target
+  const { version, channel, rollback, path } = target
+  const steps = path?.steps.map((step) => step.version.text) ?? []
   return {
     outcome,
     message,
     ...(unhealthy.length === 0 ? {} : { unhealthy }),
     ...(workloadsNotReturned.length === 0 ? {} : { workloadsNotReturned }),
     version: version.text,
+    ...(steps.length === 0 ? {} : { steps }),
     ...(rollback === undefined ? {} : { from: rollback.from.text }),
     ...(channel === undefined ? {} : { channel: withoutPassword(channel) }),
     plans: changes.flatMap(({ plan, action }) =>
@@ -149,6 +151,7 @@ export async function writeAndWatch(context: UpgradeContext): Promise<UpgradeRes
   }
   return {
     outcome: finalOutcome(ending, proposal),
+    data: { version: (ending.version ?? version).text },
     unhealthy,
     workloadsNotReturned: ending.workloadsNotReturned ?? notReturnedIn(lastView),
     message: `${endSentence(stripControlCharacters(message))}${advice[outcome] ?? ''}`,

@@ -1,10 +1,10 @@
 /** `drover check`: prints whether the cluster is ready for an upgrade. It only reads. */
-import { readNodes } from '../commands/cluster/read.ts'
+import type { Version } from '../api/version.ts'
 import { createClient } from '../kube/client/client.ts'
 import { checkCluster } from '../commands/check/check.ts'
 import type { CheckResult } from '../commands/check/result.ts'
 import { checkText } from '../commands/check/text.ts'
-import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
+import { readReleaseSource, type ReleaseSource } from '../commands/upgrade/release-source.ts'
 import { availableText } from '../commands/upgrade/available.ts'
 import { parseWanted, resolveWanted, type Wanted } from '../commands/upgrade/wanted.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
@@ -66,23 +66,29 @@ export async function check(
   return EXIT_CODES[result.verdict]
 }
 
-const nodesOf = ({ process }: Session, signal: AbortSignal): Promise<readonly NodeView[]> =>
-  readNodes(createClient(process, { signal }))
+const sourceOf = ({ process, settings }: Session, signal: AbortSignal): Promise<ReleaseSource> =>
+  readReleaseSource(createClient(process, { signal }), settings)
+
+async function versionFor(wanted: Wanted, session: Session, signal: AbortSignal): Promise<Version> {
+  if (wanted.is === 'Release') return wanted.version
+  const source = await sourceOf(session, signal)
+  return (await resolveWanted(wanted, source, session.process, signal)).version
+}
 
 async function checkFor(
   wanted: Wanted | undefined,
   session: Session,
   signal: AbortSignal,
 ): Promise<CheckResult> {
-  const { process, settings } = session
-  const nodes =
-    wanted === undefined || wanted.is === 'Release' ? [] : await nodesOf(session, signal)
-  const to = wanted && (await resolveWanted(wanted, nodes, process, signal))
-  return checkCluster(process, settings, { to, kubectl: session.kubectl }, signal)
+  const { process, settings, kubectl } = session
+  const to = wanted && (await versionFor(wanted, session, signal))
+  return checkCluster(process, settings, { to, kubectl }, signal)
 }
 
 async function nextVersions(session: Session, signal: AbortSignal): Promise<readonly string[]> {
   // The check itself reports nodes that cannot be read.
-  const nodes = await nodesOf(session, signal).catch(() => [])
-  return availableText(nodes, `${session.command} check`, session.process, signal)
+  const source = await sourceOf(session, signal).catch(() => undefined)
+  if (source === undefined) return []
+  const listing = { command: `${session.command} check`, takesSteps: false }
+  return availableText(source, listing, session.process, signal)
 }

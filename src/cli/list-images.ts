@@ -1,6 +1,9 @@
 /** `drover check --list-images`: prints the images that Drover needs for an upgrade. */
 import { neededImages } from '../commands/install/needed-images.ts'
 import { readInventory } from '../commands/upgrade/inventory.ts'
+import { proposeUpgrade } from '../commands/upgrade/propose.ts'
+import { releaseSourceOf } from '../commands/upgrade/release-source.ts'
+import { findRoute, remainingSteps } from '../commands/upgrade/route.ts'
 import { distributionOf, resolveTarget } from '../commands/upgrade/target.ts'
 import { resolveWanted, type Wanted } from '../commands/upgrade/wanted.ts'
 import { writeLines } from '../commands/view/write-lines.ts'
@@ -13,16 +16,33 @@ import type { Terminal } from './terminal.ts'
 export async function listImages(
   { process, settings, output }: Pick<Session, 'process' | 'settings' | 'output'>,
   { wanted, nodeImage }: { readonly wanted: Wanted; readonly nodeImage: string },
-  { stdout }: Pick<Terminal, 'stdout'>,
+  { stdout, stderr }: Pick<Terminal, 'stdout' | 'stderr'>,
   signal: AbortSignal,
 ): Promise<number> {
   const client = createClient(process, { signal })
   const inventory = await readInventory(client, settings.namespace)
   const { nodes } = inventory
-  const given = await resolveWanted(wanted, nodes, process, signal)
-  const { version } = await resolveTarget(given, distributionOf(nodes), process.outside, signal)
-  const images = await neededImages(client, settings, { inventory, version, nodeImage })
-  if (output === 'text') writeLines(stdout, [...new Set(images.map(({ source }) => source))])
+  const source = releaseSourceOf(inventory, settings)
+  const choice = await resolveWanted(wanted, source, process, signal)
+  const { version } = await resolveTarget(
+    choice.version,
+    distributionOf(nodes),
+    process.outside,
+    signal,
+  )
+  const proposal = proposeUpgrade(inventory, { version }, {}, settings)
+  const route = await findRoute(
+    { proposal, source, revision: 'Exact', via: [], allowsSeveralMinors: true },
+    process,
+    signal,
+  )
+  const steps = route.is === 'Path' ? remainingSteps(route.path.steps, proposal, nodes) : []
+  if (route.is === 'Refused')
+    writeLines(stderr, [
+      `The cluster cannot go directly to ${version.text}, and its steps are unknown. Run this command for each step too.`,
+    ])
+  const images = await neededImages(client, settings, { inventory, proposal, steps, nodeImage })
+  if (output === 'text') writeLines(stdout, [...new Set(images.map((image) => image.source))])
   else stdout.write(await serialize(output, { target: version.text, images }))
   return 0
 }

@@ -1,6 +1,7 @@
 /** `drover rollback`: checks, rehearses, asks, sets the Plans back and watches. See src/commands/upgrade. */
 import type { Version } from '../api/version.ts'
 import { shellCommand } from '../base/shell.ts'
+import { releaseSourceOf } from '../commands/upgrade/release-source.ts'
 import { createClient } from '../kube/client/client.ts'
 import {
   rollbackChangesText,
@@ -155,14 +156,15 @@ async function goBack(
 }
 
 async function resolveVersion(
-  { process }: Session,
+  { process, settings }: Session,
   { wanted }: RollbackFlags,
   inventory: Inventory,
   signal: AbortSignal,
 ): Promise<Version | undefined> {
   if (wanted === undefined) return undefined
   const nodes = decidingNodes(inventory.nodes)
-  const version = await resolveWanted(wanted, nodes, process, signal)
+  const source = { ...releaseSourceOf(inventory, settings), nodes }
+  const { version } = await resolveWanted(wanted, source, process, signal)
   return (await resolveTarget(version, distributionOf(nodes), process.outside, signal)).version
 }
 

@@ -3,6 +3,8 @@
  * are deleted.
  */
 import { hostname } from 'node:os'
+import { listPlans } from '../commands/cluster/read.ts'
+import { unfinishedStepsText } from '../commands/upgrade/describe-path.ts'
 import { uninstall } from '../controller/uninstall.ts'
 import { proposeRemoval, type Removal, removeInstallation } from '../commands/install/remove.ts'
 import { readSurvey } from '../commands/install/survey.ts'
@@ -31,6 +33,8 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
       const survey = await readSurvey(client, shipped, settings.namespace)
       removal = proposeRemoval(shipped, survey, settings)
     }
+    // The cleanup reports Plans that cannot be read.
+    say(...unfinishedStepsText(await listPlans(client, settings.namespace).catch(() => [])))
     // Without --delete, scripts and Helm's hook have never been asked.
     if (!flags['yes'] && (isInteractive() || removal !== undefined)) {
       say(...confirmationOf(session, removal), '')

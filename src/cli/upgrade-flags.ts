@@ -1,16 +1,18 @@
 /** Validates the command line of `drover upgrade` and `drover rollback`. */
 import { isKnownImage } from '../api/classify.ts'
 import type { RollbackOptions } from '../api/rollback-request.ts'
+import { MAX_NAMED_STEPS } from '../api/upgrade-path.ts'
 import { durationToMs, parseDuration } from '../kube/objects/duration.ts'
 import { parseImage } from '../kube/objects/image.ts'
 import { checkChannelURL } from '../suc/channel.ts'
 import type { NewPlanOptions } from '../commands/upgrade/new-plans.ts'
-import { parseWanted, type Wanted } from '../commands/upgrade/wanted.ts'
+import { type NamedRelease, parseWanted, type Wanted } from '../commands/upgrade/wanted.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from './command-line.ts'
 
 export interface UpgradeRequest extends NewPlanOptions {
   /** Undefined if neither flag is given. */
   readonly wanted: Wanted | { readonly is: 'Channel'; readonly channel: string } | undefined
+  readonly via: readonly NamedRelease[]
   readonly timeoutMs: number | undefined
   /** The files of `--images`. */
   readonly imageLists: readonly string[]
@@ -28,7 +30,7 @@ export function readUpgradeFlags(line: CommandLine, canList = false): UpgradeReq
   const { to, channel, image, 'agent-concurrency': concurrency } = values
   const [wanted, another] = new Set([...(lists['to'] ?? []), ...(lists['channel'] ?? [])])
   if (
-    (wanted === undefined && !canList) ||
+    (wanted === undefined && (!canList || values['via'] !== undefined)) ||
     another !== undefined ||
     (to !== undefined && channel !== undefined)
   )
@@ -37,6 +39,7 @@ export function readUpgradeFlags(line: CommandLine, canList = false): UpgradeReq
     throw invalidValue('agent-concurrency', concurrency, 'a number from 1 to 9999')
   return {
     wanted: wantedIn(to, channel),
+    via: viaIn(lists['via'] ?? []),
     timeoutMs: timeoutIn(line),
     agentConcurrency: concurrency === undefined ? undefined : Number(concurrency),
     imageLists: lists['images'] ?? [],
@@ -73,6 +76,26 @@ export function readRollbackFlags(line: CommandLine): RollbackFlags {
 function wantedIn(to: string | undefined, channel: string | undefined): UpgradeRequest['wanted'] {
   if (to !== undefined) return parseWanted(to)
   return channel === undefined ? undefined : { is: 'Channel', channel: channelIn(channel) }
+}
+
+function viaIn(values: readonly string[]): NamedRelease[] {
+  const texts = values.flatMap((value) => value.split(','))
+  if (texts.length > MAX_NAMED_STEPS)
+    throw new UsageError(`flag --via can name at most ${MAX_NAMED_STEPS} releases`)
+  return texts.map((text) => {
+    const release = namedRelease(text)
+    if (release !== undefined) return release
+    throw invalidValue('via', text, 'a release such as v1.34.9+rke2r1 or v1.34.9')
+  })
+}
+
+function namedRelease(text: string): NamedRelease | undefined {
+  try {
+    const wanted = parseWanted(text)
+    return wanted.is === 'Newest' ? undefined : wanted
+  } catch {
+    return undefined
+  }
 }
 
 function channelIn(text: string): string {

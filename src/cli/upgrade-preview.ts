@@ -1,4 +1,5 @@
 /** Checks and rehearses the Plans that `drover upgrade` or `drover rollback` would write. */
+import type { PathStep } from '../api/upgrade-path.ts'
 import { messageOf } from '../base/errors.ts'
 import { checkCluster } from '../commands/check/check.ts'
 import type { CheckResult } from '../commands/check/result.ts'
@@ -12,6 +13,7 @@ import {
 import { type Rehearsal, rehearse } from '../commands/rehearsal/rehearse.ts'
 import { readSnapshot } from '../commands/rehearsal/snapshot.ts'
 import { withManifests } from '../commands/rehearsal/unapplied-manifests.ts'
+import { REFUSALS } from '../rollout/guards/refusal.ts'
 import type { ClusterState, PlanView } from '../rollout/reconcile/cluster-state.ts'
 import { cannotStart, needsManualAction } from '../commands/upgrade/blocked.ts'
 import { stepsText } from '../commands/upgrade/describe.ts'
@@ -39,6 +41,20 @@ const refusalToLoseObjects = ({ findings }: CheckResult): string | undefined =>
     ? 'Helm could delete your objects, so nothing was changed. Apply the fix for CrdsAtRisk, and run this command again.'
     : undefined
 
+/** Does not offer --ignore-check-errors, with which the rollout would only stall. */
+function refusalOfController(
+  { findings }: CheckResult,
+  steps: readonly PathStep[],
+): string | undefined {
+  const isRefused = findings.some(
+    ({ code, severity }) =>
+      severity === 'error' && (REFUSALS.has(code) || code === 'ReleaseBlocked'),
+  )
+  if (!isRefused) return undefined
+  const other = steps.length > 0 ? ' To take other steps, add --via.' : ''
+  return `The check did not pass, so nothing was changed. Fix that, and run this command again.${other}`
+}
+
 /** Applying a manifest keeps the annotations that it omits, but a rollback removes some. */
 function withoutLifted(
   view: PlanView,
@@ -60,6 +76,7 @@ export async function previewUpgrade(
   { process, settings, flags, kubectl }: Session,
   { changes, target }: UpgradeProposal,
   signal: AbortSignal,
+  steps: readonly PathStep[] = [],
 ): Promise<Preview> {
   const isForced = flags['ignore-check-errors'] === true
   const isDryRun = flags['dry-run'] === true
@@ -79,11 +96,12 @@ export async function previewUpgrade(
   const checked = await checkCluster(
     process,
     settings,
-    { to: target.version, amend, isRollback, kubectl },
+    { to: target.version, steps, amend, isRollback, kubectl },
     signal,
   )
   const failure =
     refusalToLoseObjects(checked) ??
+    (isForced ? undefined : refusalOfController(checked, steps)) ??
     (checked.verdict === 'Ready' ? undefined : refuse('The check did not pass'))
   // A rollback may skip its drains. How to turn protection on is in the details.
   const isProtected = checked.protection?.mode === 'Protect' && !isRollback
@@ -95,7 +113,7 @@ export async function previewUpgrade(
     details: [...checkText(checked, [], what), '', ...(whole.length === 0 ? [] : [...whole, ''])],
     summary: [
       ...bullets([
-        ...stepsText(changes, rehearsal),
+        ...(steps.length > 0 ? [] : stepsText(changes, rehearsal)),
         ...(isProtected ? protectionSentences(checked) : []),
         ...rollbackSentences(checked),
       ]),

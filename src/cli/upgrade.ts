@@ -1,5 +1,8 @@
 /** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. See src/commands/upgrade. */
 import { DroverError } from '../base/errors.ts'
+import { pathText, revisionsText, stepsAhead } from '../commands/upgrade/describe-path.ts'
+import { releaseSourceOf } from '../commands/upgrade/release-source.ts'
+import type { Route } from '../commands/upgrade/route.ts'
 import { createClient } from '../kube/client/client.ts'
 import { availableText } from '../commands/upgrade/available.ts'
 import { changesText, consequences, omissions } from '../commands/upgrade/describe.ts'
@@ -10,17 +13,11 @@ import {
   requireEditable,
   requireNotBlocked,
   requireNoOtherManager,
+  requireStepsSupported,
   requireUsablePlans,
 } from '../commands/upgrade/refusals.ts'
-import { releaseImagesFor, requireImageCheckSupported } from '../commands/upgrade/release-images.ts'
-import {
-  distributionOf,
-  resolveTarget,
-  specHasTarget,
-  targetBehind,
-  targetText,
-} from '../commands/upgrade/target.ts'
-import { resolveWanted } from '../commands/upgrade/wanted.ts'
+import { requireImageCheckSupported } from '../commands/upgrade/release-images.ts'
+import { distributionOf, specHasTarget, targetText } from '../commands/upgrade/target.ts'
 import { dryRunWrites } from '../commands/upgrade/write.ts'
 import { capitalize } from '../commands/view/notices.ts'
 import { endSentence } from '../commands/view/terminal-format.ts'
@@ -39,6 +36,7 @@ import { outputFormat } from './output.ts'
 import { bullets, clusterName, ownTerminal, print as printTo, type Terminal } from './terminal.ts'
 import { readUpgradeFlags, type UpgradeRequest } from './upgrade-flags.ts'
 import { previewUpgrade } from './upgrade-preview.ts'
+import { findTarget } from './upgrade-target.ts'
 
 const EXIT_USAGE = 2
 
@@ -63,29 +61,25 @@ export async function upgradeCluster(
   const { process, settings, output, flags } = session
   const listed = await readImageLists(request.imageLists, signal)
   const inventory = await readInventory(createClient(process, { signal }), settings.namespace)
-  const distribution = distributionOf(inventory.nodes)
   const { wanted } = request
   if (wanted === undefined) {
+    // Refuses a cluster that runs neither RKE2 nor K3s.
+    distributionOf(inventory.nodes)
     const lines = await availableText(
-      inventory.nodes,
-      `${session.command} upgrade`,
+      releaseSourceOf(inventory, settings, request.image),
+      { command: `${session.command} upgrade`, takesSteps: true },
       process,
       signal,
     )
     printTo(terminal.stdout, [...lines, 'Choose a version with --to.'])
     return EXIT_USAGE
   }
-  const given =
-    wanted.is === 'Channel'
-      ? wanted.channel
-      : await resolveWanted(wanted, inventory.nodes, process, signal)
-  const named = await resolveTarget(given, distribution, process.outside, signal)
-  // The first Plan is the servers', which the others cannot pass.
-  const [first] = proposeUpgrade(inventory, named, request, settings).changes
-  const behind = first?.rules.release.minorsBehind ?? 0
-  const release = await targetBehind(named, behind, inventory.nodes, process.outside, signal)
-  const images = listed && releaseImagesFor(listed, release.version, inventory.servers)
-  const target = { ...release, images }
+  const { target, route } = await findTarget(
+    session,
+    { ...request, wanted, listed },
+    inventory,
+    signal,
+  )
   const proposal = proposeUpgrade(inventory, target, request, settings)
   const context: UpgradeContext = {
     session,
@@ -102,13 +96,15 @@ export async function upgradeCluster(
       requireNotBlocked(wanted, session)
     },
   }
-  if (!flags['dry-run'] || output === 'text') return report(context, await carryOut(context))
+  if (!flags['dry-run'] || output === 'text') return report(context, await carryOut(context, route))
   requireNoOtherManager(proposal, inventory)
   requireUsablePlans(proposal, request, session)
+  if (route.is === 'Refused')
+    printText(context, bullets([`The controller will refuse these Plans. ${route.why}`]))
   return printPlans(context, output)
 }
 
-async function carryOut(context: UpgradeContext): Promise<UpgradeResult> {
+async function carryOut(context: UpgradeContext, route: Route): Promise<UpgradeResult> {
   const { session, proposal, inventory, signal } = context
   const { process, settings, flags } = session
   const { target } = proposal
@@ -121,28 +117,42 @@ async function carryOut(context: UpgradeContext): Promise<UpgradeResult> {
   if (controller === 'Declined') return { outcome: 'Declined', message: 'No upgrade was started.' }
   if (controller === 'Installed') {
     const current = await readInventory(client, settings.namespace)
-    return carryOut({
-      ...context,
-      inventory: current,
-      proposal: context.proposeAgain(current),
-    })
+    return carryOut(
+      {
+        ...context,
+        inventory: current,
+        proposal: context.proposeAgain(current),
+      },
+      route,
+    )
   }
   if (controller === 'Running' && target.images !== undefined)
     await requireImageCheckSupported(client, settings, session)
+  const steps = stepsAhead(proposal, inventory)
+  if (controller === 'Running' && steps.length > 0)
+    await requireStepsSupported(client, settings, session)
   if (hasWrites && !dryRun) await dryRunWrites(client, proposal)
   if (hasWrites || dryRun) printText(context, ['Checking the cluster and rehearsing the upgrade.'])
   // Without writes the rollout has begun, and the check would report the nodes that it restarts.
-  const preview = hasWrites || dryRun ? await previewUpgrade(session, proposal, signal) : undefined
+  const preview =
+    hasWrites || dryRun ? await previewUpgrade(session, proposal, signal, steps) : undefined
   const failure: UpgradeResult | undefined =
     preview?.refusal === undefined
       ? undefined
-      : { outcome: 'CheckFailed', message: preview.refusal }
+      : {
+          outcome: 'CheckFailed',
+          message: route.is === 'Refused' ? `Nothing was changed. ${route.why}` : preview.refusal,
+        }
   if (preview !== undefined && (dryRun || failure !== undefined))
     printText(context, ['', ...preview.details])
-  if (failure !== undefined && !dryRun) return failure
+  if (failure !== undefined && !dryRun) {
+    printText(context, pathText(proposal, inventory))
+    return failure
+  }
   printText(context, [
     `Upgrade of ${clusterName(session)} to ${target.version.text}, in namespace ${settings.namespace}:`,
     ...changesText(proposal),
+    ...pathText(proposal, inventory),
     '',
     ...bullets(consequences(proposal, inventory, session)),
     ...(preview?.summary ?? []),
@@ -188,7 +198,10 @@ function upToDate(context: UpgradeContext): UpgradeResult {
       ? `Plan ${metadata.name} still targets ${targetText(spec)}, and may change the nodes.`
       : [],
   )
-  printText(context, bullets([...others, ...omissions(proposal, inventory)]))
+  printText(
+    context,
+    bullets([...revisionsText(proposal, inventory), ...others, ...omissions(proposal, inventory)]),
+  )
   const nodes = inventory.nodes.some(({ windows }) => windows) ? 'Linux nodes' : 'nodes'
   const message = `All ${nodes} already run ${proposal.target.version.text}. Nothing was changed.`
   return { outcome: 'UpToDate', message }

@@ -30,6 +30,7 @@ test('the newest releases are chosen', () => {
         newest: { version: K3S[2] },
       },
       rke2: {
+        olderPreviousMinor: { version: 'v1.33.1+rke2r1' },
         previousMinor: { version: RKE2[0] },
         oldestPatch: { version: RKE2[1] },
         previousPatch: { version: RKE2[2] },

@@ -102,13 +102,21 @@ export const PREPARE = {
     about: 'Upgrade the cluster: check, rehearse, confirm, write the Plans and watch',
     usage: ['upgrade [--to VERSION]', 'upgrade --channel CHANNEL'],
     description: [
-      'Checks the cluster, rehearses the upgrade, shows the Plans that it will create or update, asks for confirmation, and watches the rollout. Exits with code 3 if the check finds an error or the rollout cannot finish. Does not edit Plans that Rancher or a GitOps tool manages. On a terminal, it lists the next versions if you name none, and offers to install a missing controller. See docs/reference/upgrade.md for details.',
+      'Checks the cluster, rehearses the upgrade, shows the Plans that it will create or update, asks for confirmation, and watches the rollout. A cluster that cannot go directly to the version takes all the steps that it needs. Exits with code 3 if the check finds an error or the rollout cannot finish. Does not edit Plans that Rancher or a GitOps tool manages. On a terminal, it lists the next versions if you name none, and offers to install a missing controller. See docs/reference/upgrade.md for details.',
     ],
     flags: [
       TO,
       flag(
         '--channel CHANNEL',
         'Follow a release channel: stable, latest, a minor version such as v1.34, or a URL. Drover then installs each new release of the channel without asking.',
+      ),
+      flag(
+        '--via VERSION',
+        'A release to install on the way, instead of asking the channels. Name one for each minor version in between, oldest first. Can be repeated, or separated by commas.',
+      ),
+      flag(
+        '--step-through-minors',
+        'Allow an upgrade by more than one minor version with --yes, or with --dry-run -o. --via allows it too.',
       ),
       flag(
         '--images FILE',

@@ -1,8 +1,14 @@
 /** Checks whether the target's bundled charts would make Helm delete the user's objects. */
 import type { ChartChange } from '../../api/bundled-crds.ts'
-import { CHART_NAMESPACE, type CrdHazard, crdHazardOf } from '../../api/crd-hazard.ts'
+import {
+  afterReleases,
+  CHART_NAMESPACE,
+  crdHazardOf,
+  type InstalledChart,
+} from '../../api/crd-hazard.ts'
 import { recordedChanges, type RecordedStepBack } from '../../api/crd-inventory.ts'
-import { crdReport } from '../../api/crd-report.ts'
+import { type CrdReport, crdReport } from '../../api/crd-report.ts'
+import type { Version } from '../../api/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import { readInstalledChart } from '../../controller/gather/bundled-crds.ts'
 import { readCrdInventory } from '../../controller/gather/crd-inventory.ts'
@@ -10,11 +16,26 @@ import type { Client } from '../../kube/client/client.ts'
 import { allowsCrdLoss, crdOverride, crdRisksOf } from '../../rollout/guards/bundled-crds.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
+import { mergedOutcome } from './steps.ts'
 import type { CheckedUpgrade } from './upgrade.ts'
 
 export async function checkCrds(
   client: Client,
+  steps: readonly CheckedUpgrade[],
+  kubectl: string | undefined,
+): Promise<CheckOutcome> {
+  const releases = steps.flatMap(({ to }) => to ?? [])
+  const outcomes: CheckOutcome[] = []
+  for (const [index, step] of steps.entries())
+    outcomes.push(await checkStep(client, step, releases.slice(0, index), kubectl))
+  return mergedOutcome(outcomes)
+}
+
+/** @param earlier the releases that the cluster installs before this step */
+async function checkStep(
+  client: Client,
   { to, pending, nodes, reconcile, rolloutOf, intentOf }: CheckedUpgrade,
+  earlier: readonly Version[],
   kubectl: string | undefined,
 ): Promise<CheckOutcome> {
   if (to === undefined) return {}
@@ -30,10 +51,13 @@ export async function checkCrds(
   const [stepBack] = risks.flatMap((risk) => risk.stepBack ?? [])
   if (known.size === 0 && stepBack === undefined) return {}
   const recorded = await compareWithRecord(client, stepBack)
-  const isAllowed = servers.every((node) => allowsCrdLoss(intentOf(node).plan, to.text))
+  // The annotation names one release. The controller asks again for a later one.
+  const isAllowed = [...earlier, to].some(({ text }) =>
+    servers.every((node) => allowsCrdLoss(intentOf(node).plan, text)),
+  )
   const problems: CheckProblem[] = []
   for (const change of [...known, ...recorded.changes]) {
-    const report = crdReport(change, await readHazard(client, change), kubectl)
+    const report = await readReport(client, change, earlier, kubectl)
     if (report === undefined || problems.some(({ message }) => message === report.message)) continue
     const { code, message, fix, commands } = report
     const object = `HelmChart/${CHART_NAMESPACE}/${change.chart.name}`
@@ -75,10 +99,29 @@ async function compareWithRecord(
   }
 }
 
-async function readHazard(client: Client, change: ChartChange): Promise<CrdHazard> {
+async function readReport(
+  client: Client,
+  change: ChartChange,
+  earlier: readonly Version[],
+  kubectl: string | undefined,
+): Promise<CrdReport | undefined> {
+  let installed: InstalledChart
   try {
-    return crdHazardOf(change, await readInstalledChart(client, change))
+    installed = await readInstalledChart(client, change)
   } catch (error) {
-    return { kind: 'Unreadable', why: messageOf(error) }
+    return crdReport(change, { kind: 'Unreadable', why: messageOf(error) }, kubectl)
+  }
+  const present = crdReport(change, crdHazardOf(change, installed), kubectl)
+  if (present !== undefined || earlier.length === 0) return present
+  // What an earlier step brings about cannot be repaired before it.
+  const coming = crdReport(change, crdHazardOf(change, afterReleases(installed, change, earlier)))
+  if (coming === undefined) return undefined
+  const check = `When the cluster runs ${change.from.text}, "drover check --to ${change.to.text}" prints the fix.`
+  return {
+    code: coming.code,
+    blocks: false,
+    message: `after the earlier steps, ${coming.message}`,
+    fix: coming.blocks ? `The upgrade will stop before that step. ${check}` : check,
+    commands: [],
   }
 }

@@ -39,6 +39,7 @@ import type {
 import { checkCgroups, checkRisks } from './risks.ts'
 import { checkRollback } from './rollback.ts'
 import { checkSqliteBackup, hasDatastoreEndpoint } from './sqlite.ts'
+import { mergedOutcome, stepsOf } from './steps.ts'
 import { type CheckOptions, plannedUpgrade, type CheckedUpgrade, versionsOf } from './upgrade.ts'
 import { checkSkew, checkVersionPath } from './versions.ts'
 import { wayBackOf } from './way-back.ts'
@@ -72,12 +73,15 @@ export async function checkCluster(
     upgrade === undefined
       ? { notChecked: failureOf(nodes) ?? 'the cluster has no nodes' }
       : check(upgrade)
+  const steps = upgrade === undefined ? [] : stepsOf(upgrade, cluster, options)
+  const forEachStep = (check: (of: CheckedUpgrade) => CheckOutcome): Promise<CheckOutcome> =>
+    withNodes(() => mergedOutcome(steps.map(check)))
   const protection = await checkProtection(client, upgrade, defaults.ok)
   const [version, snapshot, drain, crds, workloads, [charts, apis, helm]] = await Promise.all([
-    withNodes((of) => checkVersionPath(of, cluster.plans)),
+    forEachStep((of) => checkVersionPath(of, cluster.plans)),
     withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
     withNodes((of) => checkDrains(client, of, allocatable, protection.facts)),
-    upgrade === undefined ? {} : checkCrds(client, upgrade, options.kubectl),
+    checkCrds(client, steps, options.kubectl),
     checkHealth(client, cluster),
     independent,
   ])
@@ -90,13 +94,13 @@ export async function checkCluster(
     notChecked,
   } = collect({
     version: { ...version, problems: [...unsupported, ...(version.problems ?? [])] },
-    skew: await withNodes(checkSkew),
-    etcd: await withNodes((of) => checkEtcd(of, staticPods)),
+    skew: await forEachStep(checkSkew),
+    etcd: await withNodes((of) => checkEtcd(of, steps, staticPods)),
     snapshot,
     rollback: rollback ?? {},
     nodes: await withNodes((of) => checkNodes(of, pressures)),
     cgroups: upgrade === undefined ? {} : checkCgroups(upgrade),
-    risks: await withNodes((of) => checkRisks(of, charts.names)),
+    risks: await withNodes(() => checkRisks(steps, charts.names)),
     drain,
     protection,
     charts,

@@ -23,7 +23,11 @@ import { nodeRef, type CheckedUpgrade, versionsOf } from './upgrade.ts'
 
 const NO_ETCD = 'no node runs etcd, so the cluster uses SQLite or an external datastore'
 
-export function checkEtcd(upgrade: CheckedUpgrade, staticPods: Read<unknown>): CheckOutcome {
+export function checkEtcd(
+  upgrade: CheckedUpgrade,
+  steps: readonly CheckedUpgrade[],
+  staticPods: Read<unknown>,
+): CheckOutcome {
   const { etcdMembers: members, servers } = upgrade.reconcile
   const controlPlanes = staticPods.ok ? controlPlaneProblems(upgrade) : []
   if (members.length === 0)
@@ -39,7 +43,7 @@ export function checkEtcd(upgrade: CheckedUpgrade, staticPods: Read<unknown>): C
       : []),
   ]
   return {
-    problems: [...quorumProblems(upgrade), ...controlPlanes, ...versionProblems(upgrade)],
+    problems: [...quorumProblems(upgrade), ...controlPlanes, ...steps.flatMap(versionProblems)],
     passed: `${plural(members.length, 'member')} are healthy, and quorum holds without any one of them`,
     notChecked: notChecked.join('; ') || undefined,
   }
@@ -119,7 +123,7 @@ function versionProblems({
       severity: 'error',
       object: nodeRef(node),
       message: etcdProblem(risk, to, node.name, version),
-      fix: `${etcdRemedy(risk, version)}.`,
+      fix: `${etcdRemedy(risk, version)}. "drover upgrade" adds that step.`,
     }
   })
 }

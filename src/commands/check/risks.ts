@@ -1,4 +1,5 @@
 /** Reports the known risks of the target version. Those of etcd that block are in etcd.ts. */
+import { publicRevision } from '../../api/known-releases.ts'
 import { CGROUP_V1, crosses } from '../../api/known-risks.ts'
 import { parseCore } from '../../api/version.ts'
 import { plural } from '../../base/text.ts'
@@ -10,12 +11,35 @@ import {
 } from '../../rollout/guards/known-risks.ts'
 import { isAllowedStep } from '../../rollout/guards/versions.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
+import { mergedOutcome, releaseOrderProblems } from './steps.ts'
 import { nodeRef, type CheckedUpgrade } from './upgrade.ts'
 import { NO_TARGET } from './versions.ts'
 
 /** @param charts the names of the HelmCharts; undefined if they cannot be read */
 export function checkRisks(
+  steps: readonly CheckedUpgrade[],
+  charts: readonly string[] | undefined,
+): CheckOutcome {
+  const outcome = mergedOutcome(steps.map((step, index) => risksOfStep(step, index === 0, charts)))
+  const ofReleases = [...releaseOrderProblems(steps), ...steps.flatMap(privateRelease)]
+  return { ...outcome, problems: [...(outcome.problems ?? []), ...ofReleases] }
+}
+
+/** Only a warning, because a mirror in the nodes' registries.yaml may have the image. */
+function privateRelease({ to, pending, intentOf }: CheckedUpgrade): CheckProblem[] {
+  const [node] = pending
+  if (to === undefined || node === undefined) return []
+  const instead = publicRevision(to, intentOf(node).plan.spec.upgrade.image)
+  if (instead === to) return []
+  const message = `${to.text} is only for customers of Rancher Prime, and has no public image`
+  const fix = `Unless your registry has it, choose ${instead.text}.`
+  return [{ code: 'KnownRisk', severity: 'warning', message, fix }]
+}
+
+/** @param isFirst an option that an earlier step rejects is reported there */
+function risksOfStep(
   upgrade: CheckedUpgrade,
+  isFirst: boolean,
   charts: readonly string[] | undefined,
 ): CheckOutcome {
   const { to, pending, reconcile, rolloutOf } = upgrade
@@ -30,7 +54,7 @@ export function checkRisks(
       )
     return [
       ...rejections('Blocks', blocks ? 'error' : 'warning'),
-      ...rejections('RejectedAlready', 'warning'),
+      ...(isFirst ? rejections('RejectedAlready', 'warning') : []),
     ]
   })
   const first = nodes.find(({ etcd }) => etcd) ?? nodes[0]

@@ -4,6 +4,7 @@
  */
 import { classify } from '../../api/classify.ts'
 import type { DrainSpec, Plan } from '../../api/plan.ts'
+import type { PathStep } from '../../api/upgrade-path.ts'
 import {
   compareVersions,
   parseVersion,
@@ -23,6 +24,8 @@ import type { Rollout } from '../../rollout/reconcile/rollout.ts'
 export interface CheckOptions {
   /** From `parseTarget`. Without it, the checks that need a version are listed as not checked. */
   readonly to?: Version | undefined
+  /** The releases that the cluster installs before that version. */
+  readonly steps?: readonly PathStep[]
   /**
    * Adds the Plans that will carry out the upgrade. Nodes that no Plan selects then stay as they
    * are. Without it, they are assumed to get a Plan with `DEFAULT_DRAIN`.

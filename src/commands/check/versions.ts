@@ -151,7 +151,7 @@ function pathProblem(
     message: `server ${name} runs ${kubeletVersion} and cannot go directly to ${to.text}`,
     fix: steps
       ? `None needed. The RolloutPolicy upgrades one minor version at a time: ${path}.`
-      : `Upgrade one minor version at a time (${path}), or set versionPath.stepThroughMinors in a RolloutPolicy.`,
+      : `Upgrade one minor version at a time (${path}). "drover upgrade --to ${to.text}" shows these steps, and takes them.`,
   }
 }
 

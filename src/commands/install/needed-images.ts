@@ -1,5 +1,6 @@
 /** Lists the images that Drover itself needs for an upgrade. It only reads. */
-import { toTagForm, type Version } from '../../api/version.ts'
+import type { PathStep } from '../../api/upgrade-path.ts'
+import { toTagForm } from '../../api/version.ts'
 import { bundleIn } from '../../api/bundle.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Client } from '../../kube/client/client.ts'
@@ -11,7 +12,7 @@ import {
 } from '../../kube/objects/image.ts'
 import { clusterRegistryOf } from '../upgrade/cluster-registry.ts'
 import type { Inventory } from '../upgrade/inventory.ts'
-import { proposeUpgrade } from '../upgrade/propose.ts'
+import type { UpgradeProposal } from '../upgrade/propose.ts'
 import { defaultSource } from './registry.ts'
 import { readLeadership } from './replicas.ts'
 import { controllerImageOf, imageOfSource } from './runtime.ts'
@@ -30,20 +31,28 @@ const PUBLIC: ReadonlyMap<string, string> = new Map([
   ['k3s-upgrade', 'rancher/k3s-upgrade'],
 ])
 
-/** @param nodeImage the official Node.js image that this command would install */
+interface PlannedUpgrade {
+  readonly inventory: Inventory
+  readonly proposal: UpgradeProposal
+  /** The releases before the target. */
+  readonly steps: readonly PathStep[]
+  /** The official Node.js image that this command would install. */
+  readonly nodeImage: string
+}
+
 export async function neededImages(
   client: Client,
   settings: Settings,
-  { inventory, version, nodeImage }: { inventory: Inventory; version: Version; nodeImage: string },
+  { inventory, proposal: { changes, target }, steps, nodeImage }: PlannedUpgrade,
 ): Promise<readonly NeededImage[]> {
-  const { changes } = proposeUpgrade(inventory, { version }, {}, settings)
-  const ofPlan = (purpose: NeededImage['purpose'], untagged: string): NeededImage => {
-    const image = withDefaultTag(untagged, toTagForm(version.text))
-    return needed(purpose, image, PUBLIC.get(imageBasename(image)))
-  }
+  const ofPlan = (purpose: NeededImage['purpose'], untagged: string): NeededImage[] =>
+    [...steps, target].map(({ version }) => {
+      const image = withDefaultTag(untagged, toTagForm(version.text))
+      return needed(purpose, image, PUBLIC.get(imageBasename(image)))
+    })
   const all = [
     ...(await ownImages(client, settings, inventory, nodeImage)),
-    ...changes.map(({ plan }) => ofPlan('Upgrade', plan.spec.upgrade.image)),
+    ...changes.flatMap(({ plan }) => ofPlan('Upgrade', plan.spec.upgrade.image)),
     ...changes.flatMap(({ plan: { spec } }) =>
       spec.prepare ? ofPlan('Prepare', spec.prepare.image) : [],
     ),

@@ -4,6 +4,7 @@
  */
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
 import type { NodeUpgrade } from '../../api/plan.ts'
+import { isAtListedStep } from '../../api/upgrade-path.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Settings } from '../../base/settings.ts'
 import { withoutPassword } from '../../base/url.ts'
@@ -205,8 +206,9 @@ function planReport(
   const own = holds.filter((hold) => hold.kind === 'Plan' && hold.name === name)
   const outcome = outcomeOf(view, nodes, own)
   const { policy, step } = (state.ok && state.memory) || {}
-  const isStep =
+  const isPolicyStep =
     step?.version === latestVersion && withPlus(latestVersion) !== withPlus(plan.spec.version ?? '')
+  const isStep = isPolicyStep || isAtListedStep(plan)
   const times = nodes.map((node) => ({
     start: node.start,
     end: node.end,

@@ -1,19 +1,24 @@
 /** Lists the releases that a cluster can upgrade to next. */
-import { preparingReleases, skippedEtcd } from '../../api/etcd-version.ts'
+import { isBlocked } from '../../api/release.ts'
 import {
   compareToTarget,
-  compareVersions,
   type Distribution,
   minorName,
+  type Order,
   parseVersion,
   type Version,
 } from '../../api/version.ts'
 import { withDeadline } from '../../base/abort.ts'
 import type { Process } from '../../base/process.ts'
 import { shellCommand } from '../../base/shell.ts'
+import { isKubeletTooOld } from '../../rollout/guards/skew.ts'
+import { serverVersions } from '../../rollout/plans/revision-facts.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isLinuxMachine, isServer, isTrustedEtcdMember } from '../../rollout/reconcile/node.ts'
+import { isLabeledServer, isLinuxMachine } from '../../rollout/reconcile/node.ts'
 import { interpretAnswer } from '../../suc/channel.ts'
+import { versionsOf } from '../check/upgrade.ts'
+import { choiceText, obtainable, type ReleaseSource } from './release-source.ts'
+import { withEtcdSteps } from './steps.ts'
 import { defaultChannel } from './target.ts'
 
 /** In an air gap, a request may get no response at all. */
@@ -48,20 +53,23 @@ export async function askBriefly(
   return isRelease ? { is: 'Release', version } : { is: 'None' }
 }
 
-/**
- * Returns the lines to print; none if the nodes run neither RKE2 nor K3s.
- * @param command what the user runs with a version, such as `drover check`
- */
+export interface Listing {
+  /** What the user runs with a version, such as `drover check`. */
+  readonly command: string
+  /** That command adds the step that etcd needs. */
+  readonly takesSteps: boolean
+}
+
+/** Returns the lines to print; none if the nodes run neither RKE2 nor K3s. */
 export async function availableText(
-  nodes: readonly NodeView[],
-  command: string,
+  source: ReleaseSource,
+  listing: Listing,
   process: Process,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  const servers = nodes.filter(isServer)
-  const [oldest] = (servers.length > 0 ? servers : nodes)
-    .flatMap(({ kubeletVersion }) => parseVersion(kubeletVersion) ?? [])
-    .toSorted(compareVersions)
+  const { nodes } = source
+  const servers = nodes.filter(isLabeledServer)
+  const [oldest] = versionsOf(servers.length > 0 ? servers : nodes)
   if (oldest === undefined) return []
   const ask = (minor: number): Promise<ChannelLookup> =>
     askBriefly(minorName({ ...oldest, minor }), oldest.distribution, process, signal)
@@ -69,26 +77,42 @@ export async function availableText(
   const describe = (answer: ChannelLookup): string => {
     if (answer.is === 'None') return 'none released yet'
     if (answer.is === 'Unreachable') return 'unknown, because the release channel did not respond'
-    const { text } = answer.version
-    const isAhead = nodes.some(
-      (node) => isLinuxMachine(node) && compareToTarget(node.kubeletVersion, text) === -1,
-    )
-    return isAhead ? shellCommand(command, [], { '--to': text }) : 'already installed'
+    return offer(obtainable(answer.version, source).version, source, listing)
   }
-  const first =
-    nodes.filter(isTrustedEtcdMember).length > 1 ? stepForEtcd(oldest, patch) : undefined
+  const choices = [patch, minor].flatMap((answer) =>
+    answer.is === 'Release' ? obtainable(answer.version, source) : [],
+  )
+  const [first] = choices.flatMap(({ version }) => stepForEtcd(version, nodes) ?? [])
   return [
     `The oldest server runs ${oldest.text}.`,
-    ...(first === undefined
-      ? []
-      : [`  First, for etcd:     ${describe({ is: 'Release', version: first })}`]),
+    ...(first === undefined ? [] : [`  First, for etcd:     ${offer(first, source, listing)}`]),
     `  Newest patch:        ${describe(patch)}`,
     `  Next minor version:  ${describe(minor)}`,
+    ...(first !== undefined && listing.takesSteps
+      ? ['A version that needs the step for etcd takes it by itself.']
+      : []),
+    ...choices.flatMap(choiceText),
   ]
 }
 
-/** The release that etcd needs before it can take even the newest patch. */
-function stepForEtcd(current: Version, patch: ChannelLookup): Version | undefined {
-  const risk = patch.is === 'Release' ? skippedEtcd(current, patch.version) : undefined
-  return risk?.severity === 'Blocks' ? preparingReleases(risk, current)[0] : undefined
+/** The command for the version, or why the version checks would refuse it. */
+function offer(version: Version, source: ReleaseSource, { command, takesSteps }: Listing): string {
+  const { text } = version
+  const nodes = source.nodes.filter(isLinuxMachine)
+  const comparing = (order: Order): NodeView[] =>
+    nodes.filter(({ kubeletVersion }) => compareToTarget(kubeletVersion, text) === order)
+  if (comparing(-1).length === 0) return 'already installed'
+  if (comparing(1).some(isLabeledServer)) return `${text}, but a server is already newer`
+  if (isBlocked({ block: source.blocked }, text))
+    return `${text}, but it is blocked or was rolled back`
+  if (!takesSteps && stepForEtcd(version, nodes) !== undefined)
+    return `${text}, after the step for etcd`
+  const isNewMinor = serverVersions(nodes).every(({ minor }) => minor < version.minor)
+  if (!takesSteps && isNewMinor && nodes.some((node) => isKubeletTooOld(node, version)))
+    return `${text}, after the agents have caught up`
+  return shellCommand(command, [], { '--to': text })
 }
+
+/** The release that etcd needs before it can take the version. */
+const stepForEtcd = (version: Version, nodes: readonly NodeView[]): Version | undefined =>
+  withEtcdSteps([], version, nodes)[0]?.version

@@ -44,9 +44,11 @@ export function imageCheckText(
       `The check for the release's ${count} has already run. Only nodes that were left out then, or have joined since, are still checked.`,
     ]
   const skipped = [...new Set(images.skipped.map(imageBasename))]
-  const takesSteps = nodes.some(
-    ({ kubeletVersion }) => version.minor - (parseVersion(kubeletVersion) ?? version).minor > 1,
-  )
+  const takesSteps =
+    (target.path?.steps.length ?? 0) > 0 ||
+    nodes.some(
+      ({ kubeletVersion }) => version.minor - (parseVersion(kubeletVersion) ?? version).minor > 1,
+    )
   return [
     `Before the first node gets ${version.text}, a privileged pod on every Ready node looks for the release's ${count}, and pulls those that it lacks.`,
     ...(skipped.length === 0

@@ -13,6 +13,7 @@ import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { deletesLocalData } from '../../suc/drain.ts'
 import type { Rehearsal } from '../rehearsal/rehearse.ts'
 import { imageCheckText, registryText } from './describe-images.ts'
+import { pathInManifestsText, revisionsText, stepsAhead } from './describe-path.ts'
 import type { Inventory } from './inventory.ts'
 import { SERVICE_ACCOUNT } from './new-plans.ts'
 import { type PlanChange, isSetBack, type UpgradeProposal } from './propose.ts'
@@ -28,8 +29,10 @@ export function changesText({ changes, target }: UpgradeProposal): string[] {
       plan: { metadata, spec },
       nodes,
     } = change
-    const addsOnlyList = target.images !== undefined && specHasTarget(spec, target)
-    const update = addsOnlyList ? `image list for ${to}` : `${targetText(spec)} -> ${to}`
+    const annotation = target.images === undefined ? 'path to' : 'image list for'
+    const update = specHasTarget(spec, target)
+      ? `${annotation} ${to}`
+      : `${targetText(spec)} -> ${to}`
     const heading = {
       create: `Create Plan ${metadata.name}: ${to}`,
       update: `Update Plan ${metadata.name}: ${update}`,
@@ -84,6 +87,7 @@ export function consequences(
       : [
           `The channel ${staysBehind ? 'leads to' : 'names'} ${target.version.text} now. From now on, Drover installs every new release of this channel without asking, including new minor versions if the channel moves to one. To stop that, run this command with --to.`,
         ]),
+    ...revisionsText(proposal, inventory),
     ...registryText(proposal, inventory),
     ...imageCheckText(proposal, inventory),
     ...new Set(changes.flatMap((change) => aboutRelease(change, proposal))),
@@ -92,7 +96,7 @@ export function consequences(
   ]
 }
 
-/** The releases on the way to the target. Empty if there is only one step. */
+/** The releases that a policy takes on the way to the target. Empty if there is only one step. */
 export function stepsText(
   changes: readonly PlanChange[],
   rehearsal: Rehearsal | undefined,
@@ -134,6 +138,8 @@ export const notesOnManifests = (proposal: UpgradeProposal, inventory: Inventory
       ? `Plan ${plan.metadata.name} is paused, but is printed without ${ANNOTATION_PAUSED}. If that annotation is in your file, keep it.`
       : [],
   ),
+  ...pathInManifestsText(proposal, inventory),
+  ...revisionsText(proposal, inventory),
   ...registryText(proposal, inventory),
   ...omissions(proposal, inventory),
 ]
@@ -155,14 +161,16 @@ function drainText(changes: readonly PlanChange[]): string[] {
 
 function aboutPlan(
   { action, plan, rules, nodes }: PlanChange,
-  { target }: UpgradeProposal,
-  { policies, hasServiceAccount }: Inventory,
+  proposal: UpgradeProposal,
+  inventory: Inventory,
   { command }: Prefixes,
 ): string[] {
+  const { target } = proposal
+  const { policies, hasServiceAccount } = inventory
+  const [next = target] = stepsAhead(proposal, inventory)
   const { metadata, spec, status } = plan
   const { name, annotations } = metadata
-  const isRetargeted =
-    action === 'update' && status.latestVersion !== toTagForm(target.version.text)
+  const isRetargeted = action === 'update' && status.latestVersion !== toTagForm(next.version.text)
   const wasAborted = isAborted(annotations, status.latestHash)
   const isUnfinished = status.latestVersion !== '' && !hasCompleteCondition(status.conditions)
   const failed = status.nodeCounts?.failed ?? 0

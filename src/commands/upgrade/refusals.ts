@@ -16,6 +16,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Settings } from '../../base/settings.ts'
 import { inNamespace, shellCommand } from '../../base/shell.ts'
 import { upToFive } from '../../base/text.ts'
+import { readLeaderDefaults } from '../../controller/setup/published-settings.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { imageBasename, parseImage } from '../../kube/objects/image.ts'
@@ -144,7 +145,7 @@ export function requireNotBlocked(
 
 function imageProblem(
   { plan, action }: PlanChange,
-  { version, channel }: Target,
+  { version, channel, path }: Target,
 ): string | undefined {
   if (!classify(plan).installs) return undefined
   const { image } = plan.spec.upgrade
@@ -156,7 +157,8 @@ function imageProblem(
     tag !== undefined && parseVersion(tag) !== undefined
       ? !isKnownMismatch(tag, version.text)
       : action === 'none'
-  return fits && channel === undefined ? undefined : `its image is pinned to ${image}`
+  const hasOneVersion = channel === undefined && (path?.steps.length ?? 0) === 0
+  return fits && hasOneVersion ? undefined : `its image is pinned to ${image}`
 }
 
 function contradictedFlag(
@@ -271,6 +273,18 @@ export async function requireController(
       `no Drover controller is the leader in namespace ${namespace}`,
       `If it runs in another namespace, add -n. If it was uninstalled, run "${command} install". Otherwise, check its pods with: ${listReplicasCommand(kubectl, namespace)}`,
     )
+}
+
+export async function requireStepsSupported(
+  client: Client,
+  settings: Settings,
+  { command }: Prefixes,
+): Promise<void> {
+  if ((await readLeaderDefaults(client, settings)).followsPaths) return
+  throw cannotUpgrade(
+    'the controller is too old to take several steps',
+    `Update it, for example with "${command} install", or upgrade to one step at a time`,
+  )
 }
 
 async function findSuc(client: Client, namespace: string): Promise<string | undefined> {

@@ -4,12 +4,14 @@ import {
   ANNOTATION_ABORT,
   ANNOTATION_ALLOW_VERSION,
   ANNOTATION_IMAGES,
+  ANNOTATION_PATH,
   ANNOTATION_PAUSED,
   ANNOTATION_ROLLBACK,
   ANNOTATION_ROLLBACK_ALL,
 } from '../../api/names.ts'
 import type { Plan, PlanSpec } from '../../api/plan.ts'
 import { type RollbackRequest, rollbackRequestOf } from '../../api/rollback-request.ts'
+import { formatPath, pathOf, type UpgradePath } from '../../api/upgrade-path.ts'
 import {
   compareToTarget,
   compareVersionTexts,
@@ -33,11 +35,16 @@ import { isLinuxMachine, isServer } from '../../rollout/reconcile/node.ts'
 import { interpretAnswer } from '../../suc/channel.ts'
 import { cannotUpgrade } from './error.ts'
 import type { ReleaseImages } from './release-images.ts'
+import type { Choice } from './release-source.ts'
 
 export interface Target {
   /** With a channel, the version that it names now. */
   readonly version: Version
   readonly channel?: string
+  /** The releases on the way. Without it, the Plans keep any path that they have. */
+  readonly path?: UpgradePath | undefined
+  /** The channels' releases that the version and the steps were chosen from. */
+  readonly choices?: readonly Choice[]
   /** From `--images`. */
   readonly images?: ReleaseImages | undefined
   /** For `drover rollback`. A Plan on a channel then keeps its spec. */
@@ -158,12 +165,13 @@ export function specHasTarget(spec: PlanSpec, { version, channel, rollback }: Ta
 
 /** The annotations that the Plan lacks for the target. Null removes one. */
 export function missingAnnotations(plan: Plan, target: Target): Record<string, string | null> {
-  const { rollback, version, images, isUnrecorded } = target
+  const { rollback, version, images, path, isUnrecorded } = target
   const { annotations } = plan.metadata
   const missing: Record<string, string | null> = {}
   const list = images && formatImageList({ version: version.text, images: images.needed })
   if (list !== undefined && annotations[ANNOTATION_IMAGES] !== list)
     missing[ANNOTATION_IMAGES] = list
+  if (path !== undefined && !hasPath(plan, path)) missing[ANNOTATION_PATH] = annotationFor(path)
   if (rollback === undefined) return missing
   if (rollback.value !== rollbackRequestOf(plan)?.value)
     missing[ANNOTATION_ROLLBACK] = rollback.value
@@ -179,6 +187,17 @@ export function missingAnnotations(plan: Plan, target: Target): Record<string, s
     missing[ANNOTATION_ALLOW_VERSION] = version.text
   if (annotations[ANNOTATION_PAUSED] === PAUSED_FOR_RESTORE) missing[ANNOTATION_PAUSED] = null
   return missing
+}
+
+/** A path that says no more than the spec is not written. */
+const annotationFor = (path: UpgradePath): string | null =>
+  path.steps.length === 0 && path.target.revision === 'Exact' ? null : formatPath(path)
+
+/** A path in Git may have line breaks in place of its commas. */
+function hasPath(plan: Plan, path: UpgradePath): boolean {
+  const stored = pathOf(plan)
+  if (stored !== undefined) return formatPath(stored) === formatPath(path)
+  return (plan.metadata.annotations[ANNOTATION_PATH] ?? null) === annotationFor(path)
 }
 
 export const hasTarget = (plan: Plan, target: Target): boolean =>

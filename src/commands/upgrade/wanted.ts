@@ -1,15 +1,10 @@
 /** What `--to` can name, and the release that it stands for now. */
-import {
-  compareVersions,
-  type Distribution,
-  minorName,
-  parseVersion,
-  type Version,
-} from '../../api/version.ts'
+import { type Distribution, minorName, releaseWith, type Version } from '../../api/version.ts'
 import type { Process } from '../../base/process.ts'
 import { parseTarget } from '../check/target.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
+import { serverVersions } from '../../rollout/plans/revision-facts.ts'
 import { askBriefly } from './available.ts'
+import { type Choice, obtainable, type ReleaseSource } from './release-source.ts'
 import { fetchChannelRelease, distributionOf } from './target.ts'
 
 export type Wanted =
@@ -18,6 +13,8 @@ export type Wanted =
   | { readonly is: 'Patch'; readonly patch: string }
   /** The release that `stable`, `latest` or a minor version names now. */
   | { readonly is: 'Newest'; readonly channel: string }
+
+export type NamedRelease = Exclude<Wanted, { is: 'Newest' }>
 
 const FIRST_REVISION: Readonly<Record<Distribution, string>> = { rke2: 'rke2r1', k3s: 'k3s1' }
 
@@ -35,25 +32,35 @@ export function parseWanted(given: string): Wanted {
 /** @throws DroverError `CannotUpgrade` */
 export async function resolveWanted(
   wanted: Wanted,
-  nodes: readonly NodeView[],
+  source: ReleaseSource,
   process: Process,
   signal: AbortSignal,
-): Promise<Version> {
-  if (wanted.is === 'Release') return wanted.version
-  const distribution = distributionOf(nodes)
-  if (wanted.is === 'Newest')
-    return (await fetchChannelRelease(wanted.channel, distribution, process.outside, signal))
-      .version
+): Promise<Choice> {
+  if (wanted.is === 'Release') return { version: wanted.version, named: wanted.version }
+  const distribution = distributionOf(source.nodes)
+  if (wanted.is === 'Newest') {
+    const newest = await fetchChannelRelease(wanted.channel, distribution, process.outside, signal)
+    return obtainable(newest.version, source)
+  }
   const first = parseTarget(`${wanted.patch}+${FIRST_REVISION[distribution]}`)
   // A channel names only its newest release, so later revisions of an older patch stay unknown.
   const answer = await askBriefly(minorName(first), distribution, process, signal)
-  const known = [
-    ...(answer.is === 'Release' ? [answer.version] : []),
-    ...nodes.flatMap(({ kubeletVersion }) => parseVersion(kubeletVersion) ?? []),
-  ]
-  const revisions = known.filter(
-    ({ minor, patch, pre }) => minor === first.minor && patch === first.patch && pre.length === 0,
-  )
-  const { revision } = [first, ...revisions].toSorted(compareVersions).at(-1) ?? first
-  return parseTarget(first.text.replace(/1$/, String(revision ?? 1)))
+  const named = answer.is === 'Release' ? [answer.version] : []
+  return obtainable(highestRevision(first, [...named, ...serverVersions(source.nodes)]), source)
+}
+
+/** A step of `--via`, for which no channel is asked. */
+export function resolveStep(wanted: NamedRelease, { nodes }: ReleaseSource): Version {
+  if (wanted.is === 'Release') return wanted.version
+  const first = parseTarget(`${wanted.patch}+${FIRST_REVISION[distributionOf(nodes)]}`)
+  return highestRevision(first, serverVersions(nodes))
+}
+
+function highestRevision(first: Version, known: readonly Version[]): Version {
+  const revisions = known
+    .filter(
+      ({ minor, patch, pre }) => minor === first.minor && patch === first.patch && pre.length === 0,
+    )
+    .map(({ revision }) => revision ?? 1)
+  return releaseWith(first, { revision: Math.max(1, ...revisions) })
 }

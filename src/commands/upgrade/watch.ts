@@ -5,7 +5,13 @@ import type { ComponentHealth, MissingWorkload, Plan } from '../../api/plan.ts'
 import type { BlockerReason } from '../../api/reasons.ts'
 import { isSameVersion } from '../../api/release.ts'
 import type { RollbackRequest } from '../../api/rollback-request.ts'
-import { compareToTarget, compareVersionTexts, toReleaseForm } from '../../api/version.ts'
+import { isAtListedStep } from '../../api/upgrade-path.ts'
+import {
+  compareToTarget,
+  compareVersionTexts,
+  toReleaseForm,
+  type Version,
+} from '../../api/version.ts'
 import { linkedController } from '../../base/abort.ts'
 import { CommandError, messageOf, TransportError } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
@@ -13,6 +19,7 @@ import type { Settings } from '../../base/settings.ts'
 import { upToFive } from '../../base/text.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
+import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { readNodes } from '../cluster/read.ts'
 import { type ClusterFollower, type FollowOptions, follow } from '../view/follow.ts'
@@ -22,6 +29,7 @@ import { isVirtual } from '../../rollout/reconcile/node.ts'
 import { aftermathOf } from './aftermath.ts'
 import { storedPlan } from './inventory.ts'
 import { isWithdrawnIn, postponedIn } from './postponed.ts'
+import { replacementsText, withReplacement } from './replacements.ts'
 import { nodesBeyondRollback, rolledBackText } from './rollback-result.ts'
 import { hasTarget, isBehind, type Target, targetText } from './target.ts'
 
@@ -38,6 +46,8 @@ export interface Ending {
     | 'Interrupted'
   /** A sentence without a final period. */
   readonly message: string
+  /** With `Upgraded`: the target, or the revision that has replaced it. */
+  readonly version?: Version
   /** With `Upgraded`: what is worse than before. */
   readonly unhealthy?: readonly ComponentHealth[]
   readonly workloadsNotReturned?: readonly MissingWorkload[]
@@ -118,14 +128,16 @@ async function poll(
     return isWithdrawn && wasOffered ? withdrawal(plans, target) : delayOf(plans, target)
   }
   const look = async (): Promise<Verdict | undefined> => {
-    const plans = await readPlans(client, settings, names)
+    const views = await readPlans(client, settings)
+    const plans = views.flatMap((view) => (names.includes(view.name) && view.plan) || [])
     const edited = editedPlan(plans, names, target)
     if (edited !== undefined) return edited
     const { rollback } = target
     const ended = rollback === undefined ? droppedByChannel(plans) : overtaken(plans, rollback)
     if (ended !== undefined) return ended
+    const reached = withReplacement(target, plans)
     const waiting =
-      (rollback && waitForRequest(plans, rollback)) ?? waitForController(plans, target)
+      (rollback && waitForRequest(plans, rollback)) ?? waitForController(plans, reached)
     if (waiting !== undefined) {
       onProgress(undefined, [waiting.note])
       return waiting
@@ -134,7 +146,7 @@ async function poll(
     follower ??= await startFollowing(process, options, signal)
     const view = follower.view()
     const isComplete = plans.every(isDone) && view.plans.every(({ complete }) => complete)
-    ofNodes = isComplete ? (ofNodes ?? (await verifyNodes(client, target))) : undefined
+    ofNodes = isComplete ? (ofNodes ?? (await verifyNodes(client, reached))) : undefined
     if (ofNodes?.outcome !== 'Upgraded') {
       onProgress(view, [])
       const beyond = nodesBeyondRollback(plans, target)
@@ -145,7 +157,9 @@ async function poll(
     }
     const { notes, sentences, ...aftermath } = aftermathOf(plans)
     onProgress(view, notes)
-    return { ...ofNodes, ...aftermath, message: [ofNodes.message, ...sentences].join('. ') }
+    const replaced = rollback === undefined ? replacementsText(plans, views) : []
+    const message = [ofNodes.message, ...replaced, ...sentences].join('. ')
+    return { ...ofNodes, ...aftermath, message, version: reached.version }
   }
   for (; ; await clock.sleep(POLL_MS, signal)) {
     let verdict: Verdict | undefined
@@ -189,15 +203,9 @@ function outageNote(error: unknown, follower: ClusterFollower | undefined): stri
     : `Cannot read the cluster, retrying: ${messageOf(error)}`
 }
 
-async function readPlans(
-  client: Client,
-  { namespace }: Settings,
-  names: readonly string[],
-): Promise<Plan[]> {
+async function readPlans(client: Client, { namespace }: Settings): Promise<PlanView[]> {
   const { items } = await client.list(plansPath(namespace))
-  return items
-    .flatMap(storedPlan)
-    .flatMap(({ view }) => (names.includes(view.name) && view.plan) || [])
+  return items.flatMap(storedPlan).map(({ view }) => view)
 }
 
 /** A failed attempt must not leave its watches running. */
@@ -221,8 +229,10 @@ function editedPlan(
   target: Target,
 ): Verdict | undefined {
   const gone = names.find((name) => !plans.some(({ metadata }) => metadata.name === name))
-  // Removing the image list only overrides its check.
-  const edited = plans.find((plan) => !hasTarget(plan, { ...target, images: undefined }))
+  // Removing the image list only overrides its check, and other steps lead to the same target.
+  const edited = plans.find(
+    (plan) => !hasTarget(plan, { ...target, images: undefined, path: undefined }),
+  )
   const message =
     gone === undefined
       ? edited && `Plan ${edited.metadata.name} was changed to ${targetText(edited.spec)}`
@@ -409,14 +419,14 @@ function troubleOf(
 
 /** A version that does not exist shows only as an image that cannot be pulled. */
 function missingImage(plans: readonly Plan[]): Verdict | undefined {
-  const blocker = plans
-    .map(({ status }) => status.leadingHold)
-    .find((leading) => leading?.reason === 'ImageUnavailable')
-  return (
-    blocker && {
-      outcome: 'Stalled',
-      message: `The upgrade is stalled: ${blocker.message}. If the version is mistyped, run this command with the right one, or the Plans will install it if it is ever released`,
-      afterMs: NO_IMAGE_MS,
-    }
-  )
+  const plan = plans.find(({ status }) => status.leadingHold?.reason === 'ImageUnavailable')
+  if (plan === undefined) return undefined
+  const advice = isAtListedStep(plan)
+    ? 'Add that image to the registry, or run this command with other steps in --via'
+    : 'If the version is mistyped or has no public image, run this command with another, or the Plans will install it if it is ever released'
+  return {
+    outcome: 'Stalled',
+    message: `The upgrade is stalled: ${plan.status.leadingHold?.message}. ${advice}`,
+    afterMs: NO_IMAGE_MS,
+  }
 }

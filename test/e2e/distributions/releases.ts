@@ -38,14 +38,15 @@ export type PatchReleases = Readonly<
 
 export interface RealReleases {
   readonly k3s: PatchReleases
-  readonly rke2: PatchReleases & { readonly previousMinor: RealRelease }
+  readonly rke2: PatchReleases &
+    Readonly<Record<'previousMinor' | 'olderPreviousMinor', RealRelease>>
 }
 
 const INSTRUCTIONS = `Set ${RELEASES_VARIABLE} to a folder with one subfolder for each release, named like v1.34.3+rke2r1:
 
   K3s   three patch releases of one minor version, each with
         ${Object.values(FILES.k3s).join(', ')}
-  RKE2  three patch releases of one minor version and one of the minor version before, each with
+  RKE2  three patch releases of one minor version and two of the minor version before, each with
         ${Object.values(FILES.rke2).join(', ')}
 
 The files are on the release pages, and install.sh is in K3s's source. Save each upgrade image with a command such as:
@@ -63,7 +64,11 @@ export function findReleases(folder: string = process.env[RELEASES_VARIABLE] ?? 
   const rke2 = choose(resolve(folder), 'rke2')
   return {
     k3s: patchesOf(k3s),
-    rke2: { ...patchesOf(rke2), previousMinor: rke2.earlier(1) },
+    rke2: {
+      ...patchesOf(rke2),
+      previousMinor: rke2.earlier(1),
+      olderPreviousMinor: rke2.earlier(1, 1),
+    },
   }
 }
 

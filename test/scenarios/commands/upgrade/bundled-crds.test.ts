@@ -68,11 +68,12 @@ async function clusterWithChart({
   release = CHART,
   hasObject = true,
   agents = 0,
+  version = OLDER,
 } = {}) {
   const forbidden = new Set<string>()
   const asked: string[] = []
   const cluster = await supervisedCluster({
-    cluster: { version: OLDER, agents },
+    cluster: { version, agents },
     sandbox: {
       allow(user, access) {
         if (forbidden.has(access.resource)) return false
@@ -378,5 +379,29 @@ describe('a release that the table does not know', () => {
 
     expect(await cluster.wait(() => installs(cluster).length === 2, 10 * MINUTE)).toBe(true)
     expect(asked).not.toContain('customresourcedefinitions ')
+  })
+})
+
+describe('an upgrade of several steps', () => {
+  test('is refused if its second step would delete objects', async () => {
+    const { cluster } = await clusterWithChart({
+      version: 'v1.33.8+rke2r1',
+      versions: ['v1alpha1', 'v1beta1'],
+    })
+
+    const { code, out } = await cluster.run('--to v1.35.3 --via v1.34.5 --yes')
+
+    expect([code, cluster.writes()]).toEqual([3, []])
+    expect(flat(out)).toContain('of v1.35.3+rke2r1 lacks the stored version v1alpha1')
+  })
+
+  test('warns of a stored version that its first step adds and its second lacks', async () => {
+    const { cluster } = await clusterWithChart({ versions: ['v1beta1'] })
+
+    const { out } = await cluster.run(`--to v1.35.2 --via ${NEWER} --dry-run`)
+
+    expect(flat(out)).toMatch(
+      /after the earlier steps, .* lacks the stored version v1beta2.* will stop before that step/,
+    )
   })
 })

@@ -86,14 +86,15 @@ test('servers that disagree are named, and none of them decides', async () => {
   expect(await proposedImages(cluster)).toEqual([PUBLIC])
 })
 
-async function listed(cluster: Cluster, output: 'text' | 'json'): Promise<string> {
+async function listed(cluster: Cluster, output: 'text' | 'json', to = NEW): Promise<string> {
   const process = cluster.sandbox.process('drover-cli', USER)
   const session = { process, settings: settingsFor(), output }
-  const request = { wanted: parseWanted(NEW), nodeImage: 'node:26' }
+  const request = { wanted: parseWanted(to), nodeImage: 'node:26' }
   let out = ''
-  const terminal = { stdout: { write: (text: string) => (out += text) } }
+  const stdout = { write: (text: string) => (out += text) }
+  const terminal = { stdout, stderr: stdout }
   const listing = listImages(session, request, terminal, new AbortController().signal)
-  await cluster.wait(() => out !== '', 5000)
+  await cluster.wait(() => out.includes('node:26'), 5000)
   await listing
   return out
 }
@@ -107,4 +108,14 @@ test('check --list-images names what to copy, and where the nodes expect it', as
   expect(JSON.parse(await listed(cluster, 'json')).images).toMatchObject(
     names.map((name) => ({ source: `docker.io/${name}`, image: `registry.example.com/${name}` })),
   )
+})
+
+test('check --list-images includes the step for etcd, and says when steps are unknown', async () => {
+  const cluster = await createCluster({ installed: false, cluster: { servers: 3 } })
+
+  expect((await listed(cluster, 'text', 'v1.34.5+rke2r1')).match(/v1\S+/g)).toEqual([
+    'v1.33.7-rke2r3',
+    'v1.34.5-rke2r1',
+  ])
+  expect(await listed(cluster, 'text', 'v1.35.5+rke2r1')).toContain('its steps are unknown')
 })

@@ -104,3 +104,12 @@ test('the confirmation for eight nodes fits on the screen, and ends with the ver
     /Estimated to finish .* Ready for the upgrade to [^:]+: 0 errors/,
   )
 })
+
+test('check offers no command for a version that it would refuse', async () => {
+  const cluster = await clusterWith(channels(RELEASES), { servers: 3 })
+
+  const text = flat((await checkOn(cluster, true)).text)
+
+  expect(text.match(/(?<=check --to )v\S+/g)).toEqual(['v1.33.7+rke2r3', 'v1.33.6+rke2r3'])
+  expect(text).toContain('v1.34.2+rke2r1, after the step for etcd')
+})

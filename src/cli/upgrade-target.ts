@@ -1,0 +1,74 @@
+/** Turns the flags of `drover upgrade` into a target, and the path to it. */
+import type { Inventory } from '../commands/upgrade/inventory.ts'
+import { proposeUpgrade } from '../commands/upgrade/propose.ts'
+import { releaseImagesFor } from '../commands/upgrade/release-images.ts'
+import { type ReleaseSource, releaseSourceOf } from '../commands/upgrade/release-source.ts'
+import { findRoute, type Route } from '../commands/upgrade/route.ts'
+import { chosenRelease, exactStep } from '../commands/upgrade/steps.ts'
+import {
+  distributionOf,
+  resolveTarget,
+  type Target,
+  targetBehind,
+} from '../commands/upgrade/target.ts'
+import { resolveStep, resolveWanted } from '../commands/upgrade/wanted.ts'
+import type { Session } from './connect.ts'
+import type { UpgradeRequest } from './upgrade-flags.ts'
+
+interface TargetRequest extends UpgradeRequest {
+  readonly wanted: NonNullable<UpgradeRequest['wanted']>
+  /** The contents of the image lists. */
+  readonly listed: readonly string[] | undefined
+}
+
+/** @throws DroverError `CannotUpgrade` */
+export async function findTarget(
+  session: Session,
+  request: TargetRequest,
+  inventory: Inventory,
+  signal: AbortSignal,
+): Promise<{ readonly target: Target; readonly route: Route }> {
+  const { process, settings, flags, output } = session
+  const { wanted, listed } = request
+  const source = releaseSourceOf(inventory, settings, request.image)
+  const named = await namedTarget(session, wanted, source, signal)
+  // The first Plan is the servers', which the others cannot pass.
+  const [first] = proposeUpgrade(inventory, named, request, settings).changes
+  const behind = first?.rules.release.minorsBehind ?? 0
+  const release = await targetBehind(named, behind, inventory.nodes, process.outside, signal)
+  const images = listed && releaseImagesFor(listed, release.version, inventory.servers)
+  const target = { ...release, images }
+
+  // An image list belongs to one revision.
+  const isChosen = (wanted.is === 'Newest' || wanted.is === 'Patch') && images === undefined
+  // A script may apply the Plans that are printed.
+  const isUnconfirmed = flags['yes'] === true || (flags['dry-run'] === true && output !== 'text')
+  const route = await findRoute(
+    {
+      proposal: proposeUpgrade(inventory, target, request, settings),
+      source,
+      revision: isChosen ? chosenRelease(target.version).revision : 'Exact',
+      via: request.via.map((step) => exactStep(resolveStep(step, source))),
+      allowsSeveralMinors: !isUnconfirmed || flags['step-through-minors'] === true,
+    },
+    process,
+    signal,
+  )
+  if (route.is !== 'Path') return { target, route }
+  const choices = [...route.choices, ...(target.choices ?? [])]
+  return { target: { ...target, path: route.path, choices }, route }
+}
+
+async function namedTarget(
+  { process }: Session,
+  wanted: TargetRequest['wanted'],
+  source: ReleaseSource,
+  signal: AbortSignal,
+): Promise<Target> {
+  const distribution = distributionOf(source.nodes)
+  if (wanted.is === 'Channel')
+    return resolveTarget(wanted.channel, distribution, process.outside, signal)
+  const choice = await resolveWanted(wanted, source, process, signal)
+  const target = await resolveTarget(choice.version, distribution, process.outside, signal)
+  return { ...target, choices: [choice] }
+}

@@ -1,0 +1,43 @@
+/** Reads from the Plans which revisions the controller has replaced, because they had no image. */
+import type { Plan } from '../../api/plan.ts'
+import { isSameVersion } from '../../api/release.ts'
+import { lowerRevisions, revisionWithImage } from '../../api/revisions.ts'
+import { pathOf } from '../../api/upgrade-path.ts'
+import type { Version } from '../../api/version.ts'
+import { revisionFactsOf } from '../../rollout/plans/revision-facts.ts'
+import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
+import type { Target } from './target.ts'
+
+/** The lower revision that the Plan installs in place of its version. */
+export function replacementIn(plan: Plan): Version | undefined {
+  const target = pathOf(plan)?.target
+  if (target?.revision !== 'OrLower' || !plan.spec.version) return undefined
+  return lowerRevisions(target.version, []).find(({ text }) =>
+    isSameVersion(text, plan.status.latestVersion),
+  )
+}
+
+export function withReplacement(target: Target, plans: readonly Plan[]): Target {
+  const [version = target.version] = plans.flatMap((plan) => replacementIn(plan) ?? [])
+  return { ...target, version }
+}
+
+/**
+ * As sentences without final periods.
+ * @param all the Plans of the namespace
+ */
+export function replacementsText([plan]: readonly Plan[], all: readonly PlanView[]): string[] {
+  const path = plan && pathOf(plan)
+  if (plan === undefined || path === undefined) return []
+  const facts = revisionFactsOf(all, [])
+  const note = (chosen: Version, taken: Version = chosen): string[] =>
+    taken === chosen
+      ? []
+      : [`Note: the registry had no upgrade image for ${chosen.text}, so Drover took ${taken.text}`]
+  return [
+    ...path.steps
+      .filter(({ revision }) => revision === 'OrLower')
+      .flatMap(({ version }) => note(version, revisionWithImage(version, facts))),
+    ...note(path.target.version, replacementIn(plan)),
+  ]
+}
