@@ -21,6 +21,7 @@ import {
   requireRemovableBundle,
   requireServedKinds,
 } from '../commands/install/refusals.ts'
+import { readLabeledNodes, requireSupportedArchitecture } from '../commands/install/architecture.ts'
 import type { Shipped } from '../commands/install/shipped.ts'
 import { readSurvey, sucBeside, type Survey } from '../commands/install/survey.ts'
 import { waitForLeader } from '../commands/install/wait.ts'
@@ -144,6 +145,7 @@ async function prepare({ session, shipped, request, client }: Context): Promise<
   if (!request.allowDowngrade) requireNoDowngrade(shipped.build, survey)
   const installation = proposeInstallation(shipped, survey, request)
   requireRemovableBundle(installation, survey, session)
+  requireSupportedArchitecture(shipped, installation, await readLabeledNodes(client))
   return { survey, installation }
 }
 

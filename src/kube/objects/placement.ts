@@ -59,7 +59,7 @@ export function requestsOf({ spec }: Pod): Resources {
 export const amountsOf = (quantities: Readonly<Record<string, string>>): Resources =>
   new Map(Object.entries(quantities).map(([name, text]) => [name, amountOf(String(text)) ?? 0]))
 
-interface LabeledNode {
+export interface LabeledNode {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
 }
