@@ -72,7 +72,7 @@ export function decodePolicy(raw: Json): PolicyView | undefined {
   if (result.success)
     return {
       ok: true,
-      policy: { metadata: known, spec: result.data },
+      policy: { metadata: known, spec: result.data, writtenFields: fieldsOf(rawSpec) },
       status,
       ...testRequestSchema.safeParse(rawMetadata).data,
     }
@@ -84,6 +84,9 @@ export function decodePolicy(raw: Json): PolicyView | undefined {
     selects: selectsOf(rawSpec),
   }
 }
+
+const fieldsOf = (spec: Json | undefined): readonly string[] =>
+  isObject(spec) ? Object.keys(spec).filter((field) => spec[field] !== null) : []
 
 function selectsOf(spec: Json | undefined): PlanSelection | undefined {
   if (!isObject(spec)) return undefined

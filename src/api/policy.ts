@@ -442,6 +442,8 @@ export type DrainRule = f.TypeOf<typeof drainRule>
 export interface RolloutPolicy {
   readonly metadata: PolicyMetadata
   readonly spec: PolicySpec
+  /** The fields of `spec` that the user has set. In `spec`, an omitted list looks like `[]`. */
+  readonly writtenFields: readonly string[]
 }
 
 export interface PolicyMetadata {

@@ -1,7 +1,10 @@
 /** Prints the warnings of `drover validate` for the Plans and RolloutPolicies of a cluster. */
+import { scriptsIn } from '../api/secret-scripts.ts'
 import { metadataOf } from '../rollout/policy/select.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
+import { type Answer, questionKey } from '../rollout/reconcile/questions.ts'
 import { findingText, SEVERITIES } from '../commands/validate/finding.ts'
+import type { ScriptsOf } from '../commands/validate/restarts.ts'
 import { review } from '../commands/validate/review.ts'
 import { writeLines } from '../commands/view/write-lines.ts'
 
@@ -10,13 +13,20 @@ import { writeLines } from '../commands/view/write-lines.ts'
  * @param names the Plans to warn about; all if empty
  */
 export function printWarnings(
-  { plans, policies = [], settings: { namespace }, now }: ClusterState,
+  { plans, policies = [], answers, settings, now }: ClusterState,
   names: readonly string[],
 ): void {
+  const { namespace } = settings
+  const scriptsOf: ScriptsOf = (_namespace, name) => {
+    const seen = answers.get(questionKey({ kind: 'secret', about: name })) as
+      | Answer<'secret'>
+      | undefined
+    return seen?.ok === true && seen.value !== null ? scriptsIn(seen.value) : []
+  }
   const findings = review(
     plans.filter((view) => view.namespace === namespace),
     policies.filter((view) => metadataOf(view).namespace === namespace),
-    now.wall,
+    { nowMs: now.wall, defaults: settings, scriptsOf },
   )
   for (const finding of findings) {
     const { code, object } = finding

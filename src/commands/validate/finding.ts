@@ -22,6 +22,8 @@ export const SEVERITIES = {
   UnknownPlan: 'warning',
   PlanWaitsForItself: 'warning',
   PolicyUnused: 'warning',
+  PolicyDropsSafeguards: 'warning',
+  ServersRestartTogether: 'warning',
   ConcurrencyZero: 'warning',
   SelectsNoNodes: 'warning',
   RemovedRoleLabel: 'warning',

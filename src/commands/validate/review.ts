@@ -7,6 +7,11 @@ import { toTagForm } from '../../api/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { requireConcurrency } from '../../rollout/guards/plan-eligibility.ts'
 import {
+  type ControllerDefaults,
+  droppedSafeguards,
+} from '../../rollout/policy/dropped-safeguards.ts'
+import {
+  canMatch,
   DEFAULT_POLICY,
   metadataOf,
   type Selected,
@@ -18,6 +23,7 @@ import { gateProblems } from './gates.ts'
 import { jobProblems } from './jobs.ts'
 import { type Namespace, orderProblems, unknownPlan } from './order.ts'
 import { planReleaseProblems, policyReleaseProblems } from './release.ts'
+import { restartProblems, type ScriptsOf } from './restarts.ts'
 import { roleOf, selectorProblems } from './roles.ts'
 import { allowedStepProblems, targetProblems } from './targets.ts'
 import { planWindowProblems, policyWindowProblems } from './windows.ts'
@@ -29,6 +35,12 @@ export interface NamedPlan {
   readonly plan: Plan | undefined
 }
 
+interface ReviewContext {
+  readonly nowMs: number
+  readonly defaults: ControllerDefaults
+  readonly scriptsOf: ScriptsOf
+}
+
 /**
  * Returns warnings and notes, and the errors that arise only from several fields or objects
  * together, such as a cycle.
@@ -36,13 +48,13 @@ export interface NamedPlan {
 export function review(
   plans: readonly NamedPlan[],
   policies: readonly PolicyView[],
-  nowMs: number,
+  context: ReviewContext,
 ): readonly ObjectFinding[] {
   const plansIn = groupedBy(plans, ({ namespace }) => namespace)
   const policiesIn = groupedBy(policies, (view) => metadataOf(view).namespace)
   return [...new Set([...plansIn.keys(), ...policiesIn.keys()])].flatMap((namespace) =>
     reviewNamespace(plansIn.get(namespace) ?? [], policiesIn.get(namespace) ?? [], {
-      nowMs,
+      ...context,
       hasPlans: plans.length > 0,
     }),
   )
@@ -54,7 +66,7 @@ const policyOf = (selected: Selected): RolloutPolicy | undefined =>
 function reviewNamespace(
   named: readonly NamedPlan[],
   policies: readonly PolicyView[],
-  { nowMs, hasPlans }: { readonly nowMs: number; readonly hasPlans: boolean },
+  { nowMs, defaults, scriptsOf, hasPlans }: ReviewContext & { readonly hasPlans: boolean },
 ): readonly ObjectFinding[] {
   const plans = named.flatMap(({ plan }) => plan ?? [])
   const rollouts = plans.map((plan) => {
@@ -81,10 +93,17 @@ function reviewNamespace(
   const plansOf = (policy: RolloutPolicy): readonly Plan[] =>
     governed.flatMap((entry) => (entry.policy === policy ? entry.plan : []))
   const usage = (view: ReadablePolicy): readonly ValidationFinding[] => {
-    if (!canMatch(view)) return [SELECTS_NOTHING]
+    if (!canMatch(view.policy)) return [SELECTS_NOTHING]
     if (!hasPlans) return [NO_PLANS]
     const unused = inUse.has(view.policy) || !isKnown ? [] : unusedPolicy(view, plans)
     return unused[0]?.code === 'PolicyUnused' ? unused : [...unused, ...unknownNames(view, all)]
+  }
+  const safeguardProblems = (policy: RolloutPolicy): readonly ValidationFinding[] => {
+    const dropped = droppedSafeguards(policy, { policies, plans: plansOf(policy), defaults })
+    if (dropped === undefined) return []
+    return [
+      { code: 'PolicyDropsSafeguards', path: NAME, message: dropped.problem, fix: dropped.fix },
+    ]
   }
   return [
     ...rollouts.flatMap((rollout) =>
@@ -96,10 +115,12 @@ function reviewNamespace(
         ...(rollout.selected.ok ? planReleaseProblems(rollout, governed) : []),
       ]),
     ),
+    ...restartProblems(rollouts, scriptsOf),
     ...policies.flatMap((view) =>
       view.ok
         ? about('RolloutPolicy', view.policy.metadata, [
             ...usage(view),
+            ...safeguardProblems(view.policy),
             ...allowedStepProblems(view.policy),
             ...policyReleaseProblems(view.policy, plansOf(view.policy)),
             ...gateProblems(view.policy, plansOf(view.policy)),
@@ -133,16 +154,13 @@ const conflict = (selected: Selected): readonly ValidationFinding[] =>
 
 type ReadablePolicy = Extract<PolicyView, { ok: true }>
 
-const canMatch = ({ policy: { metadata, spec } }: ReadablePolicy): boolean =>
-  metadata.name === DEFAULT_POLICY || spec.planNames.length > 0 || spec.planSelector !== undefined
-
 const NAME = ['metadata', 'name']
 
 const SELECTS_NOTHING: ValidationFinding = {
   code: 'PolicyUnused',
   path: NAME,
   message: 'the policy cannot match any Plan',
-  fix: `Set spec.planNames or spec.planSelector, or name the policy "${DEFAULT_POLICY}"`,
+  fix: `Put its fields in the policy "${DEFAULT_POLICY}", or set spec.planNames or spec.planSelector`,
 }
 
 const NO_PLANS: ValidationFinding = {

@@ -12,6 +12,10 @@ import { type ValidationFinding, withCode } from './finding.ts'
 
 const MASTER = `${ROLE_PREFIX}master`
 const CONTROL_PLANE = `${ROLE_PREFIX}control-plane`
+const HOSTNAME = 'kubernetes.io/hostname'
+
+/** No valid label value has a space, so this stands for any value that a selector does not list. */
+const UNLISTED = ' '
 
 /** The first minor version that does not set `master`: k3s-io/k3s#12395, rancher/rke2#7042. */
 const WITHOUT_MASTER = 34
@@ -35,6 +39,19 @@ export function roleOf(plan: Plan): 'server' | 'agent' | undefined {
   if (!admits(all, `${ROLE_PREFIX}etcd`)) return undefined
   const excludesServers = [CONTROL_PLANE, MASTER].some((label) => !admits(all, label, 'true'))
   return excludesServers ? 'agent' : undefined
+}
+
+/** True unless the selector rules servers out, because they can have any other label. */
+export function maySelectServers(plan: Plan): boolean {
+  if (plan.spec.nodeSelector === undefined || roleOf(plan) === 'agent') return false
+  return admits(requirementsOf(plan), 'kubernetes.io/os', 'linux')
+}
+
+/** The only nodes that the Plan can select, if its selector lists them. */
+export function hostnamesOf(plan: Plan): readonly string[] | 'Any' {
+  const terms = requirementsOf(plan).filter(({ key }) => key === HOSTNAME)
+  if (admits(terms, HOSTNAME, UNLISTED)) return 'Any'
+  return terms.flatMap(({ values }) => values).filter((name) => admits(terms, HOSTNAME, name))
 }
 
 export function selectorProblems(plan: Plan): readonly ValidationFinding[] {
@@ -68,6 +85,5 @@ export function selectorProblems(plan: Plan): readonly ValidationFinding[] {
 
 function isContradictory(all: readonly Requirement[], label: string): boolean {
   const listed = all.flatMap(({ key, values }) => (key === label ? values : []))
-  // No valid value has a space, so it stands for any value that is not listed.
-  return ![undefined, ' ', ...listed].some((value) => admits(all, label, value))
+  return ![undefined, UNLISTED, ...listed].some((value) => admits(all, label, value))
 }

@@ -1,6 +1,7 @@
 /** Checks Plans and RolloutPolicies as they are written in files, without a cluster. */
 import { decodePolicy } from '../../api/decode-policy.ts'
 import type { FieldPath } from '../../api/fault.ts'
+import { scriptsIn } from '../../api/secret-scripts.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { isObject } from '../../base/json.ts'
 import {
@@ -21,6 +22,7 @@ import {
   unchecked,
 } from './finding.ts'
 import { formFor, schemaAt, valueAt, withForm } from './forms.ts'
+import type { ScriptsOf } from './restarts.ts'
 import { review } from './review.ts'
 
 export interface Diagnostic {
@@ -59,9 +61,10 @@ export function validate(read: Manifests, namespace: string, nowMs: number): rea
       : []
   })
   const isComplete = read.problems.every(({ severity, field }) => severity !== 'error' || field)
+  const findings = reviewed(sources, scriptsAmong(read, namespace), nowMs)
   return inOrder(read, [
     ...objectProblems(read),
-    ...reviewed(sources, nowMs).filter(({ code }) => isComplete || !NEED_ALL_OBJECTS.has(code)),
+    ...findings.filter(({ code }) => isComplete || !NEED_ALL_OBJECTS.has(code)),
   ])
 }
 
@@ -143,7 +146,20 @@ function furtherErrors(
 
 const keyOf = ({ kind, namespace, name }: ObjectRef): string => `${kind}/${namespace}/${name}`
 
-function reviewed(sources: readonly Source[], nowMs: number): readonly Diagnostic[] {
+function scriptsAmong({ objects }: Manifests, defaultNamespace: string): ScriptsOf {
+  const secrets = new Map(
+    objects
+      .filter(({ type, valid }) => type === 'Secret' && valid)
+      .map(({ namespace = defaultNamespace, name, object }) => [`${namespace}/${name}`, object]),
+  )
+  return (namespace, name) => scriptsIn(secrets.get(`${namespace}/${name}`) ?? {})
+}
+
+function reviewed(
+  sources: readonly Source[],
+  scriptsOf: ScriptsOf,
+  nowMs: number,
+): readonly Diagnostic[] {
   const byKey = new Map(sources.map((source) => [keyOf(source), source]))
   const applied = groupedBy([...byKey.values()], ({ kind }) => kind)
   const plans = (applied.get('Plan') ?? []).map(({ namespace, name, manifest }) => {
@@ -157,7 +173,7 @@ function reviewed(sources: readonly Source[], nowMs: number): readonly Diagnosti
     const written = isObject(metadata) ? metadata : {}
     return decodePolicy({ metadata: { ...written, namespace }, spec }) ?? []
   })
-  return review(plans, policies, nowMs).flatMap((finding) => {
+  return review(plans, policies, { nowMs, defaults: 'Unknown', scriptsOf }).flatMap((finding) => {
     const source = byKey.get(keyOf(finding.object))
     return source === undefined ? [] : [located(finding, source.manifest)]
   })

@@ -95,7 +95,8 @@ export function planWindowProblems(
   ]
 }
 
-const OVERNIGHT_FIX = "For one window through the night, use a RolloutPolicy's spec.windows"
+const OVERNIGHT_FIX =
+  "For one window through the night, use spec.windows in the Plan's RolloutPolicy"
 
 function withoutOverlap(
   window: TimeWindowSpec,

@@ -168,7 +168,7 @@ function requireRecentSnapshot(rollout: Rollout, reconcile: Reconcile): Blocker 
 export const snapshotOverride = ({ rollingBack, rules }: Rollout): string =>
   rollingBack === undefined || rules.etcdSnapshot.policy === 'Require'
     ? 'set etcdSnapshot.policy in the RolloutPolicy to Warn or Off'
-    : `add "${rollingBack.from.text}>${rollingBack.to.text}" to versionPath.allow in a RolloutPolicy`
+    : `add "${rollingBack.from.text}>${rollingBack.to.text}" to versionPath.allow in your RolloutPolicy`
 
 /** The newest usable snapshot, and whether it is recent enough. */
 export function newestSnapshot(

@@ -82,12 +82,12 @@ export const requireNotManagedElsewhere: NodeGuard = (
     return blocker(
       'UnsupportedDistribution',
       `node ${name} appears to run RKE1, which this Plan cannot upgrade; ` +
-        'migrate it to RKE2, or set managedElsewhere: Ignore in a RolloutPolicy',
+        'migrate it to RKE2, or set managedElsewhere: Ignore in your RolloutPolicy',
     )
   return blocker(
     'ManagedElsewhere',
     `node ${name} is provisioned and upgraded by ${provisioner}; ` +
-      'to upgrade it with Drover anyway, set managedElsewhere: Ignore in a RolloutPolicy',
+      'to upgrade it with Drover anyway, set managedElsewhere: Ignore in your RolloutPolicy',
   )
 }
 

@@ -78,7 +78,7 @@ export function requireSupportedSkew(
 
 /** How to allow the node's upgrade in spite of a version guard, for messages. */
 export const overrideFor = ({ version }: Rollout, { kubeletVersion }: NodeView): string =>
-  `add "${kubeletVersion}>${toReleaseForm(version)}" to versionPath.allow in a RolloutPolicy`
+  `add "${kubeletVersion}>${toReleaseForm(version)}" to versionPath.allow in your RolloutPolicy`
 
 /**
  * The name of a Plan that upgrades the node to a minor version between its own and the rollout's.

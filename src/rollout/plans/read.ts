@@ -11,7 +11,7 @@ import type { PlanKey } from '../../api/record.ts'
 import { hasReleaseRules, isSameVersion } from '../../api/release.ts'
 import { rollbackRequestError } from '../../api/rollback-request.ts'
 import { pathError } from '../../api/upgrade-path.ts'
-import { cachedByObject } from '../../base/cached.ts'
+import { scriptsIn } from '../../api/secret-scripts.ts'
 import { messageOf } from '../../base/errors.ts'
 import { compileLabelSelector, makeRequirement } from '../../kube/objects/selector.ts'
 import { latestHash } from '../../suc/hash.ts'
@@ -163,15 +163,6 @@ function rememberPolicy(
     return undefined
   return { ...state, policy: { ...policy, hash, ...(release ? { release } : {}) } }
 }
-
-/** 96 KiB after decoding. A larger value is unlikely to be a script. */
-const MAX_SCRIPT_BASE64 = 131_072
-
-const scriptsIn = cachedByObject(({ data = {} }: Secret): readonly string[] =>
-  Object.values(data).flatMap((value) =>
-    value.length > MAX_SCRIPT_BASE64 ? [] : [Buffer.from(value, 'base64').toString()],
-  ),
-)
 
 function readSecrets(
   plan: Plan,

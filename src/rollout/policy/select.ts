@@ -65,6 +65,19 @@ export function selectPolicy(plan: Plan, policies: readonly PolicyView[]): Selec
   return { ok: false, contenders: [], blocker: unreadable(first.metadata, first.error) }
 }
 
+/** Undefined if it is missing or cannot be read. */
+export function defaultPolicyIn(
+  namespace: string,
+  policies: readonly PolicyView[],
+): RolloutPolicy | undefined {
+  return indexed(policies)
+    .general.flatMap((view) => (view.ok ? view.policy : []))
+    .find(({ metadata }) => metadata.name === DEFAULT_POLICY && metadata.namespace === namespace)
+}
+
+export const canMatch = ({ metadata, spec }: RolloutPolicy): boolean =>
+  metadata.name === DEFAULT_POLICY || spec.planNames.length > 0 || spec.planSelector !== undefined
+
 export function metadataOf(view: PolicyView): PolicyMetadata {
   return view.ok ? view.policy.metadata : view.metadata
 }

@@ -2,12 +2,14 @@
  * The status of a RolloutPolicy: which Plans it applies to, and whether it can be used. No rollout
  * depends on it.
  */
+import type { Plan } from '../../api/plan.ts'
 import type { PolicyCondition, PolicyStatus, PolicyView, RolloutPolicy } from '../../api/policy.ts'
 import { formatTime } from '../../base/clock.ts'
 import { policyEvent } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { Moment } from '../reconcile/cluster-state.ts'
+import { droppedSafeguards } from '../policy/dropped-safeguards.ts'
 import { faultsOf, widenedWindows } from '../policy/rules.ts'
 import { metadataOf } from '../policy/select.ts'
 import { testWebhooks } from './notification-test.ts'
@@ -22,7 +24,7 @@ export function reportPolicies(reconcile: Reconcile): void {
   for (const view of policies) {
     const { namespace, name, uid, resourceVersion } = metadataOf(view)
     if (namespace !== settings.namespace) continue
-    if (view.ok) warnOnce(view.policy, reconcile)
+    if (view.ok) warnOnce(view.policy, rollouts, reconcile)
     const notificationTest = testWebhooks(view, reconcile)
     const status: PolicyStatus = {
       ...policyStatus(view, rollouts, reconcile.now),
@@ -43,7 +45,7 @@ export const ENGINE_WARNING =
  * Once for each leader, not for each generation: upgrading Drover changes what a policy means
  * without changing the policy.
  */
-function warnOnce(policy: RolloutPolicy, reconcile: Reconcile): void {
+function warnOnce(policy: RolloutPolicy, rollouts: readonly Rollout[], reconcile: Reconcile): void {
   const { metadata, spec } = policy
   const events = [
     ...(spec.drain.engine === undefined
@@ -53,17 +55,25 @@ function warnOnce(policy: RolloutPolicy, reconcile: Reconcile): void {
       policyEvent(metadata, 'Warning', 'WindowWidened', message),
     ),
   ]
+  const { policies = [], settings } = reconcile.cluster
+  const plans = plansUsing(metadata.uid, rollouts)
+  const dropped = droppedSafeguards(policy, { policies, plans, defaults: settings })
+  if (dropped !== undefined) {
+    const message = `RolloutPolicy ${metadata.name} ${dropped.problem}. ${dropped.fix}.`
+    events.push(policyEvent(metadata, 'Warning', 'PolicyDropsSafeguards', message))
+  }
   const unreported = events.filter(({ message }) =>
     reconcile.timers.isNew('warned', `${metadata.uid} ${message}`),
   )
   reconcile.step(`policy warnings ${metadata.uid}`, unreported)
 }
 
+const plansUsing = (uid: string, rollouts: readonly Rollout[]): readonly Plan[] =>
+  rollouts.filter(({ rules }) => rules.policy?.uid === uid).map(({ plan }) => plan)
+
 function policyStatus(view: PolicyView, rollouts: readonly Rollout[], now: Moment): PolicyStatus {
   const { name, uid, generation } = metadataOf(view)
-  const plans = rollouts
-    .filter(({ rules }) => rules.policy?.uid === uid)
-    .map(({ plan }) => plan.metadata.name)
+  const plans = plansUsing(uid, rollouts).map((plan) => plan.metadata.name)
   const contested = rollouts
     .filter(({ rules }) => rules.contenders.includes(name))
     .map(({ plan }) => plan.metadata.name)

@@ -83,7 +83,7 @@ test('the blocker names the older node and the override, which ends it', () => {
       endedBy: 'person',
       blockedBy: 'Node//a',
       message:
-        'cannot upgrade server s to v1.32.9+rke2r1 while node a runs v1.28.5-eks-1: a kubelet may be at most 3 minor versions older than an API server; upgrade a first, or add "v1.31.5+rke2r1>v1.32.9+rke2r1" to versionPath.allow in a RolloutPolicy',
+        'cannot upgrade server s to v1.32.9+rke2r1 while node a runs v1.28.5-eks-1: a kubelet may be at most 3 minor versions older than an API server; upgrade a first, or add "v1.31.5+rke2r1>v1.32.9+rke2r1" to versionPath.allow in your RolloutPolicy',
     },
   ])
   const policies = [aPolicy({ versionPath: { allow: ['v1.31.5+rke2r1>v1.32.9-rke2r1'] } })]

@@ -38,7 +38,7 @@ test.each<[string, NodeView, readonly string[]]>([
     'a newer one',
     at('v1.34.0+rke2r1'),
     [
-      'Downgrade: refusing to downgrade node a from v1.34.0+rke2r1 to v1.33.4+rke2r1; to undo an upgrade, run "drover rollback", or add "v1.34.0+rke2r1>v1.33.4+rke2r1" to versionPath.allow in a RolloutPolicy',
+      'Downgrade: refusing to downgrade node a from v1.34.0+rke2r1 to v1.33.4+rke2r1; to undo an upgrade, run "drover rollback", or add "v1.34.0+rke2r1>v1.33.4+rke2r1" to versionPath.allow in your RolloutPolicy',
     ],
   ],
   [
@@ -56,14 +56,14 @@ test.each<[string, NodeView, readonly string[]]>([
     'a server two minors behind',
     server('v1.31.9+rke2r1'),
     [
-      'SkippedMinor: upgrading server s from v1.31.9+rke2r1 to v1.33.4+rke2r1 would skip 1 minor version; upgrade one minor version at a time, set versionPath.stepThroughMinors, or add "v1.31.9+rke2r1>v1.33.4+rke2r1" to versionPath.allow in a RolloutPolicy',
+      'SkippedMinor: upgrading server s from v1.31.9+rke2r1 to v1.33.4+rke2r1 would skip 1 minor version; upgrade one minor version at a time, set versionPath.stepThroughMinors, or add "v1.31.9+rke2r1>v1.33.4+rke2r1" to versionPath.allow in your RolloutPolicy',
     ],
   ],
   [
     'a server three minors behind',
     server('v1.30.9+rke2r1'),
     [
-      'SkippedMinor: upgrading server s from v1.30.9+rke2r1 to v1.33.4+rke2r1 would skip 2 minor versions; upgrade one minor version at a time, set versionPath.stepThroughMinors, or add "v1.30.9+rke2r1>v1.33.4+rke2r1" to versionPath.allow in a RolloutPolicy',
+      'SkippedMinor: upgrading server s from v1.30.9+rke2r1 to v1.33.4+rke2r1 would skip 2 minor versions; upgrade one minor version at a time, set versionPath.stepThroughMinors, or add "v1.30.9+rke2r1>v1.33.4+rke2r1" to versionPath.allow in your RolloutPolicy',
     ],
   ],
 ])('%s', (_what, node, expected) => {
