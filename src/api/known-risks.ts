@@ -1,7 +1,7 @@
 /**
  * What Drover knows about particular releases. `drover check`, the controller, its announcements and
  * the payload all read this table, so a new minor version adds rows and no code. The rows about
- * CRDs are in known-crds.ts.
+ * CRDs are in known-crds.ts, and the dates in end-of-life.ts.
  */
 import { NEWEST_KNOWN_MINOR, REJECTED_OPTIONS } from './rejected-options.ts'
 import type { CoreVersion, Distribution, Version } from './version.ts'
@@ -74,7 +74,7 @@ const CHANGELOG_37 =
   'https://github.com/kubernetes/kubernetes/blob/master/CHANGELOG/CHANGELOG-1.37.md'
 const ETCD_37_NOTES = 'https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/'
 
-/** They only warn, because the final sources of RKE2 and K3s v1.37 have not been checked. */
+/** RKE2 v1.37 lists the image hardened-etcd:v3.7.1-k3s1, which is built from K3s's fork of etcd. */
 const IN_1_37: readonly KnownRisk[] = [
   {
     from: [37],
@@ -83,16 +83,17 @@ const IN_1_37: readonly KnownRisk[] = [
       needs: '3.6.11',
       preparing: [{ minor: 36, patch: 2, revision: 1 }],
     },
-    severity: 'Warns',
-    problem: 'probably includes etcd 3.7',
+    severity: 'Blocks',
+    problem: 'includes etcd 3.7',
     remedy: 'First upgrade such members to',
     source: ETCD_37_NOTES,
   },
   {
     from: [37],
     condition: { kind: 'Option', key: 'etcd --experimental-*' },
+    // etcd rejects them as flags, but gets them in a configuration file, so harm is not certain.
     severity: 'Warns',
-    problem: 'probably includes etcd 3.7, which rejects',
+    problem: 'includes etcd 3.7, which no longer has',
     remedy: "Replace them with etcd's stable flags and feature gates.",
     source: ETCD_37_NOTES,
   },

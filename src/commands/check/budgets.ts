@@ -35,7 +35,7 @@ const KINDS: Readonly<Record<ObstacleCause, Kind>> = {
   NeverAllows: {
     code: 'BudgetNeverAllows',
     severity: 'error',
-    fix: 'Add a replica, or relax minAvailable or maxUnavailable. If an operator frees the pod in a drain, select the pod in drain.freedByOperator of a RolloutPolicy.',
+    fix: 'Add a replica, or relax minAvailable or maxUnavailable. If an operator frees the pod in a drain, select the pod in drain.freedByOperator of your RolloutPolicy.',
   },
   Overlap: {
     code: 'BudgetsOverlap',

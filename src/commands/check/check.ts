@@ -20,12 +20,15 @@ import { listNodes, listPlans, listPolicies } from '../cluster/read.ts'
 import { clusterStateOf } from '../cluster/state.ts'
 import { checkCharts } from './add-ons.ts'
 import { checkCrds } from './bundled-crds.ts'
+import { checkCertificates } from './certificates.ts'
 import { checkDrains } from './drains.ts'
+import { checkEndOfLife } from './end-of-life.ts'
 import { checkEtcd, checkSnapshot } from './etcd.ts'
 import { checkHealth } from './health.ts'
 import { checkHelmReleases } from './helm-releases.ts'
 import { checkNodes, pressuresOf } from './nodes.ts'
 import { checkPlans } from './plans.ts'
+import { checkPolicies } from './policies.ts'
 import { checkProtection } from './protection.ts'
 import { checkRemovedApis } from './removed-apis.ts'
 import type {
@@ -77,14 +80,16 @@ export async function checkCluster(
   const forEachStep = (check: (of: CheckedUpgrade) => CheckOutcome): Promise<CheckOutcome> =>
     withNodes(() => mergedOutcome(steps.map(check)))
   const protection = await checkProtection(client, upgrade, defaults.ok)
-  const [version, snapshot, drain, crds, workloads, [charts, apis, helm]] = await Promise.all([
-    forEachStep((of) => checkVersionPath(of, cluster.plans)),
-    withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
-    withNodes((of) => checkDrains(client, of, allocatable, protection.facts)),
-    checkCrds(client, steps, options.kubectl),
-    checkHealth(client, cluster),
-    independent,
-  ])
+  const [version, snapshot, drain, crds, workloads, certs, [charts, apis, helm]] =
+    await Promise.all([
+      forEachStep((of) => checkVersionPath(of, cluster.plans)),
+      withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
+      withNodes((of) => checkDrains(client, of, allocatable, protection.facts)),
+      checkCrds(client, steps, options.kubectl),
+      checkHealth(client, cluster),
+      withNodes((of) => checkCertificates(client, of)),
+      independent,
+    ])
   signal.throwIfAborted()
   const wayBack = upgrade && wayBackOf(upgrade, charts.names)
   const rollback = upgrade && (await checkRollback(client, upgrade, wayBack, failureOf(defaults)))
@@ -109,6 +114,9 @@ export async function checkCluster(
     workloads,
     apis,
     plans: await withNodes((of) => ({ ...checkPlans(cluster.plans, of), notChecked: unread })),
+    policies: upgrade === undefined ? {} : checkPolicies(upgrade, defaults.ok),
+    support: upgrade === undefined ? {} : checkEndOfLife(upgrade),
+    certs,
   })
   const findings = options.isRollback === true ? forRollback(found) : found
   const [distribution, another] = new Set(
@@ -204,6 +212,8 @@ const EXPECTED: ReadonlySet<Finding['code']> = new Set([
 const forRollback = (findings: readonly Finding[]): readonly Finding[] =>
   findings
     .filter(({ code }) => !EXPECTED.has(code))
+    // A rollback has no choice of minor version.
+    .filter(({ code }) => code !== 'EndOfLife')
     .map(
       (finding): Finding =>
         AWAITED.has(finding.code) ? { ...finding, severity: 'warning' } : finding,

@@ -134,7 +134,7 @@ function problemsOf(
       'ManagedElsewhere',
       true,
       `${subject} is managed by ${node.provisioner}`,
-      `Upgrade the cluster with ${node.provisioner}, or set managedElsewhere: Ignore in a RolloutPolicy.`,
+      `Upgrade the cluster with ${node.provisioner}, or set managedElsewhere: Ignore in your RolloutPolicy.`,
     )
   if (blockerOf(requireHostname) !== undefined)
     add(

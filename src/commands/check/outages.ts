@@ -153,7 +153,7 @@ function deadlocks(drains: readonly Drain[], { intentOf }: CheckedUpgrade): Chec
           severity: 'warning',
           object: `Plan/${metadata.namespace}/${metadata.name}`,
           message: `the drains of ${other.name} and ${drain.node.name} can block each other: both have pods of PodDisruptionBudgets ${pair} that cannot move`,
-          fix: 'Set the concurrency of the Plan to 1, or set drain.onTimeout: Release in a RolloutPolicy.',
+          fix: 'Set the concurrency of the Plan to 1, or set drain.onTimeout: Release in your RolloutPolicy.',
         },
       ]
     }

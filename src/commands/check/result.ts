@@ -20,6 +20,9 @@ export type CheckName =
   | 'workloads'
   | 'apis'
   | 'plans'
+  | 'policies'
+  | 'support'
+  | 'certs'
 
 /** `error` needs evidence that the upgrade would be refused, be stuck or do harm. */
 export type Severity = 'error' | 'warning' | 'info'
@@ -86,6 +89,10 @@ export const FINDING_CODES = [
   'DeprecatedAPI',
   'UpgradeInProgress',
   'PolicyUnusable',
+  'PolicyDropsSafeguards',
+  'EndOfLife',
+  'CertificateExpiring',
+  'CACertificateExpiring',
 ] as const
 
 export interface Finding {

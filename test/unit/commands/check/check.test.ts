@@ -21,7 +21,7 @@ story(
       findings: [],
     })
     expect(before.passed.map(({ check }) => check).join()).toBe(
-      'version,skew,etcd,nodes,risks,drain,helm,workloads,plans',
+      'version,skew,etcd,nodes,risks,drain,helm,workloads,plans,certs',
     )
     expect(before.notChecked.map(({ check }) => check).join()).toBe('snapshot,charts,apis')
 

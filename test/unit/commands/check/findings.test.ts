@@ -87,7 +87,7 @@ const names = (notes: CheckResult['passed']): string => notes.map(({ check }) =>
 test('a healthy cluster passes every check', async () => {
   const result = await checkWith({})
   expect(result).toMatchObject({ verdict: 'Ready', findings: [], notChecked: [] })
-  expect(result.passed).toHaveLength(12)
+  expect(result.passed).toHaveLength(13)
   expect(checkText(result).at(-1)).toBe(`Ready for the upgrade to ${NEW}: 0 errors, 0 warnings.`)
 })
 
@@ -476,7 +476,7 @@ describe('reads that fail', () => {
     expect(forbidden.notChecked).toEqual([
       { check: name, message: expect.stringMatching(/permission denied \(not for you\)$/) },
     ])
-    expect(forbidden.passed).toHaveLength(11)
+    expect(forbidden.passed).toHaveLength(12)
     expect(checkText(forbidden).at(-1)).toMatch(/as far as checked: .* 1 check incomplete\.$/)
     const answer = throwing(end, new TransportError('Timeout', 'too slow'))
     expect((await checkWith({}, { to: NEW, answer })).notChecked).toEqual([

@@ -8,6 +8,9 @@ import { answering, check, list, type Options } from '../../../support/check/kit
 const sandbox = createSandbox()
 afterAll(() => sandbox.stop())
 
+export const minutesAgo = (minutes: number): string =>
+  new Date(sandbox.clock.wall() - minutes * 60_000).toISOString()
+
 export const OLD = 'v1.34.3+rke2r1'
 export const NEXT_PATCH = 'v1.34.4+rke2r1'
 

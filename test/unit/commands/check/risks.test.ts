@@ -79,10 +79,8 @@ describe('options', () => {
 
 describe('v1.37', () => {
   const nginx = { '/helmcharts': [{ metadata: { name: 'rke2-ingress-nginx' } }] }
-  const old = { '/nodes': [server('s1', { version: v(36, 1) })] }
   test.each<[string, string[], object]>([
     ['drop ingress-nginx', [], nginx],
-    ['etcd 3.6.11 or later on all members, but s1 runs v1.36.1', [], old],
     ['--experimental-* for etcd', ['--etcd-arg', 'experimental-compaction-batch-limit=9'], {}],
     ['SELinuxMount', ['--selinux', 'true'], {}],
   ])('warns of "%s"', async (text, args, more) => {
@@ -92,6 +90,18 @@ describe('v1.37', () => {
       expect.stringContaining(text),
       [],
     ])
+  })
+
+  test.each([
+    [1, 'NotReady', [expect.stringContaining('includes etcd 3.7, which requires etcd 3.6.11')]],
+    [2, 'Ready', []],
+  ])('with an etcd member on v1.36.%i, the cluster is %s', async (patch, expected, messages) => {
+    const members = [patch, 2, 2].map((own, index) =>
+      server(`s${index}`, { version: `v1.36.${own}+k3s1` }),
+    )
+    const { verdict, findings } = await checkOf({ '/nodes': members }, { to: 'v1.37.1+k3s1' })
+    const tooOld = findings.filter(({ code }) => code === 'EtcdTooOld')
+    expect([verdict, tooOld.map(({ message }) => message)]).toEqual([expected, messages])
   })
 
   test('is quiet if nothing applies, and once it runs', async () => {
