@@ -1,11 +1,11 @@
 # Keep an RKE2 cluster on the stable channel, unattended. See docs/automatic-upgrades.md.
+# Keep the policy first. If you already have one named default, copy its fields into this one.
 apiVersion: drover.io/v1alpha1
 kind: RolloutPolicy
 metadata:
-  name: automatic
+  name: default
   namespace: system-upgrade
 spec:
-  planNames: [server-plan, agent-plan]
   supervise: Auto # Roll back a release that does not start.
   release:
     minAge: 168h # Wait a week before installing a release.

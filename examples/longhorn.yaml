@@ -1,7 +1,9 @@
 # Start a node only while no Longhorn volume lacks a replica.
 #
-# Longhorn itself blocks a drain only for a volume's last healthy replica. If another RolloutPolicy
-# already applies to the Plans, add the gate there.
+# Longhorn itself blocks a drain only for a volume's last healthy replica.
+#
+# If you have a policy, such as default, add the gate there and apply only the role and its binding.
+# This policy would replace yours, with its windows and notifications.
 apiVersion: drover.io/v1alpha1
 kind: RolloutPolicy
 metadata:

@@ -4,8 +4,10 @@
 # k8s.io/removed-release. API servers keep reporting past requests until they restart, so restart
 # them after you have updated the clients.
 #
-# Before the next minor version, change `removed_release`. If another RolloutPolicy already applies
-# to the Plan, add the gate there.
+# Before the next minor version, change `removed_release`.
+#
+# If you have a policy, such as default, add the gate there. This policy would replace yours, with
+# its windows and notifications.
 apiVersion: drover.io/v1alpha1
 kind: RolloutPolicy
 metadata:

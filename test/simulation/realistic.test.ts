@@ -3,7 +3,7 @@ import { decodePlan } from '../../src/api/decode-plan.ts'
 import { decodePolicy } from '../../src/api/decode-policy.ts'
 import type { Json } from '../../src/base/json.ts'
 import { faultsOf } from '../../src/rollout/policy/rules.ts'
-import { objectsIn, read, snippets } from '../support/docs/snippets.ts'
+import { objectsIn, read } from '../support/docs/snippets.ts'
 import { LIKENESS, makeWorld } from './realistic.ts'
 import type { Scenario } from './scenario.ts'
 import { withSupervisionOfSeed } from './supervision.ts'
@@ -47,11 +47,8 @@ test('Plans and policies decode, and names stay unique and are valid as labels',
 })
 
 test('the policies of the manual and of the examples come up as people copy them', () => {
-  const starter = snippets('docs/policies.md', read('docs/policies.md')).find(({ text }) =>
-    text.includes('kind: RolloutPolicy'),
-  )
   const specs = of('recommended').flatMap(({ policies }) => policies.map(({ spec }) => spec))
-  for (const text of [starter?.text ?? '', read('examples/rollout-policy.yaml')])
+  for (const text of [read('examples/cautious-policy.yaml'), read('examples/rollout-policy.yaml')])
     expect(specs).toContainEqual((objectsIn('', text)[0] as { spec: object }).spec)
 })
 

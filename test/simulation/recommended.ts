@@ -2,7 +2,7 @@
  * The Plans of examples/ and the RolloutPolicies of the documentation, read from the files: what
  * people copy.
  */
-import { objectsIn, policiesIn, read } from '../support/docs/snippets.ts'
+import { fragmentsIn, objectsIn, read } from '../support/docs/snippets.ts'
 import type { Dice } from './dice.ts'
 import type { Action, PlanObject, PolicyObject, Scenario, Surroundings } from './scenario.ts'
 
@@ -14,42 +14,48 @@ const SATURDAY = Date.UTC(2026, 0, 3, 20, 40)
 /** So many nodes are done in one such window. */
 const MOST_MACHINES = 10
 
-const inPage = (page: string) => policiesIn(`docs/${page}`) as unknown as readonly PolicyObject[]
+const inExample = (file: string) =>
+  objectsIn(file, read(`examples/${file}`)) as unknown as readonly PolicyObject[]
 
-function named([page, name]: readonly [page: string, name: string]): PolicyObject {
-  const policy = inPage(page).find(({ metadata }) => metadata.name === name)
-  if (policy === undefined) throw new Error(`docs/${page} has no RolloutPolicy ${name}`)
-  return policy
+/** The first fragment of the page that mentions `field`, as a policy with that name and scope. */
+type Feature = readonly [page: string, field: string, name: string, scope: object]
+
+function policyOf([page, field, name, scope]: Feature): PolicyObject {
+  const fragment = fragmentsIn(`docs/${page}`).find((spec) =>
+    JSON.stringify(spec).includes(`"${field}":`),
+  )
+  if (fragment === undefined) throw new Error(`docs/${page} has no fragment with ${field}`)
+  return {
+    apiVersion: 'drover.io/v1alpha1',
+    kind: 'RolloutPolicy',
+    metadata: { name, namespace: 'system-upgrade' },
+    spec: { ...scope, ...fragment },
+  }
 }
 
-/** Policies that show a few fields each. Their order decides what a seed generates. */
-const FEATURES = [
-  ['reference/windows.md', 'rancher'],
-  ['policies.md', 'patches'],
-  ['reference/drains.md', 'operators'],
-  ['policies.md', 'watched'],
-  ['reference/windows.md', 'default'],
-  ['reference/cluster-health.md', 'default'],
-  ['policies.md', 'agents'],
-  ['policies.md', 'canary'],
-  ['policies.md', 'patient'],
-  ['policies.md', 'told'],
-  ['reference/drains.md', 'batch'],
-  ['reference/hooks.md', 'with-kured'],
-  ['policies.md', 'servers'],
-  ['reference/versions.md', 'step-back'],
-  ['reference/hooks.md', 'announced'],
-  ['plans.md', 'catch-up'],
-] as const
+const AGENTS = { planNames: ['agent-plan'] }
+
+/** Their order decides what a seed generates. */
+const FEATURES: readonly Feature[] = [
+  ['reference/drains.md', 'freedByOperator', 'operators', AGENTS],
+  ['reference/windows.md', 'windows', 'default', {}],
+  ['reference/cluster-health.md', 'health', 'default', {}],
+  ['policies.md', 'budget', 'agents', { ...AGENTS, after: ['server-plan'] }],
+  ['policies.md', 'waves', 'canary', AGENTS],
+  ['policies.md', 'drain', 'patient', AGENTS],
+  ['policies.md', 'notify', 'told', AGENTS],
+  ['reference/drains.md', 'rules', 'batch', AGENTS],
+  ['reference/hooks.md', 'kured', 'with-kured', AGENTS],
+  ['policies.md', 'etcdSnapshot', 'servers', { planNames: ['server-plan'] }],
+  ['reference/versions.md', 'allow', 'step-back', AGENTS],
+  ['reference/hooks.md', 'hooks', 'announced', AGENTS],
+  ['plans.md', 'stepThroughMinors', 'catch-up', { planNames: ['server-plan', 'agent-plan'] }],
+]
 
 const POLICIES = {
-  starter: () => inPage('policies.md').slice(0, 1),
-  example: () =>
-    objectsIn(
-      'examples',
-      read('examples/rollout-policy.yaml'),
-    ) as unknown as readonly PolicyObject[],
-  feature: () => FEATURES.map(named),
+  starter: () => inExample('cautious-policy.yaml'),
+  example: () => inExample('rollout-policy.yaml'),
+  feature: () => FEATURES.map(policyOf),
 } as const
 
 export function withRecommended(d: Dice, scenario: Scenario): Scenario {

@@ -5,7 +5,14 @@ import { describe, expect, test } from '@jest/globals'
 import { COMMANDS } from '../../support/cli/commands.ts'
 import { root } from '../../support/root.ts'
 import { problemsOf } from './plan-problems.ts'
-import { anchorsOf, objectsIn, pages, read, snippets } from '../../support/docs/snippets.ts'
+import {
+  anchorsOf,
+  asWholeObject,
+  objectsIn,
+  pages,
+  read,
+  snippets,
+} from '../../support/docs/snippets.ts'
 
 const all = pages().flatMap((page) => snippets(page, read(page)))
 const scripts = Object.keys(
@@ -46,7 +53,7 @@ describe('YAML', () => {
   test.each(all.filter(({ language }) => language === 'yaml'))(
     '$where is valid',
     ({ where, text }) => {
-      const objects = objectsIn(where, text)
+      const objects = objectsIn(where, text).map(asWholeObject)
       expect(objects.length).toBeGreaterThan(0)
       expect(problemsOf(objects)).toEqual([])
     },

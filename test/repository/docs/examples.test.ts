@@ -6,7 +6,7 @@ import type { JsonObject } from '../../../src/base/json.ts'
 import { compileLabelSelector, matchesSelector } from '../../../src/kube/objects/selector.ts'
 import { root } from '../../support/root.ts'
 import { problemsOf } from './plan-problems.ts'
-import { objectsIn, read, snippets } from '../../support/docs/snippets.ts'
+import { fragmentsIn, objectsIn, read, snippets } from '../../support/docs/snippets.ts'
 
 const files = readdirSync(`${root}examples`, { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.yaml'))
@@ -14,6 +14,7 @@ const files = readdirSync(`${root}examples`, { recursive: true, encoding: 'utf8'
 
 const WITHOUT_PLANS = [
   'argocd-cm.yaml',
+  'cautious-policy.yaml',
   'longhorn.yaml',
   'removed-apis.yaml',
   'rollout-policy.yaml',
@@ -159,12 +160,10 @@ test('the Plan in the guide is the first one of rke2/by-version.yaml', () => {
   )
 })
 
-test('the page on automatic upgrades shows the whole example', () => {
-  const page = 'docs/automatic-upgrades.md'
-  const yaml = snippets(page, read(page)).filter(({ language }) => language === 'yaml')
-  expect(yaml.flatMap(({ where, text }) => objectsIn(where, text))).toEqual(
-    objectsOf('automatic-upgrades.yaml'),
-  )
+test('the page on automatic upgrades shows all that the example adds to a window and a webhook', () => {
+  const [policy] = objectsOf('automatic-upgrades.yaml')
+  const { windows: _windows, notify: _notify, ...added } = policy!['spec'] as JsonObject
+  expect(fragmentsIn('docs/automatic-upgrades.md')).toEqual([added])
 })
 
 test('automatic-upgrades.yaml has the Plans of rke2/by-channel.yaml for servers and agents', () => {

@@ -20,7 +20,7 @@ const IS_FULL = process.env['DROVER_TEST_FULL_YEAR'] === '1'
 const STEP_MS = IS_FULL ? 4 * HOUR : DAY
 const SOAK_MS = (IS_FULL ? 48 : 6) * HOUR
 const EXAMPLE = 'examples/automatic-upgrades.yaml'
-const POLICY = '/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/automatic'
+const POLICY = '/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/default'
 const PLANS = ['server-plan', 'agent-plan']
 
 const FIRST = 'v1.34.3+rke2r1'

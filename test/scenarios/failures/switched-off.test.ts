@@ -9,7 +9,7 @@ import {
   story,
   type Story,
 } from '../../support/controller/story.ts'
-import { objectsIn, read, snippets } from '../../support/docs/snippets.ts'
+import { objectsIn, read } from '../../support/docs/snippets.ts'
 
 const fleet = (count: number) => ({
   sandbox: calm,
@@ -41,13 +41,11 @@ story(
   'the policy that the manual recommends upgrades all machines but the tenth that is off, and these when they are back',
   fleet(20),
   async (s) => {
-    const yaml = snippets('docs/policies.md', read('docs/policies.md')).find(({ text }) =>
-      text.includes('kind: RolloutPolicy'),
-    )
+    const example = 'examples/cautious-policy.yaml'
     const off = ['agent-4', 'agent-5']
     await switchOff(s, off)
     await s.begin()
-    for (const object of objectsIn('docs/policies.md', yaml?.text ?? '')) await s.apply(object)
+    for (const object of objectsIn(example, read(example))) await s.apply(object)
     await s.apply(agents({ concurrency: 3 }))
     const others = names(20).filter((name) => !off.includes(name))
     await s.until('all others are done', () => others.every((name) => isDone(s, name)), 4 * HOUR)

@@ -54,11 +54,33 @@ export function objectsIn(where: string, text: string): JsonObject[] {
   })
 }
 
-/** The RolloutPolicies that a page shows. */
-export const policiesIn = (page: string): JsonObject[] =>
+const objectsOnPage = (page: string): JsonObject[] =>
   snippets(page, read(page))
     .filter(({ language }) => language === 'yaml')
     .flatMap(({ where, text }) => objectsIn(where, text))
+
+/** YAML that has only `spec` is a fragment of the policy `default`. */
+const isFragment = (object: JsonObject): boolean => Object.keys(object).join() === 'spec'
+
+const DEFAULT_POLICY = {
+  apiVersion: 'drover.io/v1alpha1',
+  kind: 'RolloutPolicy',
+  metadata: { name: 'default', namespace: 'system-upgrade' },
+}
+
+export const asWholeObject = (object: JsonObject): JsonObject =>
+  isFragment(object) ? { ...DEFAULT_POLICY, ...object } : object
+
+/** The `spec` of each fragment that a page shows. */
+export const fragmentsIn = (page: string): JsonObject[] =>
+  objectsOnPage(page)
+    .filter(isFragment)
+    .map(({ spec }) => spec as JsonObject)
+
+/** The RolloutPolicies that a page shows, whole or as fragments. */
+export const policiesIn = (page: string): JsonObject[] =>
+  objectsOnPage(page)
+    .map(asWholeObject)
     .filter((object) => object['kind'] === 'RolloutPolicy')
 
 /** Anchors of a page's headings, as GitHub generates them, and its explicit anchors. */
