@@ -91,6 +91,6 @@ group('before Drover is installed', () => {
   test('check passes nothing for a user without permissions', async () => {
     const result = await check(NOBODY, NEW)
     expect(result).toMatchObject({ code: 1, verdict: 'Unknown', passed: [], findings: [] })
-    expect(result.notChecked).toHaveLength(12)
+    expect(result.notChecked).toHaveLength(13)
   }, 60_000)
 })
