@@ -57,8 +57,7 @@ function risksOfStep(
       ...(isFirst ? rejections('RejectedAlready', 'warning') : []),
     ]
   })
-  const first = nodes.find(({ etcd }) => etcd) ?? nodes[0]
-  const warnings = first ? riskWarnings(rolloutOf(first), nodes, to, charts, reconcile) : []
+  const warnings = riskWarnings(nodes, to, charts, reconcile)
   return {
     problems: [
       ...rejected,

@@ -139,7 +139,7 @@ function pathProblem(
       code: 'Downgrade',
       ...common,
       message: `node ${name} runs ${kubeletVersion}, which is newer than ${to.text}`,
-      fix: 'Choose a newer version. To undo an upgrade, run "drover rollback". To allow another downgrade, use versionPath.allow in a RolloutPolicy.',
+      fix: 'Choose a newer version. To undo an upgrade, run "drover rollback". To allow another downgrade, use versionPath.allow in your RolloutPolicy.',
     }
   if (found.reason !== 'SkippedMinor' || from === undefined) return undefined
   const path = minorPath(from, to)

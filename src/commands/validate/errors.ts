@@ -6,13 +6,14 @@ import type * as z from 'zod'
 import { decodePlan } from '../../api/decode-plan.ts'
 import { decodePolicy } from '../../api/decode-policy.ts'
 import { type Fault, type FieldPath, faultAt, selectorFaults } from '../../api/fault.ts'
-import { ANNOTATION_ROLLBACK } from '../../api/names.ts'
+import { ANNOTATION_PATH, ANNOTATION_ROLLBACK } from '../../api/names.ts'
 import { isWebURL } from '../../api/notify.ts'
 import type { Plan, PlanSpec } from '../../api/plan.ts'
 import { planSpecSchema } from '../../api/plan-schema.ts'
 import { POLICY_SPEC } from '../../api/policy.ts'
 import { rollbackRequestError } from '../../api/rollback-request.ts'
 import { suggestInstant } from '../../api/suggest-schedule.ts'
+import { pathError } from '../../api/upgrade-path.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { isObject, type Json, type JsonObject, stringifyJson } from '../../base/json.ts'
 import type { Manifest } from '../files/manifest.ts'
@@ -70,7 +71,7 @@ function planFaults(manifest: Manifest): readonly Fault[] {
     ...specFaults(spec),
     ...selector,
     ...(decoded.ok && selector.length === 0 ? nameFaults(decoded.plan) : []),
-    ...(decoded.ok ? rollbackFaults(decoded.plan) : []),
+    ...(decoded.ok ? annotationFaults(decoded.plan) : []),
     ...(timeout.ok ? [] : [{ path: ['spec', 'drain', 'timeout'], message: timeout.error }]),
   ]
 }
@@ -85,11 +86,14 @@ function readableFields(spec: Json | undefined): Partial<PlanSpec> {
   )
 }
 
-function rollbackFaults(plan: Plan): readonly Fault[] {
-  const message = rollbackRequestError(plan)
-  return message === undefined
-    ? []
-    : [{ path: ['metadata', 'annotations', ANNOTATION_ROLLBACK], message }]
+function annotationFaults(plan: Plan): readonly Fault[] {
+  const errors = {
+    [ANNOTATION_ROLLBACK]: rollbackRequestError(plan),
+    [ANNOTATION_PATH]: pathError(plan),
+  }
+  return Object.entries(errors).flatMap(([key, message]) =>
+    message === undefined ? [] : { path: ['metadata', 'annotations', key], message },
+  )
 }
 
 function nameFaults(plan: Plan): readonly Fault[] {

@@ -1,5 +1,4 @@
 /** Applies the table of known risks to an upgrade. */
-import { etcdProblem, etcdRemedy, skippedEtcd } from '../../api/etcd-version.ts'
 import {
   affects,
   crosses,
@@ -12,19 +11,13 @@ import {
 } from '../../api/known-risks.ts'
 import { blocker } from '../../api/reasons.ts'
 import { parseRelease } from '../../api/rollback-request.ts'
-import {
-  type CoreVersion,
-  minorName,
-  parseCore,
-  parseVersion,
-  type Version,
-} from '../../api/version.ts'
+import { type CoreVersion, minorName, parseCore, type Version } from '../../api/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { optionKey, optionText, type KubernetesProgram } from '../../kube/objects/node-options.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent, upToThree } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { hasStepsAhead, type Rollout, targetOf, wouldInstall } from '../reconcile/rollout.ts'
+import { type Rollout, targetOf, wouldInstall } from '../reconcile/rollout.ts'
 import type { NodeGuard } from './guard.ts'
 import { overrideFor } from './skew.ts'
 import { isAllowedStep } from './versions.ts'
@@ -104,7 +97,6 @@ function runsTargetOf(program: KubernetesProgram, node: NodeView, { servers }: R
 
 /** @param charts the names of the HelmCharts; undefined if they are unknown */
 export function riskWarnings(
-  rollout: Pick<Rollout, 'rules' | 'stepping'>,
   nodes: readonly NodeView[],
   to: Version,
   charts: readonly string[] | undefined,
@@ -119,23 +111,12 @@ export function riskWarnings(
       (charts === undefined || ('name' in risk.condition && charts.includes(risk.condition.name))),
   ).map((risk) => ({ risk, message: `${to.text} ${risk.problem}`, remedy: risk.remedy }))
   const isUnknown = isNewerThanKnown(to) && versions.some(({ minor }) => minor < to.minor)
-  const members = nodes.filter(({ etcd }) => etcd)
   const configured = nodes.filter(({ options }) => options !== undefined)
   return [
-    // A stepping Plan adds the step that etcd needs.
-    ...(hasStepsAhead(rollout) ? [] : members.flatMap((node) => etcdWarning(node, to))),
     ...configured.flatMap((node) => optionRisks(node, to, 'Warns', reconcile)),
     ...ofCharts,
     ...(isUnknown ? [unknownVersion(to)] : []),
   ]
-}
-
-function etcdWarning(node: NodeView, to: Version): RiskReport[] {
-  const member = parseVersion(node.kubeletVersion)
-  const risk = member && skippedEtcd(member, to)
-  if (member === undefined || risk?.severity !== 'Warns') return []
-  const message = etcdProblem(risk, to, node.name, member)
-  return [{ risk, node, message, remedy: `${etcdRemedy(risk, member)}.` }]
 }
 
 const unknownVersion = (to: Version): RiskReport => ({
@@ -147,7 +128,7 @@ const unknownVersion = (to: Version): RiskReport => ({
 export function warningTexts(rollout: Rollout, version: string, reconcile: Reconcile): string[] {
   const to = parseRelease(version)
   if (to === undefined || !rollout.kubernetes) return []
-  const reports = riskWarnings(rollout, [...rollout.selected.values()], to, undefined, reconcile)
+  const reports = riskWarnings([...rollout.selected.values()], to, undefined, reconcile)
   return reports
     .filter(({ risk }, index) => reports.findIndex((other) => other.risk === risk) === index)
     .map(({ message, remedy }) => `${message}. ${remedy}`)

@@ -7,6 +7,7 @@ import { clusterAt, releasesOn } from './steps-kit.ts'
 const FOR_ETCD: Record<string, string[]> = {
   'v1.32.0+rke2r1': ['v1.32.11+rke2r3'],
   'v1.33.0+rke2r1': ['v1.33.7+rke2r3'],
+  'v1.36.0+rke2r1': ['v1.36.2+rke2r1'],
 }
 
 const STARTS = RKE2_MINORS.flatMap(({ first, last }, index) => {
