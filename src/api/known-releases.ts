@@ -37,9 +37,30 @@ export function publicRevision(version: Version, image: string): Version {
 }
 
 /**
+ * The first revision of these patches of K3s was never completed. Sources: K3s's release notes,
+ * k3s-io/k3s#8996.
+ */
+const FIRST_K3S_REVISION: Readonly<Record<string, number>> = {
+  '25.16': 4,
+  '26.11': 2,
+  '26.13': 2,
+  '27.8': 2,
+  '27.10': 2,
+  '28.4': 2,
+  '28.6': 2,
+  '29.1': 2,
+}
+
+/** The first published revision of a patch of the version's minor version. */
+export function firstRelease(version: Version, patch: number): Version {
+  const known = version.distribution === 'k3s' ? FIRST_K3S_REVISION[`${version.minor}.${patch}`] : 1
+  return releaseWith(version, { patch, revision: known ?? 1 })
+}
+
+/**
  * All supported minor versions get their patches together. For each minor version, this is how far
  * the patch number of the one before it is ahead: v1.35.2 came with v1.34.5. Source: the dates in
- * RKE2's release notes. K3s follows the same patches of Kubernetes.
+ * the release notes of RKE2 and, for v1.37, of K3s. Both follow the same patches of Kubernetes.
  */
 const PATCH_LEAD: Readonly<Record<number, number>> = {
   26: 5,
@@ -53,6 +74,7 @@ const PATCH_LEAD: Readonly<Record<number, number>> = {
   34: 4,
   35: 3,
   36: 4,
+  37: 4,
 }
 
 const LEADS = Object.values(PATCH_LEAD)
@@ -76,3 +98,16 @@ export function concurrentPatch({ minor, patch }: Version): {
     highest: withLead(known ?? Math.max(...LEADS)),
   }
 }
+
+/** The third revisions of December 2025's patches came in February, as did the next patches. */
+const REVISED_LATE: ReadonlySet<string> = new Set(['32.11', '33.7', '34.3', '35.0'])
+
+function byMonth(version: Version): Version {
+  const { minor, patch, revision = 1 } = version
+  const isLate = revision >= 3 && REVISED_LATE.has(`${minor}.${patch}`)
+  return isLate ? firstRelease(version, patch + 1) : version
+}
+
+/** The step to the next minor version leads to an earlier round of patches. */
+export const goesBackInTime = (from: Version, to: Version): boolean =>
+  to.minor === from.minor + 1 && byMonth(from).patch > concurrentPatch(byMonth(to)).highest

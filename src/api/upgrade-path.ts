@@ -1,6 +1,6 @@
 /**
  * The value of the annotation upgrade.drover.io/path: the releases that a Plan installs one after
- * another, such as `v1.33.7+rke2r3/servers,v1.34.12+rke2r1,v1.35.9+rke2r2/or-lower`.
+ * another, such as `v1.33.7+rke2r3,v1.34.12+rke2r1,v1.35.9+rke2r2/or-lower`.
  */
 import { cachedByObject } from '../base/cached.ts'
 import { bounded } from '../base/plain-text.ts'
@@ -22,14 +22,9 @@ export interface PathRelease {
   readonly revision: 'Exact' | 'OrLower'
 }
 
-export interface PathStep extends PathRelease {
-  /** `Servers`: a Plan that selects only agents skips the step. */
-  readonly nodes: 'All' | 'Servers'
-}
-
 export interface UpgradePath {
   /** The releases before the target, oldest first. */
-  readonly steps: readonly PathStep[]
+  readonly steps: readonly PathRelease[]
   readonly target: PathRelease
 }
 
@@ -38,28 +33,18 @@ type ParsedPath =
   | { readonly is: 'Invalid'; readonly error: string }
   | { readonly is: 'Absent' }
 
-const ENTRY = /^([^/]{1,63})(\/servers)?(\/or-lower)?$/
+const ENTRY = /^([^/]{1,63})(\/or-lower)?$/
 
-export function formatPath({ steps, target }: UpgradePath): string {
-  return [...steps, { ...target, nodes: 'All' } as const].map(formatEntry).join(',')
-}
+export const formatPath = ({ steps, target }: UpgradePath): string =>
+  [...steps, target].map(formatEntry).join(',')
 
-const formatEntry = ({ version, nodes, revision }: PathStep): string =>
-  [
-    version.text,
-    nodes === 'Servers' ? '/servers' : '',
-    revision === 'OrLower' ? '/or-lower' : '',
-  ].join('')
+const formatEntry = ({ version, revision }: PathRelease): string =>
+  revision === 'OrLower' ? `${version.text}/or-lower` : version.text
 
-function parseEntry(text: string): PathStep | undefined {
-  const [, name = '', servers, orLower] = ENTRY.exec(text) ?? []
+function parseEntry(text: string): PathRelease | undefined {
+  const [, name = '', orLower] = ENTRY.exec(text) ?? []
   const version = parseRelease(name)
-  if (version === undefined) return undefined
-  return {
-    version,
-    nodes: servers === undefined ? 'All' : 'Servers',
-    revision: orLower === undefined ? 'Exact' : 'OrLower',
-  }
+  return version && { version, revision: orLower === undefined ? 'Exact' : 'OrLower' }
 }
 
 const invalid = (error: string): ParsedPath => ({ is: 'Invalid', error })
@@ -68,7 +53,7 @@ function parsePath(text: string): ParsedPath {
   const entries = text.split(/[\s,]+/).filter((entry) => entry !== '')
   if (entries.length > MAX_PATH_RELEASES)
     return invalid(`it has more than ${MAX_PATH_RELEASES} releases`)
-  const steps: PathStep[] = []
+  const steps: PathRelease[] = []
   for (const entry of entries) {
     const step = parseEntry(entry)
     if (step === undefined)
@@ -80,7 +65,6 @@ function parsePath(text: string): ParsedPath {
   }
   const target = steps.pop()
   if (target === undefined) return invalid('it is empty')
-  if (target.nodes === 'Servers') return invalid('its last release cannot be only for servers')
   return { is: 'Valid', path: { steps, target } }
 }
 

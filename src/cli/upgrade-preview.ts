@@ -1,5 +1,5 @@
 /** Checks and rehearses the Plans that `drover upgrade` or `drover rollback` would write. */
-import type { PathStep } from '../api/upgrade-path.ts'
+import type { PathRelease } from '../api/upgrade-path.ts'
 import { messageOf } from '../base/errors.ts'
 import { checkCluster } from '../commands/check/check.ts'
 import type { CheckResult } from '../commands/check/result.ts'
@@ -44,7 +44,7 @@ const refusalToLoseObjects = ({ findings }: CheckResult): string | undefined =>
 /** Does not offer --ignore-check-errors, with which the rollout would only stall. */
 function refusalOfController(
   { findings }: CheckResult,
-  steps: readonly PathStep[],
+  steps: readonly PathRelease[],
 ): string | undefined {
   const isRefused = findings.some(
     ({ code, severity }) =>
@@ -76,7 +76,7 @@ export async function previewUpgrade(
   { process, settings, flags, kubectl }: Session,
   { changes, target }: UpgradeProposal,
   signal: AbortSignal,
-  steps: readonly PathStep[] = [],
+  steps: readonly PathRelease[] = [],
 ): Promise<Preview> {
   const isForced = flags['ignore-check-errors'] === true
   const isDryRun = flags['dry-run'] === true

@@ -123,7 +123,7 @@ function versionProblems({
       severity: 'error',
       object: nodeRef(node),
       message: etcdProblem(risk, to, node.name, version),
-      fix: `${etcdRemedy(risk, version)}. "drover upgrade" adds that step.`,
+      fix: `${etcdRemedy(risk, version)}. "drover upgrade" adds that step, unless a server is already past it.`,
     }
   })
 }

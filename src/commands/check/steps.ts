@@ -1,12 +1,12 @@
 /** Checks an upgrade of several steps one by one, each as the cluster will be when it begins. */
-import { concurrentPatch } from '../../api/known-releases.ts'
-import type { PathStep } from '../../api/upgrade-path.ts'
-import { compareToTarget, minorsBetween, type Version } from '../../api/version.ts'
+import { goesBackInTime } from '../../api/known-releases.ts'
+import type { PathRelease } from '../../api/upgrade-path.ts'
+import { compareToTarget, type Version } from '../../api/version.ts'
 import type { ClusterState, NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import { isLongOffline } from '../../rollout/reconcile/offline.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
-import { type CheckedUpgrade, type CheckOptions, plannedUpgrade } from './upgrade.ts'
+import { type CheckedUpgrade, type CheckOptions, plannedUpgrade, versionsOf } from './upgrade.ts'
 
 /** @param whole from the nodes' versions directly to the target */
 export function stepsOf(
@@ -20,17 +20,15 @@ export function stepsOf(
   let cluster = stored
   for (const step of steps) {
     const planned = plannedUpgrade(cluster, { ...options, to: step.version })
-    const pending = [...planned.pending].filter((node) => takes(node, step))
+    const pending = [...planned.pending].filter(
+      (node) => compareToTarget(node.kubeletVersion, step.version.text) === -1,
+    )
     checked.push({ ...planned, pending: new Set(pending) })
     const moving = pending.filter((node) => !isLongOffline(node, planned.reconcile))
     cluster = withVersion(cluster, moving, step.version)
   }
   return [...checked, plannedUpgrade(cluster, options)]
 }
-
-const takes = (node: NodeView, { version, nodes }: PathStep): boolean =>
-  (nodes === 'All' || isLabeledServer(node)) &&
-  compareToTarget(node.kubeletVersion, version.text) === -1
 
 function withVersion(
   cluster: ClusterState,
@@ -57,22 +55,24 @@ export function mergedOutcome(outcomes: readonly CheckOutcome[]): CheckOutcome {
   }
 }
 
-const EFFECT_OF_OLDER_RELEASE = {
-  k3s: 'K3s refuses an upgrade to a release from an earlier month',
-  rke2: 'that step would replace bundled charts with older ones',
+const OLDER_RELEASE = {
+  k3s: { severity: 'error', effect: 'K3s refuses an upgrade to a release from an earlier month' },
+  rke2: { severity: 'warning', effect: 'that step would replace bundled charts with older ones' },
 } as const
 
-/** Only a warning, because the dates are estimated from the patch numbers. */
+/** The dates are estimated, so an upgrade without steps is left to the upgrade image. */
 export function releaseOrderProblems(steps: readonly CheckedUpgrade[]): CheckProblem[] {
-  return steps.flatMap(({ to }, index) => {
-    const before = steps[index - 1]?.to
-    if (to === undefined || before === undefined || minorsBetween(before, to) !== 1) return []
-    if (before.patch <= concurrentPatch(to).highest) return []
+  if (steps.length < 2) return []
+  return steps.flatMap(({ to, pending }) => {
+    const servers = versionsOf([...pending].filter(isLabeledServer))
+    const from = to && servers.findLast((version) => goesBackInTime(version, to))
+    if (to === undefined || from === undefined) return []
+    const { severity, effect } = OLDER_RELEASE[to.distribution]
     return {
       code: 'KnownRisk',
-      severity: 'warning',
-      message: `${to.text} was probably released before ${before.text}, and ${EFFECT_OF_OLDER_RELEASE[to.distribution]}`,
-      fix: `Choose a later patch release than ${to.text}.`,
+      severity,
+      message: `${to.text} was probably released before ${from.text}, and ${effect}`,
+      fix: 'Choose a later patch release as the target, or other steps with --via.',
     }
   })
 }

@@ -4,7 +4,7 @@
  */
 import { classify } from '../../api/classify.ts'
 import type { DrainSpec, Plan } from '../../api/plan.ts'
-import type { PathStep } from '../../api/upgrade-path.ts'
+import type { PathRelease } from '../../api/upgrade-path.ts'
 import {
   compareVersions,
   parseVersion,
@@ -25,7 +25,7 @@ export interface CheckOptions {
   /** From `parseTarget`. Without it, the checks that need a version are listed as not checked. */
   readonly to?: Version | undefined
   /** The releases that the cluster installs before that version. */
-  readonly steps?: readonly PathStep[]
+  readonly steps?: readonly PathRelease[]
   /**
    * Adds the Plans that will carry out the upgrade. Nodes that no Plan selects then stay as they
    * are. Without it, they are assumed to get a Plan with `DEFAULT_DRAIN`.

@@ -1,5 +1,5 @@
 /** Lists the images that Drover itself needs for an upgrade. It only reads. */
-import type { PathStep } from '../../api/upgrade-path.ts'
+import type { PathRelease } from '../../api/upgrade-path.ts'
 import { toTagForm } from '../../api/version.ts'
 import { bundleIn } from '../../api/bundle.ts'
 import type { Settings } from '../../base/settings.ts'
@@ -35,7 +35,7 @@ interface PlannedUpgrade {
   readonly inventory: Inventory
   readonly proposal: UpgradeProposal
   /** The releases before the target. */
-  readonly steps: readonly PathStep[]
+  readonly steps: readonly PathRelease[]
   /** The official Node.js image that this command would install. */
   readonly nodeImage: string
 }

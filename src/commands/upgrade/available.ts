@@ -1,5 +1,6 @@
 /** Lists the releases that a cluster can upgrade to next. */
 import { isBlocked } from '../../api/release.ts'
+import { revisionWithImage } from '../../api/revisions.ts'
 import {
   compareToTarget,
   type Distribution,
@@ -12,6 +13,7 @@ import { withDeadline } from '../../base/abort.ts'
 import type { Process } from '../../base/process.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { isKubeletTooOld } from '../../rollout/guards/skew.ts'
+import { isOvertaken } from '../../rollout/plans/listed-steps.ts'
 import { serverVersions } from '../../rollout/plans/revision-facts.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLabeledServer, isLinuxMachine } from '../../rollout/reconcile/node.ts'
@@ -77,19 +79,20 @@ export async function availableText(
   const describe = (answer: ChannelLookup): string => {
     if (answer.is === 'None') return 'none released yet'
     if (answer.is === 'Unreachable') return 'unknown, because the release channel did not respond'
-    return offer(obtainable(answer.version, source).version, source, listing)
+    const { version } = obtainable(answer.version, source)
+    return offer(revisionWithImage(version, source.revisions), source, listing)
   }
   const choices = [patch, minor].flatMap((answer) =>
     answer.is === 'Release' ? obtainable(answer.version, source) : [],
   )
-  const [first] = choices.flatMap(({ version }) => stepForEtcd(version, nodes) ?? [])
+  const [first] = choices.flatMap(({ version }) => stepForEtcd(version, source) ?? [])
   return [
     `The oldest server runs ${oldest.text}.`,
     ...(first === undefined ? [] : [`  First, for etcd:     ${offer(first, source, listing)}`]),
     `  Newest patch:        ${describe(patch)}`,
     `  Next minor version:  ${describe(minor)}`,
     ...(first !== undefined && listing.takesSteps
-      ? ['A version that needs the step for etcd takes it by itself.']
+      ? ['Each command takes the step for etcd if it needs it.']
       : []),
     ...choices.flatMap(choiceText),
   ]
@@ -105,7 +108,8 @@ function offer(version: Version, source: ReleaseSource, { command, takesSteps }:
   if (comparing(1).some(isLabeledServer)) return `${text}, but a server is already newer`
   if (isBlocked({ block: source.blocked }, text))
     return `${text}, but it is blocked or was rolled back`
-  if (!takesSteps && stepForEtcd(version, nodes) !== undefined)
+  const step = stepForEtcd(version, source)
+  if (step !== undefined && (!takesSteps || isOvertaken(step, serverVersions(nodes))))
     return `${text}, after the step for etcd`
   const isNewMinor = serverVersions(nodes).every(({ minor }) => minor < version.minor)
   if (!takesSteps && isNewMinor && nodes.some((node) => isKubeletTooOld(node, version)))
@@ -114,5 +118,5 @@ function offer(version: Version, source: ReleaseSource, { command, takesSteps }:
 }
 
 /** The release that etcd needs before it can take the version. */
-const stepForEtcd = (version: Version, nodes: readonly NodeView[]): Version | undefined =>
-  withEtcdSteps([], version, nodes)[0]?.version
+const stepForEtcd = (version: Version, source: ReleaseSource): Version | undefined =>
+  withEtcdSteps([], version, source)[0]?.version

@@ -1,6 +1,7 @@
 /** What `drover upgrade` says about its steps, and about revisions without an image. */
+import { prepares, skippedEtcd } from '../../api/etcd-version.ts'
 import { ANNOTATION_PATH } from '../../api/names.ts'
-import type { PathStep } from '../../api/upgrade-path.ts'
+import type { PathRelease } from '../../api/upgrade-path.ts'
 import { compareVersions, toReleaseForm } from '../../api/version.ts'
 import { serverVersions } from '../../rollout/plans/revision-facts.ts'
 import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
@@ -11,7 +12,7 @@ import { choiceText } from './release-source.ts'
 import { remainingSteps } from './route.ts'
 import { isBehind } from './target.ts'
 
-export const stepsAhead = (proposal: UpgradeProposal, { nodes }: Inventory): PathStep[] =>
+export const stepsAhead = (proposal: UpgradeProposal, { nodes }: Inventory): PathRelease[] =>
   remainingSteps(proposal.target.path?.steps ?? [], proposal, nodes)
 
 /** One line for each step. Empty if there is only one. */
@@ -20,10 +21,12 @@ export function pathText(proposal: UpgradeProposal, inventory: Inventory): strin
   if (steps.length === 0) return []
   const servers = inventory.nodes.filter(isLabeledServer)
   const [from] = serverVersions(servers).toSorted(compareVersions)
-  const describe = (step: PathStep): string => {
-    if (step.nodes === 'Servers') return `${step.version.text} (for etcd, only the servers' Plans)`
-    const isForAgents = !servers.some((server) => isBehind(server, step))
-    return `${step.version.text}${isForAgents ? ' (the agents catch up)' : ''}`
+  const describe = (step: PathRelease): string => {
+    const { text } = step.version
+    if (!servers.some((server) => isBehind(server, step))) return `${text} (the agents catch up)`
+    const risk = from && skippedEtcd(from, proposal.target.version)
+    const isPatch = step.version.minor === from?.minor
+    return risk && isPatch && prepares(risk, step.version) ? `${text} (for etcd)` : text
   }
   const lines = [...steps.map(describe), proposal.target.version.text]
   return [
@@ -37,6 +40,14 @@ export function revisionsText(proposal: UpgradeProposal, inventory: Inventory): 
   const { version, choices = [] } = proposal.target
   const used = [...stepsAhead(proposal, inventory).map((step) => step.version.text), version.text]
   return choices.filter((choice) => used.includes(choice.version.text)).flatMap(choiceText)
+}
+
+export function soakText(proposal: UpgradeProposal, inventory: Inventory): string[] {
+  const soaking = proposal.changes.find(({ rules }) => rules.release.soakMs !== undefined)
+  if (soaking === undefined || stepsAhead(proposal, inventory).length === 0) return []
+  return [
+    `release.soak of RolloutPolicy ${soaking.rules.policy?.name} applies to the target, and not between the steps.`,
+  ]
 }
 
 export function pathInManifestsText(proposal: UpgradeProposal, inventory: Inventory): string[] {

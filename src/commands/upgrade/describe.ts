@@ -13,7 +13,7 @@ import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { deletesLocalData } from '../../suc/drain.ts'
 import type { Rehearsal } from '../rehearsal/rehearse.ts'
 import { imageCheckText, registryText } from './describe-images.ts'
-import { pathInManifestsText, revisionsText, stepsAhead } from './describe-path.ts'
+import { pathInManifestsText, revisionsText, soakText, stepsAhead } from './describe-path.ts'
 import type { Inventory } from './inventory.ts'
 import { SERVICE_ACCOUNT } from './new-plans.ts'
 import { type PlanChange, isSetBack, type UpgradeProposal } from './propose.ts'
@@ -88,6 +88,7 @@ export function consequences(
           `The channel ${staysBehind ? 'leads to' : 'names'} ${target.version.text} now. From now on, Drover installs every new release of this channel without asking, including new minor versions if the channel moves to one. To stop that, run this command with --to.`,
         ]),
     ...revisionsText(proposal, inventory),
+    ...soakText(proposal, inventory),
     ...registryText(proposal, inventory),
     ...imageCheckText(proposal, inventory),
     ...new Set(changes.flatMap((change) => aboutRelease(change, proposal))),

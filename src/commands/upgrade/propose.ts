@@ -1,12 +1,14 @@
 /** Decides which Plans to create and which to update. It performs no I/O. */
 import { classify, isKnownImage } from '../../api/classify.ts'
 import type { Plan, PlanSpec } from '../../api/plan.ts'
+import { hasListedSteps } from '../../api/upgrade-path.ts'
 import { compareToTarget, type Distribution } from '../../api/version.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
 import type { Settings } from '../../base/settings.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import { ROLE_PREFIX } from '../../kube/objects/node.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
+import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { upgradesKubernetes } from '../check/upgrade.ts'
 import { selectNodes } from '../../rollout/plans/node-selector.ts'
 import { type Rules, rulesFor } from '../../rollout/policy/rules.ts'
@@ -238,9 +240,16 @@ export function hasRunningJob(node: NodeView): boolean {
 export const nodesInProgress = (changes: readonly PlanChange[]): readonly NodeView[] =>
   changes.flatMap(({ nodes }) => nodes.filter(hasRunningJob))
 
-/** The Plan has failed to leave the version that the nodes run, or a restore has stopped it. */
-const isStuck = ({ status }: Plan): boolean =>
-  (status.nodeCounts?.failed ?? 0) > 0 || status.leadingHold?.reason === 'RestoredState'
+/** The Plan cannot leave the version that the nodes run, or has stopped between two steps. */
+function isStuck(plan: Plan): boolean {
+  const { nodeCounts, leadingHold, conditions } = plan.status
+  return (
+    (nodeCounts?.failed ?? 0) > 0 ||
+    leadingHold?.reason === 'RestoredState' ||
+    leadingHold?.reason === 'ImageUnavailable' ||
+    (hasListedSteps(plan) && !hasCompleteCondition(conditions))
+  )
+}
 
 /** All nodes run the target, and the Plans that stand in the way are set back to it. */
 export const isSetBack = ({ changes, target }: UpgradeProposal, { nodes }: Inventory): boolean =>

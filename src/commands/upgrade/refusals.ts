@@ -196,10 +196,13 @@ export function requireEditable(proposal: UpgradeProposal, { command }: Prefixes
       `${owned.map(([problem]) => problem).join('; ')}, which would undo an edit`,
       `Change the version ${owned.map(([, where]) => where).join(' and ')}. To print the updated Plans, add --dry-run -o yaml`,
     )
+  // The step in progress may stay, while what follows it changes.
+  const keptSteps = target.path?.steps.map(({ version }) => toTagForm(version.text)) ?? []
   const busy = writesOf(proposal).find(
     ({ plan: { status } }) =>
       status.applying.length > (status.nodeCounts?.failed ?? 0) &&
       status.leadingHold?.reason !== 'RestoredState' &&
+      !keptSteps.includes(status.latestVersion) &&
       status.latestVersion !== toTagForm(target.version.text),
   )?.plan
   // Agents may only be catching up, which `drover rollback` does not undo.

@@ -1,11 +1,12 @@
 /** Replaces a channel's release by a revision that this cluster can pull. */
 import { classify } from '../../api/classify.ts'
 import { publicRevision } from '../../api/known-releases.ts'
+import type { RevisionFacts } from '../../api/revisions.ts'
 import { canFollow } from '../../api/upgrade-path.ts'
 import type { Version } from '../../api/version.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { serverVersions } from '../../rollout/plans/revision-facts.ts'
+import { revisionFactsOf, serverVersions } from '../../rollout/plans/revision-facts.ts'
 import { rulesFor } from '../../rollout/policy/rules.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { unlessForbidden } from '../cluster/attempt.ts'
@@ -19,6 +20,7 @@ export interface ReleaseSource {
   readonly image: string
   /** As in a policy's `release.block`. */
   readonly blocked: readonly string[]
+  readonly revisions: RevisionFacts
 }
 
 export interface Choice {
@@ -35,8 +37,11 @@ export function releaseSourceOf(
   settings: Settings,
   image?: string,
 ): ReleaseSource {
-  const existing = plans
-    .flatMap(({ view }) => (view.namespace === settings.namespace && view.plan) || [])
+  const views = plans
+    .map(({ view }) => view)
+    .filter(({ namespace }) => namespace === settings.namespace)
+  const existing = views
+    .flatMap((view) => view.plan ?? [])
     .filter((plan) => classify(plan).installs)
   const ofPlans = existing.map((plan) => rulesFor(plan, policies, settings).release)
   const ofPolicies = policies.flatMap((view) => (view.ok ? view.policy.spec.release : []))
@@ -47,6 +52,7 @@ export function releaseSourceOf(
       existing[0]?.spec.upgrade.image ??
       inRegistry(clusterRegistryOf(servers), PUBLIC_IMAGE),
     blocked: (existing.length > 0 ? ofPlans : ofPolicies).flatMap(({ block }) => block),
+    revisions: revisionFactsOf(views, nodes),
   }
 }
 
@@ -57,7 +63,8 @@ export async function readReleaseSource(
 ): Promise<ReleaseSource> {
   const inventory = await unlessForbidden(readInventory(client, settings.namespace))
   if (inventory !== undefined) return releaseSourceOf(inventory, settings)
-  return { nodes: await readNodes(client), image: PUBLIC_IMAGE, blocked: [] }
+  const nodes = await readNodes(client)
+  return { nodes, image: PUBLIC_IMAGE, blocked: [], revisions: revisionFactsOf([], nodes) }
 }
 
 export function obtainable(named: Version, { nodes, image }: ReleaseSource): Choice {
@@ -69,4 +76,8 @@ export function obtainable(named: Version, { nodes, image }: ReleaseSource): Cho
 }
 
 export const choiceText = ({ version, named }: Choice): string[] =>
-  version === named ? [] : [`${named.text} has no public image, so Drover takes ${version.text}.`]
+  version === named
+    ? []
+    : [
+        `${named.text} has no public image, so Drover takes ${version.text}. If your registry has it, name it in full.`,
+      ]

@@ -9,7 +9,7 @@ import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import type { Target } from './target.ts'
 
 /** The lower revision that the Plan installs in place of its version. */
-export function replacementIn(plan: Plan): Version | undefined {
+function replacementIn(plan: Plan): Version | undefined {
   const target = pathOf(plan)?.target
   if (target?.revision !== 'OrLower' || !plan.spec.version) return undefined
   return lowerRevisions(target.version, []).find(({ text }) =>
@@ -34,10 +34,11 @@ export function replacementsText([plan]: readonly Plan[], all: readonly PlanView
     taken === chosen
       ? []
       : [`Note: the registry had no upgrade image for ${chosen.text}, so Drover took ${taken.text}`]
+  const retry = `To try it again, run this command with --to ${path.target.version.text}`
   return [
     ...path.steps
       .filter(({ revision }) => revision === 'OrLower')
       .flatMap(({ version }) => note(version, revisionWithImage(version, facts))),
-    ...note(path.target.version, replacementIn(plan)),
+    ...note(path.target.version, replacementIn(plan)).map((text) => `${text}. ${retry}`),
   ]
 }

@@ -1,10 +1,10 @@
 /** Finds the path that `drover upgrade` writes on the Plans. */
-import { isBlocked } from '../../api/release.ts'
+import { isBlocked, isSameVersion } from '../../api/release.ts'
 import {
   canFollow,
+  isAtListedStep,
   pathOf,
   type PathRelease,
-  type PathStep,
   type UpgradePath,
 } from '../../api/upgrade-path.ts'
 import {
@@ -27,8 +27,14 @@ import { cannotUpgrade } from './error.ts'
 import { askChannels } from './minor-channels.ts'
 import type { PlanChange, UpgradeProposal } from './propose.ts'
 import { type Choice, obtainable, type ReleaseSource } from './release-source.ts'
-import { replacementIn } from './replacements.ts'
-import { highestOf, minorSteps, onePerMinor, withCatchUp, withEtcdSteps } from './steps.ts'
+import {
+  exactStep,
+  highestOf,
+  minorSteps,
+  onePerMinor,
+  withCatchUp,
+  withEtcdSteps,
+} from './steps.ts'
 import { isBehind, specHasTarget } from './target.ts'
 
 export type Route =
@@ -45,7 +51,7 @@ export interface RouteRequest {
   readonly source: ReleaseSource
   readonly revision: PathRelease['revision']
   /** From `--via`. */
-  readonly via: readonly PathStep[]
+  readonly via: readonly PathRelease[]
   /** An operator will confirm the steps, or has allowed them with a flag. */
   readonly allowsSeveralMinors: boolean
 }
@@ -125,26 +131,29 @@ const hasKubeletTooOld = (proposal: UpgradeProposal, from: Version): boolean =>
   )
 
 /** Adds what etcd and agents that are behind need. */
-function completed(steps: readonly PathStep[], { proposal, source }: RouteRequest): PathStep[] {
-  const { nodes } = source
-  const running = serverVersions(nodes)
+function completed(
+  steps: readonly PathRelease[],
+  { proposal, source }: RouteRequest,
+): PathRelease[] {
+  const running = serverVersions(source.nodes)
   const target = proposal.target.version
-  const isAhead = ({ version }: PathStep): boolean =>
+  const isAhead = ({ version }: PathRelease): boolean =>
     canFollow(version, target) && !isOvertaken(version, running)
-  const all = withEtcdSteps(steps.filter(isAhead), target, nodes).filter(isAhead)
+  const all = withEtcdSteps(steps.filter(isAhead), target, source).filter(isAhead)
 
   const from = startOf(proposal)
   if (from === undefined || minorsBetween(from, target) <= 0) return all
   const hasOlderAgent = selectedNodes(proposal).some(
     (node) => node.ready === 'True' && isBelowMinor(node, from),
   )
-  const needsCatchUp = all.length > 0 ? hasOlderAgent : hasKubeletTooOld(proposal, from)
+  const takesSteps = all.length > 0 || proposal.changes.some(({ plan }) => isAtListedStep(plan))
+  const needsCatchUp = takesSteps ? hasOlderAgent : hasKubeletTooOld(proposal, from)
   if (!needsCatchUp) return all
   return withCatchUp(all, highestOf(running, from.minor) ?? from).filter(isAhead)
 }
 
 function requireLeadsToTarget(
-  via: readonly PathStep[],
+  via: readonly PathRelease[],
   from: Version | undefined,
   target: Version,
 ): void {
@@ -179,8 +188,12 @@ const isUsable = ({ steps }: UpgradePath, { proposal, source }: RouteRequest): b
   )
 
 /** The same `--via` again, after the cluster has taken some of its steps. */
-function hasSteps(stored: UpgradePath, via: readonly PathStep[], request: RouteRequest): boolean {
-  const remaining = (steps: readonly PathStep[]): string =>
+function hasSteps(
+  stored: UpgradePath,
+  via: readonly PathRelease[],
+  request: RouteRequest,
+): boolean {
+  const remaining = (steps: readonly PathRelease[]): string =>
     remainingSteps(steps, request.proposal, request.source.nodes)
       .map(({ version, revision }) => `${version.text} ${revision}`)
       .join()
@@ -189,45 +202,47 @@ function hasSteps(stored: UpgradePath, via: readonly PathStep[], request: RouteR
 
 /** The steps that a node still has to take. */
 export function remainingSteps(
-  steps: readonly PathStep[],
+  steps: readonly PathRelease[],
   proposal: UpgradeProposal,
   nodes: readonly NodeView[],
-): PathStep[] {
+): PathRelease[] {
   const running = serverVersions(nodes)
-  return steps.filter((step) => {
-    const takers = step.nodes === 'All' ? proposal.changes : serverPlans(proposal)
-    const isNeeded = takers.some((change) => change.nodes.some((node) => isBehind(node, step)))
-    return isNeeded && !isOvertaken(step.version, running)
-  })
+  const selected = selectedNodes(proposal)
+  return steps.filter(
+    (step) => selected.some((node) => isBehind(node, step)) && !isOvertaken(step.version, running),
+  )
 }
 
 function routeWith(
-  steps: readonly PathStep[],
+  steps: readonly PathRelease[],
   request: RouteRequest,
   choices: readonly Choice[] = [],
 ): Route {
-  const { changes, target } = request.proposal
-  const [first] = changes
-  const stored = first?.action === 'none' ? pathOf(first.plan) : undefined
-  const wanted = { version: target.version, revision: request.revision }
-  if (!isRepeated(request.proposal)) {
-    const isOwned = changes.some(({ owner }) => owner !== undefined)
-    if (isOwned && steps.length === 0) return { is: 'Unchanged' }
+  const isSetElsewhere = request.proposal.changes.some(
+    ({ owner, action }) => owner !== undefined && action === 'none',
+  )
+  if (isSetElsewhere && steps.length === 0) return { is: 'Unchanged' }
+  const target = targetOnPlans(request)
+  if (target === undefined) {
+    const wanted = { version: request.proposal.target.version, revision: request.revision }
     return { is: 'Path', path: { steps, target: wanted }, choices }
   }
-  if (steps.length === 0 && request.via.length === 0) return { is: 'Unchanged' }
-  return { is: 'Path', path: steps === stored?.steps ? stored : { steps, target: wanted }, choices }
+  if (steps.length === 0 && storedPath(request.proposal) === undefined) return { is: 'Unchanged' }
+  return { is: 'Path', path: { steps, target }, choices }
 }
 
-/**
- * The Plans have the target, and the form of `--to` changes nothing. It does for a Plan that lacks
- * an image, or has finished with a lower revision.
- */
-function isRepeated({ changes }: UpgradeProposal): boolean {
-  if (changes.some(({ action }) => action !== 'none')) return false
-  if (changes.some(({ plan, owner }) => owner || plan.status.applying.length > 0)) return true
-  return !changes.some(
-    ({ plan }) =>
-      plan.status.leadingHold?.reason === 'ImageUnavailable' || replacementIn(plan) !== undefined,
-  )
+/** The target as the Plans have it, unless another form of `--to` would make a difference. */
+function targetOnPlans({ proposal, revision }: RouteRequest): PathRelease | undefined {
+  const { changes, target } = proposal
+  const [first] = changes
+  if (first === undefined || changes.some(({ action }) => action !== 'none')) return undefined
+  const stored = pathOf(first.plan)?.target ?? exactStep(target.version)
+  if (minorsBetween(stored.version, target.version) !== 0) return undefined
+  if (stored.revision === revision || first.owner !== undefined) return stored
+  const { leadingHold, latestVersion, applying } = first.plan.status
+  if (revision === 'OrLower') return leadingHold?.reason === 'ImageUnavailable' ? undefined : stored
+  const hasBegun =
+    isSameVersion(latestVersion, target.version.text) &&
+    (applying.length > 0 || !first.nodes.every((node) => isBehind(node, target)))
+  return hasBegun ? stored : undefined
 }

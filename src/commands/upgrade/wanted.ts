@@ -1,4 +1,5 @@
 /** What `--to` can name, and the release that it stands for now. */
+import { firstRelease } from '../../api/known-releases.ts'
 import { type Distribution, minorName, releaseWith, type Version } from '../../api/version.ts'
 import type { Process } from '../../base/process.ts'
 import { parseTarget } from '../check/target.ts'
@@ -62,5 +63,7 @@ function highestRevision(first: Version, known: readonly Version[]): Version {
       ({ minor, patch, pre }) => minor === first.minor && patch === first.patch && pre.length === 0,
     )
     .map(({ revision }) => revision ?? 1)
-  return releaseWith(first, { revision: Math.max(1, ...revisions) })
+  return releaseWith(first, {
+    revision: Math.max(firstRelease(first, first.patch).revision ?? 1, ...revisions),
+  })
 }

@@ -423,7 +423,7 @@ function missingImage(plans: readonly Plan[]): Verdict | undefined {
   if (plan === undefined) return undefined
   const advice = isAtListedStep(plan)
     ? 'Add that image to the registry, or run this command with other steps in --via'
-    : 'If the version is mistyped or has no public image, run this command with another, or the Plans will install it if it is ever released'
+    : 'If the version is mistyped or has no public image, run this command with the full name of another release, or the Plans will install it if it is ever released'
   return {
     outcome: 'Stalled',
     message: `The upgrade is stalled: ${plan.status.leadingHold?.message}. ${advice}`,

@@ -1,25 +1,20 @@
 /**
  * Follows the steps that a Plan lists in upgrade.drover.io/path. All Plans with the same path are
- * at the same step: the first that one of them has not finished. That follows from the nodes and
- * the slots, so nothing is stored.
+ * at the same step: the first that the namespace's Plans have not all finished. That follows from
+ * the nodes and the slots, so nothing is stored.
  */
 import { isAborted } from '../../api/abort.ts'
+import { classify } from '../../api/classify.ts'
 import { planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { isSameVersion } from '../../api/release.ts'
 import { revisionWithImage } from '../../api/revisions.ts'
-import {
-  canFollow,
-  formatPath,
-  pathOf,
-  type PathRelease,
-  type PathStep,
-  type UpgradePath,
-} from '../../api/upgrade-path.ts'
+import { canFollow, hasListedSteps, pathOf, type PathRelease } from '../../api/upgrade-path.ts'
 import {
   compareToTarget,
   compareVersionTexts,
+  isKubernetesVersion,
   minorsBetween,
   parseVersion,
   toTagForm,
@@ -28,12 +23,12 @@ import {
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
+import { cannotResolve } from '../reconcile/rollout.ts'
 import { selectedBy } from './node-selector.ts'
 import { revisionFacts } from './revision-facts.ts'
 import { type Goal, withoutOffline } from './stepping.ts'
 
-/** A Plan on the path. */
-interface Follower {
+interface UpgradePlan {
   readonly key: PlanKey
   readonly plan: Plan
   /** Without those that have been offline for long. */
@@ -60,48 +55,56 @@ export function listedStep(goal: Goal, plan: Plan, reconcile: Reconcile): Goal |
   if (path === undefined || path.steps.length === 0 || target === undefined) return undefined
   // A channel may have moved since the path was written.
   const moved = minorsBetween(path.target.version, target)
-  const listed: readonly PathStep[] =
-    moved > 0 ? [...path.steps, { ...path.target, nodes: 'All' }] : path.steps
+  const listed = moved > 0 ? [...path.steps, path.target] : path.steps
   const steps = listed.filter(({ version }) => canFollow(version, target))
 
-  const followers = followersOf(path, reconcile)
-  const own = followers.find((follower) => follower.plan === plan)
-  const index = steps.findIndex((step) => whyOpen(step, followers, reconcile) !== undefined)
-  if (own === undefined || index < 0) return moved === 0 ? goal : undefined
-  const step = steps.slice(index).find((next) => takes(own, next))
-  if (step === undefined) return goal
+  const plans = upgradePlans(reconcile)
+  const own = plans.find((entry) => entry.plan === plan)
+  const step = steps.find((next) => whyOpen(next, plans, reconcile) !== undefined)
+  if (own === undefined || step === undefined) return moved === 0 ? goal : undefined
 
-  const waits = hasWork(own, versionOf(step, reconcile))
-    ? undefined
-    : whyOpen(step, followers, reconcile)
+  const version = versionOf(step, reconcile)
+  // A rollback leaves the spec of a Plan on a channel, and so its path.
+  const { rollback } = reconcile.rules(own.key)
+  if (!plan.spec.version && rollback?.from.text === version.text) {
+    const why = `${version.text} was rolled back; run "drover upgrade" with other steps in --via`
+    return {
+      ...goal,
+      version: toTagForm(rollback.to.text),
+      problem: cannotResolve('the next step', why),
+    }
+  }
+  const waits = hasWork(own, version) ? undefined : whyOpen(step, plans, reconcile)
   return { ...withRelease(goal, step, reconcile), stepping: { target: goal.version, waits } }
 }
 
 /** A node that already ran the release still needs its label, for which other Plans wait. */
-function hasWork(follower: Follower, step: Version): boolean {
-  const { metadata, status } = follower.plan
+function hasWork(entry: UpgradePlan, step: Version): boolean {
+  const { metadata, status } = entry.plan
   return (
-    whyUnfinished(follower, step) !== undefined ||
-    follower.nodes.some(({ labels }) => labels[planLabel(metadata.name)] !== status.latestHash)
+    whyUnfinished(entry, step) !== undefined ||
+    entry.nodes.some(({ labels }) => labels[planLabel(metadata.name)] !== status.latestHash)
   )
 }
 
-function followersOf(path: UpgradePath, reconcile: Reconcile): readonly Follower[] {
+/**
+ * Those without the path count too. Plans are written one by one, and the first that leaves the path
+ * must not release the others.
+ */
+function upgradePlans(reconcile: Reconcile): readonly UpgradePlan[] {
   const { plans, settings } = reconcile.cluster
-  const text = formatPath(path)
-  return reconcile.once(`followers of ${text}`, () =>
+  return reconcile.once('plans of a path', () =>
     plans.flatMap(({ key, plan, namespace }) => {
       if (plan === undefined || namespace !== settings.namespace) return []
-      const own = plan.metadata.deletionTimestamp === undefined ? pathOf(plan) : undefined
-      if (own === undefined || formatPath(own) !== text) return []
+      const hasOwnCommand =
+        reconcile.rules(key).version === 'Kubelet' && isKubernetesVersion(plan.status.latestVersion)
+      const upgrades = hasListedSteps(plan) || classify(plan).installs || hasOwnCommand
+      if (!upgrades || plan.metadata.deletionTimestamp !== undefined) return []
       const nodes = withoutOffline([...selectedBy(plan, reconcile).selected.values()], reconcile)
       return { key, plan, nodes, hasServers: nodes.some(isLabeledServer) }
     }),
   )
 }
-
-const takes = ({ hasServers }: Follower, { nodes }: PathStep): boolean =>
-  hasServers || nodes === 'All'
 
 /** A server is never downgraded to a step, so one that is beyond it has ended it for all nodes. */
 export const isOvertaken = (step: Version, running: readonly Version[]): boolean =>
@@ -109,29 +112,29 @@ export const isOvertaken = (step: Version, running: readonly Version[]): boolean
 
 /** What the step waits for; undefined once the cluster is past it. */
 function whyOpen(
-  step: PathStep,
-  followers: readonly Follower[],
+  step: PathRelease,
+  plans: readonly UpgradePlan[],
   reconcile: Reconcile,
 ): string | undefined {
   const version = versionOf(step, reconcile)
   if (isOvertaken(version, revisionFacts(reconcile).running)) return undefined
   // An agent that joins with an old version must not call back a server that is in progress.
-  const hasNextBegun = followers.some(
+  const hasNextBegun = plans.some(
     ({ hasServers, plan: { status } }) =>
       hasServers &&
       status.applying.length > 0 &&
       compareVersionTexts(status.latestVersion, version.text) === 1,
   )
-  for (const follower of followers.filter((candidate) => takes(candidate, step))) {
-    const nodes = hasNextBegun ? follower.nodes.filter(isLabeledServer) : follower.nodes
-    const why = whyUnfinished({ ...follower, nodes }, version)
+  for (const entry of plans) {
+    const nodes = hasNextBegun ? entry.nodes.filter(isLabeledServer) : entry.nodes
+    const why = whyUnfinished({ ...entry, nodes }, version)
     if (why !== undefined) return why
   }
   return undefined
 }
 
 /** A node reports the version before it is verified, and may still fail. */
-function whyUnfinished({ key, plan, nodes }: Follower, { text }: Version): string | undefined {
+function whyUnfinished({ key, plan, nodes }: UpgradePlan, { text }: Version): string | undefined {
   const { metadata, status } = plan
   const isAtStep = isSameVersion(status.latestVersion, text)
   // An abort names one hash, so the next step would lift it.

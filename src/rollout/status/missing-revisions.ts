@@ -1,7 +1,9 @@
 /** Records that a revision which Drover chose has no image, so that the Plans take a lower one. */
+import { isAborted } from '../../api/abort.ts'
 import { isBlocked, isSameVersion } from '../../api/release.ts'
 import { lowerRevisions, revisionWithImage } from '../../api/revisions.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import { pathOf } from '../../api/upgrade-path.ts'
+import { parseVersion, toReleaseForm } from '../../api/version.ts'
 import { withDefaultTag } from '../../kube/objects/image.ts'
 import { startedVersion } from '../plans/peers.ts'
 import { revisionFacts } from '../plans/revision-facts.ts'
@@ -16,8 +18,6 @@ import { pullPodName } from '../stages/jobs/pull-pod.ts'
 /** Several of the kubelet's attempts, because a registry that is a cache can miss the first. */
 const NOT_FOUND_MS = 60_000
 
-const MAX_RECORDED = 40
-
 /** The errors of containerd and of Docker for a tag that the registry does not have. */
 const NOT_FOUND = /code = NotFound|: not found$|manifest unknown/
 
@@ -26,14 +26,34 @@ export function rememberMissingRevision(
   rollout: Rollout,
   reconcile: Reconcile,
 ): readonly string[] | undefined {
-  const { chosen, version, plan, rules, state, key, ref } = rollout
+  const { withoutImage = [] } = rollout.state
+  const missing = findMissing(rollout, reconcile)
+  if (missing !== undefined) return [...withoutImage, missing]
+  const kept = withoutImage.filter((version) => isStillWanted(version, rollout))
+  return kept.length === withoutImage.length ? undefined : kept
+}
+
+/** A later request tries the revision again. */
+function isStillWanted(version: string, { plan, state }: Rollout): boolean {
+  const path = pathOf(plan)
+  const wanted = (path === undefined ? [] : [...path.steps, path.target])
+    .filter(({ revision }) => revision === 'OrLower')
+    .map((release) => release.version)
+    .concat(parseVersion(state.step?.version ?? '') ?? [])
+  const recorded = parseVersion(version)
+  return wanted.some(({ minor, patch }) => minor === recorded?.minor && patch === recorded.patch)
+}
+
+/** Returns the Plan's version if it is to be passed over, and records the event. */
+function findMissing(rollout: Rollout, reconcile: Reconcile): string | undefined {
+  const { chosen, version, plan, rules, key, ref } = rollout
   if (chosen === undefined) return undefined
   const { withoutImage, running } = revisionFacts(reconcile)
   if (withoutImage.has(version) || lowerRevisions(chosen, running).length === 0) return undefined
   const image = withDefaultTag(plan.spec.upgrade.image, version)
   const isPinned = image === plan.spec.upgrade.image
-  if (isPinned || !isImageMissing(rollout, reconcile) || isInUse(rollout, reconcile))
-    return undefined
+  if (isPinned || !isImageMissing(rollout, reconcile)) return undefined
+  if (isInUse(rollout, reconcile) || wouldLiftAbort(rollout, reconcile)) return undefined
 
   const next = revisionWithImage(chosen, {
     withoutImage: new Set([...withoutImage, version]),
@@ -48,7 +68,7 @@ export function rememberMissingRevision(
     reconcile.step(`revision ${key}`, [
       planEvent(ref, 'Warning', 'RevisionSkipped', `The registry has no ${image}, ${consequence}`),
     ])
-  return [...(state.withoutImage ?? []), version].slice(-MAX_RECORDED)
+  return version
 }
 
 /** Only servers count, because a worker writes the status of its own pods. */
@@ -58,6 +78,9 @@ function isImageMissing(rollout: Rollout, reconcile: Reconcile): boolean {
     return pod?.node === name ? pod : []
   })
   if (pods.some(({ pulled }) => pulled)) return false
+  // containerd also says "not found" if a mirror lacks the image and the registry is down. A lower
+  // revision gets one attempt, so that the end of such an outage does not let it win.
+  if (!isSameVersion(rollout.chosen?.text ?? '', rollout.version)) return pods.some(hasJustNotFound)
   const hasFailedForLong = ({ cannotPull, uid }: PodView): boolean =>
     cannotPull === true && reconcile.timers.elapsed('pullErrors', uid, NOT_FOUND_MS)
   return pods.filter(hasFailedForLong).some(hasJustNotFound)
@@ -74,6 +97,12 @@ function isInUse({ version }: Rollout, reconcile: Reconcile): boolean {
     ({ plan }) => plan.status.applying.length > 0 && startedVersion(plan, reconcile) === version,
   )
 }
+
+/** An abort names the hash, which another revision changes. */
+const wouldLiftAbort = ({ version }: Rollout, { rollouts }: Reconcile): boolean =>
+  [...rollouts.values()].some(
+    (other) => other.version === version && isAborted(other.plan.metadata.annotations, other.hash),
+  )
 
 /** For the condition LatestResolved. */
 export function replacementText({ chosen, version }: Rollout): string | undefined {

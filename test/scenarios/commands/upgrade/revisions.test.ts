@@ -1,9 +1,10 @@
 /** Drover suggests and chooses only releases that have an image, and that its checks accept. */
 import { expect, test } from '@jest/globals'
+import { serverPlan } from '../../../support/controller/harness.ts'
 import { RKE2_CHANNELS } from '../../../support/published-releases.ts'
 import { type Cluster, flat, policy } from './harness.ts'
-import { BOTH, installs, MINUTE, stored, supervisedCluster } from './rollback-kit.ts'
-import { clusterAt, imageOf, releasesOn, YES } from './steps-kit.ts'
+import { BOTH, installs, MINUTE, patchPlans, stored, supervisedCluster } from './rollback-kit.ts'
+import { clusterAt, imageOf, proposedPath, releasesOn, YES } from './steps-kit.ts'
 
 const [FROM, R1, R2] = ['v1.35.7+rke2r1', 'v1.35.9+rke2r1', 'v1.35.9+rke2r2']
 
@@ -71,6 +72,10 @@ test('a target without an image gives way to the next lower revision, until it i
     `The registry has no ${imageOf(R2)}, so the Plans install ${R1} instead`,
   ])
 
+  expect(flat((await cluster.run('--dry-run', { isInteractive: true })).out)).toContain(
+    'Newest patch: already installed',
+  )
+
   cluster.sandbox.images.missing.clear()
   expect((await cluster.run('--to v1.35 --yes')).code).toBe(0)
   await cluster.wait(() => false, 10 * MINUTE)
@@ -80,12 +85,15 @@ test('a target without an image gives way to the next lower revision, until it i
   expect(cluster.versions()).toEqual([R2])
 })
 
-test('a lower revision can be rolled back', async () => {
+test('a lower revision can be rolled back, and the next request tries the chosen one again', async () => {
   const cluster = await clusterAt(FROM, { missing: [R2], create: supervisedCluster })
   await cluster.run('--to v1.35 --yes')
 
   expect((await cluster.run('rollback --yes')).code).toBe(0)
   expect(releasesOn(cluster, 'agent-1')).toEqual([R1, FROM])
+
+  cluster.sandbox.images.missing.clear()
+  expect([(await cluster.run('--to v1.35 --yes')).code, cluster.versions()]).toEqual([0, [R2]])
 })
 
 test('a step passes two missing revisions, although an old kubelet shows the cause only briefly', async () => {
@@ -129,6 +137,11 @@ const lose = (cluster: Cluster) => cluster.sandbox.images.missing.add(imageOf(R2
 test.each<[string, string, (cluster: Cluster) => unknown]>([
   ['it is named in full', R2, lose],
   [
+    'it is named in full later',
+    'v1.35',
+    (cluster) => lose(cluster) && cluster.run(`--to ${R2} --yes --no-wait`),
+  ],
+  [
     'the pull fails for another reason',
     'v1.35',
     ({ sandbox }) => (sandbox.machines.get('server-1')!.trouble.diskFull = true),
@@ -167,4 +180,60 @@ test('the step for etcd never takes a revision with the older etcd', async () =>
   await cluster.apply(policy({ planNames: BOTH, versionPath: { stepThroughMinors: true } }))
 
   expect([(await cluster.run('--to v1.34 --yes')).code, installs(cluster)]).toEqual([3, []])
+})
+
+test('an outage in which no image is found does not end with the lower revision', async () => {
+  const cluster = await clusterAt(FROM)
+  const { images, clock } = cluster.sandbox
+  for (const release of [R1, R2]) images.missingUntil(imageOf(release), clock.wall() + 100_000)
+
+  expect([(await cluster.run('--to v1.35 --yes')).code, cluster.versions()]).toEqual([0, [R2]])
+})
+
+test('Plans that wait for a release for Rancher Prime are set back to the public one', async () => {
+  const cluster = await clusterAt('v1.32.13+rke2r1')
+  await cluster.run('--to v1.32.13+rke2r2 --yes --timeout 2m')
+
+  expect((await cluster.run('--to v1.32 --yes')).code).toBe(0)
+  expect([cluster.complete('agent-plan'), installs(cluster)]).toEqual([true, []])
+})
+
+test('no command is listed if a server has skipped the step that etcd needs', async () => {
+  const cluster = await clusterAt('v1.33.5+rke2r1', {
+    servers: 3,
+    machine: (spec) => (spec.name === 'server-3' ? { ...spec, version: 'v1.33.12+rke2r1' } : spec),
+  })
+
+  const { out } = await cluster.run('--dry-run', { isInteractive: true })
+
+  expect(flat(out)).toContain('v1.33.7+rke2r3, but a server is already newer')
+  expect(out).not.toContain('--to v')
+})
+
+test('a lower revision does not lift the abort of another Plan', async () => {
+  const cluster = await clusterAt(FROM, { missing: [R2] })
+  await cluster.run('--to v1.35 --yes --timeout 20s')
+  const annotations = {
+    'drover.io/abort': cluster.plan('agent-plan')!.status!.latestHash!.slice(0, 8),
+  }
+  await patchPlans(cluster, { metadata: { annotations } }, ['agent-plan'])
+
+  await cluster.wait(() => false, 10 * MINUTE)
+
+  expect(installs(cluster)).toEqual([])
+})
+
+test('Plans for Git allow a lower revision too, but need not', async () => {
+  const cluster = await clusterAt(FROM, { agents: 0 })
+  const owner = {
+    'meta.helm.sh/release-name': 'plans',
+    'meta.helm.sh/release-namespace': 'default',
+  }
+  await cluster.apply(serverPlan({ version: FROM }, owner))
+  expect((await cluster.run('--to v1.35 --yes')).err).toContain('managed by Helm')
+
+  expect(await proposedPath(cluster, '--to v1.35')).toBe(`${R2}/or-lower`)
+
+  await patchPlans(cluster, { spec: { version: R2 } }, ['server-plan'])
+  expect([(await cluster.run('--to v1.35 --yes')).code, cluster.writes()]).toEqual([0, []])
 })

@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals'
 import { unfinishedStepsText } from '../../../../src/commands/upgrade/describe-path.ts'
 import { planView } from '../../../../src/controller/watch/views.ts'
 import { agentPlan, serverPlan } from '../../../support/controller/harness.ts'
-import { RKE2_CHANNELS } from '../../../support/published-releases.ts'
+import { K3S_CHANNELS, RKE2_CHANNELS } from '../../../support/published-releases.ts'
 import {
   type Cluster,
   createCluster,
@@ -191,9 +191,9 @@ describe('the command', () => {
 
 describe('the choice of steps', () => {
   test.each([
-    ['v1.33.5+rke2r1', 3, 'v1.34', 'v1.33.7+rke2r3/servers,v1.34.12+rke2r1'],
+    ['v1.33.5+rke2r1', 3, 'v1.34', 'v1.33.7+rke2r3,v1.34.12+rke2r1'],
     ['v1.33.5+rke2r1', 1, 'v1.34', undefined],
-    ['v1.33.5+k3s1', 3, 'v1.33.12+k3s1', 'v1.33.7+k3s3/servers,v1.33.12+k3s1'],
+    ['v1.33.5+k3s1', 3, 'v1.33.12+k3s1', 'v1.33.7+k3s3,v1.33.12+k3s1'],
     ['v1.33.5+rke2r1', 3, 'v1.34 --via v1.33.9', 'v1.33.9+rke2r1,v1.34.12+rke2r1'],
     // The newest v1.34 has snapshot CRDs that v1.35.2 would uninstall.
     ['v1.32.12+rke2r1', 3, 'v1.35.2', 'v1.33.9+rke2r1,v1.34.5+rke2r1,v1.35.2+rke2r1'],
@@ -202,12 +202,35 @@ describe('the choice of steps', () => {
     expect(await proposedPath(await clusterAt(from, { servers }), `--to ${to}`)).toBe(path)
   })
 
-  test('a step that is younger than the next gets a warning', async () => {
-    const cluster = await clusterAt('v1.34.5+k3s1')
+  test.each([
+    ['v1.34.5', 'v1.36.1 --via v1.35.9', 'v1.36.1+k3s1 was probably released before v1.35.9+k3s1'],
+    ['v1.33.5', 'v1.34.3', 'v1.34.3+k3s1 was probably released before v1.33.7+k3s3'],
+    ['v1.34.10', 'v1.36.1', 'v1.35.5+k3s1 was probably released before v1.34.10+k3s1'],
+  ])(
+    'K3s %s does not set out for %s, which it would refuse on the way',
+    async (from, to, problem) => {
+      const cluster = await clusterAt(`${from}+k3s1`, { servers: 3, named: K3S_CHANNELS })
 
-    const { out } = await cluster.run('--to v1.36.1+k3s1 --via v1.35.9 --dry-run')
+      const { code, out } = await cluster.run(`--to ${to}`, YES)
 
-    expect(flat(out)).toContain('v1.36.1+k3s1 was probably released before v1.35.9+k3s1')
+      expect([code, cluster.writes()]).toEqual([3, []])
+      expect(flat(out)).toContain(problem)
+    },
+  )
+
+  test('a first revision that K3s never completed is not chosen', async () => {
+    const cluster = await clusterAt('v1.26.3+k3s1', { named: K3S_CHANNELS })
+
+    expect(await proposedPath(cluster, '--to v1.28.4')).toBe(
+      'v1.27.8+k3s2/or-lower,v1.28.4+k3s2/or-lower',
+    )
+  })
+
+  test('the step for etcd avoids a blocked release', async () => {
+    const cluster = await clusterAt('v1.33.5+rke2r1', { servers: 3 })
+    await cluster.apply(policy({ planNames: BOTH, release: { block: ['v1.33.7'] } }))
+
+    expect(await proposedPath(cluster, '--to v1.34')).toBe('v1.33.8+rke2r1,v1.34.12+rke2r1')
   })
 
   test('a step that the policy allows is not split', async () => {
@@ -226,7 +249,7 @@ describe('the choice of steps', () => {
     expect(installs(cluster)).toEqual([`agent-1 ${FROM}`, ...ALL])
   })
 
-  test('servers with only etcd take its step, and agents do not', async () => {
+  test('servers with only etcd take its step with the other nodes', async () => {
     const cluster = await clusterAt('v1.33.5+rke2r1', {
       servers: 4,
       machine: (spec) =>
@@ -237,7 +260,7 @@ describe('the choice of steps', () => {
 
     expect((await cluster.run('--to v1.34 --yes')).code).toBe(0)
     expect(releasesOn(cluster, 'server-4')).toEqual(['v1.33.7+rke2r3', 'v1.34.12+rke2r1'])
-    expect(releasesOn(cluster, 'agent-1')).toEqual(['v1.34.12+rke2r1'])
+    expect(releasesOn(cluster, 'agent-1')).toEqual(releasesOn(cluster, 'server-4'))
   })
 })
 
@@ -330,6 +353,19 @@ describe('the controller', () => {
     expect(installs(cluster)).toEqual(['server-1 v1.34.7+rke2r1', `server-1 ${FROM}`])
   })
 
+  test('ends the path when the step for etcd is rolled back halfway', async () => {
+    const cluster = await clusterAt('v1.33.5+rke2r1', { servers: 3, create: supervisedCluster })
+    await cluster.patch('/api/v1/nodes/server-3', {
+      metadata: { annotations: { 'drover.io/hold': 'true' } },
+    })
+    await cluster.run('--to v1.34 --yes')
+
+    expect(await cluster.run('rollback --yes --no-wait')).toMatchObject({ code: 0 })
+    await idle(cluster, 10)
+
+    expect([cluster.versions(), installs(cluster).length]).toEqual([['v1.33.5+rke2r1'], 4])
+  })
+
   test('takes the steps to a channel, and then follows it', async () => {
     const named = { ...RKE2_CHANNELS }
     const cluster = await clusterAt(FROM, { named })
@@ -345,7 +381,6 @@ describe('the controller', () => {
     ['', 'it is empty'],
     [`v1.34,${STEP}`, '"v1.34" is not a release'],
     [`${TARGET},${STEP}`, `${STEP} cannot follow ${TARGET}`],
-    [`${STEP}/servers`, 'its last release cannot be only for servers'],
     [`${STEP} `.repeat(33), 'it has more than 32 releases'],
   ])('changes no node with invalid path %#', async (text, problem) => {
     const cluster = await clusterAt(FROM)
@@ -356,4 +391,67 @@ describe('the controller', () => {
     expect(installs(cluster)).toEqual([])
     expect(stored(cluster).status.leadingHold?.message).toContain(problem)
   })
+})
+
+describe('a change of mind', () => {
+  /** The server has the step, and the agent is on hold. */
+  async function halfway(): Promise<Cluster> {
+    const cluster = await clusterAt(FROM)
+    await cluster.patch('/api/v1/nodes/agent-1', {
+      metadata: { annotations: { 'drover.io/hold': 'true' } },
+    })
+    await cluster.run(UNATTENDED)
+    return cluster
+  }
+
+  test("that has reached only the agents' Plan does not release the servers", async () => {
+    const cluster = await halfway()
+
+    await patchPlans(cluster, { spec: { version: STEP } }, ['agent-plan'])
+    await idle(cluster, 5)
+
+    expect(installs(cluster)).toEqual([`server-1 ${STEP}`])
+  })
+
+  test("about the target keeps the agents' step", async () => {
+    expect(await proposedPath(await halfway(), '--to v1.36.4')).toBe(`${STEP},v1.36.4+rke2r1`)
+  })
+
+  test('between two steps ends the path there', async () => {
+    const cluster = await clusterAt(FROM)
+    const pause = (value: string | null) =>
+      patchPlans(cluster, { metadata: { annotations: { 'drover.io/paused': value } } }, [
+        'server-plan',
+      ])
+    await cluster.run(`${UNATTENDED} --no-wait`)
+    await runs(cluster, 'agent-1', STEP)
+    await pause('true')
+    await idle(cluster, 3)
+
+    expect((await cluster.run(`--to ${STEP} --yes`)).code).toBe(0)
+    await pause(null)
+    await idle(cluster, 5)
+
+    expect(installs(cluster)).toEqual(ALL.slice(0, 2))
+  })
+
+  test('rolls back a step of Plans on a channel, which then stay', async () => {
+    const cluster = await clusterAt(FROM, { create: supervisedCluster })
+    cluster.sandbox.releases.set('v1.34.7+rke2r1', 'crash')
+    await cluster.run('--channel v1.35 --via v1.34.7 --yes')
+
+    expect(await cluster.run('rollback --yes')).toMatchObject({ code: 0 })
+    await idle(cluster, 10)
+    expect([cluster.versions(), cordoned(cluster)]).toEqual([[FROM], []])
+
+    expect(await cluster.run('--channel v1.35 --yes')).toMatchObject({ code: 0 })
+    expect(cluster.versions()).toEqual([STEP])
+  })
+})
+
+test('the confirmation says that steps are not soaked', async () => {
+  const cluster = await clusterAt(FROM)
+  await cluster.apply(policy({ planNames: BOTH, release: { soak: '48h' } }))
+
+  expect(flat((await cluster.run('--to stable', NO)).out)).toContain('not between the steps')
 })
