@@ -4,6 +4,9 @@
  */
 import * as z from 'zod'
 
+/** The commands of the payload that a node's Jobs run. */
+export type PayloadCommand = 'prepare' | 'upgrade' | 'prepare-restart' | 'restart'
+
 /** How long the payload has seen the new release healthy, from when, and with which static pods. */
 const stableRun = z.object({
   seconds: z.number(),
@@ -15,7 +18,7 @@ export type StableRun = Readonly<z.infer<typeof stableRun>>
 
 const schema = z.object({
   drover: z.literal(1),
-  /** `Upgraded`, `AlreadyThere`, `Prepared`, or a reason for a failure from docs/reference/payload.md. */
+  /** `Upgraded`, `AlreadyThere`, `Prepared`, `Restarted`, or a reason for a failure from docs/reference/payload.md. */
   result: z.string().max(64),
   message: z.string().max(2048),
   /** Another attempt with the same release, by another pod, would have the same result. */

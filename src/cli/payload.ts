@@ -21,22 +21,18 @@ import { PAYLOAD } from './definitions/payload.ts'
 import { helpText } from './help.ts'
 import { continueWithoutReader } from './output.ts'
 
+const COMMANDS = ['upgrade', 'prepare', 'standby', 'images', 'restart', 'prepare-restart'] as const
 const MAX_MS = 86_400_000
 
 /** Returns one of the exit codes in src/payload/refusal.ts. */
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
-  const [command, ...positionals] = line.positionals
-  if (command === undefined || command === 'help') {
+  const [given, ...positionals] = line.positionals
+  if (given === undefined || given === 'help') {
     process.stdout.write(helpText(PAYLOAD))
-    return command === undefined ? 2 : 0
+    return given === undefined ? 2 : 0
   }
-  if (
-    command !== 'upgrade' &&
-    command !== 'prepare' &&
-    command !== 'standby' &&
-    command !== 'images'
-  )
-    throw unknownCommand(command, ['upgrade', 'prepare', 'standby', 'images'])
+  const command = COMMANDS.find((name) => name === given)
+  if (command === undefined) throw unknownCommand(given, COMMANDS)
   const { env } = process
   const { options, host: root } = payloadOptions(line, env)
   if (command === 'images' && positionals.length === 0)

@@ -115,7 +115,7 @@ export interface Run {
 }
 
 export interface Success {
-  readonly result: 'Upgraded' | 'AlreadyThere' | 'Prepared'
+  readonly result: 'Upgraded' | 'AlreadyThere' | 'Prepared' | 'Restarted'
   readonly message: string
   readonly from?: string
   readonly to?: string

@@ -34,6 +34,7 @@ export const EXIT_CODES = {
   CannotReplace: 36,
   InvalidConfiguration: 37,
   PackageRefused: 38,
+  BinaryChanged: 39,
 } as const
 
 export type Reason = keyof typeof EXIT_CODES

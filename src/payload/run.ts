@@ -2,7 +2,7 @@
  * Runs a command of the payload and returns its exit code and the one line that the controller
  * reads.
  */
-import type { PayloadResult } from '../api/payload-result.ts'
+import type { PayloadCommand, PayloadResult } from '../api/payload-result.ts'
 import { messageOf } from '../base/errors.ts'
 import { excerptOf } from '../base/log-excerpt.ts'
 import { requireListedImages } from './images/listed-images.ts'
@@ -12,20 +12,20 @@ import type { Run, Success } from './options.ts'
 import { prepare } from './prepare.ts'
 import { EXIT_CODES, type Reason, Refusal, RETRYABLE } from './refusal.ts'
 import { upgrade } from './upgrade.ts'
+import { prepareRestart } from './restart/check-restart.ts'
+import { restartMachine } from './restart/restart-machine.ts'
 
 /** Kubernetes keeps this many bytes of a termination message. */
 const MAX_BYTES = 4096
 const MAX_MESSAGE = 1000
 
+const COMMANDS = { upgrade, prepare, restart: restartMachine, 'prepare-restart': prepareRestart }
+
 /** Returns the exit code. */
-export async function runPayload(
-  host: Host,
-  command: 'upgrade' | 'prepare',
-  run: Run,
-): Promise<number> {
+export async function runPayload(host: Host, command: PayloadCommand, run: Run): Promise<number> {
   // A node that is prepared ahead is still in service.
   if (!run.options.ahead) raiseCpuShare(host, run)
-  return await report(host, run, () => (command === 'upgrade' ? upgrade : prepare)(host, run))
+  return await report(host, run, () => COMMANDS[command](host, run))
 }
 
 /** Returns the exit code. The node is in service, so this gets no more CPU than other pods. */

@@ -14,7 +14,13 @@ import { waitForQuorum } from './etcd/etcd-quorum.ts'
 import { ensureHome } from './swap/home.ts'
 import type { Host } from './machine/host.ts'
 import { placedPaths, placeImages, removeSuperseded } from './images/images.ts'
-import { type Backup, type Journal, lockMachine, writeJournal } from './journal/journal.ts'
+import {
+  type Backup,
+  type Journal,
+  LOCK_WAIT_MS,
+  lockMachine,
+  writeJournal,
+} from './journal/journal.ts'
 import { alignK3sLinks } from './swap/k3s-links.ts'
 import type { Run, Success } from './options.ts'
 import { removeDownloads } from './packages/download.ts'
@@ -50,14 +56,13 @@ import {
 import { checkWayBack, isRollback } from './prechecks/way-back.ts'
 import { writeRollbackInstructions } from './rollback/manual-rollback.ts'
 
-const LOCK_MS = 600_000
 const UNKNOWN = { version: '', sha256: '' }
 
 /** @throws Refusal, or the reason of the aborted signal */
 export async function upgrade(host: Host, run: Run): Promise<Success> {
   // A container without privileges cannot write the lock either, but this check explains why.
   inspectInit(host.machine)
-  const unlock = await lockMachine(host, describePod(host), LOCK_MS, run)
+  const unlock = await lockMachine(host, describePod(host), LOCK_WAIT_MS, run)
   try {
     return await upgradeLocked(host, run)
   } catch (error) {

@@ -3,9 +3,16 @@ import { type Command, flag } from './command.ts'
 
 export const PAYLOAD: Omit<Command, 'load'> = {
   about: 'Upgrade RKE2 or K3s on this machine (used inside upgrade images)',
-  usage: ['payload upgrade', 'payload prepare [PLAN]', 'payload standby', 'payload images IMAGE…'],
+  usage: [
+    'payload upgrade',
+    'payload prepare [PLAN]',
+    'payload standby',
+    'payload images IMAGE…',
+    'payload restart',
+    'payload prepare-restart',
+  ],
   description: [
-    'Runs in the privileged pod of an upgrade Job. "upgrade" replaces the RKE2 or K3s binary, restarts and verifies the service, and rolls back on failure. "prepare" only runs the checks, pulls images and takes an etcd snapshot. If you pass the name of another Plan as PLAN, the controller first waits for that Plan to complete. "standby" is a helper process that runs outside the pod and takes over if the "upgrade" process is killed. "images" finds each image in containerd, or else pulls it. An archive counts only for images that the service needs at its start.',
+    'Runs in the privileged pod of an upgrade Job. "upgrade" replaces the RKE2 or K3s binary, restarts and verifies the service, and rolls back on failure. "prepare" only runs the checks, pulls images and takes an etcd snapshot. If you pass the name of another Plan as PLAN, the controller first waits for that Plan to complete. "standby" is a helper process that runs outside the pod and takes over if the "upgrade" process is killed. "images" finds each image in containerd, or else pulls it. An archive counts only for images that the service needs at its start. "restart" restarts and verifies the service with the binary that it already runs, and "prepare-restart" only runs the checks for that.',
     'You can also set each flag with an environment variable, such as DROVER_PAYLOAD_ALLOW_SKIP=true. The last output line and /dev/termination-log contain the result as JSON. See docs/reference/payload.md for exit codes.',
   ],
   flags: [

@@ -46,17 +46,17 @@ export async function findTarget(
   const deadline = clock.mono() + SERVICE_WAIT_MS
   for (;;) {
     const found = findServices(host)
-    if (found.services.length > 0) return targetOf(host, onlyService(found, options.unit))
+    if (found.services.length > 0) return targetOfService(host, onlyService(found, options.unit))
     if (clock.mono() >= deadline) {
       if (journal !== undefined)
         return { ...journal, storage: datastoreOf(host.machine, journal), service: undefined }
-      return targetOf(host, onlyService(found, options.unit))
+      return targetOfService(host, onlyService(found, options.unit))
     }
     await clock.sleep(POLL_MS, signal)
   }
 }
 
-function targetOf({ machine }: Host, service: Service): TargetService {
+export function targetOfService({ machine }: Host, service: Service): TargetService {
   const { distribution, role, supervisor, unit, openRcService, binary, configuration } = service
   return {
     service,

@@ -20,7 +20,7 @@ export const LOCK = `${STATE_FOLDER}/lock`
 const MAX_TRIED = 20
 
 const release = z.object({ version: z.string(), sha256: z.string() })
-const baseline = z.object({
+export const baselineSchema = z.object({
   pods: z.array(z.string()),
   unitActive: z.boolean(),
   nodeReady: z.boolean().optional(),
@@ -66,9 +66,9 @@ const schema = z.object({
   /** The server's static pods before the upgrade, which have to run again after it. */
   staticPods: z.array(z.enum(FIRST_STATIC_PODS)).optional(),
   /** What was healthy before the upgrade; see baseline.ts. Earlier payloads do not record it. */
-  baseline: baseline.optional(),
+  baseline: baselineSchema.optional(),
   /** What was healthy before an earlier release failed and was left in place. */
-  inheritedBaseline: baseline.optional(),
+  inheritedBaseline: baselineSchema.optional(),
   /** Image tarballs that the payload placed, for this release and earlier ones. */
   images: z.array(z.string()),
   /** Why the upgrade failed. */
@@ -98,19 +98,26 @@ const schema = z.object({
 
 export type Journal = Readonly<z.infer<typeof schema>>
 
+export const readJournal = (machine: MachineFiles): Journal | undefined =>
+  readStateFile(machine, JOURNAL, schema)
+
 /**
- * Returns undefined when there is no journal.
+ * Returns undefined when there is no such file.
  * @throws Refusal `Failed` when it cannot be read, because its content must not be guessed
  */
-export function readJournal(machine: MachineFiles): Journal | undefined {
-  const text = machine.text(JOURNAL)
+export function readStateFile<T>(
+  machine: MachineFiles,
+  path: string,
+  format: z.ZodType<T>,
+): T | undefined {
+  const text = machine.text(path)
   if (text === undefined) return undefined
   try {
-    return schema.parse(JSON.parse(text))
+    return format.parse(JSON.parse(text))
   } catch (error) {
     throw new Refusal(
       'Failed',
-      `cannot read ${JOURNAL} on the machine (${String(error).slice(0, 200)}); inspect the file, then remove it`,
+      `cannot read ${path} on the machine (${String(error).slice(0, 200)}); inspect the file, then remove it`,
     )
   }
 }
@@ -162,6 +169,7 @@ export function writeAtomically(machine: MachineFiles, path: string, text: strin
   machine.sync(posix.dirname(path))
 }
 
+export const LOCK_WAIT_MS = 600_000
 const LOCK_POLL_MS = 1000
 const LOCK_LOG_MS = 60_000
 

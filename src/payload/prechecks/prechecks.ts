@@ -50,7 +50,7 @@ export async function checkTarget(
   options: PrecheckOptions,
 ): Promise<void> {
   const { machine } = host
-  const { binary, supervisor, main } = service
+  const { binary, main } = service
   if (machine.stat(binary)?.kind !== 'file') {
     throw new Refusal(
       'NotRunning',
@@ -59,14 +59,7 @@ export async function checkTarget(
   }
   // Before `NotSupervised`, after which the stock script may restart the service.
   await requireRestartable(host, service, to, options)
-  if (supervisor === 'none') {
-    throw new Refusal(
-      'NotSupervised',
-      `cannot restart the service: process ${main.pid} does not belong to a systemd unit`,
-    )
-  }
-  if (supervisor === 'systemd' && service.unit !== undefined)
-    await checkUnit(host, service.unit.name)
+  await requireSupervisor(host, service)
   requireWritableBinary(machine, service)
   if (options.hostCheck) {
     requireLastingBinary(machine, service)
@@ -77,6 +70,19 @@ export async function checkTarget(
   await withRoom(host, service.configuration.dataDir, () =>
     requireDiskSpace(host, service, release, to.text, options),
   )
+}
+
+/** @throws Refusal `NotSupervised` unless something will start the service again */
+export async function requireSupervisor(host: Host, service: Service): Promise<void> {
+  const { supervisor, main } = service
+  if (supervisor === 'none') {
+    throw new Refusal(
+      'NotSupervised',
+      `cannot restart the service: process ${main.pid} does not belong to a systemd unit`,
+    )
+  }
+  if (supervisor === 'systemd' && service.unit !== undefined)
+    await checkUnit(host, service.unit.name)
 }
 
 /**

@@ -49,7 +49,7 @@ export async function requireRestartable(
 }
 
 /** Until `systemctl daemon-reload`, a restart does not use the arguments in an edited unit. */
-async function needsReload(host: Host, { unit }: Service): Promise<boolean> {
+export async function needsReload(host: Host, { unit }: Service): Promise<boolean> {
   if (unit === undefined) return false
   const command = ['systemctl', 'show', '--property=NeedDaemonReload', '--value', unit.name]
   return (await host.runOnMachine(command, SYSTEMCTL_MS)).stdout.trim() === 'yes'

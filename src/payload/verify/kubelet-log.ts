@@ -15,7 +15,11 @@ function finalErrorIn(log: string | undefined): string | undefined {
 }
 
 /** Adds the error with which the kubelet has exited since the restart, unless it ran afterwards. */
-export function withKubeletError(machine: MachineFiles, journal: Journal, problem: string): string {
+export function withKubeletError(
+  machine: MachineFiles,
+  journal: Pick<Journal, 'dataDir' | 'restartAt' | 'startedAt'>,
+  problem: string,
+): string {
   const path = logIn(journal.dataDir)
   const restartAt = Date.parse(journal.restartAt ?? journal.startedAt)
   try {

@@ -50,7 +50,7 @@ const SLOW_POLL_MS = 1000
  * cannot tell: agents learn it from the servers, and scripts can add arguments. The API
  * server gets as long to confirm that the node is Ready.
  */
-const SETTLE_MS = 120_000
+export const SETTLE_MS = 120_000
 
 const settleMsOf = ({ unsettled = [], readyUnknown }: Observation): number =>
   unsettled.length === 0 && readyUnknown === undefined ? 0 : SETTLE_MS

@@ -1,4 +1,4 @@
-import type { PayloadResult } from '../../../src/api/payload-result.ts'
+import type { PayloadCommand, PayloadResult } from '../../../src/api/payload-result.ts'
 import { parsePayloadResult } from '../../../src/api/payload-result.ts'
 import { payloadOptions } from '../../../src/cli/payload.ts'
 import { lineOf } from '../cli/line.ts'
@@ -94,7 +94,7 @@ export interface Ran {
 
 export async function run(
   machine: Machine,
-  command: 'upgrade' | 'prepare' = 'upgrade',
+  command: PayloadCommand = 'upgrade',
   options: Partial<PayloadOptions> = {},
   signal: AbortSignal = new AbortController().signal,
 ): Promise<Ran> {

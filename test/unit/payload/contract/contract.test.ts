@@ -10,7 +10,13 @@ import { modelSubject } from './model.ts'
 import { realSubject } from './real.ts'
 import type { Call, Subject } from './subject.ts'
 
-const CODES: Record<Result, number> = { ...EXIT_CODES, Prepared: 0, Upgraded: 0, AlreadyThere: 0 }
+const CODES: Record<Result, number> = {
+  ...EXIT_CODES,
+  Prepared: 0,
+  Upgraded: 0,
+  AlreadyThere: 0,
+  Restarted: 0,
+}
 
 function reportedVersions({ to, env }: Call, result: Result, from: string) {
   if (CODES[result] !== 0 || 'DROVER_PAYLOAD_BACKUP_ONLY' in env) return {}
