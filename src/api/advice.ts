@@ -74,6 +74,10 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Required<Template>>> = {
     text: 'Plan {plan} cannot roll {node} back',
     run: ['See what is possible', ROLLBACK],
   },
+  RestartStopped: {
+    text: 'The restart has stopped at a node that was not verified',
+    run: ['Check the configuration, then start over', drover(['restart'])],
+  },
   PlanUnreadable: { text: 'Plan {plan} cannot be parsed', run: ['Fix the Plan', EDIT] },
   PlanInvalid: { text: 'Plan {plan} is invalid', run: ['Fix the Plan', EDIT] },
   DisabledByRancher: {

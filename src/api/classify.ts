@@ -7,6 +7,7 @@ import { imageBasename } from '../kube/objects/image.ts'
 import { ANNOTATION_REBOOTS } from './names.ts'
 import type { ContainerSpec, Plan } from './plan.ts'
 import { isKubernetesVersion } from './version.ts'
+import { RESTART_IMAGE } from './restart.ts'
 
 export interface Classification {
   /**
@@ -68,6 +69,8 @@ export function classify(
 }
 
 function effectsOf({ metadata, spec }: Plan, scripts: readonly string[]): Effects {
+  if (spec.upgrade.image === RESTART_IMAGE)
+    return { installs: false, disruptive: true, rebootSeconds: undefined }
   const installs = entrypointArgs(spec.upgrade)?.[0] === 'upgrade'
   const commandLine = [...(spec.upgrade.command ?? []), ...(spec.upgrade.args ?? [])]
     .map(withoutComments)

@@ -66,7 +66,7 @@ const details = z.looseObject({ servers: z.array(server), agents, failures: z.ar
 
 const record = z.looseObject({
   id: z.string(),
-  /** `Restart`: all nodes already ran the target. */
+  /** `Restart`: by `drover restart`, or all nodes already ran the target. */
   kind: z.enum(['Upgrade', 'Rollback', 'Restart']),
   /** Whether the target is a release of RKE2 or K3s. It is then named with `+`. */
   kubernetes: z.boolean(),

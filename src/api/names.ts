@@ -120,6 +120,8 @@ export const ANNOTATION_ROLLBACK_ALL = 'drover.io/rollback-all'
  * prefix keeps it from those who may write only drover.io/ annotations.
  */
 export const ANNOTATION_ALLOW_VERSION = 'rollback.drover.io/allow-version'
+/** On the Plan of `drover restart`: its nodes (api/restart.ts). The prefix has the same purpose. */
+export const ANNOTATION_RESTART = 'restart.drover.io/request'
 /** On a Plan: a version that is installed even if Helm then deletes CRDs that have objects. */
 export const ANNOTATION_ALLOW_CRD_LOSS = 'drover.io/allow-crd-loss'
 /** On a Plan: a version, and the images that every node needs for it (api/image-list.ts). */

@@ -76,6 +76,7 @@ export const BLOCKER_REASONS = {
   TooManyBlockedNodes: 'person',
   GatePending: 'cluster',
   GateFailed: 'person',
+  RestartStopped: 'person',
   MaxFailuresExceeded: 'person',
   BackingOff: 'time',
   PreviousFailure: 'person',

@@ -76,6 +76,8 @@ const work = z.looseObject({
   generation: z.number().int(),
   kubernetes: z.boolean(),
   disruptive: z.boolean(),
+  /** For `drover restart`: the Job only restarts the service, and never reboots the machine. */
+  restart: z.boolean().optional(),
   /**
    * Identifies the claim. Its Jobs, its cordon and its hook requests carry the same ID. Missing in
    * records of older releases.
@@ -209,6 +211,7 @@ const outcome = z.looseObject({
   target: z.string(),
   kubernetes: z.boolean(),
   disruptive: z.boolean(),
+  restart: z.boolean().optional(),
   retrySeen: z.string(),
   nodeRetrySeen: z.string().optional(),
   generation: z.number().int(),

@@ -2,7 +2,7 @@
  * Selects the labels and annotations that Jobs and pods copy from their Plan, and the labels that a
  * finished node gets.
  */
-import { planLabel } from '../api/names.ts'
+import { ANNOTATION_RESTART, planLabel } from '../api/names.ts'
 import type { Plan } from '../api/plan.ts'
 import { expandVariables } from '../kube/objects/expand.ts'
 
@@ -40,7 +40,7 @@ export function copiedAnnotations(annotations: Pairs): Pairs {
 }
 
 function allowed(key: string): boolean {
-  if (key.startsWith('drover.io/')) return false
+  if (key.startsWith('drover.io/') || key === ANNOTATION_RESTART) return false
   return !OWNERSHIP.some((owned) => (owned.endsWith('/') ? key.startsWith(owned) : key === owned))
 }
 

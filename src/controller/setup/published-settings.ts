@@ -16,19 +16,25 @@ const ANNOTATION_SUPERVISE = 'drover.io/supervise'
 const ANNOTATION_WORKLOADS = 'drover.io/workloads'
 /** `true HOLDER`. An older controller would ignore a Plan's image list. */
 const ANNOTATION_CHECKS_IMAGES = 'drover.io/checks-images'
+/** `true HOLDER`. An older controller would report a restart as complete, without any node. */
+const ANNOTATION_RESTARTS = 'drover.io/restarts'
 
 /** Undefined where the leader has published nothing, which means Off and Report. */
 interface LeaderDefaults {
   readonly supervise: Settings['supervise'] | undefined
   readonly workloads: Settings['workloads'] | undefined
   readonly checksImages: boolean
+  readonly restarts: boolean
 }
 
 export function leaseAnnotations(
   { supervise, workloads }: Settings,
   holder: string,
 ): Readonly<Record<string, string>> {
-  const abilities = { [ANNOTATION_CHECKS_IMAGES]: `true ${holder}` }
+  const abilities = {
+    [ANNOTATION_CHECKS_IMAGES]: `true ${holder}`,
+    [ANNOTATION_RESTARTS]: `true ${holder}`,
+  }
   if (supervise === 'Off' && workloads === 'Report') return abilities
   return {
     ...abilities,
@@ -42,6 +48,7 @@ export const NO_LEASE_ANNOTATIONS: Readonly<Record<string, undefined>> = {
   [ANNOTATION_SUPERVISE]: undefined,
   [ANNOTATION_WORKLOADS]: undefined,
   [ANNOTATION_CHECKS_IMAGES]: undefined,
+  [ANNOTATION_RESTARTS]: undefined,
 }
 
 /** @throws when the Lease exists but cannot be read */
@@ -60,6 +67,7 @@ export async function readLeaderDefaults(
     supervise: published(ANNOTATION_SUPERVISE, SUPERVISE_MODES),
     workloads: published(ANNOTATION_WORKLOADS, WORKLOAD_MODES),
     checksImages: published(ANNOTATION_CHECKS_IMAGES, ['true']) !== undefined,
+    restarts: published(ANNOTATION_RESTARTS, ['true']) !== undefined,
   }
 }
 

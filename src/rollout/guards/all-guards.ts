@@ -64,6 +64,7 @@ import { requireSupervisable } from './supervision.ts'
 import { requireEarlierWavesDone } from './waves.ts'
 import { requireWorkloadsWorking } from './workloads.ts'
 import { requireNetworkAfterCharts } from './network.ts'
+import { requireNoAbandonedRestart, requireServersRestarted } from './restart.ts'
 
 export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireReadableCluster,
@@ -80,6 +81,7 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireReleaseNotWithdrawn,
   requireReleaseNotBlocked,
   requireKnownRollbackTarget,
+  requireNoAbandonedRestart,
   requireNoEtcdReset,
   requireImageMatchesVersion,
   requireValidDrainTimeout,
@@ -108,6 +110,7 @@ export const NODE_GUARDS: readonly NodeGuard[] = [
   requireDrainRetryDue,
   requireEarlierWavesDone,
   requireNotManagedElsewhere,
+  requireServersRestarted,
   requireVersionAllowed,
   requireEtcdUpgradePath,
   requireOptionsAccepted,

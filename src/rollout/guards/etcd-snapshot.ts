@@ -6,6 +6,7 @@ import type { Plan } from '../../api/plan.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { runsOwnPayload, skipsBackup } from '../../api/supervision.ts'
 import { runsExactly } from '../../api/version.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
@@ -77,9 +78,11 @@ export const takesSnapshot = (rollout: Rollout, node: NodeView, reconcile: Recon
 
 /** The container of the Plan in whose place, or in which, the payload takes its snapshot. */
 export function backupContainerOf(
-  { spec: { prepare, upgrade } }: Plan,
+  plan: Plan,
   isSupervised: boolean,
 ): 'prepare' | 'upgrade' | undefined {
+  if (isRestartPlan(plan)) return undefined
+  const { prepare, upgrade } = plan.spec
   if (prepare !== undefined && runsOwnPayload(prepare) && !skipsBackup(prepare)) return 'prepare'
   return isSupervised && !skipsBackup(upgrade) ? 'upgrade' : undefined
 }

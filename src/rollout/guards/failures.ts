@@ -5,6 +5,7 @@
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { DrainTimeoutRecord, FailureRecord, PlanKey } from '../../api/record.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { nodeCount } from '../reconcile/events.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
@@ -12,18 +13,34 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { isDone, type Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 
+const failedNodesOf = ({ plan, key, hash }: Rollout, reconcile: Reconcile): readonly NodeView[] =>
+  plan.status.applying
+    .flatMap((hostname) => reconcile.nodeAt(hostname) ?? [])
+    .filter((node) => !workOn(node, key) && recordOf(node).past?.[key]?.hash === hash)
+
+/** No policy changes this limit, because the next node probably has the same configuration. */
+function requireNoFailedRestart(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
+  const [failed] = failedNodesOf(rollout, reconcile)
+  if (failed === undefined) return undefined
+  return blocker(
+    'MaxFailuresExceeded',
+    `the restart has stopped because ${failed.name} failed; Drover cannot put an earlier ` +
+      'configuration back, so correct the cause on every node before you retry',
+    { blockedBy: `Node//${failed.name}` },
+  )
+}
+
 /** Once `maxFailures` nodes have failed for a hash, the Plan claims only the failed nodes. */
 export function requireFailedNodesWithinLimit(
   rollout: Rollout,
   reconcile: Reconcile,
 ): Blocker | undefined {
-  const { key, hash, rules } = rollout
+  const { hash, rules } = rollout
   const { policy, failure } = rules
+  if (isRestartPlan(rollout.plan)) return requireNoFailedRestart(rollout, reconcile)
   if (policy === undefined || hash === '') return undefined
   const limit = Math.max(1, scaleIntOrPercent(failure.maxFailures, rollout.selected.size, 'down'))
-  const failed = rollout.plan.status.applying
-    .flatMap((hostname) => reconcile.nodeAt(hostname) ?? [])
-    .filter((node) => !workOn(node, key) && recordOf(node).past?.[key]?.hash === hash)
+  const failed = failedNodesOf(rollout, reconcile)
   if (failed.length < limit) return undefined
   return blocker(
     'MaxFailuresExceeded',

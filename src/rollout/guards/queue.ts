@@ -12,6 +12,7 @@
  * waits cannot form a cycle.
  */
 import type { Blocker, BlockerReason } from '../../api/reasons.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
 import { hasKnownDamage } from '../health/known-damage.ts'
 import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../reconcile/node.ts'
@@ -64,10 +65,11 @@ export function queueOf(
     (node) => !reconcile.hasSlot(key, node) && workOn(node, key) === undefined,
   )
   const hasOldServer = kubernetes && outdatedServer(version, reconcile) !== undefined
+  const serversLead = hasOldServer || isRestartPlan(rollout.plan)
   const candidates = inSucOrder(rollout, waiting, reconcile.cluster).map(
     (node): Candidate => ({
       node,
-      leadsAgents: hasOldServer && isServer(node),
+      leadsAgents: serversLead && isServer(node),
       hasBadRelease: awaitsRollback(rollout, node),
       needsRepair: awaitsRollback(rollout, node) && hasKnownDamage(rollout, node, reconcile),
       wave: waveIndex(rollout, node),

@@ -9,6 +9,7 @@ import { COMMAND_FIELD_MANAGER } from '../../api/names.ts'
 import { releasesLeftBy } from '../../api/record.ts'
 import { isSameVersion } from '../../api/release.ts'
 import { compareVersionTexts, toReleaseForm } from '../../api/version.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
@@ -118,6 +119,7 @@ export function beginRecord(
 
 /** A Plan can also be set back without a request, by an edit of its version. */
 function kindOfChange(rollout: Rollout, replaced: readonly string[]): RolloutRecord['kind'] {
+  if (isRestartPlan(rollout.plan)) return 'Restart'
   if (!installsRelease(rollout)) return 'Upgrade'
   if (replaced.length === 0) return 'Restart'
   const isNewer = (version: string): boolean => compareVersionTexts(version, rollout.version) === 1
@@ -146,6 +148,7 @@ function requesterOf(
   const view = reconcile.planNamed(key)
   const managers = view?.plan === undefined ? undefined : view.managers
   const manager = isRollback ? managers?.rollback : managers?.version
+  if (manager === COMMAND_FIELD_MANAGER && isRestartPlan(plan)) return 'drover restart'
   if (manager === COMMAND_FIELD_MANAGER) return isRollback ? 'drover rollback' : 'drover upgrade'
   return manager && boundedText(manager)
 }

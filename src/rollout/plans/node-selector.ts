@@ -2,6 +2,7 @@
 import { isKnownImage } from '../../api/classify.ts'
 import { planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
+import { isRestartPlan, restartMarkOf, restartRequestOf } from '../../api/restart.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
@@ -16,6 +17,7 @@ interface Selection {
 /** `selectNodes` for a reconcile, in which Plans with the same selector share their work. */
 export function selectedBy(plan: Plan, reconcile: Reconcile): Selection {
   const select = (): Selection => selectNodes(plan, reconcile.cluster.nodes)
+  if (isRestartPlan(plan)) return select()
   if (
     reconcile
       .once('disabled labels', () => new Set(reconcile.cluster.nodes.flatMap(disabledLabels)))
@@ -32,17 +34,25 @@ const disabledLabels = cachedByObject(({ labels }: NodeView) =>
   Object.keys(labels).filter((key) => labels[key] === 'disabled'),
 )
 
+/** A restart lists its nodes, so that it never takes one that joins or is labeled later. */
+function matcherOf(plan: Plan): (node: NodeView) => boolean {
+  if (isRestartPlan(plan)) {
+    const marks = new Set(restartRequestOf(plan)?.nodes)
+    return (node) => marks.has(restartMarkOf(node))
+  }
+  const compiled = compileLabelSelector(plan.spec.nodeSelector)
+  return ({ labels }) => compiled.ok && matchesSelector(compiled.selector, labels)
+}
+
 /**
  * Nodes that match the selector and are not excluded by the label value `disabled`, by name. The
  * Kubernetes upgrade images are for Linux machines only.
  */
-export function selectNodes({ metadata, spec }: Plan, nodes: readonly NodeView[]): Selection {
-  const compiled = compileLabelSelector(spec.nodeSelector)
+export function selectNodes(plan: Plan, nodes: readonly NodeView[]): Selection {
+  const { metadata, spec } = plan
+  const matches = matcherOf(plan)
   const label = planLabel(metadata.name)
-  const matched = nodes.filter(
-    ({ labels }) =>
-      compiled.ok && matchesSelector(compiled.selector, labels) && labels[label] !== 'disabled',
-  )
+  const matched = nodes.filter((node) => matches(node) && node.labels[label] !== 'disabled')
   const linuxOnly = isKnownImage(spec.upgrade.image)
   const selected = new Map<string, NodeView>()
   const leftOut: NodeView[] = []

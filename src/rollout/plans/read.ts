@@ -10,6 +10,7 @@ import type { Plan } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { hasReleaseRules, isSameVersion } from '../../api/release.ts'
 import { rollbackRequestError } from '../../api/rollback-request.ts'
+import { restartRequestError } from '../../api/restart.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { messageOf } from '../../base/errors.ts'
 import { compileLabelSelector, makeRequirement } from '../../kube/objects/selector.ts'
@@ -58,7 +59,9 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
   const state: PlanState = (view.state.ok ? view.state.memory : undefined) ?? { v: 1 }
   const secrets = readSecrets(plan, reconcile)
   const invalid =
-    validatePlan(plan, (name) => !secrets.missing.has(name)) ?? rollbackRequestError(plan)
+    validatePlan(plan, (name) => !secrets.missing.has(name)) ??
+    rollbackRequestError(plan) ??
+    restartRequestError(plan)
   const { selected, leftOut } = selectedBy(plan, reconcile)
   const writable = stateError === undefined
   const request = openRequest(plan, state)

@@ -12,11 +12,13 @@ import {
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { isSameVersion } from '../../api/release.ts'
 import { type RollbackRequest, rollbackRequestOf } from '../../api/rollback-request.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import type { Settings } from '../../base/settings.ts'
 import { type Calendar, readCalendar, windowFaults } from './calendar.ts'
 import { fitsNoWindow } from './openings.ts'
-import { metadataOf, selectPolicy, unreadable } from './select.ts'
+import { metadataOf, unreadable } from './select.ts'
+import { policyInForce, restartOverrides } from './restart-rules.ts'
 
 /** A policy whose webhooks get notifications about a Plan. */
 export interface NotifiedPolicy {
@@ -88,8 +90,13 @@ export function rulesFor(
   settings: Settings,
 ): Rules {
   const rules = policyRulesFor(plan, policies, settings)
+  if (isRestartPlan(plan)) return forRestart(rules)
   return ANNOTATION_ROLLBACK in plan.metadata.annotations ? withRollback(plan)(rules) : rules
 }
+
+const forRestart = cachedByObject(
+  (rules: Rules): Rules => ({ ...rules, ...restartOverrides(rules) }),
+)
 
 const withRollback = cachedByObject((plan: Plan) =>
   cachedByObject((rules: Rules): Rules => {
@@ -120,7 +127,7 @@ function policyRulesFor(
       ...defaults,
       problem: blocker('PolicyUnreadable', 'waiting for the list of RolloutPolicies'),
     }
-  const selected = selectPolicy(plan, policies)
+  const selected = policyInForce(plan, policies)
   if (!selected.ok) {
     const { blocker: problem, contenders } = selected
     const names = contenders.map((view) => metadataOf(view).name)

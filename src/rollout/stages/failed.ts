@@ -2,11 +2,12 @@
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { FailureRecord } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import { doneLabels } from '../../suc/labels.ts'
 import { requireEarlierPlansDone } from '../guards/earlier-plans.ts'
 import { isNodeRetryRequested, nextAttempt } from '../guards/failures.ts'
-import { requireUsablePolicy } from '../guards/plan-eligibility.ts'
+import { requireNotAborted, requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { evaluateNodeEndGates } from '../guards/gates.ts'
 import { outrankedBy } from '../guards/queue.ts'
 import { requireVersionAllowed } from '../guards/versions.ts'
@@ -34,6 +35,7 @@ export function handleFailedNode(
   past: FailureRecord,
   reconcile: Reconcile,
 ): SlotResult {
+  if (isGivenUp(rollout, node, reconcile)) return { slot: 'release' }
   let gated: readonly Blocker[] = []
   // While a Plan repairs the node, its record belongs to that Plan.
   const repaired = recordOf(node).work !== undefined
@@ -79,6 +81,12 @@ export function handleFailedNode(
     progress: inPhase('Failed', blocker('BackingOff', message, { retryAt: next }), ...gated),
   }
 }
+
+/** Otherwise a restart that is no longer wanted would keep upgrades and rollbacks waiting. */
+const isGivenUp = (rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
+  isRestartPlan(rollout.plan) &&
+  requireNotAborted(rollout, reconcile) !== undefined &&
+  isHealthy(rollout, node, reconcile)
 
 /** Failures that only mean that the machine was unavailable for too long. */
 const UNAVAILABLE_REASONS: ReadonlySet<string> = new Set([

@@ -162,6 +162,7 @@ export function fail(
     target: work.target,
     kubernetes: work.kubernetes,
     disruptive: work.disruptive,
+    restart: work.restart,
     retrySeen: work.retry,
     nodeRetrySeen: work.nodeRetry,
     generation: work.generation,

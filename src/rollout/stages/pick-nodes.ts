@@ -3,6 +3,7 @@
  * checks. All selected nodes are claimed in one status write.
  */
 import { type Blocker, blocker } from '../../api/reasons.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { NODE_GUARDS } from '../guards/all-guards.ts'
 import { requireFailuresWithinLimits, failureLimitBlockers } from '../guards/drain-timeouts.ts'
 import { drainTimeoutOf } from '../guards/failures.ts'
@@ -100,7 +101,8 @@ const requireReleaseImages: ClaimCheck = (node, { rollout }, reconcile) =>
 
 const requireImagePulled: ClaimCheck = (node, selection, reconcile) => {
   const { rollout, pulls } = selection
-  if (isPulledByAheadPod(node, selection, reconcile)) {
+  // A restart needs only Drover's image, which its check Job pulls before the cordon.
+  if (isRestartPlan(rollout.plan) || isPulledByAheadPod(node, selection, reconcile)) {
     pulls.left--
     return undefined
   }
@@ -136,8 +138,9 @@ function awaitNode(node: NodeView, selection: Selection, reconcile: Reconcile): 
     selection.awaited ??= node.name
 }
 
+/** A restart has only supervised pods, which get their dry run after the claim. */
 const requirePodAccepted: ClaimCheck = (node, { rollout }, reconcile) =>
-  isPodAccepted(rollout, node, reconcile) ? undefined : []
+  isRestartPlan(rollout.plan) || isPodAccepted(rollout, node, reconcile) ? undefined : []
 
 const hasFreeSlot = (node: NodeView, { again, free }: Selection): boolean =>
   (again.has(node) ? free.again : free.others) > 0

@@ -27,6 +27,7 @@ export const expectedReboot = (
  * this time even if its Plan does not mention a reboot, because quorum is at stake.
  */
 export function pendingRebootMs({ node, work }: Pick<StartedUpgrade, 'node' | 'work'>): number {
+  if (work.restart === true) return 0
   if (work.reboot?.bootID === node.bootID) return work.reboot.seconds * 1000
   const hasBooted = work.server !== undefined && work.server.bootID !== node.bootID
   return !work.kubernetes && work.disruptive && isServer(node) && !hasBooted

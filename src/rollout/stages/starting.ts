@@ -128,8 +128,12 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
   const deadline = seconds === undefined ? 'no deadline' : `deadline ${seconds} s`
   const snapshot = work.snapshot === undefined ? '' : `, etcd snapshot ${work.snapshot}`
   const verb = rollout.rollingBack === undefined ? 'upgrade' : 'roll back'
+  const purpose =
+    work.restart === true
+      ? 'restart the service'
+      : `${verb} from ${node.kubeletVersion} to ${work.target}`
   const message =
-    `started Job ${name} to ${verb} from ${node.kubeletVersion} to ${work.target}, ` +
+    `started Job ${name} to ${purpose}, ` +
     `${deadline}${snapshot}${work.supervision?.state === 'Supervised' ? ', supervised' : ''}`
   const quorumWarning =
     `etcd has only ${plural(members, 'member')}, ` +

@@ -1,6 +1,6 @@
 /** Upgrading: the upgrade Job is running, and the node is not at the target yet. */
 import { type Blocker, blocker } from '../../api/reasons.ts'
-import { operationOf } from '../../api/rollback-request.ts'
+import { OPERATION_WORDS, operationOf } from '../../api/rollback-request.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { isActive, jobRef, resultText } from '../reconcile/job.ts'
@@ -42,7 +42,7 @@ export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
   // Only a live kubelet reports how a container ended. A silent node may still come back; its
   // deadlines run.
   if (refusal !== undefined && (node.ready === 'True' || staysNotReady(started, reconcile))) {
-    const verb = operationOf(started.rollout?.plan, work) === 'rollback' ? 'roll back' : 'upgrade'
+    const { verb } = OPERATION_WORDS[operationOf(started.rollout?.plan, work)]
     const message = `cannot ${verb} node ${node.name}: ${refusalText(refusal)}`
     return fail(
       started,

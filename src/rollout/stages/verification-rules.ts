@@ -91,7 +91,7 @@ export function failIfOverdue(
   const deadline = now.mono + deadlineOf(started) - now.wall
   // A Job that does not upgrade Kubernetes may keep the machine down until its deadline, for
   // example to install firmware.
-  const isDown = !work.kubernetes && node.ready !== 'True'
+  const isDown = !work.kubernetes && work.restart !== true && node.ready !== 'True'
   const endedSince = ended && !isDown ? timers.since('jobEnded', key).mono : undefined
   // Ready Unknown: the API server has had no heartbeat for a while.
   const silentSince =
@@ -154,7 +154,7 @@ export function failIfOverdue(
   if (node.ready === 'Unknown')
     return failWith(
       'NodeLost',
-      `node ${node.name} sent no heartbeat for ${timeout / 1000} s after the upgrade started`,
+      `node ${node.name} sent no heartbeat for ${timeout / 1000} s after the ${work.restart === true ? 'restart' : 'upgrade'} started`,
     )
   if (node.ready === 'False')
     return failWith('NodeNotReady', `node ${node.name} did not become Ready in time`)

@@ -16,6 +16,7 @@ import { MAX_TEXT, summaryOf } from '../../api/notify-summary.ts'
 import type { NotifyEvent, NotifyMessage } from '../../api/notify.ts'
 import type { Blocker } from '../../api/reasons.ts'
 import { canUndo, operationOf } from '../../api/rollback-request.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { createTextMask } from '../../base/mask-text.ts'
 import { formatTime } from '../../base/clock.ts'
 import { wavesDone, waveToApprove } from '../guards/waves.ts'
@@ -147,7 +148,8 @@ function notificationsOf(
   // The request may count as served before the last notification is delivered.
   const isRollback = rollout.rollingBack !== undefined || delivered.rollback === true
   const subject = isRollback ? `rollback to ${version}` : `rollout of ${version}`
-  const tally = `${done} of ${selected} nodes ${isRollback ? 'done' : 'upgraded'}`
+  const change = isRestartPlan(rollout.plan) ? 'restarted' : 'upgraded'
+  const tally = `${done} of ${selected} nodes ${isRollback ? 'done' : change}`
   if (done + inFlight + failed > 0)
     found.push({
       key: 'RolloutStarted',
@@ -284,6 +286,7 @@ function contentOf(
 ): Pick<Notification, 'message' | 'summary'> {
   const { namespace, name, uid } = rollout.ref
   const retryAt = cause?.retryAt === undefined ? undefined : formatTime(cause.retryAt)
+  const forward = isRestartPlan(rollout.plan) ? 'restart' : 'upgrade'
   const advice =
     cause &&
     adviceFor(
@@ -292,7 +295,7 @@ function contentOf(
         namespace,
         plan: name,
         node: cause.node,
-        operation: about?.rollback === true ? 'rollback' : 'upgrade',
+        operation: about?.rollback === true ? 'rollback' : forward,
         canUndo: canUndo(rollout.plan),
         wasHarmed: reconcile
           .nodesInSlots(rollout.key)

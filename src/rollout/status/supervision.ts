@@ -9,6 +9,7 @@ import { reversibilityOf } from '../../api/reversibility.ts'
 import { disabledIn, limitedPromise } from '../../api/rollback.ts'
 import { parseRelease } from '../../api/rollback-request.ts'
 import { PAYLOAD_WARNINGS, SUPERVISED } from '../../api/supervision.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { isTrustedEtcdMember, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { isDone, type Rollout } from '../reconcile/rollout.ts'
@@ -78,7 +79,7 @@ export function supervisedCondition(
   const { plan, rules } = rollout
   if (rules.problem !== undefined)
     return plan.status.conditions.find(({ type }) => type === SUPERVISED)
-  if (!wantsSupervision(rollout)) return undefined
+  if (!wantsSupervision(rollout) || isRestartPlan(plan)) return undefined
   const obstacle = planObstacle(rollout, reconcile)
   if (obstacle !== undefined) {
     const message = `upgrades are not supervised and cannot roll back: ${obstacle.message}`

@@ -10,6 +10,7 @@ import { installAndVerify } from './payload/install.ts'
 import { diskOf } from './payload/disk.ts'
 import { type ModelOutcome, reportOutcome } from './payload/outcome.ts'
 import { type ModelRequest, modelRequestOf } from './payload/request.ts'
+import { checkModelRestart, restartAndVerify } from './payload/restart.ts'
 import type { ProgramIo } from './program.ts'
 
 const WORK_MS = 2000
@@ -21,7 +22,8 @@ export const payloadProgram: ImageProgram = async (pod, machine, io) => {
   if (!(await pause(io.clock, WORK_MS, io.killed))) return 143
   const { refusal } = machine.trouble.payload
   if (refusal !== undefined) return reportOutcome(io, { result: refusal, message: 'refused' })
-  const command = io.args.includes('prepare') ? prepare : upgrade
+  if (io.args.includes('prepare-restart')) return reportOutcome(io, checkModelRestart(machine))
+  const command = io.args.includes('prepare') ? prepare : changeMachine
   return reportOutcome(io, await command(modelRequestOf(pod, io), machine, io))
 }
 
@@ -46,7 +48,7 @@ function prepare(request: ModelRequest, machine: Machine, { clock }: ProgramIo):
   return { ...checked, snapshot: saveSnapshotOn(machine, request, clock) }
 }
 
-async function upgrade(
+async function changeMachine(
   request: ModelRequest,
   machine: Machine,
   io: ProgramIo,
@@ -61,6 +63,7 @@ async function upgrade(
   }
   disk.isLocked = true
   try {
+    if (io.args.includes('restart')) return await restartAndVerify(request, machine, io)
     return refusalOfStep(request, machine) ?? (await installAndVerify(request, machine, io))
   } finally {
     disk.isLocked = false

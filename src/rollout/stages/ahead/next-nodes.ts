@@ -6,6 +6,7 @@ import { entrypointArgs } from '../../../api/classify.ts'
 import { AHEAD_ROLE } from '../../../api/names.ts'
 import type { Blocker } from '../../../api/reasons.ts'
 import { runsExactly } from '../../../api/version.ts'
+import { isRestartPlan } from '../../../api/restart.ts'
 import { checkJobName } from '../../../suc/names.ts'
 import { AHEAD_GUARDS } from '../../guards/all-guards.ts'
 import { earlierPlans } from '../../guards/earlier-plans.ts'
@@ -30,6 +31,7 @@ function allowsAhead(rollout: Rollout): boolean {
   const { prepare } = rollout.plan.spec
   return (
     wantsSupervision(rollout) &&
+    !isRestartPlan(rollout.plan) &&
     rollout.hash !== '' &&
     rollout.rollingBack === undefined &&
     !hasGates(rollout.rules, 'NodeStart') &&

@@ -2,6 +2,7 @@
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import { releaseUndoneBy, type RollbackStep } from '../../../api/rollback-request.ts'
 import { minorsBetween, parseCore } from '../../../api/version.ts'
+import { isRestartPlan } from '../../../api/restart.ts'
 import { taintOutlook, untoleratedTaints } from '../../../kube/objects/taints.ts'
 import { isCordonedByOthers } from '../../guards/node-in-use.ts'
 import { isVirtual, recordOf, workOn } from '../../reconcile/node.ts'
@@ -77,8 +78,10 @@ export const isOnlyPlaceForPods = (node: NodeView, { cluster }: Reconcile): bool
  * left alone. Evicting an admission webhook that fails closed would even block the upgrade pod.
  * Containers do not survive a reboot, and the effect of another Plan's script is unknown.
  */
-const onlyRestartsService = ({ kubernetesUpgrade, rebootSeconds, rules }: Rollout): boolean =>
-  kubernetesUpgrade && rebootSeconds === undefined && rules.reboot !== 'Required'
+const onlyRestartsService = ({ plan, kubernetesUpgrade, rebootSeconds, rules }: Rollout): boolean =>
+  (kubernetesUpgrade || isRestartPlan(plan)) &&
+  rebootSeconds === undefined &&
+  rules.reboot !== 'Required'
 
 /**
  * A node that is not Ready, or cordoned by Drover, counts, because it is expected back. The pods of

@@ -5,6 +5,7 @@ import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, LABEL_CONTROLLER } from '../../..
 import type { ContainerSpec, Plan } from '../../../api/plan.ts'
 import type { Work } from '../../../api/record.ts'
 import { runsOwnPayload } from '../../../api/supervision.ts'
+import { isRestartPlan } from '../../../api/restart.ts'
 import { jobOf } from '../../../suc/job.ts'
 import { withMarks } from '../../../suc/ownership.ts'
 import { jobHostname, type JobInput } from '../../../suc/pod.ts'
@@ -87,7 +88,8 @@ export function applyJob(input: AttemptInput): Job {
   const hasPayload = supervisor !== undefined || runsOwnPayload(plan.spec.upgrade)
   const timed = hasPayload ? withTimeForPayload(input) : input
   const stock = jobOf(supervisor === undefined ? timed : keptWhileNotReady(timed))
-  const job = supervisor === undefined ? stock : supervised(stock, 'upgrade', supervisor)
+  const command = isRestartPlan(plan) ? 'restart' : 'upgrade'
+  const job = supervisor === undefined ? stock : supervised(stock, command, supervisor)
   return hiddenIfMisnamed(
     withMarks(withAttempt(withoutTtl(job), attempt), plan, settings.name),
     input,

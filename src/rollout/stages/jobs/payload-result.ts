@@ -5,7 +5,7 @@
 import type { PayloadResult } from '../../../api/payload-result.ts'
 import type { PodView } from '../../reconcile/cluster-state.ts'
 
-const SUCCESSES = ['Upgraded', 'AlreadyThere', 'Prepared']
+const SUCCESSES = ['Upgraded', 'AlreadyThere', 'Prepared', 'Restarted']
 
 /**
  * Why the attempt failed, if further pods of the Job cannot change it. `AlreadyTried` only refers

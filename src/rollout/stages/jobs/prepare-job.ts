@@ -3,6 +3,7 @@ import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Container } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_CONTROLLER } from '../../../api/names.ts'
 import type { HostPathVolume } from '../../../api/plan.ts'
+import { isRestartPlan } from '../../../api/restart.ts'
 import {
   jobDeadlineSeconds,
   jobTtlSeconds,
@@ -43,7 +44,7 @@ export function checkJob(input: AttemptInput & { readonly supervisor: Supervised
     { ...upgradeContainer(input), name: 'prepare' },
     plan.spec.upgrade.volumes,
   )
-  return supervised(stock, 'prepare', supervisor)
+  return supervised(stock, isRestartPlan(plan) ? 'prepare-restart' : 'prepare', supervisor)
 }
 
 /**

@@ -6,7 +6,7 @@ import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Container, EnvVar, PodSpec, VolumeMount } from 'kubernetes-types/core/v1.d.ts'
 import { UNPRIVILEGED, withBundle } from '../../../api/bundle.ts'
 import { ANNOTATION_SUPERVISED, COPY_CONTAINER } from '../../../api/names.ts'
-import type { PayloadResult } from '../../../api/payload-result.ts'
+import type { PayloadCommand, PayloadResult } from '../../../api/payload-result.ts'
 import type { RpmMode } from '../../../api/supervision.ts'
 import { imageBasename } from '../../../kube/objects/image.ts'
 import type { PayloadImage } from '../../reconcile/cluster-state.ts'
@@ -59,7 +59,7 @@ const copyScript = (program: string): string =>
 /** @param job a Job whose only container is the Plan's `upgrade` container */
 export function supervised(
   job: Job,
-  command: 'prepare' | 'upgrade',
+  command: PayloadCommand,
   supervisor: SupervisedPodOptions,
 ): Job {
   const { spec } = job
@@ -68,12 +68,12 @@ export function supervised(
   if (spec === undefined || pod === undefined || stock === undefined) return job
   const { metadata } = spec.template
   const annotations = { ...metadata?.annotations, [ANNOTATION_SUPERVISED]: 'true' }
+  const payload = payloadContainer(stock, command, supervisor)
+  const isRestart = command === 'restart' || command === 'prepare-restart'
   const podSpec: PodSpec = {
     ...pod,
     ...pullSecretsOf(pod, supervisor),
-    volumes: [...(pod.volumes ?? []), { name: RELEASE.name, emptyDir: {} }],
-    initContainers: [copyContainer(stock)],
-    containers: [payloadContainer(stock, command, supervisor)],
+    ...(isRestart ? { containers: [payload] } : withRelease(pod, stock, payload, supervisor)),
   }
   const { bundle } = supervisor
   const template = {
@@ -111,20 +111,39 @@ function payloadContainer(
   command: string,
   supervisor: SupervisedPodOptions,
 ): Container {
-  const { imagePullPolicy: _ofPlan, env = [], ...rest } = stock
-  const { image, pullPolicy, isExemptStep, rpm = 'replace' } = supervisor
-  const exemptions = isExemptStep ? ['--allow-downgrade', '--allow-skip'] : []
+  const { imagePullPolicy: _ofPlan, ...rest } = stock
+  const { image, pullPolicy } = supervisor
   return {
     ...rest,
     image,
     ...(pullPolicy === undefined ? {} : { imagePullPolicy: pullPolicy }),
     command: payloadCommand(supervisor),
-    args: [command, `--folder=${RELEASE.mountPath}`, ...exemptions],
-    env: withDefault(env, { name: 'DROVER_PAYLOAD_RPM', value: rpm }),
+    args: [command],
     resources: RESOURCES,
     // Drover's image runs as an unprivileged user by default, and the stock images as root.
     securityContext: { runAsUser: 0, runAsGroup: 0, ...stock.securityContext },
-    volumeMounts: [...(stock.volumeMounts ?? []), { ...RELEASE, readOnly: true }],
+  }
+}
+
+/** Gives the payload the binary of the Plan's image. */
+function withRelease(
+  { volumes = [] }: PodSpec,
+  stock: Container,
+  payload: Container,
+  { isExemptStep, rpm = 'replace' }: SupervisedPodOptions,
+): PodSpec {
+  const { args = [], env = [], volumeMounts = [] } = payload
+  const exemptions = isExemptStep ? ['--allow-downgrade', '--allow-skip'] : []
+  const installer = {
+    ...payload,
+    args: [...args, `--folder=${RELEASE.mountPath}`, ...exemptions],
+    env: withDefault(env, { name: 'DROVER_PAYLOAD_RPM', value: rpm }),
+    volumeMounts: [...volumeMounts, { ...RELEASE, readOnly: true }],
+  }
+  return {
+    volumes: [...volumes, { name: RELEASE.name, emptyDir: {} }],
+    initContainers: [copyContainer(stock)],
+    containers: [installer],
   }
 }
 

@@ -34,11 +34,19 @@ export interface ModelFailure {
   readonly isUnreported: boolean
 }
 
+interface ModelRestart {
+  /** Of the Plan's hash and the attempt. */
+  readonly id: string
+  readonly baseline: ModelBaseline
+  state: 'Requested' | 'Verified' | 'Failed'
+}
+
 interface PayloadDisk {
   /** Oldest first. Unlike the payload, the model removes none. */
   readonly backups: ModelBackup[]
   readonly failures: ModelFailure[]
   lastSwap: ModelSwap | undefined
+  lastRestart: ModelRestart | undefined
   isLocked: boolean
 }
 
@@ -50,6 +58,7 @@ export function diskOf({ spec }: Machine): PayloadDisk {
     backups: [],
     failures: [],
     lastSwap: undefined,
+    lastRestart: undefined,
     isLocked: false,
   }
   disks.set(spec, disk)

@@ -23,6 +23,7 @@ export interface ModelOutcome {
 const CODES: Readonly<Record<string, number>> = {
   Prepared: 0,
   Upgraded: 0,
+  Restarted: 0,
   AlreadyThere: 0,
   Downgrade: 10,
   MinorSkipped: 11,
@@ -36,6 +37,7 @@ const CODES: Readonly<Record<string, number>> = {
   Busy: 29,
   Interrupted: 30,
   ManualIntervention: 33,
+  BinaryChanged: 39,
 }
 
 const NOT_FINAL = ['Busy', 'Interrupted']

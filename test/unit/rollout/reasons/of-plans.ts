@@ -17,6 +17,7 @@ import {
   settings,
 } from '../../../support/rollout/build.ts'
 import { type Case, type Cases, ready } from './run.ts'
+import { RESTART_IMAGE, restartMarkOf } from '../../../../src/api/restart.ts'
 
 const PLAN = 'system-upgrade/p'
 const a = aNode('a')
@@ -24,6 +25,33 @@ const HASH = hashOf(aPlan('p'))
 
 const withImages = (list: string): KnownPlan =>
   aPlan('p', {}, { annotations: { 'drover.io/images': list } })
+
+function restartWithLostServer(): KnownPlan {
+  const spec = { version: 'restart-1', upgrade: { image: RESTART_IMAGE } }
+  const startedAt = '2026-03-02T11:00:00Z'
+  const record = {
+    id: 'r',
+    kind: 'Restart',
+    kubernetes: false,
+    target: spec.version,
+    from: [],
+    hash: hashOf(aPlan('p', spec)),
+    startedAt,
+    outcome: 'InProgress',
+    nodes: 2,
+    failed: 0,
+    details: {
+      servers: [{ name: 'gone', from: NEW, runs: NEW, state: 'InProgress', startedAt }],
+      agents: { from: [], supervised: 'NotStarted' },
+      failures: [],
+    },
+  }
+  const annotations = {
+    'restart.drover.io/request': JSON.stringify({ v: 1, nodes: [restartMarkOf(a)] }),
+    'drover.io/history': JSON.stringify({ v: 1, planUID: 'uid-p', rollouts: [record] }),
+  }
+  return aPlan('p', spec, { annotations })
+}
 
 const SUPERVISED = { settings: { ...settings, superviseImage: 'drover:1' } }
 
@@ -306,6 +334,10 @@ export const OF_PLANS: Cases = {
   ClusterSettling: {
     world: withBrokenDNS({ state: 'Healthy' }),
     says: /to settle: Deployment kube-system\/dns has 0 of 1 pod available/,
+  },
+  RestartStopped: {
+    world: ready(restartWithLostServer(), [a]),
+    says: /node gone left the restart/,
   },
   MaxFailuresExceeded: {
     world: ready(aPlan('p', {}, { status: { applying: ['f'] } }), [aFailed(aPlan('p'), 'f'), a], {
