@@ -10,7 +10,7 @@ import { refusalFor } from '../commands/upgrade/error.ts'
 import { type Inventory, readInventory } from '../commands/upgrade/inventory.ts'
 import { manifestForGit } from '../commands/upgrade/manifests.ts'
 import { type UpgradeProposal, writesOf } from '../commands/upgrade/propose.ts'
-import { type Ending, watchUpgrade } from '../commands/upgrade/watch.ts'
+import { type Ending, type WatchOptions, watchUpgrade } from '../commands/upgrade/watch.ts'
 import { writePlans } from '../commands/upgrade/write.ts'
 import { openScreen } from '../commands/view/screen.ts'
 import { endSentence } from '../commands/view/terminal-format.ts'
@@ -24,6 +24,7 @@ import { bullets, print as printTo, type Terminal } from './terminal.ts'
 export const UPGRADE_EXIT_CODES = {
   Upgraded: 0,
   RolledBack: 0,
+  Restarted: 0,
   UpToDate: 0,
   Started: 0,
   Declined: 1,
@@ -202,14 +203,31 @@ const fingerprintOf = ({ changes, target }: UpgradeProposal): string =>
     )
     .join()
 
+interface ProgressScreen extends Pick<WatchOptions, 'onProgress'> {
+  readonly lastView: () => View | undefined
+}
+
+export function openProgress(context: Screen): ProgressScreen {
+  const show = openScreen(textOutput(context), context.terminal.env)
+  let shown: View | undefined
+  let noted = ''
+  return {
+    onProgress(view, notes) {
+      shown = view ?? shown
+      if (shown !== undefined) show(shown, notes)
+      else if (notes.join() !== noted) printText(context, notes)
+      noted = notes.join()
+    },
+    lastView: () => shown,
+  }
+}
+
 async function watch(
   context: UpgradeContext,
   plans: readonly string[],
 ): Promise<{ readonly ending: Ending; readonly lastView: View | undefined }> {
-  const { session, proposal, terminal, timeoutMs, signal } = context
-  const show = openScreen(textOutput(context), terminal.env)
-  let shown: View | undefined
-  let noted = ''
+  const { session, proposal, timeoutMs, signal } = context
+  const { onProgress, lastView } = openProgress(context)
   const ending = await watchUpgrade(
     session.process,
     {
@@ -219,14 +237,9 @@ async function watch(
       plans,
       target: proposal.target,
       timeoutMs,
-      onProgress(view, notes) {
-        shown = view ?? shown
-        if (shown !== undefined) show(shown, notes)
-        else if (notes.join() !== noted) printText(context, notes)
-        noted = notes.join()
-      },
+      onProgress,
     },
     signal,
   )
-  return { ending, lastView: shown }
+  return { ending, lastView: lastView() }
 }

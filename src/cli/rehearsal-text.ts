@@ -8,6 +8,7 @@ import type { RehearsedRelease } from '../commands/rehearsal/releases.ts'
 import { nodeCount } from '../rollout/reconcile/events.ts'
 import { replaceTimes } from '../commands/view/time-format.ts'
 import { wrapWords } from './help.ts'
+import { OPERATION_WORDS, type Operation } from '../api/rollback-request.ts'
 
 /** Further nodes are only counted. */
 const MAX_ROWS = 40
@@ -32,10 +33,13 @@ export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
 }
 
 /** When the rollout ends, and what delays it. */
-export function rehearsalSummary(rehearsal: Rehearsal): readonly string[] {
+export function rehearsalSummary(
+  rehearsal: Rehearsal,
+  operation: Operation = 'upgrade',
+): readonly string[] {
   const releases = (rehearsal.releases ?? []).filter(({ message }) => message !== undefined)
   return [
-    ...outcomeText(rehearsal),
+    ...outcomeText(rehearsal, operation),
     ...releaseSections({ ...rehearsal, releases }),
     ...waitSections(rehearsal),
   ]
@@ -116,7 +120,8 @@ function failureText({ node, holds, stopsAPI }: NonNullable<Rehearsal['failure']
   ].join(' ')
 }
 
-function outcomeText(rehearsal: Rehearsal): readonly string[] {
+function outcomeText(rehearsal: Rehearsal, operation: Operation = 'upgrade'): readonly string[] {
+  const { done } = OPERATION_WORDS[operation]
   const { fromMs, end, left, blockers } = rehearsal
   const estimate = (subject: string): string[] =>
     end === undefined
@@ -132,12 +137,12 @@ function outcomeText(rehearsal: Rehearsal): readonly string[] {
   return [
     count === 0
       ? 'Blocked: a Plan is invalid.'
-      : `Blocked: ${nodeCount(count)} will not be upgraded.`,
+      : `Blocked: ${nodeCount(count)} will not be ${done}.`,
     ...[...plans].flatMap((plan) => causesOf(plan, rehearsal)).flatMap(bullet),
     '',
     ...(end === undefined
-      ? ['No node will be upgraded.']
-      : estimate('The other upgrades are estimated')),
+      ? [`No node will be ${done}.`]
+      : estimate(`The other ${operation}s are estimated`)),
   ]
 }
 

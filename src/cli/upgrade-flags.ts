@@ -82,7 +82,7 @@ function channelIn(text: string): string {
   throw invalidValue('channel', text, 'stable, latest, a minor version such as v1.34, or a URL')
 }
 
-function timeoutIn({ values, flags }: CommandLine): number | undefined {
+export function timeoutIn({ values, flags }: CommandLine): number | undefined {
   const text = values['timeout']
   if (text === undefined) return undefined
   if (flags['no-wait']) throw new UsageError('flag --timeout cannot be used with --no-wait')

@@ -155,6 +155,19 @@ const PACKAGES: Readonly<Record<string, Rules>> = {
     ],
     node: 'pure',
   },
+  'commands/restart': {
+    imports: [
+      'api',
+      'base',
+      'controller',
+      'kube/client',
+      'rollout',
+      'commands/check',
+      'commands/upgrade',
+      'commands/view',
+    ],
+    node: 'pure',
+  },
   payload: { imports: ['api', 'base'], node: 'pure' },
   cli: { imports: ['*'], node: 'any' },
   '': { imports: ['base', 'cli'], node: 'any' }, // src/main.ts

@@ -65,7 +65,7 @@ export const OBSERVE = {
     load: () => import('../logs.ts'),
   },
   history: {
-    about: 'List past upgrades and rollbacks',
+    about: 'List past upgrades, rollbacks and restarts',
     usage: ['history [PLAN…]'],
     description: [
       'Lists the recorded rollouts, oldest first, with their versions, outcomes and failures. Each Plan keeps about 30. For the details of one, run "drover report --rollout ID".',

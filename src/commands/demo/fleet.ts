@@ -9,7 +9,7 @@ import type { FleetView } from '../fleet/states.ts'
 import { virtualClock } from '../../sandbox/clock.ts'
 import { fleetOf, networkOf, type RingCluster, startCluster } from './rings.ts'
 import { FROM, NAMESPACE, TARGET } from './scenario.ts'
-import type { Verdict } from './summary.ts'
+import type { DemoVerdict } from './summary.ts'
 
 const BAD = 'v1.33.6+rke2r1'
 const RINGS = {
@@ -38,7 +38,7 @@ export const FLEET_INTRODUCTION = [
 export async function fleetDemo(
   show: (view: FleetView, notes: readonly string[]) => Promise<void>,
   signal: AbortSignal,
-): Promise<Verdict[]> {
+): Promise<DemoVerdict[]> {
   const clock = virtualClock()
   const { settings } = parseSettings(ENVIRONMENT, [])
   const upstream = { stable: FROM }

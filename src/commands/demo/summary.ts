@@ -2,7 +2,7 @@
 import type { RequestRow } from '../../sandbox/server/history.ts'
 import { formatSpan } from '../view/time-format.ts'
 
-export interface Verdict {
+export interface DemoVerdict {
   readonly what: string
   readonly ok: boolean
   /** What was observed; for a broken promise, the first violation. */
@@ -10,7 +10,7 @@ export interface Verdict {
 }
 
 export interface Figures {
-  readonly verdicts: readonly Verdict[]
+  readonly verdicts: readonly DemoVerdict[]
   /** The API server's response to each eviction. */
   readonly evictions: readonly { readonly status: number }[]
   readonly nodes: number
@@ -48,7 +48,7 @@ export function countRequests(rows: readonly RequestRow[], user: string): Reques
   return { start, draining, rest: sum(counted) - start - draining }
 }
 
-export const passed = (verdicts: readonly Verdict[]): boolean =>
+export const passed = (verdicts: readonly DemoVerdict[]): boolean =>
   verdicts.every((verdict) => verdict.ok)
 
 export function summary({
@@ -76,5 +76,5 @@ export function summary({
   ]
 }
 
-export const verdictLines = (verdicts: readonly Verdict[]): string[] =>
+export const verdictLines = (verdicts: readonly DemoVerdict[]): string[] =>
   verdicts.map(({ ok, what, seen }) => `    ${ok ? 'ok    ' : 'BROKEN'}  ${what}: ${seen}`)

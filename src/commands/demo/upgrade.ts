@@ -31,7 +31,7 @@ import {
   TARGET,
   WORKLOADS,
 } from './scenario.ts'
-import { countRequests, passed, summary, type Verdict } from './summary.ts'
+import { countRequests, passed, summary, type DemoVerdict } from './summary.ts'
 
 const POLL_MS = 250
 /** A demo that takes longer has failed. */
@@ -46,7 +46,7 @@ export interface DemoOptions {
   /** URL of the channel in both Plans. */
   readonly channel: string
   /** More checks for the summary. `complete` is false if the rollout was cut short. */
-  readonly check?: ((sandbox: Sandbox, complete: boolean) => readonly Verdict[]) | undefined
+  readonly check?: ((sandbox: Sandbox, complete: boolean) => readonly DemoVerdict[]) | undefined
   readonly signal: AbortSignal
 }
 
@@ -160,7 +160,7 @@ function incomplete({ server }: Sandbox): readonly string[] {
 }
 
 /** Compares the result with the state of the simulated machines themselves. */
-function machineVerdicts(sandbox: Sandbox, view: View, elapsedMs: number): Verdict[] {
+function machineVerdicts(sandbox: Sandbox, view: View, elapsedMs: number): DemoVerdict[] {
   const { etcd, machines } = sandbox
   const outdated = [...machines.values()]
     .filter((machine) => machine.running !== TARGET)

@@ -5,10 +5,10 @@ import type { PolicyView } from '../../api/policy.ts'
 import { namespaceView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
-import { selectPolicy } from '../../rollout/policy/select.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { unlessForbidden } from '../cluster/attempt.ts'
 import { listPlans, listPolicies, named, readNodes } from '../cluster/read.ts'
+import { policyInForce } from '../../rollout/policy/restart-rules.ts'
 
 /** All keys are released names. */
 export interface Hold {
@@ -68,7 +68,7 @@ export function holdsOf({ namespace, plans, nodes, policies, namespaces }: HoldS
     if (plan === undefined) return []
     const { annotations } = plan.metadata
     const holds = held('Plan', name, annotations[ANNOTATION_PAUSED])
-    const selected = selectPolicy(plan, policies ?? [])
+    const selected = policyInForce(plan, policies ?? [])
     if (selected.ok && selected.policy?.spec.paused === true)
       holds.push({ kind: 'Plan', name, state: 'Paused', policy: selected.policy.metadata.name })
     if (isAborted(annotations, plan.status.latestHash))

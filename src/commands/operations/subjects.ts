@@ -10,7 +10,6 @@ import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { requireNoEtcdReset } from '../../rollout/guards/etcd-restore.ts'
 import { isRetryRequested } from '../../rollout/guards/failures.ts'
-import { selectPolicy } from '../../rollout/policy/select.ts'
 import { recordOf, workOn } from '../../rollout/reconcile/node.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
 import { isClaimStale } from '../../rollout/stages/preflight.ts'
@@ -20,6 +19,7 @@ import { wavesOf } from '../view/node-rows.ts'
 import { reconcileOf } from '../view/pending-nodes.ts'
 import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { ACTIONS, type ActionName, type Input, type Subject } from './actions.ts'
+import { policyInForce } from '../../rollout/policy/restart-rules.ts'
 
 export type Targets =
   | { readonly names: readonly string[] }
@@ -96,7 +96,7 @@ function waveNames(
   if (view?.plan === undefined) return undefined
   const assigned = wavesOf(view)
   if (assigned.length > 0) return assigned.map(({ name }) => name)
-  const selected = policies && selectPolicy(view.plan, policies)
+  const selected = policies && policyInForce(view.plan, policies)
   return selected?.ok ? (selected.policy?.spec.waves ?? []).map(({ name }) => name) : undefined
 }
 

@@ -2,6 +2,7 @@
 import { classify, isKnownImage } from '../../api/classify.ts'
 import type { Plan, PlanSpec } from '../../api/plan.ts'
 import { compareToTarget, type Distribution } from '../../api/version.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
 import type { Settings } from '../../base/settings.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
@@ -63,7 +64,7 @@ export function existingPlans(
     existing: upgrades.filter(isOwn).toSorted(SERVERS_FIRST),
     elsewhere: upgrades.filter((change) => !isOwn(change)),
     others: stored.flatMap((change) =>
-      isOwn(change) && !upgrades.includes(change) ? change.plan : [],
+      isOwn(change) && !upgrades.includes(change) && !isRestartPlan(change.plan) ? change.plan : [],
     ),
   }
 }
@@ -212,7 +213,7 @@ function isMeantFor(plan: Plan, ofRole: readonly NodeView[], all: readonly NodeV
   return matching(roles, ofRole).length > 0
 }
 
-const unsaved = (name: string, namespace: string, spec: PlanSpec): Plan => ({
+export const unsaved = (name: string, namespace: string, spec: PlanSpec): Plan => ({
   metadata: {
     name,
     namespace,

@@ -4,7 +4,7 @@ import { ANNOTATION_MEMORY, plansPath } from '../../api/names.ts'
 import type { ComponentHealth, MissingWorkload, Plan } from '../../api/plan.ts'
 import type { BlockerReason } from '../../api/reasons.ts'
 import { isSameVersion } from '../../api/release.ts'
-import type { RollbackRequest } from '../../api/rollback-request.ts'
+import type { Operation, RollbackRequest } from '../../api/rollback-request.ts'
 import { compareToTarget, compareVersionTexts, toReleaseForm } from '../../api/version.ts'
 import { linkedController } from '../../base/abort.ts'
 import { CommandError, messageOf, TransportError } from '../../base/errors.ts'
@@ -56,7 +56,7 @@ const POLL_MS = 2_000
 /** Trouble must last this long, so that a pause between two nodes is not taken for the end. */
 const SETTLE_MS = 10_000
 /** Several times the longest handover between two replicas. */
-const NO_CONTROLLER_MS = 300_000
+export const NO_CONTROLLER_MS = 300_000
 /** Long enough for a registry's hiccup. The controller reports a stall only after hours. */
 const NO_IMAGE_MS = 600_000
 /** Four times the default interval at which the controller polls a channel. */
@@ -65,14 +65,28 @@ const CHANNEL_MS = 3_600_000
 const UNREACHABLE_MS = 1_800_000
 
 /** An ending that becomes final once it has lasted for `afterMs`. */
-interface Verdict extends Ending {
+export interface Verdict extends Ending {
   readonly afterMs: number
 }
 
-/** @throws CommandError when the cluster cannot be read for half an hour */
-export async function watchUpgrade(
+export interface RolloutObserver {
+  /** Reads the cluster once. Undefined while the rollout continues. */
+  readonly look: () => Promise<Verdict | undefined>
+  readonly follower: () => ClusterFollower | undefined
+}
+
+export const watchUpgrade = (
   process: Process,
   options: WatchOptions,
+  signal: AbortSignal,
+): Promise<Ending> =>
+  watchRollout(process, options, (until) => observeUpgrade(process, options, until), signal)
+
+/** @throws CommandError when the cluster cannot be read for half an hour */
+export async function watchRollout(
+  process: Process,
+  options: Pick<WatchOptions, 'timeoutMs' | 'onProgress'>,
+  observe: (signal: AbortSignal) => RolloutObserver,
   signal: AbortSignal,
 ): Promise<Ending> {
   const { controller: end, unlink } = linkedController(signal)
@@ -83,7 +97,13 @@ export async function watchUpgrade(
     )
   let latest: Ending | undefined
   try {
-    return await poll(process, options, (ending) => (latest = ending), end.signal)
+    return await poll(
+      process,
+      options,
+      observe(end.signal),
+      (ending) => (latest = ending),
+      end.signal,
+    )
   } catch (error) {
     if (signal.aborted) return { outcome: 'Interrupted', message: 'Stopped watching' }
     // The time limit is for the nodes. It only shortens the wait for the cluster to settle.
@@ -96,18 +116,14 @@ export async function watchUpgrade(
   }
 }
 
-async function poll(
+function observeUpgrade(
   process: Process,
   options: WatchOptions,
-  onVerdict: (ending: Ending | undefined) => void,
   signal: AbortSignal,
-): Promise<Ending> {
-  const { clock } = process
+): RolloutObserver {
   const { target, settings, plans: names, onProgress } = options
   const client = createClient(process, { signal })
   let follower: ClusterFollower | undefined
-  let readAt = clock.mono()
-  let pending: { readonly verdict: Verdict; readonly since: number } | undefined
   // The controller may not know yet that a release that was withdrawn earlier is back.
   let wasOffered = false
   let ofNodes: Verdict | undefined
@@ -118,7 +134,7 @@ async function poll(
     return isWithdrawn && wasOffered ? withdrawal(plans, target) : delayOf(plans, target)
   }
   const look = async (): Promise<Verdict | undefined> => {
-    const plans = await readPlans(client, settings, names)
+    const plans = await readWatchedPlans(client, settings, names)
     const edited = editedPlan(plans, names, target)
     if (edited !== undefined) return edited
     const { rollback } = target
@@ -147,6 +163,18 @@ async function poll(
     onProgress(view, notes)
     return { ...ofNodes, ...aftermath, message: [ofNodes.message, ...sentences].join('. ') }
   }
+  return { look, follower: () => follower }
+}
+
+async function poll(
+  { clock }: Process,
+  { onProgress }: Pick<WatchOptions, 'onProgress'>,
+  { look, follower }: RolloutObserver,
+  onVerdict: (ending: Ending | undefined) => void,
+  signal: AbortSignal,
+): Promise<Ending> {
+  let readAt = clock.mono()
+  let pending: { readonly verdict: Verdict; readonly since: number } | undefined
   for (; ; await clock.sleep(POLL_MS, signal)) {
     let verdict: Verdict | undefined
     try {
@@ -160,7 +188,7 @@ async function poll(
           'ClusterUnreadable',
           `cannot read the cluster for 30 minutes, so the result of the upgrade is unknown: ${messageOf(error)}`,
         )
-      onProgress(follower?.view(), [outageNote(error, follower)])
+      onProgress(follower()?.view(), [outageNote(error, follower())])
     }
     onVerdict(verdict)
     if (verdict === undefined) {
@@ -189,7 +217,7 @@ function outageNote(error: unknown, follower: ClusterFollower | undefined): stri
     : `Cannot read the cluster, retrying: ${messageOf(error)}`
 }
 
-async function readPlans(
+export async function readWatchedPlans(
   client: Client,
   { namespace }: Settings,
   names: readonly string[],
@@ -201,7 +229,7 @@ async function readPlans(
 }
 
 /** A failed attempt must not leave its watches running. */
-async function startFollowing(
+export async function startFollowing(
   process: Process,
   options: FollowOptions,
   signal: AbortSignal,
@@ -232,7 +260,7 @@ function editedPlan(
 
 const isDone = ({ status }: Plan): boolean => hasCompleteCondition(status.conditions)
 
-const isUnseen = ({ metadata, status }: Plan): boolean =>
+export const isUnseen = ({ metadata, status }: Plan): boolean =>
   status.conditions.length === 0 ||
   (status.observedGeneration ?? metadata.generation) !== metadata.generation
 
@@ -370,10 +398,10 @@ function stallOf({ status }: Plan): { reason?: string; message?: string } | unde
 const waitsOnPurpose = ({ status: { leadingHold } }: Plan): boolean =>
   leadingHold?.endedBy === 'time' || AWAITED.has(leadingHold?.reason)
 
-function troubleOf(
+export function troubleOf(
   plans: readonly Plan[],
   view: View,
-  what: 'upgrade' | 'rollback',
+  what: Operation,
 ): Verdict | undefined {
   if (view.say.some(({ situation }) => situation === 'NoController' || situation === 'NoLeader'))
     return {

@@ -6,6 +6,7 @@ import { pluginPrefixes } from '../../api/advice.ts'
 import type { NodeCounts } from '../../api/plan.ts'
 import { BLOCKER_REASONS, isRoutine } from '../../api/reasons.ts'
 import { compareToTarget, compareVersionTexts, parseCore } from '../../api/version.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import { upToFive } from '../../base/text.ts'
 import { workOn } from '../../rollout/reconcile/node.ts'
@@ -58,9 +59,10 @@ export function viewOf(input: ViewInput): View {
   const { namespace } = settings
   const { prefixes = pluginPrefixes(namespace) } = input
   const byName = new Map(nodes.map((node) => [node.name, node]))
-  const own = plans.filter(
+  const readable = plans.filter(
     (view): view is ReadPlan => view.plan !== undefined && view.namespace === namespace,
   )
+  const own = withoutPastRestart(readable)
   const policies = input.policiesUnknown === true ? undefined : (input.policies ?? [])
   const reconcile = reconcileOf({ ...input, plans: input.allPlans ?? plans, policies })
   const inNamespace = reconcile.cluster.plans.filter((view) => view.namespace === namespace)
@@ -154,8 +156,18 @@ export function viewOf(input: ViewInput): View {
         }
       : { nodes: rows.map(withEstimate) }),
     ...(skipped.length === 0 ? {} : { skipped }),
-    ...lastRollouts(own, recorded),
+    ...lastRollouts(readable, recorded),
   }
+}
+
+/** The Plan of a restart stays for its history. Beside others, it would only list each node twice. */
+function withoutPastRestart(views: readonly ReadPlan[]): readonly ReadPlan[] {
+  const isOver = (view: ReadPlan): boolean => {
+    const { leadingHold, applying } = view.plan.status
+    return isComplete(view) || (leadingHold?.reason === 'Aborted' && applying.length === 0)
+  }
+  const current = views.filter((view) => !isRestartPlan(view.plan) || !isOver(view))
+  return current.length === 0 ? views : current
 }
 
 const hasEarlierJob = (plans: readonly ReadPlan[], nodes: readonly NodeView[]): boolean =>
@@ -268,6 +280,8 @@ function rancherNotice(
   return { text, endedBy: 'cluster' }
 }
 
+const DONE_WORDS = { Upgrade: 'upgraded', Rollback: 'rolled back', Restart: 'restarted' } as const
+
 function summary(
   { selected, done, inFlight }: NodeCounts,
   complete: boolean,
@@ -278,9 +292,10 @@ function summary(
   if (selected === 0) return { text: `No Plan in namespace ${namespace} selects any node` }
   if (!complete) {
     const inProgress = inFlight === 0 ? '' : `, ${inFlight} in progress`
-    const verb = kind === 'Rollback' ? 'rolled back' : 'upgraded'
+    const verb = DONE_WORDS[kind ?? 'Upgrade']
     return { text: `${done} of ${selected} nodes ${verb}${inProgress}` }
   }
+  if (kind === 'Restart' && to === undefined) return { text: 'The restart is complete' }
   if (selected === 1) return { text: `The selected node ${to ? `runs ${to}` : 'is up to date'}` }
   return { text: `All ${selected} nodes ${to ? `run ${to}` : 'are up to date'}` }
 }

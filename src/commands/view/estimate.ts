@@ -29,6 +29,7 @@ import type {
 } from '../../rollout/reconcile/cluster-state.ts'
 import { nodesOf } from './headline.ts'
 import type { End, NodeRow, Notice, SkippedNode, View } from './view.ts'
+import { withLeaderDefaults } from '../../controller/setup/published-settings.ts'
 
 export interface Estimate {
   /** The estimate assumes that the current blockers have ended. */
@@ -117,7 +118,8 @@ async function readClusterState(
   const known = <T>(value: T): Fresh<T> => ({ at: now.mono, ok: true, value })
   const activeJobs = new Set(nodes.map((node) => recordOf(node).work?.jobUID))
   return clusterStateOf({
-    settings,
+    // Without an image, no node could be supervised in the simulation.
+    settings: withLeaderDefaults(settings, undefined),
     now: { ...now, skew: client.skew() },
     plans: plans.map(withoutLaterReleases),
     policies,

@@ -93,16 +93,24 @@ const ROLLBACK_WORDS: ReadonlyMap<Headline, string> = new Map([
   [HEADLINES.done, 'Rolled back'],
 ])
 
+const RESTART_WORDS: ReadonlyMap<Headline, string> = new Map([
+  [SITUATIONS.ServerUpgrading, 'Restarting a server'],
+])
+
 const isGoingBack = ({ kind, stillUpgrading }: View): boolean =>
   kind === 'Rollback' && stillUpgrading !== true
 
 export function headlineWords(notice: Notice, view: View): string {
   const headline = headlineOf(notice, view)
+  if (view.kind === 'Restart') return RESTART_WORDS.get(headline) ?? headline.words
   return (isGoingBack(view) && ROLLBACK_WORDS.get(headline)) || headline.words
 }
 
-export const phaseInWords = (phase: string, view: View): string =>
-  isGoingBack(view) && phase === 'Upgrading' ? 'Rolling back' : phase
+export function phaseInWords(phase: string, view: View): string {
+  if (phase !== 'Upgrading') return phase
+  if (view.kind === 'Restart') return 'Restarting'
+  return isGoingBack(view) ? 'Rolling back' : phase
+}
 
 /** The nodes that a notice is about. Empty when it is about a whole Plan. */
 export const nodesOf = ({ node, alsoNodes = [] }: Notice): readonly string[] =>

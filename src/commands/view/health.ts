@@ -9,6 +9,7 @@ import type { PolicyView } from '../../api/policy.ts'
 import { isRoutine } from '../../api/reasons.ts'
 import type { PlanKey, Work } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
+import { OPERATION_WORDS, type Operation } from '../../api/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
 import { shortenLine } from '../../base/log-excerpt.ts'
 import type { Settings } from '../../base/settings.ts'
@@ -216,14 +217,14 @@ function duringUpgrade(
   // Kubernetes notices a dead machine only after 40 s or more, so a server is not reported as
   // healthy at any time during its upgrade.
   if (!isServer(node) || (!work.disruptive && outage === undefined)) return undefined
-  const change = operation === 'rollback' ? 'rolled back' : 'upgraded'
+  const change = OPERATION_WORDS[operation].done
   const text =
     outage === undefined ? `${node.name} is being ${change}` : `${node.name} is restarting`
   return { situation: 'ServerUpgrading', text, since: startedAt }
 }
 
 interface Upgrade {
-  readonly operation: 'upgrade' | 'rollback'
+  readonly operation: Operation
   readonly work: Work
   readonly status: NodeStatus | undefined
   readonly startedAt: number
@@ -242,8 +243,9 @@ function upgradeOf(
 ): Upgrade {
   const usualMs = expectations.upgradeMs(work.plan, node)
   const goesBack = work.kubernetes && compareToTarget(work.from ?? '', work.target) === 1
+  const change = goesBack ? 'rollback' : 'upgrade'
   return {
-    operation: goesBack ? 'rollback' : 'upgrade',
+    operation: work.restart === true ? 'restart' : change,
     work,
     status,
     startedAt: Date.parse(work.startedAt),

@@ -14,9 +14,15 @@ type PayloadState =
   | { readonly kind: 'Started'; readonly at: number }
   /** The new binary may be in place, and the old one beside it. */
   | { readonly kind: 'Ended' }
+  /** Nothing rolls back, and rollback.txt is about an earlier upgrade. */
+  | { readonly kind: 'Restarted' }
 
 function payloadOn(node: NodeView, plan: Plan | undefined): PayloadState {
   const { work, past = {} } = recordOf(node)
+  const lastFailure = Object.values(past)
+    .toSorted((a, b) => a.at.localeCompare(b.at))
+    .at(-1)
+  if ((work ?? lastFailure)?.restart === true) return { kind: 'Restarted' }
   const isOwnImage = plan !== undefined && runsOwnPayload(plan.spec.upgrade)
   if (work?.startedAt !== undefined && (work.supervision?.state === 'Supervised' || isOwnImage))
     return work.provenAt === undefined
@@ -50,6 +56,15 @@ export function machineCommands(node: NodeView, plan?: Plan): NonNullable<Notice
     `On ${node.name}, read the log`,
     `journalctl -u ${defaultUnitOf(node)} -n 100`,
   ] as const
+  if (kind === 'Restarted')
+    return [
+      [`On ${node.name}, see what failed`, 'cat /var/lib/drover/restart.json'],
+      log,
+      [
+        `On ${node.name}, correct the configuration, then run`,
+        `systemctl restart ${defaultUnitOf(node)}`,
+      ],
+    ]
   if (kind === 'Absent' || !isServer(node)) return [log]
   const purpose = kind === 'Started' ? 'see whether to wait' : 'see how to repair it'
   return [log, [`On ${node.name}, ${purpose}`, 'cat /var/lib/drover/rollback.txt']]

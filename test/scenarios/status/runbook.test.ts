@@ -64,6 +64,9 @@ const policy = (spec: object) => ({
   spec,
 })
 
+/** To the command's clock, the nodes are from the future, so its rehearsal discards their Jobs. */
+const RESTART_FLAGS = ' --no-wait --ignore-check-errors'
+
 interface Case {
   /** Where the runbook has the command. */
   readonly in: readonly string[]
@@ -475,6 +478,24 @@ const CASES: readonly Case[] = [
     after: goesBack,
   },
   {
+    in: ['RestartStopped'],
+    command: 'drover restart',
+    async before(s) {
+      s.crash()
+      await s.begin('drover-2', PROTECT)
+      const agent = s.sandbox.machines.get('agent-1')!
+      agent.replaceBinary(NEW)
+      await type(s, `drover restart --yes${RESTART_FLAGS}`)
+      await s.until('agent-1 has failed', () => s.record('agent-1').past !== undefined, HOUR)
+      await s.wait(5000)
+      agent.replaceBinary(OLD)
+      await s.sandbox.finish(agent.recreate())
+      await waitsFor(s, 'RestartStopped', 'drover-restart')
+      await s.wait(30_000)
+    },
+    after: (s) => completes(s, 'drover-restart'),
+  },
+  {
     in: ['CannotRollBack'],
     command: ROLLBACK,
     fails: true,
@@ -552,8 +573,11 @@ for (const { in: sections, command, cluster = agentsOnly, fails, before, after }
     async (s) => {
       await s.begin()
       await before(s)
-      const asks = /drover (resume|approve|retry|release|start|abort|rollback)/.test(command)
-      const flags = `${asks ? ' --yes' : ''}${command === ROLLBACK ? ' --no-wait' : ''}`
+      const asks = /drover (resume|approve|retry|release|start|abort|rollback|restart)/.test(
+        command,
+      )
+      const more = { [ROLLBACK]: ' --no-wait', 'drover restart': RESTART_FLAGS }[command] ?? ''
+      const flags = `${asks ? ' --yes' : ''}${more}`
       await after(s, await type(s, `${command}${flags}`, fails))
     },
   )

@@ -1,10 +1,11 @@
-/** Runs `drover upgrade`, or `rollback` if that is the first word, in a sandbox on virtual time. */
+/** Runs `drover upgrade`, or the command that the first word names, in a sandbox on virtual time. */
 import { afterEach } from '@jest/globals'
 import { formatError } from '../../../../src/cli/errors.ts'
 import { outputFormat } from '../../../../src/cli/output.ts'
 import { rollback } from '../../../../src/cli/rollback.ts'
 import { upgradeCluster } from '../../../../src/cli/upgrade.ts'
 import { readRollbackFlags, readUpgradeFlags } from '../../../../src/cli/upgrade-flags.ts'
+import { readRestartFlags, restartCluster } from '../../../../src/cli/restart.ts'
 import type { Outside, Request, Response, Transport } from '../../../../src/base/process.ts'
 import { planView } from '../../../../src/controller/watch/views.ts'
 import { viewOf } from '../../../../src/commands/view/build-view.ts'
@@ -79,8 +80,8 @@ export function withCommands(world: World): Cluster {
     { confirm, send, server, isInteractive = false }: RunOptions = {},
   ): Run => {
     const words = args.split(' ')
-    const isRollback = words[0] === 'rollback'
-    const line = isRollback ? lineOf('rollback', words.slice(1)) : lineOf('upgrade', words)
+    const named = (['rollback', 'restart'] as const).find((name) => name === words[0])
+    const line = named === undefined ? lineOf('upgrade', words) : lineOf(named, words.slice(1))
     const stop = new AbortController()
     const process = sandbox.process('drover-cli', USER)
     const transport: Transport = {
@@ -116,9 +117,13 @@ export function withCommands(world: World): Cluster {
       env: {},
       confirm: async () => confirm?.() ?? Promise.reject(new Error('unexpected question')),
     }
-    const running = isRollback
-      ? rollback(session, readRollbackFlags(line), terminal, stop.signal)
-      : upgradeCluster(session, readUpgradeFlags(line, isInteractive), terminal, stop.signal)
+    const commands = {
+      upgrade: () =>
+        upgradeCluster(session, readUpgradeFlags(line, isInteractive), terminal, stop.signal),
+      rollback: () => rollback(session, readRollbackFlags(line), terminal, stop.signal),
+      restart: () => restartCluster(session, readRestartFlags(line), terminal, stop.signal),
+    }
+    const running = commands[named ?? 'upgrade']()
     running.then(
       (code) => (run.code = code),
       (error: unknown) => {

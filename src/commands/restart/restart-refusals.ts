@@ -1,0 +1,66 @@
+/** Reasons not to begin a restart. Each function throws `CannotRestart`. */
+import type { Prefixes } from '../../api/advice.ts'
+import type { Plan } from '../../api/plan.ts'
+import { isRestartPlan, RESTART_PLAN } from '../../api/restart.ts'
+import type { Settings } from '../../base/settings.ts'
+import { upToFive } from '../../base/text.ts'
+import { readLeaderDefaults } from '../../controller/setup/published-settings.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { isComplete } from '../../rollout/reconcile/rollout.ts'
+import { cannotRestart } from '../upgrade/error.ts'
+import type { Inventory } from '../upgrade/inventory.ts'
+import { upgradePlansIn } from './inherit.ts'
+
+/** By the Plan's status, because a worker can write anything in its node record. */
+const hasNodeInProgress = ({ status }: Plan): boolean =>
+  status.applying.length > (status.nodeCounts?.failed ?? 0)
+
+export async function requireRestartSupported(
+  client: Client,
+  settings: Settings,
+  { command }: Prefixes,
+): Promise<void> {
+  if ((await readLeaderDefaults(client, settings)).restarts) return
+  throw cannotRestart(
+    'the controller is too old to restart nodes',
+    `Update it, for example with: ${command} install`,
+  )
+}
+
+/** An upgrade that only waits is no obstacle, because a restart may be what it waits for. */
+export function requireNoUpgradeInProgress(
+  inventory: Inventory,
+  settings: Settings,
+  { command }: Prefixes,
+): void {
+  const busy = upgradePlansIn(inventory, settings).find(hasNodeInProgress)
+  if (busy === undefined) return
+  throw cannotRestart(
+    `Plan ${busy.metadata.name} is upgrading ${upToFive(busy.status.applying)}`,
+    `Wait until it has finished. Follow it with: ${command} status --watch`,
+  )
+}
+
+/** Returns the Plan of the last restart, if there is one. */
+export function replaceableRestart(
+  { plans }: Inventory,
+  { namespace }: Settings,
+  { command }: Prefixes,
+): Plan | undefined {
+  const view = plans.find((stored) => stored.view.key === `${namespace}/${RESTART_PLAN}`)?.view
+  if (view === undefined) return undefined
+  const { plan } = view
+  if (plan === undefined || !isRestartPlan(plan))
+    throw cannotRestart(
+      `Plan ${RESTART_PLAN} exists, but is not the Plan of a restart`,
+      'Delete it, or give it another name',
+    )
+  if (plan.metadata.deletionTimestamp !== undefined)
+    throw cannotRestart(`Plan ${RESTART_PLAN} is being deleted`, 'Try again when it is gone')
+  const hasStopped = plan.status.leadingHold?.endedBy === 'person' && !hasNodeInProgress(plan)
+  if (isComplete(view) || hasStopped) return plan
+  throw cannotRestart(
+    'the last restart has not finished',
+    `Follow it with "${command} status --watch", or stop it with: ${command} abort ${RESTART_PLAN}`,
+  )
+}
