@@ -55,7 +55,7 @@ test.each([
   ['completion ', 'bash zsh fish'],
   ['completion zsh ', ''],
   ['controller ', ''],
-  ['payload ', 'upgrade prepare standby images'],
+  ['payload ', 'upgrade prepare standby images restart prepare-restart'],
   ['explain c', 'controller'],
   ['explain node ', 'agent-1 agent-2 server-1'],
   ['explain plan s', 'servers'],

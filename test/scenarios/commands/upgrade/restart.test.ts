@@ -135,6 +135,7 @@ test('nodes that join, are re-created or get the label later are not restarted',
   await label('late')
   await pass(cluster, 10)
   expect([restarts(cluster, since), cluster.complete(PLAN)]).toEqual([[], true])
+  expect(stored(cluster, PLAN).status.nodeCounts).toMatchObject({ selected: 0 })
 })
 
 test('a dry run and a refusal write nothing, and the selector of the Plan matches no node', async () => {
