@@ -125,6 +125,8 @@ export const ANNOTATION_ALLOW_VERSION = 'rollback.drover.io/allow-version'
  * install, so it has a prefix of its own too.
  */
 export const ANNOTATION_PATH = 'upgrade.drover.io/path'
+/** On the Plan of `drover restart`: its nodes (api/restart.ts). The prefix has the same purpose. */
+export const ANNOTATION_RESTART = 'restart.drover.io/request'
 /** On a Plan: a version that is installed even if Helm then deletes CRDs that have objects. */
 export const ANNOTATION_ALLOW_CRD_LOSS = 'drover.io/allow-crd-loss'
 /** On a Plan: a version, and the images that every node needs for it (api/image-list.ts). */

@@ -1,11 +1,11 @@
 /** Reads from the Plans which revisions the controller has replaced, because they had no image. */
+import { parseMemory } from '../../api/memory.ts'
+import { ANNOTATION_MEMORY } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import { isSameVersion } from '../../api/release.ts'
 import { lowerRevisions, revisionWithImage } from '../../api/revisions.ts'
 import { pathOf } from '../../api/upgrade-path.ts'
 import type { Version } from '../../api/version.ts'
-import { revisionFactsOf } from '../../rollout/plans/revision-facts.ts'
-import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import type { Target } from './target.ts'
 
 /** The lower revision that the Plan installs in place of its version. */
@@ -22,14 +22,17 @@ export function withReplacement(target: Target, plans: readonly Plan[]): Target 
   return { ...target, version }
 }
 
-/**
- * As sentences without final periods.
- * @param all the Plans of the namespace
- */
-export function replacementsText([plan]: readonly Plan[], all: readonly PlanView[]): string[] {
+function withoutImageIn({ metadata }: Plan): readonly string[] {
+  const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
+  return (state.ok && state.memory?.withoutImage) || []
+}
+
+/** As sentences without final periods. */
+export function replacementsText(plans: readonly Plan[]): string[] {
+  const [plan] = plans
   const path = plan && pathOf(plan)
   if (plan === undefined || path === undefined) return []
-  const facts = revisionFactsOf(all, [])
+  const facts = { withoutImage: new Set(plans.flatMap(withoutImageIn)), running: [] }
   const note = (chosen: Version, taken: Version = chosen): string[] =>
     taken === chosen
       ? []

@@ -18,6 +18,8 @@ const ANNOTATION_WORKLOADS = 'drover.io/workloads'
 const ANNOTATION_CHECKS_IMAGES = 'drover.io/checks-images'
 /** `true HOLDER`. An older controller would ignore a Plan's steps. */
 const ANNOTATION_FOLLOWS_PATHS = 'drover.io/follows-paths'
+/** `true HOLDER`. An older controller would report a restart as complete, without any node. */
+const ANNOTATION_RESTARTS = 'drover.io/restarts'
 
 /** Undefined where the leader has published nothing, which means Off and Report. */
 interface LeaderDefaults {
@@ -25,6 +27,7 @@ interface LeaderDefaults {
   readonly workloads: Settings['workloads'] | undefined
   readonly checksImages: boolean
   readonly followsPaths: boolean
+  readonly restarts: boolean
 }
 
 export function leaseAnnotations(
@@ -34,6 +37,7 @@ export function leaseAnnotations(
   const abilities = {
     [ANNOTATION_CHECKS_IMAGES]: `true ${holder}`,
     [ANNOTATION_FOLLOWS_PATHS]: `true ${holder}`,
+    [ANNOTATION_RESTARTS]: `true ${holder}`,
   }
   if (supervise === 'Off' && workloads === 'Report') return abilities
   return {
@@ -49,6 +53,7 @@ export const NO_LEASE_ANNOTATIONS: Readonly<Record<string, undefined>> = {
   [ANNOTATION_WORKLOADS]: undefined,
   [ANNOTATION_CHECKS_IMAGES]: undefined,
   [ANNOTATION_FOLLOWS_PATHS]: undefined,
+  [ANNOTATION_RESTARTS]: undefined,
 }
 
 /** @throws when the Lease exists but cannot be read */
@@ -68,6 +73,7 @@ export async function readLeaderDefaults(
     workloads: published(ANNOTATION_WORKLOADS, WORKLOAD_MODES),
     checksImages: published(ANNOTATION_CHECKS_IMAGES, ['true']) !== undefined,
     followsPaths: published(ANNOTATION_FOLLOWS_PATHS, ['true']) !== undefined,
+    restarts: published(ANNOTATION_RESTARTS, ['true']) !== undefined,
   }
 }
 

@@ -10,6 +10,7 @@ import type { Plan } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { hasReleaseRules, isSameVersion } from '../../api/release.ts'
 import { rollbackRequestError } from '../../api/rollback-request.ts'
+import { restartRequestError } from '../../api/restart.ts'
 import { pathError } from '../../api/upgrade-path.ts'
 import { scriptsIn } from '../../api/secret-scripts.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -61,7 +62,8 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
   const invalid =
     validatePlan(plan, (name) => !secrets.missing.has(name)) ??
     rollbackRequestError(plan) ??
-    pathError(plan)
+    pathError(plan) ??
+    restartRequestError(plan)
   const { selected, leftOut } = selectedBy(plan, reconcile)
   const writable = stateError === undefined
   const request = openRequest(plan, state)
