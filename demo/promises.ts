@@ -3,7 +3,7 @@
  * the `drover` command.
  */
 import { NAMESPACE } from '../src/commands/demo/scenario.ts'
-import type { Verdict } from '../src/commands/demo/summary.ts'
+import type { DemoVerdict } from '../src/commands/demo/summary.ts'
 import type { Sandbox } from '../src/sandbox/cluster.ts'
 import { createJudge, type Judge } from '../test/simulation/checkers/judge.ts'
 
@@ -35,7 +35,7 @@ export const OTHER_CHECKS: Readonly<Record<string, string>> = {
   supervision: 'a supervised node is checked and backed up first, and runs no stock script',
 }
 
-export const checkPromises = (sandbox: Sandbox, complete: boolean): readonly Verdict[] =>
+export const checkPromises = (sandbox: Sandbox, complete: boolean): readonly DemoVerdict[] =>
   verdictsOf(checkHistory(sandbox, complete))
 
 /**
@@ -66,9 +66,9 @@ function checkHistory(sandbox: Sandbox, complete: boolean): Judge {
 }
 
 /** The promises, then the other checks that applied, each with its count or its first violation. */
-export function verdictsOf(judge: Pick<Judge, 'checks' | 'violations'>): Verdict[] {
+export function verdictsOf(judge: Pick<Judge, 'checks' | 'violations'>): DemoVerdict[] {
   const counts = judge.checks()
-  const verdict = (what: string, checkers: readonly string[]): Verdict[] => {
+  const verdict = (what: string, checkers: readonly string[]): DemoVerdict[] => {
     const broken = judge.violations.find(({ promise }) => checkers.includes(promise))
     if (broken !== undefined) return [{ what, ok: false, seen: broken.message }]
     const count = checkers.reduce((sum, checker) => sum + (counts[checker] ?? 0), 0)

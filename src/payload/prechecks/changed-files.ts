@@ -7,7 +7,7 @@ import { shortenLine } from '../../base/log-excerpt.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Unit } from '../find/service-config.ts'
 import type { MachineFiles } from '../machine/host.ts'
-import { startedAt } from '../machine/processes.ts'
+import { type MachineProcess, startedAt } from '../machine/processes.ts'
 import { lastChangeOf } from '../packages/rewritten-files.ts'
 import { kubeletDropIns } from './kubelet-drop-ins.ts'
 import { type NextStart, readNextStart } from './next-start.ts'
@@ -29,19 +29,36 @@ export function changedFiles(machine: MachineFiles, service: Service): readonly 
   }
 }
 
-/** The files that the service is not known to have started with, in the order of precedence. */
-export function untriedFiles(machine: MachineFiles, next: NextStart): readonly string[] {
+/** The existing files that the next start reads, in the order of precedence. */
+export function startFiles(machine: MachineFiles, next: NextStart): readonly string[] {
   const { service, configFiles, registriesFile } = next
-  const { main, unit, configuration } = service
-  const started = (startedAt(machine, main) ?? 0) + START_PRECISION_MS
-  const isNewer = (path: string): boolean => lastChangeOf(machine, path) > started
-  const files = [
+  const { unit, configuration } = service
+  return [
     ...CONTAINERD_TEMPLATES.map((name) => `${configuration.dataDir}/agent/etc/containerd/${name}`),
     ...kubeletDropIns(machine, service),
     registriesFile,
     ...configFiles,
     ...(unit === undefined ? [] : [...unit.environmentFiles, ...unitFiles(machine, unit)]),
-  ].filter((path) => machine.stat(path)?.kind === 'file' && isNewer(path))
+  ].filter((path) => machine.stat(path)?.kind === 'file')
+}
+
+export const hasChangedSince = (
+  machine: MachineFiles,
+  process: MachineProcess,
+  path: string,
+): boolean => lastChangeOf(machine, path) > (startedAt(machine, process) ?? 0) + START_PRECISION_MS
+
+export function hasUnitChanged(machine: MachineFiles, { main, unit }: Service): boolean {
+  const paths = unit === undefined ? [] : [...unitFiles(machine, unit), ...dropInFolders(unit)]
+  return paths.some((path) => hasChangedSince(machine, main, path))
+}
+
+/** The files that the service is not known to have started with, in the order of precedence. */
+export function untriedFiles(machine: MachineFiles, next: NextStart): readonly string[] {
+  const { service, configFiles } = next
+  const { main, unit } = service
+  const isNewer = (path: string): boolean => hasChangedSince(machine, main, path)
+  const files = startFiles(machine, next).filter(isNewer)
   // Only its folder shows that a drop-in was removed.
   const folders = [
     ...configFiles.slice(0, 1).map((path) => `${path}.d`),

@@ -3,14 +3,20 @@ import { findServices, onlyService, type Service } from '../find/find-service.ts
 import { runsInstalledBinary } from '../find/running-binary.ts'
 import { awaitsVerdict, currentJournal } from '../journal/current-journal.ts'
 import type { Host } from '../machine/host.ts'
+import { listProcesses } from '../machine/processes.ts'
 import type { Run, Success } from '../options.ts'
+import { hasChangedSince, hasUnitChanged } from '../prechecks/changed-files.ts'
 import { checkPrograms } from '../prechecks/file-permissions.ts'
+import { readNextStart } from '../prechecks/next-start.ts'
 import { requireSupervisor } from '../prechecks/prechecks.ts'
 import { needsReload, requireRestartable } from '../prechecks/restartable.ts'
 import { Refusal } from '../refusal.ts'
+import { readRestartJournal } from './restart-journal.ts'
 
 /** @throws Refusal */
 export async function prepareRestart(host: Host, run: Run): Promise<Success> {
+  // A journal that cannot be read would otherwise fail the node after its drain.
+  readRestartJournal(host.machine)
   await checkRestart(host, run, onlyService(findServices(host), run.options.unit))
   return { result: 'Prepared', message: 'ready for the restart' }
 }
@@ -22,11 +28,45 @@ export async function checkRestart(host: Host, { options }: Run, service: Servic
   await requireNoUnverifiedUpgrade(host)
   await requireSupervisor(host, service)
   await requireRestartable(host, service, undefined, options)
-  if (options.configCheck && (await needsReload(host, service)))
-    throw new Refusal(
-      'InvalidConfiguration',
-      `a restart would not apply the changes to ${service.unit?.name}; run "systemctl daemon-reload" on the machine, and retry`,
-    )
+  if (!options.configCheck) return
+  requireSameData(host, service)
+  await requireUnitLoaded(host, service)
+  requireInitScriptLoaded(host, service)
+}
+
+/** With an empty folder, a server would found a new cluster, or join as a new member. */
+function requireSameData({ machine }: Host, service: Service): void {
+  const { dataDir } = readNextStart(machine, service).service.configuration
+  if ((machine.list(dataDir) ?? []).length > 0) return
+  throw new Refusal(
+    'InvalidConfiguration',
+    `the data-dir ${dataDir} is missing or empty, so the service would start without its data; move the data while the service is stopped`,
+  )
+}
+
+/** systemd 255 asks for a reload of every unit once any has been enabled (systemd#36785). */
+async function requireUnitLoaded(host: Host, service: Service): Promise<void> {
+  if (!hasUnitChanged(host.machine, service) || !(await needsReload(host, service))) return
+  throw new Refusal(
+    'InvalidConfiguration',
+    `a restart would not apply the changes to ${service.unit?.name}; run "systemctl daemon-reload" on the machine, and retry`,
+  )
+}
+
+/** supervise-daemon starts the service again with the arguments and variables that it got itself. */
+function requireInitScriptLoaded(host: Host, { openRcService, distribution, main }: Service): void {
+  const supervisor = listProcesses(host).find(({ pid }) => pid === main.parent)
+  if (openRcService === undefined || supervisor === undefined) return
+  const changed = [
+    `/etc/init.d/${openRcService}`,
+    `/etc/conf.d/${openRcService}`,
+    `/etc/rancher/${distribution}/${openRcService}.env`,
+  ].find((path) => hasChangedSince(host.machine, supervisor, path))
+  if (changed === undefined) return
+  throw new Refusal(
+    'InvalidConfiguration',
+    `under OpenRC, Drover's restart would not apply the changes to ${changed}; run "rc-service ${openRcService} restart" on the machine`,
+  )
 }
 
 /** @throws Refusal `BinaryChanged` */

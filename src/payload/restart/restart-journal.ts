@@ -33,6 +33,8 @@ const schema = z.object({
   /** Identity of the process that the restart ends. */
   before: z.string(),
   baseline: baselineSchema,
+  /** The static pods that had no manifest before. */
+  disabledPods: z.array(z.string()),
   /** How long the new process must stay healthy. */
   stableMs: z.number(),
   /** The files that had changed since the old process started. */

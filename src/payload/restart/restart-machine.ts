@@ -7,6 +7,7 @@ import { messageOf } from '../../base/errors.ts'
 import { handOverLeadership } from '../etcd/etcd-leader.ts'
 import { quorumRefusal, quorumRisk, waitForQuorum } from '../etcd/etcd-quorum.ts'
 import { findServiceOf, findServices, onlyService, type Service } from '../find/find-service.ts'
+import { FIRST_STATIC_PODS, hasManifest, LATE_PODS, type StaticPod } from '../find/static-pods.ts'
 import { targetOfService } from '../find/target.ts'
 import { LOCK_WAIT_MS, lockMachine } from '../journal/journal.ts'
 import type { Host } from '../machine/host.ts'
@@ -105,7 +106,11 @@ async function observeBeforeRestart(
   )
   if (version === undefined) throw new Refusal('Failed', `cannot read the version of ${binary}`)
   // A retry must not excuse what the failed restart has broken.
-  const inheritedBaseline = last?.progress.state === 'Verified' ? undefined : last?.baseline
+  const unverified = last?.progress.state === 'Verified' ? undefined : last
+  const inheritedBaseline = unverified?.baseline
+  const wasDisabled = (pod: StaticPod): boolean =>
+    !hasManifest(host.machine, service.configuration.dataDir, pod) ||
+    unverified?.disabledPods.includes(pod) === true
   const baseline = await observeBaseline(
     host,
     run,
@@ -126,6 +131,7 @@ async function observeBeforeRestart(
     sha256: await host.machine.sha256(binary),
     before: identityOf(main),
     baseline: requiredOfNewRelease({ baseline, inheritedBaseline }) ?? baseline,
+    disabledPods: [...FIRST_STATIC_PODS, ...LATE_PODS].filter(wasDisabled),
     stableMs: await stableMsFor(host, run, service),
     changed: [...changedFiles(host.machine, service)],
     configuration,

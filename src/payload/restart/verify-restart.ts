@@ -4,7 +4,7 @@ import { messageOf } from '../../base/errors.ts'
 import { findServiceOf, type Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
 import type { Run } from '../options.ts'
-import { listFiles } from '../prechecks/changed-files.ts'
+import { listFiles, startFiles } from '../prechecks/changed-files.ts'
 import { readNextStart } from '../prechecks/next-start.ts'
 import { withKubeletError } from '../verify/kubelet-log.ts'
 import { serviceLog, withFatalError } from '../verify/service-log.ts'
@@ -13,11 +13,10 @@ import type { RestartJournal, RestartVerdict } from './restart-journal.ts'
 
 /** Of the contents, because a tool may write the same files again at any time. */
 export function configurationChecksum({ machine }: Host, service: Service): string {
-  const { configFiles, registriesFile, args } = readNextStart(machine, service)
-  const files = [...configFiles, registriesFile, ...(service.unit?.environmentFiles ?? [])]
-  const contents = files.map((path) => machine.text(path))
+  const next = readNextStart(machine, service)
+  const contents = startFiles(machine, next).map((path) => machine.text(path))
   return createHash('sha256')
-    .update(JSON.stringify([args, contents]))
+    .update(JSON.stringify([next.args, contents]))
     .digest('hex')
 }
 

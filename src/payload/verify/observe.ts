@@ -31,6 +31,8 @@ export interface Expected {
   readonly baseline?: Baseline | undefined
   /** The pods to verify when no baseline was recorded. */
   readonly staticPods?: readonly StaticPod[] | undefined
+  /** These are verified too if the configuration now enables them. */
+  readonly disabledPods?: readonly string[]
   /** Identity (pid/start) of the old process, which does not count. */
   readonly before: string | undefined
 }
@@ -151,13 +153,16 @@ function evaluateNode(
 /** Observes what starts after the kubelet. */
 async function observeComponents(
   host: Host,
-  { dataDir, phase, baseline, staticPods = [] }: Expected,
+  { dataDir, phase, baseline, staticPods = [], disabledPods = [] }: Expected,
   service: Service,
   processes: readonly MachineProcess[],
   serviceIdentities: readonly string[],
 ): Promise<Observation> {
   const { machine } = host
-  const required: readonly string[] = baseline?.pods ?? staticPods
+  const enabled = [...FIRST_STATIC_PODS, ...LATE_PODS].filter(
+    (pod) => disabledPods.includes(pod) && hasManifest(machine, dataDir, pod),
+  )
+  const required: readonly string[] = [...(baseline?.pods ?? staticPods), ...enabled]
   const release = phase === 'roll-back' ? 'restored' : 'new'
   const identities = [...serviceIdentities]
   const unsettled: StaticPod[] = []

@@ -2,6 +2,7 @@ import { describe, expect, test } from '@jest/globals'
 import { BINARY, carry, NEW, OLD, podInfo, rke2Machine, run } from '../../../support/payload/kit.ts'
 import { Crash, type Machine, program } from '../../../support/payload/machine.ts'
 import { serveEtcd } from '../etcd/etcd.ts'
+import { k3sMachine } from '../k3s-machine.ts'
 
 const CONFIG = '/etc/rancher/rke2/config.yaml'
 
@@ -128,6 +129,53 @@ describe.each(['prepare-restart', 'restart'] as const)('%s refuses', (command) =
       code: 0,
       stdout: 'yes\n',
     })
+    // systemd says so of every unit once another has been enabled.
+    expect((await run(machine, 'prepare-restart')).result.result).toBe('Prepared')
+    machine.file('/etc/systemd/system/rke2-server.service.d/a.conf', '[Service]\nNice=1\n')
     expect((await run(machine, command)).result.message).toContain('systemctl daemon-reload')
   })
+
+  test.each([
+    [CONFIG, 'data-dir: /data/rke2\n', 'would start without its data'],
+    ['/var/lib/drover/restart.json', '', 'cannot read /var/lib/drover/restart.json'],
+  ])('%s with %j', async (path, text, problem) => {
+    const machine = server()
+    machine.file(path, text)
+    expect((await run(machine, command)).result.message).toContain(problem)
+    expect(restartsOf(machine)).toBe(0)
+  })
+
+  test.each(['/etc/init.d/k3s', '/etc/rancher/k3s/k3s.env'])(
+    'a change to %s under OpenRC',
+    async (path) => {
+      const machine = k3sMachine({ openrc: true })
+      machine.advance(60_000)
+      expect((await run(machine, 'prepare-restart')).result.result).toBe('Prepared')
+      machine.file(path, 'K3S_TOKEN=new\n')
+      expect((await run(machine, command)).result.message).toContain('rc-service k3s restart')
+    },
+  )
+})
+
+test('a static pod that the change enables is verified, also in a retry', async () => {
+  const machine = server()
+  machine.state.pods = [...machine.state.pods, 'kube-proxy']
+  machine.state.broken = ['kube-proxy']
+
+  for (const planHash of ['first', 'next'])
+    expect(await restart(machine, planHash)).toMatchObject({
+      result: 'NotProven',
+      message: expect.stringContaining('kube-proxy'),
+    })
+})
+
+test.each([
+  '/var/lib/rancher/rke2/agent/etc/containerd/config.toml.tmpl',
+  '/var/lib/rancher/rke2/agent/etc/kubelet.conf.d/10-a.conf',
+  '/etc/systemd/system/rke2-server.service.d/a.conf',
+])('a repair of %s during the restart is noticed', async (path) => {
+  const machine = server()
+  machine.state.onStart = () => void machine.file(path, '# repaired\n')
+
+  expect((await restart(machine)).result).toBe('ManualIntervention')
 })
