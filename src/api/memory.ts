@@ -228,6 +228,8 @@ const planState = z.looseObject({
    * `+`. `insteadOf` is the channel's revision, if that has no image.
    */
   step: z.looseObject({ version: z.string(), insteadOf: z.string().optional() }).optional(),
+  /** For one hash of a restart: the nodes that have begun it or failed, until they are done. */
+  restart: z.looseObject({ hash: z.string(), unverified: z.array(z.string()) }).optional(),
   /** Revisions that Drover chose, and whose upgrade image a server has not found. Oldest first. */
   withoutImage: z.array(z.string()).optional(),
   /** The releases of the Plan's channel. */

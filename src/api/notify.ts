@@ -157,6 +157,8 @@ export type NotifyMessage = {
   readonly cause?: string
   /** Set for the events about a rollout, if it is a rollback. */
   readonly rollback?: true
+  /** Set for the events about `drover restart`, whose `version` is no release. */
+  readonly restart?: true
   /** Set for WaveDone and ApprovalNeeded. */
   readonly wave?: string
   /** Set for NodeFailed and RolloutStalled: a reason from docs/runbook.md. */

@@ -4,6 +4,7 @@ import { isIncomplete, type Rehearsal, rehearse } from '../commands/rehearsal/re
 import { readSnapshot } from '../commands/rehearsal/snapshot.ts'
 import { withManifests } from '../commands/rehearsal/unapplied-manifests.ts'
 import { type RestartProposal, restartManifest } from '../commands/restart/propose-restart.ts'
+import { needsManualAction } from '../commands/upgrade/blocked.ts'
 import { isIntended } from '../commands/view/outcome.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { keyOfPlan } from '../rollout/reconcile/rollout.ts'
@@ -31,7 +32,7 @@ export async function previewRestart(
     const snapshot = await readSnapshot(process, settings, amend, signal)
     const rehearsal = await withDefaultSignals(() => rehearse(snapshot, [keyOfPlan(proposal.plan)]))
     return {
-      verdict: leavesNodesBehind(rehearsal) ? 'Failed' : 'Passed',
+      verdict: needsManualAction(rehearsal) || leavesNodesBehind(rehearsal) ? 'Failed' : 'Passed',
       lines: rehearsalSummary(rehearsal, 'restart'),
     }
   } catch (error) {

@@ -5,6 +5,7 @@
 import type { NodeCounts } from '../api/plan.ts'
 import { defaultEndedBy, isFailureReason } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
+import { isRestartPlan } from '../api/restart.ts'
 import type { Clock } from '../base/clock.ts'
 import type {
   FailureCount,
@@ -120,6 +121,8 @@ function stallsIn({ plans, settings }: ClusterState): readonly Stall[] {
     const stalled = conditions.find(({ type, status }) => type === 'Stalled' && status === 'True')
     if (view.namespace !== settings.namespace || stalled === undefined) return []
     const reason = stalled.reason ?? ''
+    // The Plan of a restart stays for its history, and a stall silences other alerts.
+    if (reason === 'Aborted' && isRestartPlan(view.plan)) return []
     // The only reason that is not a blocker's is NodeFailed.
     return [{ plan: view.key, reason, endedBy: defaultEndedBy(reason) ?? 'person' }]
   })

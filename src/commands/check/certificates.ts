@@ -1,4 +1,6 @@
 /** Reports expiring certificates. Events can be forged, so none of this is ever an error. */
+import { isAtLeast } from '../../api/bundled-crds.ts'
+import type { FirstReleases } from '../../api/known-crds.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../../kube/client/client.ts'
@@ -11,11 +13,14 @@ import {
   type Validity,
 } from './certificate-events.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
-import { type CheckedUpgrade, nodeRef } from './upgrade.ts'
+import { type CheckedUpgrade, nodeRef, versionsOf } from './upgrade.ts'
 
 /** A node repeats its warning every 30 minutes. This allows for one that is lost. */
 const MAX_AGE_MS = 60 * 60_000
 const CLOCK_SKEW_MS = 5 * 60_000
+
+/** The releases of April 2024 (k3s-io/k3s#9772). */
+const HAS_MONITOR: FirstReleases = ['v1.27.13', 'v1.28.9', 'v1.29.4']
 
 interface CertificateKind {
   readonly code: CheckProblem['code']
@@ -54,7 +59,9 @@ export async function checkCertificates(
     .filter(({ lastSeenMs }) => lastSeenMs <= nowMs + CLOCK_SKEW_MS)
     .toSorted((a, b) => b.lastSeenMs - a.lastSeenMs)
   const byNode = groupedBy(newestFirst, ({ node }) => node)
+  const silent = versionsOf(nodes).find((version) => !isAtLeast(version, HAS_MONITOR))
   return {
+    notChecked: silent && `${silent.text} does not report expiring certificates`,
     problems: nodes.flatMap((node) => problemsOf(node, byNode.get(node.name) ?? [], nowMs)),
     passed: 'no node has recently reported an expiring certificate',
   }

@@ -93,7 +93,10 @@ function problemsOf(
     add(
       'NodeFailed',
       false,
-      `the upgrade of ${subject} to ${toReleaseForm(failure.target)} has failed (${failure.reason})` +
+      (failure.restart === true
+        ? `the restart of ${subject}`
+        : `the upgrade of ${subject} to ${toReleaseForm(failure.target)}`) +
+        ` has failed (${failure.reason})` +
         (node.unschedulable ? ', and the node is cordoned' : ''),
       'Run "drover status" for the cause and the next step.',
     )

@@ -7,6 +7,7 @@ import {
   isTrustedEtcdMember,
 } from '../../rollout/reconcile/node.ts'
 import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
+import { drainText } from '../upgrade/describe.ts'
 import type { Inventory } from '../upgrade/inventory.ts'
 import type { RestartProposal } from './propose-restart.ts'
 
@@ -28,7 +29,7 @@ export function restartConsequences(proposal: RestartProposal, inventory: Invent
     'The service restarts on one node at a time, servers first, with the configuration that is on that machine by then. The first failure stops the restart.',
     plan.spec.drain === undefined
       ? 'Each node is cordoned, but not drained. Its pods keep running, and may be unready for a moment.'
-      : 'Each node is drained first. That deletes emptyDir data, and pods without a controller do not return.',
+      : ['Each node is drained first.', ...drainText([proposal])].join(' '),
     'Drover takes no backup, and cannot put an earlier configuration back. If a node does not start, you must repair it on the machine.',
   ]
   if (interruptsApi(nodes, inventory))

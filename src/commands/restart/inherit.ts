@@ -1,4 +1,5 @@
 /** What a restart takes over from the Plans that upgrade its nodes. */
+import { isDeepStrictEqual } from 'node:util'
 import type { ContainerSpec, Plan, PlanSpec } from '../../api/plan.ts'
 import { RESTART_PLAN } from '../../api/restart.ts'
 import type { Settings } from '../../base/settings.ts'
@@ -16,14 +17,32 @@ interface Schedule {
   readonly window: PlanSpec['window']
 }
 
-interface Inheritance extends Schedule {
-  readonly envs: NonNullable<ContainerSpec['envs']>
+interface Inheritance {
+  readonly policy: string | undefined
+  /** Only the fields that one of the Plans sets. */
+  readonly spec: Partial<PlanSpec>
+  readonly container: Pick<ContainerSpec, 'envs' | 'securityContext'>
 }
 
 const NO_SCHEDULE: Schedule = { policy: undefined, window: undefined }
 
 /** These say how slowly the machines start. Options that skip a check were meant for an upgrade. */
-const TIME_LIMITS = ['DROVER_PAYLOAD_TIMEOUT', 'DROVER_PAYLOAD_MAX_WAIT']
+const TIME_LIMITS = ['TIMEOUT', 'MAX_WAIT', 'STABLE', 'MAX_CRASHES'].map(
+  (name) => `DROVER_PAYLOAD_${name}`,
+)
+
+const UNIT = 'DROVER_PAYLOAD_UNIT'
+
+/** What the pods need on these nodes, and the pace. The first Plan that sets a field counts. */
+const FIELDS = [
+  'serviceAccountName',
+  'imagePullSecrets',
+  'priorityClassName',
+  'jobActiveDeadlineSecs',
+  'postCompleteDelay',
+] as const
+
+const SEPARATELY = 'Restart the nodes of each Plan separately with --selector, servers first'
 
 export const upgradePlansIn = ({ plans, policies }: Inventory, settings: Settings): Plan[] =>
   plans
@@ -33,7 +52,7 @@ export const upgradePlansIn = ({ plans, policies }: Inventory, settings: Setting
 
 /** @throws DroverError `CannotRestart` if it is unclear which rules apply */
 export function inheritanceFor(
-  nodes: readonly NodeView[],
+  { nodes, drains }: { readonly nodes: readonly NodeView[]; readonly drains: boolean },
   inventory: Inventory,
   settings: Settings,
 ): Inheritance {
@@ -45,10 +64,41 @@ export function inheritanceFor(
   const plans = upgradePlansIn(inventory, settings).filter(
     (plan) => selectNodes(plan, nodes).selected.size > 0,
   )
-  const variables = plans.flatMap(({ spec }) => spec.upgrade.envs ?? [])
-  const envs = TIME_LIMITS.flatMap((limit) => variables.find(({ name }) => name === limit) ?? [])
   const hasOwnPolicy = inventory.policies.some((view) => namesPlan(view, RESTART_PLAN))
-  return { envs, ...(hasOwnPolicy ? NO_SCHEDULE : sharedSchedule(plans, inventory, settings)) }
+  const { policy, window } = hasOwnPolicy ? NO_SCHEDULE : sharedSchedule(plans, inventory, settings)
+  const specs = plans.map(({ spec }) => spec)
+  const drain = drains
+    ? shared(
+        'spec.drain',
+        specs.flatMap((spec) => spec.drain ?? []),
+      )
+    : undefined
+  const fields = FIELDS.flatMap((field) => {
+    const value = specs.find((spec) => spec[field] !== undefined)?.[field]
+    return value === undefined ? [] : [[field, value] as const]
+  })
+  return {
+    policy,
+    spec: { ...Object.fromEntries(fields), ...(window && { window }), ...(drain && { drain }) },
+    container: containerFrom(specs.map(({ upgrade }) => upgrade)),
+  }
+}
+
+function containerFrom(containers: readonly ContainerSpec[]): Inheritance['container'] {
+  const variables = containers.flatMap(({ envs = [] }) => envs)
+  const limits = TIME_LIMITS.flatMap((limit) => variables.find(({ name }) => name === limit) ?? [])
+  const unit = shared(
+    UNIT,
+    containers.map(({ envs }) => envs?.find(({ name }) => name === UNIT)),
+  )
+  const [securityContext] = containers.flatMap((container) => container.securityContext ?? [])
+  return { envs: limits.concat(unit ?? []), ...(securityContext && { securityContext }) }
+}
+
+/** For a setting with which one Plan's value could harm the nodes of another. */
+function shared<T>(setting: string, [first, ...others]: readonly T[]): T | undefined {
+  if (others.every((other) => isDeepStrictEqual(other, first))) return first
+  throw cannotRestart(`the Plans of these nodes differ in ${setting}`, SEPARATELY)
 }
 
 function sharedSchedule(
@@ -64,7 +114,7 @@ function sharedSchedule(
   if (new Set(schedules.map((schedule) => JSON.stringify(schedule))).size > 1)
     throw cannotRestart(
       `the Plans of these nodes have different RolloutPolicies or windows: ${upToFive(plans.map(({ metadata }) => metadata.name))}`,
-      `Restart the nodes of each Plan separately with --selector, servers first, or add ${RESTART_PLAN} to spec.planNames of the policy that should apply`,
+      `${SEPARATELY}, or add ${RESTART_PLAN} to spec.planNames of the policy that should apply`,
     )
   return schedules[0] ?? NO_SCHEDULE
 }

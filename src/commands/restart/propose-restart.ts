@@ -73,7 +73,11 @@ export function proposeRestart(
     )
   requireNoUpgradeInProgress(inventory, settings, prefixes)
   const previous = replaceableRestart(inventory, settings, prefixes)
-  const { policy, window, envs } = inheritanceFor(nodes, inventory, settings)
+  const { policy, ...inherited } = inheritanceFor(
+    { nodes, drains: wish.drains },
+    inventory,
+    settings,
+  )
   const spec: PlanSpec = {
     ...newSpec('server', {
       image: RESTART_IMAGE,
@@ -82,9 +86,9 @@ export function proposeRestart(
       hasServiceAccount: inventory.hasServiceAccount,
       taints: nodes.flatMap(({ taints }) => taints),
     }),
-    ...(window && { window }),
+    ...inherited.spec,
     nodeSelector: NO_NODE,
-    upgrade: { image: RESTART_IMAGE, envs },
+    upgrade: { image: RESTART_IMAGE, ...inherited.container },
     version: versionAt(wish.at),
   }
   const request: RestartRequest = { v: 1, policy, nodes: nodes.map(restartMarkOf).toSorted() }

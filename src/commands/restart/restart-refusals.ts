@@ -57,8 +57,9 @@ export function replaceableRestart(
     )
   if (plan.metadata.deletionTimestamp !== undefined)
     throw cannotRestart(`Plan ${RESTART_PLAN} is being deleted`, 'Try again when it is gone')
-  const hasStopped = plan.status.leadingHold?.endedBy === 'person' && !hasNodeInProgress(plan)
-  if (isComplete(view) || hasStopped) return plan
+  const { leadingHold, nodeCounts } = plan.status
+  const needsOperator = leadingHold?.endedBy === 'person' || (nodeCounts?.failed ?? 0) > 0
+  if (isComplete(view) || (needsOperator && !hasNodeInProgress(plan))) return plan
   throw cannotRestart(
     'the last restart has not finished',
     `Follow it with "${command} status --watch", or stop it with: ${command} abort ${RESTART_PLAN}`,

@@ -145,7 +145,7 @@ export const notesOnManifests = (proposal: UpgradeProposal, inventory: Inventory
   ...omissions(proposal, inventory),
 ]
 
-function drainText(changes: readonly PlanChange[]): string[] {
+export function drainText(changes: readonly Pick<PlanChange, 'plan' | 'nodes'>[]): string[] {
   const drains = changes.flatMap(({ plan, nodes }) => (nodes.length > 0 && plan.spec.drain) || [])
   if (drains.length === 0) return []
   const losses = [

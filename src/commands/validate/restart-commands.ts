@@ -15,7 +15,7 @@ const KILL_SCRIPT = /^(?:rke2|k3s)-killall\.sh$/
 const REBOOT = /^(?:(?:--|soft-)?reboot(?:\.target)?|shutdown|poweroff|halt|kexec|sysrq-trigger)$/
 
 /** These only read, or work on a file that may be named like a command. */
-const HARMLESS = /^(?:grep|last|test|\[\[?|touch|rm|ls|cat)$/
+const HARMLESS = /^(?:grep|last|test|\[\[?|touch|rm|ls|cat|stat|(?:un)?mask)$/
 
 const basename = (word: string): string => word.slice(word.lastIndexOf('/') + 1)
 
@@ -35,9 +35,18 @@ export function stopsServer(pipelines: readonly Words[]): boolean {
   const isAboutServer = (words: Words): boolean =>
     namesServer(words) || variablesIn(words).some((name) => variables.has(name))
   return pipelines.some(
-    (words) => runs(words, KILL_SCRIPT) || (stopsSomething(words) && isAboutServer(words)),
+    (words) =>
+      runs(words, KILL_SCRIPT) ||
+      runsK3sInstaller(words) ||
+      (stopsSomething(words) && isAboutServer(words)),
   )
 }
+
+/** Unlike that of RKE2, it restarts the service. */
+const runsK3sInstaller = (words: Words): boolean =>
+  words.some((word) => word.includes('get.k3s.io')) &&
+  has(words, /^(?:ba)?sh$/) &&
+  !words.some((word) => /^INSTALL_K3S_SKIP_(?:START|ENABLE)=true$/.test(word))
 
 function stopsSomething(words: Words): boolean {
   // Signal 0 only tests whether the process exists.

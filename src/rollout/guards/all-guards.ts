@@ -64,7 +64,11 @@ import { requireSupervisable } from './supervision.ts'
 import { requireEarlierWavesDone } from './waves.ts'
 import { requireWorkloadsWorking } from './workloads.ts'
 import { requireNetworkAfterCharts } from './network.ts'
-import { requireNoAbandonedRestart, requireServersRestarted } from './restart.ts'
+import {
+  requireNoAbandonedRestart,
+  requireRestartVerified,
+  requireServersRestarted,
+} from './restart.ts'
 
 export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireReadableCluster,
@@ -92,6 +96,7 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireEnoughWindowLeft,
   requireNextStepReady,
   requireEarlierPlansDone,
+  requireRestartVerified,
   requireWorkloadsWorking,
   requireClusterHealthy,
   requireNetworkAfterCharts,

@@ -1,10 +1,14 @@
 /** The order of a restart, and its end at the first failure. */
-import { storedHistoryOf } from '../../api/history.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { isAborted } from '../../api/abort.ts'
+import type { PlanState } from '../../api/memory.ts'
 import { blocker } from '../../api/reasons.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import { isRestartPlan, RESTART_PLAN } from '../../api/restart.ts'
 import { cachedByObject } from '../../base/cached.ts'
-import { isLabeledServer } from '../reconcile/node.ts'
-import { isDone, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import { isLabeledServer, recordOf, workOn } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { isDone, type Rollout, unfinishedOf, wouldInstall } from '../reconcile/rollout.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
 
 /** A worker can claim a server's role, but cannot set its label. */
@@ -21,18 +25,43 @@ export const requireServersRestarted: NodeGuard = (rollout, node) => {
   })
 }
 
+const hasFailed = ({ key, hash }: Rollout, node: NodeView): boolean =>
+  recordOf(node).past?.[key]?.hash === hash
+
+const hasStarted = ({ key }: Rollout, node: NodeView): boolean =>
+  workOn(node, key)?.startedAt !== undefined
+
+const storedUnverified = ({ state, hash }: Rollout): readonly string[] =>
+  state.restart?.hash === hash ? state.restart.unverified : []
+
+/** The nodes that have begun to restart or have failed, even if they are gone since. */
+function unverifiedNodesOf(rollout: Rollout, reconcile: Reconcile): string[] {
+  if (!isRestartPlan(rollout.plan) || unfinishedOf(rollout).length === 0) return []
+  const current = reconcile
+    .nodesInSlots(rollout.key)
+    .filter((node) => hasStarted(rollout, node) || hasFailed(rollout, node))
+    .map(({ name }) => name)
+  return [...new Set([...storedUnverified(rollout), ...current])].filter((name) => {
+    const node = rollout.selected.get(name)
+    return node === undefined || !isDone(rollout, node)
+  })
+}
+
+/** The new value of `restart` in the persisted state; undefined when it does not change. */
+export function rememberRestart(rollout: Rollout, reconcile: Reconcile): PlanState['restart'] {
+  const unverified = unverifiedNodesOf(rollout, reconcile)
+  if (isDeepStrictEqual(unverified, storedUnverified(rollout))) return undefined
+  return { hash: rollout.hash, unverified }
+}
+
 /**
  * A failed node stops the restart by keeping its slot. It loses the slot if it is deleted, replaced
  * or excluded, but the configuration that broke it is still on the other nodes.
  */
 export const requireNoAbandonedRestart: PlanGuard = (rollout, reconcile) => {
-  if (!isRestartPlan(rollout.plan)) return undefined
-  const abandoned = unverifiedNodesOf(rollout).find((name) => {
+  const abandoned = unverifiedNodesOf(rollout, reconcile).find((name) => {
     const node = rollout.selected.get(name)
-    if (node === undefined) return true
-    return (
-      hasFailed(rollout, name) && !isDone(rollout, node) && !reconcile.hasSlot(rollout.key, node)
-    )
+    return node === undefined || (hasFailed(rollout, node) && !reconcile.hasSlot(rollout.key, node))
   })
   if (abandoned === undefined) return undefined
   return blocker(
@@ -42,19 +71,23 @@ export const requireNoAbandonedRestart: PlanGuard = (rollout, reconcile) => {
   )
 }
 
-function recordedDetails({ plan, hash }: Rollout) {
-  const stored = storedHistoryOf(plan)
-  const record = stored.ok ? stored.history.rollouts.at(-1) : undefined
-  return record?.hash === hash && record.outcome !== 'Complete' ? record.details : undefined
-}
-
-const hasFailed = (rollout: Rollout, name: string): boolean =>
-  recordedDetails(rollout)?.failures.some(({ node }) => node === name) === true
-
-function unverifiedNodesOf(rollout: Rollout): readonly string[] {
-  const { failures = [], servers = [] } = recordedDetails(rollout) ?? {}
-  const started = servers.filter(
-    ({ state, startedAt }) => startedAt !== undefined && state !== 'Done',
+/** An upgrade applies the same configuration, and its rollback would not undo that. */
+export const requireRestartVerified: PlanGuard = (rollout, reconcile) => {
+  const restart = reconcile.rollouts.get(`${rollout.ref.namespace}/${RESTART_PLAN}`)
+  if (restart === undefined || isAborted(restart.plan.metadata.annotations, restart.hash))
+    return undefined
+  if (!rollout.kubernetes || rollout.rollingBack !== undefined || !wouldInstall(rollout))
+    return undefined
+  const [name] = unverifiedNodesOf(restart, reconcile)
+  if (name === undefined) return undefined
+  const node = restart.selected.get(name)
+  const blockedBy = `Plan/${restart.key}`
+  if (node !== undefined && workOn(node, restart.key) !== undefined)
+    return blocker('WaitingForPlan', `waiting for the restart of node ${name}`, { blockedBy })
+  return blocker(
+    'WaitingForPlan',
+    `a restart has stopped at node ${name}, and an upgrade would apply the same configuration; ` +
+      `finish the restart, or give it up with "drover abort ${RESTART_PLAN}"`,
+    { blockedBy, endedBy: 'person' },
   )
-  return [...failures.map(({ node }) => node), ...started.map(({ name }) => name)]
 }

@@ -13,7 +13,8 @@ export function policyInForce(plan: Plan, policies: readonly PolicyView[]): Sele
   if (inherited === undefined || policies.some((view) => namesPlan(view, plan.metadata.name)))
     return selectPolicy(plan, policies)
   const view = policies.find((candidate) => metadataOf(candidate).name === inherited)
-  if (view === undefined || view.ok) return { ok: true, policy: view?.policy }
+  if (view === undefined) return selectPolicy(plan, policies)
+  if (view.ok) return { ok: true, policy: view.policy }
   return { ok: false, contenders: [], blocker: unreadable(view.metadata, view.error) }
 }
 

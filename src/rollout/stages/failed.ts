@@ -10,6 +10,7 @@ import { isNodeRetryRequested, nextAttempt } from '../guards/failures.ts'
 import { requireNotAborted, requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { evaluateNodeEndGates } from '../guards/gates.ts'
 import { outrankedBy } from '../guards/queue.ts'
+import { requireServersRestarted } from '../guards/restart.ts'
 import { requireVersionAllowed } from '../guards/versions.ts'
 import { componentNotRecovered } from '../reconcile/control-plane.ts'
 import { staticPodProblem } from '../reconcile/static-pods.ts'
@@ -101,6 +102,8 @@ const UNAVAILABLE_REASONS: ReadonlySet<string> = new Set([
  * must have happened.
  */
 function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: FailureRecord): boolean {
+  // An operator may have repaired this machine, while the next one still has the mistake.
+  if (past.restart === true) return false
   const { reason, from = '', target, bootID } = past
   const booted =
     bootID === undefined ? reason !== 'NotRebooted' : node.bootID !== '' && node.bootID !== bootID
@@ -137,6 +140,10 @@ export function shouldReleaseFailedNode(
   node: NodeView,
   reconcile: Reconcile,
 ): boolean {
+  if (isGivenUp(rollout, node, reconcile)) return true
+  // A restart that starts over needs its only slot for the servers.
+  if (requireServersRestarted(rollout, node, reconcile) !== undefined)
+    return isHealthy(rollout, node, reconcile)
   const version = requireVersionAllowed(rollout, node, reconcile)
   if (version?.reason === 'Downgrade' && isHealthy(rollout, node, reconcile)) return true
   if (

@@ -323,6 +323,7 @@ function contentOf(
     version: rollout.version,
     hash: rollout.hash,
     nodes: counts,
+    ...(forward === 'restart' && { restart: true }),
     ...about,
     ...(failed && { cause: failureCause(failed.failure) }),
     ...(about?.message === undefined ? {} : { message: about.message.slice(0, MAX_TEXT) }),

@@ -4,6 +4,7 @@ import { LABEL_CONTROLLER, LABEL_NODE } from '../../api/names.ts'
 import { rememberOffline } from '../guards/budget.ts'
 import { isForeignAndActive } from '../guards/node-in-use.ts'
 import { rememberEtcdMembers } from '../guards/etcd-restore.ts'
+import { rememberRestart } from '../guards/restart.ts'
 import { rememberDuration, rememberUpgrades } from './durations.ts'
 import { rememberWaves } from '../guards/waves.ts'
 import { rememberImages } from '../images/keep.ts'
@@ -62,6 +63,7 @@ export function persistPlanState(
     probe: rememberProbe(rollout, reconcile),
     images: rememberImages(rollout, reconcile),
     withoutImage: rememberMissingRevision(rollout, reconcile),
+    restart: rememberRestart(rollout, reconcile),
     gate: reconcile.notes(rollout.key).gate,
   }
   const changed = [

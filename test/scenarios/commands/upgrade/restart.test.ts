@@ -1,14 +1,26 @@
 /** `drover restart` against a controller, on virtual time. The machines are the evidence. */
 import { describe, expect, test } from '@jest/globals'
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import { storedHistoryOf } from '../../../../src/api/history.ts'
 import { readRestartFlags } from '../../../../src/cli/restart.ts'
-import { planView } from '../../../../src/controller/watch/views.ts'
 import { compileLabelSelector, matchesSelector } from '../../../../src/kube/objects/selector.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { IMAGE } from '../../../support/controller/supervision-kit.ts'
-import { type Cluster, channels, flat, PLANS, policy } from './harness.ts'
+import { type Cluster, channels, flat, policy } from './harness.ts'
+import {
+  abort,
+  annotate,
+  configure,
+  expectExit,
+  machine,
+  ONLY_AGENTS,
+  pass,
+  PLAN,
+  recordsOf,
+  restarts,
+  SERVERS,
+  threeServers,
+} from './restart-kit.ts'
 import {
   BOTH,
   cordoned,
@@ -18,43 +30,6 @@ import {
   supervisedCluster,
   upgraded,
 } from './rollback-kit.ts'
-
-const PLAN = 'drover-restart'
-const SERVERS = ['server-1', 'server-2', 'server-3']
-const ONLY_AGENTS = '-l !node-role.kubernetes.io/control-plane'
-
-const threeServers = () => supervisedCluster({ cluster: { servers: 3 } })
-const machine = ({ sandbox }: Cluster, name = '') => sandbox.machines.get(name)!
-const pass = (cluster: Cluster, minutes: number) => cluster.wait(() => false, minutes * MINUTE)
-
-/** The machines whose service has stopped, in order. */
-const restarts = ({ sandbox }: Cluster, since = 0): string[] =>
-  [...sandbox.machines.values()]
-    .flatMap(({ name, timeline }) => timeline.map((entry) => ({ ...entry, name })))
-    .filter(({ what, at }) => what === 'serviceDown' && at >= since)
-    .toSorted((a, b) => a.at - b.at)
-    .map(({ name }) => name)
-
-function recordsOf(cluster: Cluster) {
-  const parsed = storedHistoryOf(planView(stored(cluster, PLAN))!.plan!)
-  return parsed.ok ? parsed.history.rollouts : []
-}
-
-const annotate = (cluster: Cluster, name: string, value: string | null | undefined) =>
-  cluster.patch(`${PLANS}/${PLAN}`, { metadata: { annotations: { [name]: value } } })
-
-const abort = (cluster: Cluster) =>
-  annotate(cluster, 'drover.io/abort', cluster.plan(PLAN)?.status?.latestHash?.slice(0, 8))
-
-function configure({ sandbox }: Cluster, configuration: 'Good' | 'Bad'): void {
-  for (const { trouble } of sandbox.machines.values()) trouble.badRelease = configuration === 'Bad'
-}
-
-async function expectExit(cluster: Cluster, args: string, expected: number): Promise<string> {
-  const { code, out, err } = await cluster.run(args)
-  if (code !== expected) throw new Error(`${args} exited with ${code}:\n${out}${err}`)
-  return flat(out + err)
-}
 
 test.each([OLD, 'v1.33.3+k3s1'])(
   'each run restarts every node of %s once, servers first',
@@ -262,6 +237,7 @@ test('it waits for the window of the policy that names the upgrade Plans, and no
   await pass(cluster, 1)
   expect(restarts(cluster, since)).toHaveLength(3)
   expect(JSON.stringify(posted)).toContain('3 of 3 nodes restarted')
+  expect(JSON.stringify(posted)).toMatch(/"restart\\?":true/)
 })
 
 describe('it refuses', () => {

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { found } from '../../../support/check/kit.ts'
-import { checkOf, minutesAgo } from './fixed-cluster.ts'
+import { checkOf, minutesAgo, server } from './fixed-cluster.ts'
 
 const EVENTS = '/namespaces/default/events'
 const NODE = 'CertificateExpirationWarning'
@@ -72,4 +72,12 @@ test('a user who may not list Events gets the same verdict and findings', async 
     check: 'certs',
     message: expect.stringContaining('permission denied'),
   })
+})
+
+test.each([
+  ['v1.28.8+rke2r1', false],
+  ['v1.28.9+rke2r1', true],
+])('on %s, the absence of Events is evidence: %s', async (version, isEvidence) => {
+  const { passed } = await checkOf({ '/nodes': [server('s1', { version })], [EVENTS]: [] })
+  expect(passed.some(({ check }) => check === 'certs')).toBe(isEvidence)
 })

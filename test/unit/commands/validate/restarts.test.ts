@@ -139,3 +139,12 @@ test('two Plans restart two servers, unless one waits', () => {
   ])
   expect(warnings(...both, policy({ planNames: ['b'], after: ['a'] }, 'order'))).toEqual([])
 })
+
+test.each([
+  ['curl -sfL https://get.k3s.io | sh -', 1],
+  ['curl -sfL https://get.k3s.io | INSTALL_K3S_SKIP_START=true sh -', 0],
+  ['systemctl mask reboot.target', 0],
+  ['stat /run/reboot', 0],
+])('%s causes %i warnings', (script, count) => {
+  expect(warnings(restart(shell(script)))).toHaveLength(count)
+})

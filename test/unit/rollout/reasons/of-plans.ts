@@ -28,27 +28,10 @@ const withImages = (list: string): KnownPlan =>
 
 function restartWithLostServer(): KnownPlan {
   const spec = { version: 'restart-1', upgrade: { image: RESTART_IMAGE } }
-  const startedAt = '2026-03-02T11:00:00Z'
-  const record = {
-    id: 'r',
-    kind: 'Restart',
-    kubernetes: false,
-    target: spec.version,
-    from: [],
-    hash: hashOf(aPlan('p', spec)),
-    startedAt,
-    outcome: 'InProgress',
-    nodes: 2,
-    failed: 0,
-    details: {
-      servers: [{ name: 'gone', from: NEW, runs: NEW, state: 'InProgress', startedAt }],
-      agents: { from: [], supervised: 'NotStarted' },
-      failures: [],
-    },
-  }
+  const restart = { hash: hashOf(aPlan('p', spec)), unverified: ['gone'] }
   const annotations = {
     'restart.drover.io/request': JSON.stringify({ v: 1, nodes: [restartMarkOf(a)] }),
-    'drover.io/history': JSON.stringify({ v: 1, planUID: 'uid-p', rollouts: [record] }),
+    'drover.io/rollout': JSON.stringify({ v: 1, adopt: [], restart }),
   }
   return aPlan('p', spec, { annotations })
 }
