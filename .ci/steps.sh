@@ -1,7 +1,7 @@
 # Selects, runs and counts the steps of the scripts in this folder, which source this file.
 set -u -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
-unset UPDATE_DOCS DROVER_TEST_KUBECONFIG DROVER_TEST_KUBERNETES DROVER_TEST_SEED DROVER_TEST_FULL_YEAR DROVER_BENCH_MEASURE_ONLY
+unset UPDATE_DOCS DROVER_TEST_KUBECONFIG DROVER_TEST_KUBERNETES DROVER_TEST_SEED DROVER_TEST_FULL_YEAR DROVER_TEST_ALL_RELEASES DROVER_BENCH_MEASURE_ONLY
 
 script=$(basename "$0")
 cache=$PWD/.cache/ci

@@ -3,7 +3,7 @@ import type { Inventory } from '../commands/upgrade/inventory.ts'
 import { proposeUpgrade } from '../commands/upgrade/propose.ts'
 import { releaseImagesFor } from '../commands/upgrade/release-images.ts'
 import { type ReleaseSource, releaseSourceOf } from '../commands/upgrade/release-source.ts'
-import { findRoute, type Route } from '../commands/upgrade/route.ts'
+import { findRoute, type UpgradeRoute } from '../commands/upgrade/route.ts'
 import { chosenRelease, exactStep } from '../commands/upgrade/steps.ts'
 import {
   distributionOf,
@@ -22,12 +22,12 @@ interface TargetRequest extends UpgradeRequest {
 }
 
 /** @throws DroverError `CannotUpgrade` */
-export async function findTarget(
+export async function findUpgradeTarget(
   session: Session,
   request: TargetRequest,
   inventory: Inventory,
   signal: AbortSignal,
-): Promise<{ readonly target: Target; readonly route: Route }> {
+): Promise<{ readonly target: Target; readonly route: UpgradeRoute }> {
   const { process, settings, flags, output } = session
   const { wanted, listed } = request
   const source = releaseSourceOf(inventory, settings, request.image)

@@ -1,8 +1,8 @@
 /** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. See src/commands/upgrade. */
 import { DroverError } from '../base/errors.ts'
-import { pathText, revisionsText, stepsAhead } from '../commands/upgrade/describe-path.ts'
+import { upgradePathText, revisionsText, stepsAhead } from '../commands/upgrade/describe-path.ts'
 import { releaseSourceOf } from '../commands/upgrade/release-source.ts'
-import type { Route } from '../commands/upgrade/route.ts'
+import type { UpgradeRoute } from '../commands/upgrade/route.ts'
 import { createClient } from '../kube/client/client.ts'
 import { availableText } from '../commands/upgrade/available.ts'
 import { changesText, consequences, omissions } from '../commands/upgrade/describe.ts'
@@ -36,7 +36,7 @@ import { outputFormat } from './output.ts'
 import { bullets, clusterName, ownTerminal, print as printTo, type Terminal } from './terminal.ts'
 import { readUpgradeFlags, type UpgradeRequest } from './upgrade-flags.ts'
 import { previewUpgrade } from './upgrade-preview.ts'
-import { findTarget } from './upgrade-target.ts'
+import { findUpgradeTarget } from './upgrade-target.ts'
 
 const EXIT_USAGE = 2
 
@@ -74,7 +74,7 @@ export async function upgradeCluster(
     printTo(terminal.stdout, [...lines, 'Choose a version with --to.'])
     return EXIT_USAGE
   }
-  const { target, route } = await findTarget(
+  const { target, route } = await findUpgradeTarget(
     session,
     { ...request, wanted, listed },
     inventory,
@@ -104,7 +104,7 @@ export async function upgradeCluster(
   return printPlans(context, output)
 }
 
-async function carryOut(context: UpgradeContext, route: Route): Promise<UpgradeResult> {
+async function carryOut(context: UpgradeContext, route: UpgradeRoute): Promise<UpgradeResult> {
   const { session, proposal, inventory, signal } = context
   const { process, settings, flags } = session
   const { target } = proposal
@@ -146,13 +146,13 @@ async function carryOut(context: UpgradeContext, route: Route): Promise<UpgradeR
   if (preview !== undefined && (dryRun || failure !== undefined))
     printText(context, ['', ...preview.details])
   if (failure !== undefined && !dryRun) {
-    printText(context, pathText(proposal, inventory))
+    printText(context, upgradePathText(proposal, inventory))
     return failure
   }
   printText(context, [
     `Upgrade of ${clusterName(session)} to ${target.version.text}, in namespace ${settings.namespace}:`,
     ...changesText(proposal),
-    ...pathText(proposal, inventory),
+    ...upgradePathText(proposal, inventory),
     '',
     ...bullets(consequences(proposal, inventory, session)),
     ...(preview?.summary ?? []),

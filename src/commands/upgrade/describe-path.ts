@@ -16,7 +16,7 @@ export const stepsAhead = (proposal: UpgradeProposal, { nodes }: Inventory): Pat
   remainingSteps(proposal.target.path?.steps ?? [], proposal, nodes)
 
 /** One line for each step. Empty if there is only one. */
-export function pathText(proposal: UpgradeProposal, inventory: Inventory): string[] {
+export function upgradePathText(proposal: UpgradeProposal, inventory: Inventory): string[] {
   const steps = stepsAhead(proposal, inventory)
   if (steps.length === 0) return []
   const servers = inventory.nodes.filter(isLabeledServer)

@@ -23,7 +23,7 @@ export interface ReleaseSource {
   readonly revisions: RevisionFacts
 }
 
-export interface Choice {
+export interface ReleaseChoice {
   readonly version: Version
   /** What the channel or the user named. It differs if that has no public image. */
   readonly named: Version
@@ -67,7 +67,7 @@ export async function readReleaseSource(
   return { nodes, image: PUBLIC_IMAGE, blocked: [], revisions: revisionFactsOf([], nodes) }
 }
 
-export function obtainable(named: Version, { nodes, image }: ReleaseSource): Choice {
+export function obtainable(named: Version, { nodes, image }: ReleaseSource): ReleaseChoice {
   // A mirror in the nodes' registries.yaml can serve what the public registry does not.
   const hasPrivateRelease = serverVersions(nodes).some((running) =>
     canFollow(publicRevision(running, image), running),
@@ -75,7 +75,7 @@ export function obtainable(named: Version, { nodes, image }: ReleaseSource): Cho
   return { named, version: hasPrivateRelease ? named : publicRevision(named, image) }
 }
 
-export const choiceText = ({ version, named }: Choice): string[] =>
+export const choiceText = ({ version, named }: ReleaseChoice): string[] =>
   version === named
     ? []
     : [

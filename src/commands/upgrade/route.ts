@@ -26,7 +26,7 @@ import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import { cannotUpgrade } from './error.ts'
 import { askChannels } from './minor-channels.ts'
 import type { PlanChange, UpgradeProposal } from './propose.ts'
-import { type Choice, obtainable, type ReleaseSource } from './release-source.ts'
+import { type ReleaseChoice, obtainable, type ReleaseSource } from './release-source.ts'
 import {
   exactStep,
   highestOf,
@@ -37,9 +37,9 @@ import {
 } from './steps.ts'
 import { isBehind, specHasTarget } from './target.ts'
 
-export type Route =
+export type UpgradeRoute =
   /** `choices` are the channels' releases that the steps were chosen from. */
-  | { readonly is: 'Path'; readonly path: UpgradePath; readonly choices: readonly Choice[] }
+  | { readonly is: 'Path'; readonly path: UpgradePath; readonly choices: readonly ReleaseChoice[] }
   /** The Plans need no path, and keep any that they have. */
   | { readonly is: 'Unchanged' }
   /** The cluster needs steps, but gets none. `why` is one or more sentences. */
@@ -61,7 +61,7 @@ export async function findRoute(
   request: RouteRequest,
   process: Process,
   signal: AbortSignal,
-): Promise<Route> {
+): Promise<UpgradeRoute> {
   const { proposal, source, via } = request
   const { target } = proposal
   const from = startOf(proposal)
@@ -216,8 +216,8 @@ export function remainingSteps(
 function routeWith(
   steps: readonly PathRelease[],
   request: RouteRequest,
-  choices: readonly Choice[] = [],
-): Route {
+  choices: readonly ReleaseChoice[] = [],
+): UpgradeRoute {
   const isSetElsewhere = request.proposal.changes.some(
     ({ owner, action }) => owner !== undefined && action === 'none',
   )

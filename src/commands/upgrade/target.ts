@@ -35,7 +35,7 @@ import { isLinuxMachine, isServer } from '../../rollout/reconcile/node.ts'
 import { interpretAnswer } from '../../suc/channel.ts'
 import { cannotUpgrade } from './error.ts'
 import type { ReleaseImages } from './release-images.ts'
-import type { Choice } from './release-source.ts'
+import type { ReleaseChoice } from './release-source.ts'
 
 export interface Target {
   /** With a channel, the version that it names now. */
@@ -44,7 +44,7 @@ export interface Target {
   /** The releases on the way. Without it, the Plans keep any path that they have. */
   readonly path?: UpgradePath | undefined
   /** The channels' releases that the version and the steps were chosen from. */
-  readonly choices?: readonly Choice[]
+  readonly choices?: readonly ReleaseChoice[]
   /** From `--images`. */
   readonly images?: ReleaseImages | undefined
   /** For `drover rollback`. A Plan on a channel then keeps its spec. */

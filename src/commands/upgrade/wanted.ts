@@ -5,7 +5,7 @@ import type { Process } from '../../base/process.ts'
 import { parseTarget } from '../check/target.ts'
 import { serverVersions } from '../../rollout/plans/revision-facts.ts'
 import { askBriefly } from './available.ts'
-import { type Choice, obtainable, type ReleaseSource } from './release-source.ts'
+import { type ReleaseChoice, obtainable, type ReleaseSource } from './release-source.ts'
 import { fetchChannelRelease, distributionOf } from './target.ts'
 
 export type Wanted =
@@ -36,7 +36,7 @@ export async function resolveWanted(
   source: ReleaseSource,
   process: Process,
   signal: AbortSignal,
-): Promise<Choice> {
+): Promise<ReleaseChoice> {
   if (wanted.is === 'Release') return { version: wanted.version, named: wanted.version }
   const distribution = distributionOf(source.nodes)
   if (wanted.is === 'Newest') {

@@ -1,6 +1,7 @@
 /** Works out from a Plan's `nodeSelector` alone which kinds of node it can select. */
 import { faultAt } from '../../api/fault.ts'
 import type { Plan } from '../../api/plan.ts'
+import { isRestartPlan } from '../../api/restart.ts'
 import { parseCore } from '../../api/version.ts'
 import { ROLE_PREFIX } from '../../kube/objects/node.ts'
 import {
@@ -55,6 +56,8 @@ export function hostnamesOf(plan: Plan): readonly string[] | 'Any' {
 }
 
 export function selectorProblems(plan: Plan): readonly ValidationFinding[] {
+  // A restart lists its nodes in an annotation.
+  if (isRestartPlan(plan)) return []
   const path = ['spec', 'nodeSelector']
   if (plan.spec.nodeSelector === undefined)
     return withCode('SelectsNoNodes', [

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Clock } from '../../base/clock.ts'
+import { isEarlierRelease } from './release-order.ts'
 
 /** What registries offer. Every image exists unless it is marked as missing. */
 export interface ImageRegistry {
@@ -63,4 +64,10 @@ export function splitImage(image: string): { readonly repository: string; readon
   const colon = name.lastIndexOf(':')
   if (colon < 0 || name.indexOf('/', colon) >= 0) return { repository: name, tag: 'latest' }
   return { repository: name.slice(0, colon), tag: name.slice(colon + 1) }
+}
+
+/** Kubelets repeat the cause only since v1.32 (pkg/kubelet/images/image_manager.go). */
+export function backOffMessage(image: string, refusal: string, kubelet: string): string {
+  const cause = isEarlierRelease(kubelet, 'v1.32.0') ? '' : `: ErrImagePull: ${refusal}`
+  return `Back-off pulling image "${image}"${cause}`
 }

@@ -15,7 +15,7 @@ import {
 } from './container-process.ts'
 import { EVICTED_FOR_DISK, isCriticalPod, REJECTED_FOR_DISK } from './disk-pressure.ts'
 import type { MachineFleet, PodHost } from './model.ts'
-import { splitImage } from './images.ts'
+import { backOffMessage, splitImage } from './images.ts'
 
 import {
   type ContainerView,
@@ -216,15 +216,8 @@ class RunningPod implements PodRunner {
       view.state = { waiting: { reason: 'ErrImagePull', message: refusal } }
       this.queueStatus()
       await pause(this.clock, Math.min(1000, waitMs), this.stop.signal)
-      // Kubelets repeat the cause only since v1.32 (pkg/kubelet/images/image_manager.go).
-      const repeatsCause = Number(this.host.machine.running.split('.')[1]) >= 32
-      const cause = repeatsCause ? `: ErrImagePull: ${refusal}` : ''
-      view.state = {
-        waiting: {
-          reason: 'ImagePullBackOff',
-          message: `Back-off pulling image "${image}"${cause}`,
-        },
-      }
+      const message = backOffMessage(image, refusal, this.host.machine.running)
+      view.state = { waiting: { reason: 'ImagePullBackOff', message } }
       this.queueStatus()
       await pause(this.clock, waitMs, this.stop.signal)
     }

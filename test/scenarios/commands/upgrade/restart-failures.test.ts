@@ -90,23 +90,24 @@ test('an agent that is lost after its Job does not resume the restart when it re
   expect([...new Set(restarts(cluster))]).toEqual([first.name])
 })
 
-test.each([{}, { budget: { maxUnavailable: 1 } }, { failure: { uncordonOnFailure: 'Never' } }])(
-  'it starts over after a failed agent, under the policy %j',
-  async (spec) => {
-    const cluster = await supervisedCluster({ cluster: { agents: 1 } })
-    await cluster.apply(defaultPolicy(spec))
-    machine(cluster, 'agent-1').trouble.badRelease = true
-    await expectExit(cluster, 'restart --yes', 3)
-    await expectExit(cluster, 'restart --yes', 3)
-    configure(cluster, 'Good')
-    await pass(cluster, 6)
-    const since = cluster.sandbox.clock.mono()
+test.each([
+  undefined,
+  { budget: { maxUnavailable: 1 } },
+  { failure: { uncordonOnFailure: 'Never' } },
+])('it starts over after a failed agent, under the policy %j', async (spec) => {
+  const cluster = await supervisedCluster({ cluster: { agents: 1 } })
+  if (spec !== undefined) await cluster.apply(defaultPolicy(spec))
+  machine(cluster, 'agent-1').trouble.badRelease = true
+  await expectExit(cluster, 'restart --yes', 3)
+  await expectExit(cluster, 'restart --yes', 3)
+  configure(cluster, 'Good')
+  await pass(cluster, 6)
+  const since = cluster.sandbox.clock.mono()
 
-    await expectExit(cluster, 'restart --yes --timeout 10m', 0)
+  await expectExit(cluster, 'restart --yes --timeout 10m', 0)
 
-    expect([restarts(cluster, since), cordoned(cluster)]).toEqual([['server-1', 'agent-1'], []])
-  },
-)
+  expect([restarts(cluster, since), cordoned(cluster)]).toEqual([['server-1', 'agent-1'], []])
+})
 
 test('a failed restart can be replaced after its window has closed', async () => {
   const cluster = await supervisedCluster()

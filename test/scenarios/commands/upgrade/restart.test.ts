@@ -6,6 +6,7 @@ import { compileLabelSelector, matchesSelector } from '../../../../src/kube/obje
 import { lineOf } from '../../../support/cli/line.ts'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { IMAGE } from '../../../support/controller/supervision-kit.ts'
+import { validateObjects } from '../../../support/validate/kit.ts'
 import { type Cluster, channels, flat, policy } from './harness.ts'
 import {
   abort,
@@ -120,6 +121,7 @@ test('a dry run and a refusal write nothing, and the selector of the Plan matche
   const { out } = await cluster.run('restart --dry-run -o json')
 
   expect([declined.code, cluster.writes()]).toEqual([1, []])
+  expect(validateObjects(JSON.parse(out).items[0])).toEqual([])
   const compiled = compileLabelSelector(JSON.parse(out).items[0].spec.nodeSelector)
   for (const labels of [{}, { 'drover.io/restart': 'true' }])
     expect(!compiled.ok || matchesSelector(compiled.selector, labels)).toBe(false)
