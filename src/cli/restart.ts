@@ -1,6 +1,7 @@
 /** `drover restart`: rehearses, asks, writes the Plan and watches. See src/commands/restart. */
 import { RESTART_PLAN } from '../api/restart.ts'
 import { stripControlCharacters } from '../base/plain-text.ts'
+import { shellCommand } from '../base/shell.ts'
 import { restartConsequences, restartedNodesText } from '../commands/restart/describe-restart.ts'
 import { matchingUIDs } from '../commands/restart/matching-nodes.ts'
 import {
@@ -164,7 +165,7 @@ const continuesText = ({ command }: Session): string =>
   [
     'The restart continues in the cluster.',
     `Follow it with: ${command} status --watch`,
-    `Stop it with: ${command} abort ${RESTART_PLAN}`,
+    `Stop it with: ${shellCommand(command, ['abort', RESTART_PLAN])}`,
   ].join('\n')
 
 async function watch(context: RestartContext): Promise<UpgradeResult> {
@@ -209,8 +210,8 @@ function adviceAfter({ outcome }: Ending, session: Session): readonly string[] {
     case 'Failed':
       return [
         'No further node is restarted. Drover cannot put an earlier configuration back, so correct the cause on every node that has it. If the node is down, also restart its service on the machine.',
-        `Then continue with: ${command} retry ${RESTART_PLAN}`,
-        `Or give up, so that upgrades can run, with: ${command} abort ${RESTART_PLAN}`,
+        `Then continue with: ${shellCommand(command, ['retry', RESTART_PLAN])}`,
+        `Or give up, so that upgrades can run, with: ${shellCommand(command, ['abort', RESTART_PLAN])}`,
       ]
     default:
       return []

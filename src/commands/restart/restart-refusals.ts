@@ -3,6 +3,7 @@ import type { Prefixes } from '../../api/advice.ts'
 import type { Plan } from '../../api/plan.ts'
 import { isRestartPlan, RESTART_PLAN } from '../../api/restart.ts'
 import type { Settings } from '../../base/settings.ts'
+import { shellCommand } from '../../base/shell.ts'
 import { upToFive } from '../../base/text.ts'
 import { readLeaderDefaults } from '../../controller/setup/published-settings.ts'
 import type { Client } from '../../kube/client/client.ts'
@@ -62,6 +63,6 @@ export function replaceableRestart(
   if (isComplete(view) || (needsOperator && !hasNodeInProgress(plan))) return plan
   throw cannotRestart(
     'the last restart has not finished',
-    `Follow it with "${command} status --watch", or stop it with: ${command} abort ${RESTART_PLAN}`,
+    `Follow it with "${command} status --watch", or stop it with: ${shellCommand(command, ['abort', RESTART_PLAN])}`,
   )
 }

@@ -417,6 +417,19 @@ describe('a change of mind', () => {
     expect(await proposedPath(await halfway(), '--to v1.36.4')).toBe(`${STEP},v1.36.4+rke2r1`)
   })
 
+  test('that needs a restore stops all further steps', async () => {
+    const cluster = await halfway()
+
+    const { out } = await cluster.run('rollback --yes -o json')
+    await cluster.patch('/api/v1/nodes/agent-1', {
+      metadata: { annotations: { 'drover.io/hold': null } },
+    })
+    await idle(cluster, 10)
+
+    expect(JSON.parse(out)).toMatchObject({ outcome: 'RestoreRequired', from: STEP, version: FROM })
+    expect(installs(cluster)).toEqual([`server-1 ${STEP}`])
+  })
+
   test('between two steps ends the path there', async () => {
     const cluster = await clusterAt(FROM)
     const pause = (value: string | null) =>
