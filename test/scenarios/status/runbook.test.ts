@@ -483,13 +483,14 @@ const CASES: readonly Case[] = [
     async before(s) {
       s.crash()
       await s.begin('drover-2', PROTECT)
-      const agent = s.sandbox.machines.get('agent-1')!
-      agent.replaceBinary(NEW)
+      const machines = [...s.sandbox.machines.values()]
+      const failed = () => machines.find(({ name }) => s.record(name).past !== undefined)
+      for (const machine of machines) machine.replaceBinary('v1.33.9+rke2r1')
       await type(s, `drover restart --yes${RESTART_FLAGS}`)
-      await s.until('agent-1 has failed', () => s.record('agent-1').past !== undefined, HOUR)
+      await s.until('the first node has failed', () => failed() !== undefined, HOUR)
       await s.wait(5000)
-      agent.replaceBinary(OLD)
-      await s.sandbox.finish(agent.recreate())
+      for (const machine of machines) machine.replaceBinary(machine.running)
+      await s.sandbox.finish(failed()!.recreate())
       await waitsFor(s, 'RestartStopped', 'drover-restart')
       await s.wait(30_000)
     },

@@ -285,7 +285,7 @@ describe('nothing is written', () => {
 
     const { code, out } = await cluster.run(args)
     expect([code, cluster.writes()]).toEqual([3, []])
-    expect(out).toMatch(/SkippedMinor.*--ignore-check-errors/s)
+    expect(out).toMatch(/SkippedMinor.*--step-through-minors/s)
     expect((await cluster.run(`${args} --dry-run`)).code).toBe(3)
 
     expect((await cluster.run(`${args} --ignore-check-errors`)).code).toBe(0)
