@@ -29,6 +29,7 @@ const CONTINUOUS = [
     'pullPodEnded',
     'podUnscheduled',
     'unknownClaim',
+    'replacedJob',
     'recovered',
     'gateUnmet',
     'gateMet',

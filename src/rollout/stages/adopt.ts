@@ -3,14 +3,16 @@
  * took over.
  */
 import { LABEL_CONTROLLER, LABEL_NODE, LABEL_VERSION } from '../../api/names.ts'
-import { blocker } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { NodeRecord, Work } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { NODE_GUARDS, PLAN_GUARDS } from '../guards/all-guards.ts'
+import { planOfPrepare } from '../guards/earlier-plans.ts'
 import { checkPlan, everyBlocker } from '../guards/guard.ts'
 import { isForeignAndActive } from '../guards/node-in-use.ts'
 import { reasonToRelease } from '../guards/queue.ts'
+import { outdatedServer } from '../guards/skew.ts'
 import { nodeEvent } from '../reconcile/events.ts'
 import { hasEnded, jobRef } from '../reconcile/job.ts'
 import {
@@ -30,6 +32,9 @@ import { inPhase, type SlotResult, type Stage, type StartedUpgrade } from './sta
 import { newWork } from './claim.ts'
 import { withoutKubectlCordon } from './cordon.ts'
 
+/** A Job whose pod does not end in this time is adopted, so that a node's deadlines apply. */
+const JOB_DELETION_MS = 120_000
+
 /**
  * Adopts a node that SUC left in `applying`: Drover takes over its running Job and its cordon, and
  * verifies the node like any other.
@@ -43,6 +48,8 @@ export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): S
   const record = recordOf(node)
   const isNoted = isListedForAdoption(rollout, node)
   const job = sucJobOn(rollout, node, reconcile)
+  const replacing = job && replaceWaitingJob(rollout, node, job, reconcile)
+  if (replacing !== undefined) return { slot: 'keep', progress: inPhase('Pending', replacing) }
   const isOfSuc = isNoted && (job === undefined || !isPreparing(job, reconcile.podsOf(job.uid)))
   const adoptsCordon =
     rollout.cordons && node.unschedulable && record.cordon === undefined && isOfSuc
@@ -105,6 +112,34 @@ export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): S
   return {
     slot: reasonToRelease(rollout, node, blockers, reconcile) === undefined ? 'again' : 'release',
   }
+}
+
+/**
+ * SUC creates an agent's Job at once, and its `prepare` waits for the servers. Such a Job has not
+ * touched the node, so it is deleted, and the node gets Drover's drain, checks and rollback.
+ */
+function replaceWaitingJob(
+  rollout: Rollout,
+  node: NodeView,
+  job: JobView,
+  reconcile: Reconcile,
+): Blocker | undefined {
+  const awaited = planOfPrepare(rollout, reconcile)
+  if (awaited === undefined || job.labels[rollout.label] !== rollout.hash) return undefined
+  const ending = blocker(
+    'WaitingForPods',
+    `waiting for another controller's Job ${job.name} to be deleted`,
+  )
+  if (job.deleting)
+    return reconcile.timers.elapsed('replacedJob', job.uid, JOB_DELETION_MS) ? undefined : ending
+  // Once the Job is gone, an operator's cordon could not be told from SUC's.
+  if (node.unschedulable || node.ready !== 'True') return undefined
+  const mustWait =
+    reconcile.slots(`${rollout.ref.namespace}/${awaited}`).size > 0 ||
+    outdatedServer(rollout.version, reconcile) !== undefined
+  if (!mustWait || !isPreparing(job, reconcile.podsOf(job.uid))) return undefined
+  reconcile.step(`job ${job.uid}`, [{ do: 'endJob', job: jobRef(job) }])
+  return ending
 }
 
 const withCordonOfSuc = ({ key }: Rollout, node: NodeView, { now }: Reconcile): NodeRecord => ({

@@ -107,7 +107,7 @@ function limitToJobDeadline(started: StartedUpgrade, { now }: Reconcile): void {
   if (limit > now.mono && limit < failsAt) started.failsAt = limit
 }
 
-function runningBlocker({ node, job, pods }: StartedUpgrade): Blocker {
+function runningBlocker({ node, work, job, pods }: StartedUpgrade): Blocker {
   if (node.ready === 'Unknown')
     return blocker(
       'Upgrading',
@@ -119,7 +119,15 @@ function runningBlocker({ node, job, pods }: StartedUpgrade): Blocker {
     waiting === undefined
       ? ''
       : `: ${waiting.reason}${waiting.message === '' ? '' : `, ${waiting.message}`}`
-  return blocker('Upgrading', `the upgrade Job ${job?.name} is running${detail}`)
+  const isStockJobOfSuc =
+    work.adopted === true &&
+    work.kubernetes &&
+    job?.attempt === undefined &&
+    pods.every(({ payloadImage }) => payloadImage === undefined)
+  const exception = isStockJobOfSuc
+    ? '; another controller started it, without automatic rollback'
+    : ''
+  return blocker('Upgrading', `the upgrade Job ${job?.name} is running${detail}${exception}`)
 }
 
 /**

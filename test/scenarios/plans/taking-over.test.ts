@@ -5,6 +5,7 @@
 import { describe, expect } from '@jest/globals'
 import { sucJobOn, sucPlan } from '../../support/controller/suc.ts'
 import { agents, blocked, MINUTE, NEW, OLD, PLANS, story } from '../../support/controller/story.ts'
+import { AUTO, programsOn } from '../../support/controller/supervision-kit.ts'
 
 const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 
@@ -210,6 +211,31 @@ describe('after SUC', () => {
       expect(AGENTS.map((node) => s.cordoned(node))).toEqual([false, false, false])
     },
   )
+
+  for (const cordon of [false, true])
+    story(
+      `an agent's Job that waits for the servers ${cordon ? "is adopted under an operator's cordon" : 'is replaced by a supervised one'}`,
+      { cluster: { servers: 3, agents: 1 }, env: AUTO },
+      async (s) => {
+        const nodeSelector = { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true' } }
+        const prepare = { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] }
+        const first = await sucPlan(s, agents({ nodeSelector }, {}, 'servers'), ['server-1'])
+        const second = await sucPlan(s, agents({ prepare, jobActiveDeadlineSecs: 0 }), ['agent-1'])
+        await sucJobOn(s, second, 'agent-1')
+        await s.wait(MINUTE)
+        await s.setCordon('agent-1', cordon)
+        await sucJobOn(s, first, 'server-1')
+        await s.begin()
+        await s.wait(MINUTE)
+        const status = JSON.stringify(s.plan('agents').status)
+        expect(status.includes('without automatic rollback')).toBe(cordon)
+
+        await s.until('all is done', () => s.complete('agents'))
+        const isSupervised = programsOn(s, 'agent-1').includes('drover upgrade')
+        expect([isSupervised, s.cordoned('agent-1')]).toEqual([!cordon, cordon])
+        expect(s.node('agent-1').status.nodeInfo.kubeletVersion).toBe(NEW)
+      },
+    )
 
   story('a paused Job of SUC is replaced, and the node is upgraded once', {}, async (s) => {
     const plan = await sucPlan(s, agents(), ['agent-2'])
