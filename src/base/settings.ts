@@ -74,6 +74,8 @@ export interface Settings {
    * such a namespace can block every node. DROVER_TRUSTED_NAMESPACES.
    */
   readonly trustedNamespaces: readonly string[] | undefined
+  /** The Deployments that must have stopped before this controller starts. DROVER_REPLACES. */
+  readonly replaces: readonly string[]
   /**
    * Store the end of a failed upgrade's log in the record on its Node. DROVER_FAILURE_LOG, default
    * true.

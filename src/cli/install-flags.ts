@@ -1,4 +1,5 @@
 /** Validates the command line of `drover install`. */
+import { SUC_NAME } from '../commands/install/manifest.ts'
 import type { InstallRequest } from '../commands/install/propose.ts'
 import type { Source } from '../commands/install/runtime.ts'
 import { PARTS, type Part } from '../commands/install/shipped.ts'
@@ -10,16 +11,13 @@ export interface InstallFlags extends InstallRequest {
   readonly timeoutMs: number
 }
 
-/** The name in the manifests' labels and roles. */
-const CONTROLLER_NAME = 'system-upgrade-controller'
-
 const NAMESPACE = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/
 const SECRET = /^[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?$/
 
 /** @throws UsageError */
 export function readInstallFlags({ values, lists, flags }: CommandLine): InstallFlags {
-  const { namespace, name = CONTROLLER_NAME } = values
-  if (name !== CONTROLLER_NAME) throw invalidValue('name', name, CONTROLLER_NAME)
+  const { namespace, name = SUC_NAME } = values
+  if (name !== SUC_NAME) throw invalidValue('name', name, SUC_NAME)
   if (namespace !== undefined && !NAMESPACE.test(namespace))
     throw invalidValue('namespace', namespace, 'the name of a namespace')
   const pullSecrets = lists['image-pull-secret'] ?? []

@@ -1,34 +1,28 @@
 /** `drover install`: shows the changes, asks, writes them and waits. See src/commands/install. */
-import { messageOf } from '../base/errors.ts'
 import { requireSupportedKubernetes } from '../controller/setup/kubernetes-version.ts'
 import { buildText } from '../commands/install/build.ts'
-import {
-  bundlesOfJobs,
-  bundlesOfReplicas,
-  deleteBundlesExcept,
-} from '../commands/install/bundles.ts'
 import { objectChangesText, installConsequences } from '../commands/install/describe.ts'
 import { cannotInstall } from '../commands/install/manifest.ts'
-import { isDeployment } from '../commands/install/objects.ts'
+import { performInstallation } from '../commands/install/perform.ts'
 import {
   exportedObjects,
   type InstallProposal,
   proposeInstallation,
 } from '../commands/install/propose.ts'
 import {
+  requireFreeRoleNames,
   requireNoDowngrade,
   requireNoOtherOwner,
   requireRemovableBundle,
+  requireSamePlans,
   requireServedKinds,
 } from '../commands/install/refusals.ts'
 import { readLabeledNodes, requireSupportedArchitecture } from '../commands/install/architecture.ts'
 import type { Shipped } from '../commands/install/shipped.ts'
-import { readSurvey, sucBeside, type Survey } from '../commands/install/survey.ts'
-import { waitForLeader } from '../commands/install/wait.ts'
-import { dryRunChanges, stopSuc, writeChanges } from '../commands/install/write.ts'
+import { isSucRunning, readSurvey, type Survey } from '../commands/install/survey.ts'
+import { dryRunChanges } from '../commands/install/write.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
 import { DEFAULT_NAMESPACE } from '../commands/view/find-namespace.ts'
-import { listReplicasCommand } from '../commands/view/leader.ts'
 import { capitalize } from '../commands/view/notices.ts'
 import { endSentence } from '../commands/view/terminal-format.ts'
 import type { CommandLine } from './command-line.ts'
@@ -73,7 +67,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   const session = await openSession(line, signal)
   try {
     const terminal = ownTerminal()
-    const result = await install(session, shipped, request, terminal, signal)
+    const result = await installController(session, shipped, request, terminal, signal)
     if (session.output !== 'text')
       terminal.stdout.write(await serialize(session.output, dataOf(result, shipped)))
     else if (result.outcome === 'Installed')
@@ -92,7 +86,7 @@ export async function offerInstallation(
 ): Promise<boolean> {
   const values = { name: session.settings.name }
   const request = readInstallFlags({ positionals: [], values, lists: {}, flags: {} })
-  const { outcome } = await install(session, readShipped(), request, terminal, signal)
+  const { outcome } = await installController(session, readShipped(), request, terminal, signal)
   return outcome !== 'Declined'
 }
 
@@ -111,7 +105,7 @@ const dataOf = ({ outcome, leader, survey, installation }: Result, { build }: Sh
   keptFields: installation.keptFields,
 })
 
-async function install(
+export async function installController(
   session: Session,
   shipped: Shipped,
   request: InstallFlags,
@@ -142,8 +136,10 @@ async function install(
 async function prepare({ session, shipped, request, client }: Context): Promise<Prepared> {
   const survey = await readSurvey(client, shipped, session.settings.namespace)
   requireNoOtherOwner(survey)
+  requireSamePlans(survey)
   if (!request.allowDowngrade) requireNoDowngrade(shipped.build, survey)
   const installation = proposeInstallation(shipped, survey, request)
+  if (!request.forceConflicts) requireFreeRoleNames(installation, survey)
   requireRemovableBundle(installation, survey, session)
   requireSupportedArchitecture(shipped, installation, await readLabeledNodes(client))
   return { survey, installation }
@@ -175,57 +171,19 @@ function confirmationOf(
 async function carryOut(prepared: Prepared, context: Context): Promise<Result> {
   const { survey, installation } = prepared
   const { session, request, client, signal, say } = context
-  const { process, settings, kubectl } = session
-  const { changes } = installation
-  const suc = sucBeside(survey)
-  await writeChanges(
+  const leader = await performInstallation(installation, survey, {
+    ...session,
     client,
-    changes.filter(({ object }) => !isDeployment(object)),
-  )
-  for (const controller of suc) await stopSuc(client, process.clock, controller, signal)
-  await writeChanges(
-    client,
-    changes.filter(({ object }) => isDeployment(object)),
-  )
-  say('Waiting for the controller to become the leader.')
-  const advice = [
-    `Kubernetes keeps trying. Check its pods with: ${listReplicasCommand(kubectl, settings.namespace)}`,
-    ...suc.map(() => 'To return to system-upgrade-controller, see docs/suc-and-rancher.md'),
-  ].join('. ')
-  const leader = await waitForLeader(
-    process,
-    client,
-    settings,
-    {
-      timeoutMs: request.timeoutMs,
-      onObstacle: ({ message, fix }) =>
-        say(...bullets([`${endSentence(capitalize(message))} ${fix}.`])),
-      advice,
-    },
     signal,
-  )
-  await deleteOldBundles(installation, context)
+    say,
+    timeoutMs: request.timeoutMs,
+    onObstacle: ({ message, fix }) =>
+      say(...bullets([`${endSentence(capitalize(message))} ${fix}.`])),
+  })
   say(`Drover is running. Its leader is pod ${leader}.`)
-  if (suc.some(({ replicas }) => replicas > 0)) say(...bullets([SUC_PERMISSIONS]))
+  if (isSucRunning(survey)) say(...bullets([SUC_PERMISSIONS]))
   return { ...prepared, outcome: survey.deployment === undefined ? 'Installed' : 'Updated', leader }
 }
 
 const SUC_PERMISSIONS =
   "The upgrade pods still have system-upgrade-controller's broad permissions. When all Plans are complete, remove them as docs/suc-and-rancher.md shows."
-
-async function deleteOldBundles(
-  { runtime: { bundle } }: InstallProposal,
-  { session, client, signal, say }: Context,
-): Promise<void> {
-  const { namespace } = session.settings
-  try {
-    await deleteBundlesExcept(client, namespace, [
-      ...(bundle === undefined ? [] : [bundle]),
-      ...(await bundlesOfReplicas(client, namespace)),
-      ...(await bundlesOfJobs(client, namespace)),
-    ])
-  } catch (error) {
-    signal.throwIfAborted()
-    say(`Warning: old bundles stay until the next update: ${messageOf(error)}`)
-  }
-}

@@ -16,6 +16,7 @@ import { type Caches, createCaches } from './watch/caches.ts'
 import { installCRDs } from './setup/install-crds.ts'
 import { runLoop } from './loop.ts'
 import { neededPermissions } from './setup/permissions.ts'
+import { standByUntilReplaced } from './setup/replaced-controllers.ts'
 import { missingPermissions } from './setup/self-check.ts'
 import { leaseAnnotations } from './setup/published-settings.ts'
 
@@ -60,6 +61,14 @@ export async function runController(
   recordNodeEvent(events, settings, 'Starting', 'Drover is starting')
   // Started first, because the next steps may wait for a missing permission.
   if (settings.selfCheck) void logMissingPermissions(process, client, settings, signal)
+  if (settings.replaces.length > 0)
+    await standByUntilReplaced(
+      process,
+      client,
+      settings,
+      () => health.ready('caches', true),
+      signal,
+    )
   await new Promise<void>((resolve, reject) => {
     install(resolve).then(resolve, reject)
   })

@@ -1,14 +1,18 @@
 /** The ConfigMaps that hold a bundle. See api/bundle.ts for how pods use them. */
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
-import type { ReplicaSet } from 'kubernetes-types/apps/v1.d.ts'
+import type { Deployment, ReplicaSet } from 'kubernetes-types/apps/v1.d.ts'
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { type Bundle, bundleIn, PART_PREFIX } from '../../api/bundle.ts'
+import { formatMicroTime } from '../../base/clock.ts'
+import { isConflict } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
-import { deleteObject, type InstallObject, OWN_LABELS } from './manifest.ts'
+import { INSTALL_FIELD_MANAGER } from './field-owners.ts'
+import { type InstallObject, installObjectPath, OWN_LABELS, unlessMissing } from './manifest.ts'
 
 const LABEL_BUNDLE = 'drover.io/bundle'
+const ANNOTATION_CLAIMED = 'drover.io/installed-at'
 
 /**
  * `kubectl apply` and Argo CD copy an object into an annotation, and an object's annotations may
@@ -53,30 +57,65 @@ export function bundlesOfJobs(client: Client, namespace: string): Promise<Bundle
   )
 }
 
-/** The bundles of the ReplicaSets that have pods. */
-export const bundlesOfReplicas = (client: Client, namespace: string): Promise<Bundle[]> =>
-  listReduced(client, `/apis/apps/v1/namespaces/${namespace}/replicasets`, (set: ReplicaSet) =>
-    set.spec?.replicas === 0 ? undefined : bundleIn(set.spec?.template?.spec),
+/** The bundles of the Deployments, and of the ReplicaSets that have pods. */
+export async function bundlesOfReplicas(client: Client, namespace: string): Promise<Bundle[]> {
+  const apps = `/apis/apps/v1/namespaces/${namespace}`
+  const wanted = await listReduced(client, `${apps}/deployments`, ({ spec }: Deployment) =>
+    bundleIn(spec?.template.spec),
+  )
+  const running = await listReduced(client, `${apps}/replicasets`, ({ spec }: ReplicaSet) =>
+    spec?.replicas === 0 ? undefined : bundleIn(spec?.template?.spec),
+  )
+  return [...wanted, ...running]
+}
+
+/** Without their content. */
+export const listBundleParts = (client: Client, namespace: string): Promise<InstallObject[]> =>
+  listReduced(
+    client,
+    `/api/v1/namespaces/${namespace}/configmaps`,
+    ({ metadata }: InstallObject) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata }),
+    { query: { labelSelector: LABEL_BUNDLE }, pageSize: PARTS_PER_PAGE },
   )
 
-/** Returns the names of the deleted ConfigMaps. */
+/**
+ * Protects a bundle from another command's cleanup, which may have looked for its users before the
+ * Deployment was written. That command then finds the parts changed, or they are created again.
+ */
+export async function claimBundle(
+  client: Client,
+  parts: readonly InstallObject[],
+  now: number,
+): Promise<void> {
+  const options = { fieldManager: INSTALL_FIELD_MANAGER }
+  const patch = { metadata: { annotations: { [ANNOTATION_CLAIMED]: formatMicroTime(now) } } }
+  for (const part of parts) {
+    const path = installObjectPath(part)
+    const claimed = await unlessMissing(client.mergePatch(path, patch, options))
+    if (claimed === undefined) await client.apply(path, part, options)
+  }
+}
+
+/**
+ * Returns the names of the deleted ConfigMaps.
+ * @param parts as they were before `used` was read. One that has changed since then stays.
+ */
 export async function deleteBundlesExcept(
   client: Client,
-  namespace: string,
+  parts: readonly InstallObject[],
   used: readonly Bundle[],
 ): Promise<readonly string[]> {
   const kept = new Set(used.flatMap(({ configMaps }) => configMaps))
-  const unused = await listReduced(
-    client,
-    `/api/v1/namespaces/${namespace}/configmaps`,
-    ({ metadata: { name } }: InstallObject) => (kept.has(name) ? undefined : name),
-    { query: { labelSelector: LABEL_BUNDLE }, pageSize: PARTS_PER_PAGE },
-  )
-  for (const name of unused)
-    await deleteObject(client, {
-      apiVersion: 'v1',
-      kind: 'ConfigMap',
-      metadata: { name, namespace },
-    })
-  return unused
+  const deleted: string[] = []
+  for (const part of parts) {
+    const { name, resourceVersion = '' } = part.metadata
+    if (kept.has(name)) continue
+    try {
+      await unlessMissing(client.delete(installObjectPath(part), { resourceVersion }))
+      deleted.push(name)
+    } catch (error) {
+      if (!isConflict(error)) throw error
+    }
+  }
+  return deleted
 }

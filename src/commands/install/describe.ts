@@ -6,12 +6,13 @@ import { covers } from '../../controller/setup/install-crds.ts'
 import { capitalize } from '../view/notices.ts'
 import { buildOf, buildText } from './build.ts'
 import { isBundlePart } from './bundles.ts'
+import { aboutSuc } from './describe-suc.ts'
 import { kindAndName } from './manifest.ts'
 import { isSettings } from './objects.ts'
 import type { ObjectChange, InstallProposal, InstallRequest } from './propose.ts'
 import { defaultSourceText } from './registry.ts'
 import { controllerImageOf, sourceOf, templateOf } from './runtime.ts'
-import { sucBeside, type Survey } from './survey.ts'
+import type { Survey } from './survey.ts'
 
 /** One line for each action and kind. */
 export function objectChangesText({ changes }: InstallProposal, { namespace }: Survey): string[] {
@@ -39,7 +40,7 @@ export function installConsequences(
   survey: Survey,
   request: InstallRequest,
 ): string[] {
-  const { ownedElsewhere, keptFields } = installation
+  const { ownedElsewhere, namesakes, carryOver, keptFields } = installation
   const isChosen = (request.source ?? sourceOf(templateOf(survey.deployment))) !== undefined
   return [
     ...aboutRuntime(installation, survey, request),
@@ -48,7 +49,10 @@ export function installConsequences(
       ? aboutFirstInstallation(installation, survey)
       : ['Your settings are kept, and a rollout in progress continues.']),
     ...aboutNamespace(installation, survey),
-    ...aboutSuc(survey),
+    ...aboutSuc(survey, carryOver),
+    ...namesakes.map(
+      (object) => `${kindAndName(object)} is left alone, because Drover did not create it.`,
+    ),
     ...ownedElsewhere.map(
       ({ object, owner }) =>
         `${kindAndName(object)} is managed by ${owner.tool} and is left alone. Change it ${owner.where}.`,
@@ -112,15 +116,4 @@ function aboutFirstInstallation(
       ? 'Drains keep applications up where possible, and a rollout stops if they fail.'
       : 'Workloads are not protected. To change that, set DROVER_WORKLOADS=Protect.',
   ]
-}
-
-function aboutSuc(survey: Survey): string[] {
-  const beside = sucBeside(survey)
-  return survey.controllers.flatMap((controller) => {
-    const { program, name, namespace, replicas } = controller
-    if (program !== 'SUC' || replicas === 0) return []
-    return beside.includes(controller)
-      ? `Drover replaces system-upgrade-controller: Deployment ${name} is scaled to 0. Its settings, Plans and running Jobs stay, and no upgrade is repeated.`
-      : `system-upgrade-controller keeps running in namespace ${namespace}, with the Plans there. To replace it instead, add -n ${namespace}.`
-  })
 }

@@ -12,6 +12,8 @@ export interface InstallObject {
 }
 
 export const DEPLOYMENT = 'drover'
+/** The name of SUC's image, and that of both controllers in their labels and Lease. */
+export const SUC_NAME = 'system-upgrade-controller'
 export const SETTINGS_CONFIG_MAP = 'default-controller-env'
 export const OWN_LABELS = { 'app.kubernetes.io/name': 'drover' } as const
 

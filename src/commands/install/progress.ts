@@ -13,6 +13,7 @@ export interface StartObstacle {
 
 export type InstallProgress =
   | { readonly state: 'Leading'; readonly leader: string }
+  | { readonly state: 'StandingBy'; readonly pod: string }
   | { readonly state: 'Starting'; readonly message: string }
   /** A pod runs, but is not the leader or not Ready. */
   | { readonly state: 'Running'; readonly message: string }
@@ -21,10 +22,8 @@ export type InstallProgress =
 const MAX_DETAIL = 400
 
 export function installProgressOf(replicas: Replicas): InstallProgress {
-  const { deployment, replicaSet, holder } = replicas
-  const isOwnedBy = (pod: Pod, uid: string | undefined): boolean =>
-    pod.metadata?.ownerReferences?.some((owner) => owner.uid === uid) === true
-  const pods = replicas.pods.filter((pod) => isOwnedBy(pod, replicaSet?.metadata?.uid))
+  const { deployment, holder } = replicas
+  const pods = newPodsOf(replicas)
   const { replicas: total = 0, updatedReplicas = 0 } = deployment.status ?? {}
   const hasOldPods = total > updatedReplicas
   const leader = leaderAmong({ pods, holder })
@@ -41,6 +40,21 @@ export function installProgressOf(replicas: Replicas): InstallProgress {
   const who = holder === '' ? 'no pod has acquired' : `${holder} still holds`
   return { state: 'Running', message: `${who} the leader election Lease` }
 }
+
+/** Beside SUC, a pod is Ready once it has reached the API server. It does not lead yet. */
+export function standbyProgressOf(replicas: Replicas): InstallProgress {
+  const ready = newPodsOf(replicas).find(isReady)
+  if (ready !== undefined && replicas.deployment.spec?.paused !== true)
+    return { state: 'StandingBy', pod: ready.metadata?.name ?? '' }
+  const progress = installProgressOf(replicas)
+  if (progress.state !== 'Running') return progress
+  return { state: 'Running', message: 'its pods run, but are not Ready; their log says why' }
+}
+
+const newPodsOf = ({ pods, replicaSet }: Replicas): Pod[] =>
+  pods.filter(({ metadata }) =>
+    metadata?.ownerReferences?.some(({ uid }) => uid === replicaSet?.metadata?.uid),
+  )
 
 const isReady = ({ status }: Pod): boolean =>
   status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True') ===

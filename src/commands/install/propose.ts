@@ -4,8 +4,16 @@ import { covers } from '../../controller/setup/install-crds.ts'
 import { type Owner, ownerOf } from '../upgrade/owner.ts'
 import { isBundlePart } from './bundles.ts'
 import { withoutFieldsOfOthers } from './field-owners.ts'
-import { type InstallObject, kindAndName, installObjectPath } from './manifest.ts'
+import { type CarryOver, carryOverFor, withCarryOver } from './from-suc.ts'
+import {
+  DEPLOYMENT,
+  type InstallObject,
+  isNamed,
+  kindAndName,
+  installObjectPath,
+} from './manifest.ts'
 import { isDeployment, isSettings, objectsOf, objectsOfPart, withFirstSettings } from './objects.ts'
+import { isForeignObject, objectOrigin, withoutOwnLabel } from './origin.ts'
 import { defaultSource } from './registry.ts'
 import {
   type Runtime,
@@ -41,6 +49,9 @@ export interface InstallProposal {
   readonly changes: readonly ObjectChange[]
   /** Objects that another tool would change back. */
   readonly ownedElsewhere: readonly { readonly object: InstallObject; readonly owner: Owner }[]
+  /** Objects that only have the name of one in an optional part. They are left alone. */
+  readonly namesakes: readonly InstallObject[]
+  readonly carryOver: CarryOver
   /** The fields that keep another value than Drover's, each after the name of its object. */
   readonly keptFields: readonly string[]
 }
@@ -77,10 +88,16 @@ export function proposeInstallation(
       (request.addParts.includes(part) || hasPart(shipped, survey, part)),
   )
   const core = new Set(objectsOf(shipped, namespace, []).map(installObjectPath))
-  const objects = objectsOf(shipped, namespace, parts)
+  const carryOver = carryOverFor(survey)
+  const objects = objectsOf(shipped, namespace, parts).map((object) =>
+    isNamed(object, 'Deployment', DEPLOYMENT) ? withCarryOver(object, carryOver, survey) : object,
+  )
   const ownerOfLive = (object: InstallObject): Owner | undefined =>
     ownerOf(survey.live(object)?.metadata ?? {})
-  const isOurs = (object: InstallObject): boolean => ownerOfLive(object) === undefined
+  const isNamesake = (object: InstallObject): boolean =>
+    !core.has(installObjectPath(object)) && isForeignObject(object, survey)
+  const isOurs = (object: InstallObject): boolean =>
+    ownerOfLive(object) === undefined && !isNamesake(object)
   const removed = request.removeParts
     .flatMap((part) => objectsOfPart(shipped, namespace, part))
     .filter((object) => survey.live(object) !== undefined)
@@ -106,7 +123,10 @@ export function proposeInstallation(
     return isStopped ? withReplicasOf(object, reduced) : reduced
   }
 
-  const own = objects.filter(isOurs).map(keepingUsersValues)
+  const own = objects
+    .filter(isOurs)
+    .map((object) => (isForeignObject(object, survey) ? withoutOwnLabel(object) : object))
+    .map(keepingUsersValues)
   const written = [
     ...own.filter((object) => !isDeployment(object)),
     ...runtime.configMaps,
@@ -122,6 +142,8 @@ export function proposeInstallation(
       const owner = ownerOfLive(object)
       return owner === undefined ? [] : [{ object, owner }]
     }),
+    namesakes: [...objects, ...removed].filter(isNamesake),
+    carryOver,
     keptFields,
   }
 }
@@ -138,8 +160,9 @@ function chooseRuntime(shipped: Shipped, survey: Survey, request: InstallRequest
 function hasPart(shipped: Shipped, survey: Survey, part: Part): boolean {
   const { patches } = shipped.parts[part]
   return (
-    objectsOfPart(shipped, survey.namespace, part).some((object) => survey.live(object)) ||
-    patches.some((patch) => covers(survey.deployment?.['spec'], patch['spec']))
+    objectsOfPart(shipped, survey.namespace, part).some(
+      (object) => objectOrigin(object, survey) === 'Drover',
+    ) || patches.some((patch) => covers(survey.deployment?.['spec'], patch['spec']))
   )
 }
 

@@ -2,22 +2,25 @@
 import type { Prefixes } from '../../api/advice.ts'
 import { UNPACK_CONTAINER } from '../../api/bundle.ts'
 import { shellCommand } from '../../base/shell.ts'
+import { SETTINGS } from '../../controller/setup/settings-table.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { type Build, buildOf, buildText, isOlderBuild, releaseBuild } from './build.ts'
+import { isRanchersController } from './controllers.ts'
 import { fieldsOfOthers } from './field-owners.ts'
-import { cannotInstall, groupPath, unlessMissing } from './manifest.ts'
+import { sucContainerOf } from './from-suc.ts'
+import { cannotInstall, groupPath, kindAndName, unlessMissing } from './manifest.ts'
 import { objectsOfPart } from './objects.ts'
+import { isForeignObject } from './origin.ts'
 import type { InstallProposal } from './propose.ts'
 import { controllerImageOf, templateOf } from './runtime.ts'
 import type { Part, Shipped } from './shipped.ts'
-import type { Survey } from './survey.ts'
-
-const RANCHER_NAMESPACE = 'cattle-system'
+import { sucBeside, type Survey } from './survey.ts'
 
 export function requireNoOtherOwner({ controllers, namespace }: Survey): void {
-  for (const { program, name, owner, replicas, namespace: its } of controllers) {
-    if (its === RANCHER_NAMESPACE && owner !== undefined)
+  for (const controller of controllers) {
+    const { program, name, owner, replicas, namespace: its } = controller
+    if (isRanchersController(controller))
       throw cannotInstall(
         `Rancher runs its own upgrade controller in this cluster, in namespace ${its}`,
         "To use Drover, override the image of Rancher's chart; see docs/suc-and-rancher.md",
@@ -39,6 +42,35 @@ export function requireNoOtherOwner({ controllers, namespace }: Survey): void {
         `Set its replicas to 0 ${owner.where}, and run this command again`,
       )
   }
+}
+
+/** Drover would not take over the Plans of such a SUC. */
+export function requireSamePlans(survey: Survey): void {
+  for (const { name, replicas, template } of sucBeside(survey)) {
+    const variables = sucContainerOf(template?.spec)?.env
+    const watched = variables?.findLast(
+      (variable) => variable.name === SETTINGS.namespace.env,
+    )?.value
+    if (replicas > 0 && watched !== undefined && watched !== survey.namespace)
+      throw cannotInstall(
+        `Deployment ${name} runs the Plans of another namespace, ${watched}`,
+        'Scale it to 0, and install Drover in that namespace',
+      )
+  }
+}
+
+/** Whoever is bound to another role of the same name would gain Drover's permissions. */
+export function requireFreeRoleNames({ changes }: InstallProposal, survey: Survey): void {
+  // A kustomization may have replaced the labels of an installation.
+  if (survey.deployment !== undefined) return
+  const taken = changes.find(
+    ({ object }) => object.kind.includes('Role') && isForeignObject(object, survey),
+  )
+  if (taken !== undefined)
+    throw cannotInstall(
+      `${kindAndName(taken.object)} exists, and Drover did not create it`,
+      'Give it another name. To overwrite it, add --force-conflicts',
+    )
 }
 
 export function requireNoDowngrade(build: Build, { deployment }: Survey): void {

@@ -1,18 +1,30 @@
 /** Deletes what `drover install` creates, except the namespace and the CRDs, which hold the Plans. */
+import { ANNOTATION_MEMORY, plansPath } from '../../api/names.ts'
 import { DroverError } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
-import { covers } from '../../controller/setup/install-crds.ts'
 import type { Client } from '../../kube/client/client.ts'
+import { listReduced } from '../../kube/client/list-reduced.ts'
 import { ownerOf } from '../upgrade/owner.ts'
-import { bundlesOfJobs, deleteBundlesExcept } from './bundles.ts'
-import { deleteObject, isNamed, type InstallObject, kindAndName, OWN_LABELS } from './manifest.ts'
+import { bundlesOfJobs, deleteBundlesExcept, listBundleParts } from './bundles.ts'
+import {
+  deleteObject,
+  isNamed,
+  type InstallObject,
+  installObjectPath,
+  kindAndName,
+  OWN_LABELS,
+  unlessMissing,
+} from './manifest.ts'
 import { isSettings, objectsOf } from './objects.ts'
+import { isForeignObject, objectOrigin } from './origin.ts'
 import { PARTS, type Shipped } from './shipped.ts'
-import { sucBeside, type Survey } from './survey.ts'
+import { isSucRunning, sucBeside, type Survey } from './survey.ts'
 
 export interface Removal {
   /** In the order in which they are deleted. */
   readonly objects: readonly InstallObject[]
+  /** These lose Drover's label first, because their age is known only while Drover is there. */
+  readonly mislabeled: readonly InstallObject[]
   /** What stays although Drover uses it, and why. */
   readonly kept: readonly string[]
 }
@@ -25,12 +37,13 @@ export function proposeRemoval(shipped: Shipped, survey: Survey, settings: Setti
   function whyKept(object: InstallObject): string | undefined {
     const owner = ownerOf(survey.live(object)?.metadata ?? {})
     if (owner !== undefined) return `it is managed by ${owner.tool}`
+    if (isForeignObject(object, survey)) return 'Drover did not create it'
     const isShared = isSettings(object) || isNamed(object, 'ServiceAccount', 'system-upgrade')
     return hasSuc && isShared ? 'system-upgrade-controller needs it' : undefined
   }
   const present = objectsOf(shipped, namespace, PARTS)
     .filter(({ kind }) => kind !== 'Namespace' && kind !== 'CustomResourceDefinition')
-    .filter((object) => covers(survey.live(object)?.metadata.labels, OWN_LABELS))
+    .filter((object) => survey.live(object) !== undefined)
     .toReversed()
   // Last, when no replica is allowed to create it again.
   const lease = {
@@ -40,11 +53,28 @@ export function proposeRemoval(shipped: Shipped, survey: Survey, settings: Setti
   }
   return {
     objects: [...present.filter((object) => !whyKept(object)), ...(hasSuc ? [] : [lease])],
+    mislabeled: present.filter((object) => objectOrigin(object, survey) === 'Mislabeled'),
     kept: present.flatMap((object) => {
       const why = whyKept(object)
       return why === undefined ? [] : `${kindAndName(object)}, because ${why}`
     }),
   }
+}
+
+/**
+ * True if SUC runs, and no Plan has state of Drover's. There is then nothing to clean up, and
+ * taking the Lease would disturb SUC.
+ */
+export async function hasOnlyStoodBy(client: Client, survey: Survey): Promise<boolean> {
+  if (!isSucRunning(survey)) return false
+  const states = await unlessMissing(
+    listReduced(
+      client,
+      plansPath(survey.namespace),
+      ({ metadata }: InstallObject) => metadata.annotations?.[ANNOTATION_MEMORY],
+    ),
+  )
+  return states === undefined || states.length === 0
 }
 
 function requireDeletable({ controllers, namespace }: Survey): void {
@@ -69,11 +99,15 @@ function requireDeletable({ controllers, namespace }: Survey): void {
 export async function removeInstallation(
   client: Client,
   namespace: string,
-  { objects, kept }: Removal,
+  { objects, mislabeled, kept }: Removal,
 ): Promise<{ readonly deleted: readonly string[]; readonly kept: readonly string[] }> {
+  const labels = Object.fromEntries(Object.keys(OWN_LABELS).map((key) => [key, null]))
+  for (const object of mislabeled)
+    await client.mergePatch(installObjectPath(object), { metadata: { labels } })
   for (const object of objects) await deleteObject(client, object)
+  const parts = await listBundleParts(client, namespace)
   const used = await bundlesOfJobs(client, namespace)
-  const configMaps = await deleteBundlesExcept(client, namespace, used)
+  const configMaps = await deleteBundlesExcept(client, parts, used)
   const inUse = "Drover's code, because a Job still runs it; repeat this command when it has ended"
   return {
     deleted: [...objects.map(kindAndName), ...configMaps.map((name) => `ConfigMap ${name}`)],

@@ -1,24 +1,12 @@
 /** Reads what a cluster already has of Drover, and of other upgrade controllers. */
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import { LABEL_CONTROLLER } from '../../api/names.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { listReduced } from '../../kube/client/list-reduced.ts'
-import { imageBasename } from '../../kube/objects/image.ts'
 import type { ClusterRegistry } from '../upgrade/cluster-registry.ts'
-import { type Owner, ownerOf } from '../upgrade/owner.ts'
 import { splitBundle } from './bundles.ts'
+import { type Controller, readControllers } from './controllers.ts'
 import { DEPLOYMENT, type InstallObject, installObjectPath, unlessMissing } from './manifest.ts'
 import { objectsOf } from './objects.ts'
 import { readClusterRegistry } from './registry.ts'
 import { PARTS, type Shipped } from './shipped.ts'
-
-export interface Controller {
-  readonly program: 'Drover' | 'SUC'
-  readonly namespace: string
-  readonly name: string
-  readonly replicas: number
-  readonly owner: Owner | undefined
-}
 
 export interface Survey {
   readonly namespace: string
@@ -36,7 +24,7 @@ export async function readSurvey(
   shipped: Shipped,
   namespace: string,
 ): Promise<Survey> {
-  const controllers = await listReduced(client, '/apis/apps/v1/deployments', controllerIn)
+  const controllers = await readControllers(client, namespace)
   const { parts } = splitBundle(shipped.bundle, namespace)
   const paths = [...objectsOf(shipped, namespace, PARTS), ...parts].map(installObjectPath)
   const found = new Map(
@@ -55,22 +43,9 @@ export async function readSurvey(
   }
 }
 
-function controllerIn({ metadata = {}, spec }: Deployment): Controller | undefined {
-  const { name = '', namespace = '' } = metadata
-  const { metadata: pod, spec: podSpec } = spec?.template ?? {}
-  const runsSuc = podSpec?.containers.some(
-    ({ image = '' }) => imageBasename(image) === 'system-upgrade-controller',
-  )
-  if (runsSuc !== true && pod?.labels?.[LABEL_CONTROLLER] === undefined) return undefined
-  return {
-    program: name === DEPLOYMENT ? 'Drover' : 'SUC',
-    namespace,
-    name,
-    replicas: spec?.replicas ?? 1,
-    owner: ownerOf(metadata),
-  }
-}
-
 /** The Deployments of SUC that share Drover's namespace, and so its Plans and settings. */
 export const sucBeside = ({ controllers, namespace }: Survey): readonly Controller[] =>
   controllers.filter((other) => other.program === 'SUC' && other.namespace === namespace)
+
+export const isSucRunning = (survey: Survey): boolean =>
+  sucBeside(survey).some(({ replicas }) => replicas > 0)

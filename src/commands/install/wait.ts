@@ -1,4 +1,4 @@
-/** Waits until a pod of the new controller is the leader. */
+/** Waits until a pod of the new controller is the leader, or is ready to be. */
 import { DroverError, messageOf } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
@@ -8,8 +8,13 @@ import { missingPermissions } from '../../controller/setup/self-check.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { formatSpan } from '../view/time-format.ts'
 import { DEPLOYMENT } from './manifest.ts'
-import { type StartObstacle, type InstallProgress, installProgressOf } from './progress.ts'
-import { readReplicas } from './replicas.ts'
+import {
+  type StartObstacle,
+  type InstallProgress,
+  installProgressOf,
+  standbyProgressOf,
+} from './progress.ts'
+import { readReplicas, type Replicas } from './replicas.ts'
 
 export interface WaitOptions {
   readonly timeoutMs: number
@@ -27,7 +32,36 @@ const REVIEW_AFTER_MS = 15_000
  * Returns the name of the leader's pod.
  * @throws DroverError `NoLeader`, with the reason
  */
-export async function waitForLeader(
+export const waitForLeader = (
+  process: Process,
+  client: Client,
+  settings: Settings,
+  options: WaitOptions,
+  signal: AbortSignal,
+): Promise<string> => waitForPod(installProgressOf, process, client, settings, options, signal)
+
+/**
+ * Returns when a pod is Ready, and has the permissions to take over.
+ * @throws DroverError `NoLeader`, with the reason
+ */
+export async function waitForStandby(
+  process: Process,
+  client: Client,
+  settings: Settings,
+  options: WaitOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  await waitForPod(standbyProgressOf, process, client, settings, options, signal)
+  const obstacle = await reviewPermissions(client, settings, signal)
+  if (obstacle !== undefined)
+    throw new DroverError('NoLeader', `the new controller cannot take over: ${obstacle.message}`, {
+      retry: 'never',
+      hint: `${obstacle.fix}. ${options.advice}`,
+    })
+}
+
+async function waitForPod(
+  progressOf: (replicas: Replicas) => InstallProgress,
   { clock }: Process,
   client: Client,
   settings: Settings,
@@ -39,9 +73,10 @@ export async function waitForLeader(
   let review: Promise<StartObstacle | undefined> | undefined
   for (;;) {
     // During a rollout, the API server may be restarting.
-    const progress = await readReplicas(client, settings).then(installProgressOf, unreadable)
+    const progress = await readReplicas(client, settings).then(progressOf, unreadable)
     signal.throwIfAborted()
     if (progress.state === 'Leading') return progress.leader
+    if (progress.state === 'StandingBy') return progress.pod
     const waitedMs = clock.mono() - began
     if (progress.state === 'Running' && waitedMs >= Math.min(REVIEW_AFTER_MS, timeoutMs))
       review ??= reviewPermissions(client, settings, signal)

@@ -24,6 +24,7 @@ import { isRolledBack, whyBlocked } from '../../rollout/policy/rules.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLinuxMachine, isServer } from '../../rollout/reconcile/node.ts'
 import { keyOfPlan } from '../../rollout/reconcile/rollout.ts'
+import { ANNOTATION_MIRROR_POD } from '../../rollout/stages/drain/filters.ts'
 import { createLeaderCheck, isInstalled, listReplicasCommand } from '../view/leader.ts'
 import type { Inventory } from './inventory.ts'
 import type { NewPlanOptions } from './new-plans.ts'
@@ -294,7 +295,11 @@ async function findSuc(client: Client, namespace: string): Promise<string | unde
   const query = { labelSelector: LABEL_CONTROLLER, fieldSelector: 'status.phase=Running' }
   try {
     const { items } = await client.list<Pod>(`/api/v1/namespaces/${namespace}/pods`, { query })
-    return items.find(({ spec }) =>
+    // Any kubelet can create a mirror pod in any namespace.
+    const pods = items.filter(
+      ({ metadata }) => metadata?.annotations?.[ANNOTATION_MIRROR_POD] === undefined,
+    )
+    return pods.find(({ spec }) =>
       spec?.containers.some(
         ({ image = '' }) => imageBasename(image) === 'system-upgrade-controller',
       ),

@@ -10,7 +10,7 @@ import { listReduced } from '../../kube/client/list-reduced.ts'
 export const DEFAULT_NAMESPACE = 'system-upgrade'
 
 /** Where Rancher's chart runs the controller. */
-const RANCHER_NAMESPACE = 'cattle-system'
+export const RANCHER_NAMESPACE = 'cattle-system'
 
 /**
  * Returns Rancher's namespace if Drover runs there and the default one is unused. Rancher normally

@@ -250,6 +250,13 @@ export const SETTINGS = {
     about:
       'Comma-separated list of the namespaces of your other upgrade controllers. Drover does not upgrade a node while a Plan in one of these namespaces is upgrading it. If unset, Drover waits for Plans in any namespace.',
   }),
+  replaces: row({
+    env: 'DROVER_REPLACES',
+    kind: optionalText,
+    default: '',
+    about:
+      "Comma-separated list of the Deployments of system-upgrade-controller in Drover's namespace. A new pod of Drover stands by until they are scaled to 0 and their pods have ended. Set by `drover install`.",
+  }),
   supervise: row({
     env: 'DROVER_SUPERVISE',
     kind: oneOf(SUPERVISE_MODES),

@@ -80,6 +80,7 @@ function assemble(
     kstatus: values.kstatus,
     statusDelayMs: values.statusDelay,
     trustedNamespaces: values.trustedNamespaces,
+    replaces: values.replaces?.split(',').map((name) => name.trim()) ?? [],
     failureLog: values.failureLog,
     supervise: values.supervise,
     workloads: values.workloads,

@@ -15,6 +15,11 @@ import { findReleases, type RealRelease, type RealReleases } from './releases.ts
 
 const PROGRAMS = ['kubectl', 'mmdebstrap', 'zstd']
 
+async function prepareWithSuc(paths: Layout, needed: readonly RealRelease[]): Promise<void> {
+  await prepareDistributions(paths, needed, say)
+  if (missingSucFiles().length === 0) addSavedImages(paths.registry, SUC_IMAGE_ARCHIVE)
+}
+
 function suiteOf({ k3s, rke2 }: RealReleases): Suite {
   return {
     project: 'distributions',
@@ -28,7 +33,7 @@ function suiteOf({ k3s, rke2 }: RealReleases): Suite {
       )
       say(`releases: ${needed.map(({ version }) => version).join(', ')}`)
       if (files.some((file) => basename(file).includes('-rpm'))) bootstrapDebian(RPM_PACKAGES, say)
-      return prepareDistributions(paths, needed, say)
+      return prepareWithSuc(paths, needed)
     },
   }
 }
@@ -36,11 +41,7 @@ function suiteOf({ k3s, rke2 }: RealReleases): Suite {
 /** Starts this program again in the namespaces, where it measures. */
 function bench(needed: readonly RealRelease[], measure: () => Promise<number>): Promise<number> {
   if (process.env[FOLDER_VARIABLE] !== undefined) return measure()
-  const prepare = async (paths: Layout): Promise<void> => {
-    await prepareDistributions(paths, needed, say)
-    if (missingSucFiles().length === 0) addSavedImages(paths.registry, SUC_IMAGE_ARCHIVE)
-  }
-  return runNodeIsolated(PROGRAMS, prepare, process.argv.slice(1))
+  return runNodeIsolated(PROGRAMS, (paths) => prepareWithSuc(paths, needed), process.argv.slice(1))
 }
 
 function run(releases: RealReleases, args: readonly string[]): Promise<number> {

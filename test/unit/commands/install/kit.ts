@@ -1,10 +1,11 @@
 /** The manifests of this checkout with a small bundle, and clusters that hold some objects. */
 import { createHash } from 'node:crypto'
 import { readInstallFlags } from '../../../../src/cli/install-flags.ts'
+import type { Controller } from '../../../../src/commands/install/controllers.ts'
 import { type InstallObject, installObjectPath } from '../../../../src/commands/install/manifest.ts'
 import { exportedObjects } from '../../../../src/commands/install/propose.ts'
 import type { Shipped } from '../../../../src/commands/install/shipped.ts'
-import type { Controller, Survey } from '../../../../src/commands/install/survey.ts'
+import type { Survey } from '../../../../src/commands/install/survey.ts'
 import { descriptionOf, packBundle } from '../../../../tools/install-files.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { root } from '../../../support/root.ts'
@@ -44,6 +45,7 @@ export const surveyOf = (
     name: 'system-upgrade-controller',
     replicas: 1,
     owner: undefined,
+    template: undefined,
     ...controller,
   })),
   deployment: find(objects, 'Deployment'),

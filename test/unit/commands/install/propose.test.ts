@@ -12,7 +12,7 @@ import {
 } from '../../../../src/commands/install/refusals.ts'
 import { proposeRemoval } from '../../../../src/commands/install/remove.ts'
 import { PARTS } from '../../../../src/commands/install/shipped.ts'
-import type { Controller } from '../../../../src/commands/install/survey.ts'
+import type { Controller } from '../../../../src/commands/install/controllers.ts'
 import { manifestsOf } from '../../../support/manifests/objects.ts'
 import { settings } from '../../../support/rollout/build.ts'
 import { exported, find, requestOf, shipped, surveyOf } from './kit.ts'
@@ -220,3 +220,16 @@ test.each([
 ])('%s is refused', (flags, message) => {
   expect(() => requestOf(flags)).toThrow(message)
 })
+
+test.each(['', '--with network-policy', '--without network-policy'])(
+  "an administrator's own NetworkPolicy called drover is left alone by: install %s",
+  (flags) => {
+    const metadata = { name: 'drover', namespace: 'system-upgrade' }
+    const own = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata }
+
+    const { objects, text } = update([own], flags)
+
+    expect(objects.map(kindAndName)).not.toContain('NetworkPolicy drover')
+    expect(text.includes('NetworkPolicy drover is left alone')).toBe(flags !== '')
+  },
+)

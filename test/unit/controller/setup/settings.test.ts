@@ -63,6 +63,7 @@ test('defaults are those of SUC, and for other settings as documented', () => {
     kstatus: true,
     statusDelayMs: 25_000,
     trustedNamespaces: undefined,
+    replaces: [],
     failureLog: true,
     supervise: 'Off',
     superviseRpm: 'replace',

@@ -1,0 +1,157 @@
+/**
+ * Carries the settings in SUC's Deployment over to Drover's. They are copied once. From then on,
+ * Drover's Deployment is their source, so they can be edited there and SUC can be deleted.
+ */
+import type {
+  Container,
+  EnvFromSource,
+  EnvVar,
+  PodSpec,
+  PodTemplateSpec,
+  Volume,
+  VolumeMount,
+} from 'kubernetes-types/core/v1.d.ts'
+import { SETTINGS } from '../../controller/setup/settings-table.ts'
+import { imageBasename } from '../../kube/objects/image.ts'
+import { DEPLOYMENT, type InstallObject, SETTINGS_CONFIG_MAP, SUC_NAME } from './manifest.ts'
+import { CONTROLLER_ENV, templateOf } from './runtime.ts'
+import { sucBeside, type Survey } from './survey.ts'
+
+export interface SucSettings {
+  readonly env: readonly EnvVar[]
+  readonly envFrom: readonly EnvFromSource[]
+  readonly mounts: readonly VolumeMount[]
+  readonly volumes: readonly Volume[]
+}
+
+export type CarryOver =
+  | { readonly state: 'None' }
+  | { readonly state: 'Copied'; readonly settings: SucSettings; readonly left: readonly string[] }
+  /** An earlier installation has copied them. */
+  | { readonly state: 'Kept'; readonly settings: SucSettings }
+
+/** On Drover's pods: the names of the copied variables, separated by commas. */
+const ANNOTATION_FROM_SUC = 'drover.io/from-suc'
+const VOLUME_PREFIX = 'from-suc-'
+
+/** Drover sets these itself. */
+const OWN_VARIABLES: ReadonlySet<string> = new Set([
+  SETTINGS.name.env,
+  SETTINGS.namespace.env,
+  SETTINGS.nodeName.env,
+  SETTINGS.replaces.env,
+  ...CONTROLLER_ENV.map(({ name }) => name),
+])
+
+/** Each has the same files for any pod. SUC's manifest mounts the host's certificate authorities. */
+const COPIED_VOLUMES = ['configMap', 'secret', 'projected', 'hostPath'] as const
+const NETWORK_FIELDS = ['hostNetwork', 'hostAliases', 'dnsConfig'] as const
+
+export const sucContainerOf = (pod: PodSpec | undefined): Container | undefined =>
+  pod?.containers.find(({ image = '' }) => imageBasename(image) === SUC_NAME) ?? pod?.containers[0]
+
+const ownContainerOf = (pod: PodSpec | undefined): Container | undefined =>
+  pod?.containers.find(({ name }) => name === DEPLOYMENT)
+
+export function carryOverFor(survey: Survey): CarryOver {
+  const installed = templateOf(survey.deployment)
+  const names = installed?.metadata?.annotations?.[ANNOTATION_FROM_SUC]
+  if (names !== undefined)
+    return { state: 'Kept', settings: copiedEarlier(installed?.spec, names.split(',')) }
+  const candidates = sucBeside(survey)
+  const running = candidates.find(({ replicas }) => replicas > 0)
+  // A SUC that Helm or GitOps manages is stopped before the first installation.
+  const suc = installed === undefined ? (running ?? candidates[0]) : running
+  const pod = suc?.template?.spec
+  const container = sucContainerOf(pod)
+  if (pod === undefined || container === undefined) return { state: 'None' }
+  return copyFrom(pod, container, ownContainerOf(installed?.spec))
+}
+
+function copiedEarlier(pod: PodSpec | undefined, names: readonly string[]): SucSettings {
+  const { env = [], envFrom = [], volumeMounts = [] } = ownContainerOf(pod) ?? {}
+  return {
+    env: env.filter(({ name }) => names.includes(name)),
+    envFrom,
+    mounts: volumeMounts.filter(({ name }) => name.startsWith(VOLUME_PREFIX)),
+    volumes: (pod?.volumes ?? []).filter(({ name }) => name.startsWith(VOLUME_PREFIX)),
+  }
+}
+
+/** @param installed Drover's container, whose own variables and mounts take precedence */
+function copyFrom(pod: PodSpec, suc: Container, installed: Container | undefined): CarryOver {
+  const left: string[] = []
+  // A name may be repeated, and the last value counts. Server-side apply allows it only once.
+  const env = new Map<string, EnvVar>()
+  for (const variable of suc.env ?? []) {
+    const { name, valueFrom } = variable
+    if (OWN_VARIABLES.has(name)) continue
+    const isSet = installed?.env?.some((own) => own.name === name) === true
+    if (isSet || valueFrom?.resourceFieldRef !== undefined) left.push(`the variable ${name}`)
+    else env.set(name, variable)
+  }
+
+  const mounts: VolumeMount[] = []
+  const volumes: Volume[] = []
+  for (const mount of suc.volumeMounts ?? []) {
+    const { mountPath } = mount
+    if (/^\/tmp\/?$/.test(mountPath)) continue
+    const volume = pod.volumes?.find(({ name }) => name === mount.name)
+    const isSet = installed?.volumeMounts?.some((own) => own.mountPath === mountPath) === true
+    if (isSet || !COPIED_VOLUMES.some((type) => volume?.[type] !== undefined)) {
+      left.push(`the volume at ${mountPath}`)
+      continue
+    }
+    const name = `${VOLUME_PREFIX}${volumes.length + 1}`
+    mounts.push({ ...mount, name, readOnly: true })
+    volumes.push({ ...volume, name })
+  }
+
+  left.push(
+    ...flagNamesOf(suc).map((flag) => `the flag ${flag}`),
+    ...NETWORK_FIELDS.filter((field) => pod[field]),
+    ...[...(pod.initContainers ?? []), ...pod.containers]
+      .filter((container) => container !== suc)
+      .map(({ name }) => `the container ${name}`),
+  )
+  const settings = { env: [...env.values()], envFrom: sourcesOf(suc), mounts, volumes }
+  return { state: 'Copied', settings, left }
+}
+
+const flagNamesOf = ({ command = [], args = [] }: Container): string[] =>
+  [...command, ...args].flatMap((word) => /^--?[a-z][-a-z]*/.exec(word)?.[0] ?? [])
+
+/** A later source overrides an earlier one. */
+function sourcesOf({ envFrom = [] }: Container): readonly EnvFromSource[] {
+  if (envFrom.some(({ configMapRef }) => configMapRef?.name === SETTINGS_CONFIG_MAP)) return envFrom
+  return [{ configMapRef: { name: SETTINGS_CONFIG_MAP } }, ...envFrom]
+}
+
+/** Also makes the pods stand by for as long as SUC runs. */
+export function withCarryOver(
+  deployment: InstallObject,
+  carryOver: CarryOver,
+  survey: Survey,
+): InstallObject {
+  const { metadata, spec } = templateOf(deployment) ?? {}
+  if (carryOver.state === 'None' || spec === undefined) return deployment
+  const { env, envFrom, mounts, volumes } = carryOver.settings
+  const replaced = sucBeside(survey).map(({ name }) => name)
+  const standby =
+    replaced.length === 0 ? [] : [{ name: SETTINGS.replaces.env, value: replaced.join() }]
+  const containers = spec.containers.map((container) => ({
+    ...container,
+    envFrom: [...envFrom],
+    env: [...(container.env ?? []), ...standby, ...env],
+    volumeMounts: [...(container.volumeMounts ?? []), ...mounts],
+  }))
+  const names = env.map(({ name }) => name).join()
+  const template: PodTemplateSpec = {
+    metadata: {
+      ...metadata,
+      annotations: { ...metadata?.annotations, [ANNOTATION_FROM_SUC]: names },
+    },
+    spec: { ...spec, containers, volumes: [...(spec.volumes ?? []), ...volumes] },
+  }
+  return { ...deployment, spec: { ...(deployment['spec'] as object), template } }
+}

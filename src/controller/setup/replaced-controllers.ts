@@ -1,0 +1,70 @@
+/**
+ * Keeps a new replica idle beside the controller that it replaces. SUC takes no Lease by default,
+ * so leader election would not keep the two apart.
+ */
+import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Process } from '../../base/process.ts'
+import type { Settings } from '../../base/settings.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { listReduced } from '../../kube/client/list-reduced.ts'
+
+type Replaced = Pick<Settings, 'namespace' | 'replaces'>
+
+const POLL_MS = 2_000
+
+/**
+ * Names a Deployment that wants replicas, or else one of their pods that has not ended. Undefined
+ * once all have stopped.
+ */
+export async function findStillRunning(
+  client: Client,
+  { namespace, replaces }: Replaced,
+): Promise<string | undefined> {
+  const [deployment] = await listReduced(
+    client,
+    `/apis/apps/v1/namespaces/${namespace}/deployments`,
+    ({ metadata: { name = '' } = {}, spec }: Deployment) =>
+      replaces.includes(name) && spec?.replicas !== 0 ? `Deployment ${name}` : undefined,
+  )
+  if (deployment !== undefined) return deployment
+  const [pod] = await listReduced(client, `/api/v1/namespaces/${namespace}/pods`, (raw: Pod) =>
+    replaces.some((name) => isLiveReplica(raw, name)) ? `pod ${raw.metadata?.name}` : undefined,
+  )
+  return pod
+}
+
+/** SUC's selector also matches the pods of its Jobs, and those of Drover. */
+function isLiveReplica({ metadata, status }: Pod, deployment: string): boolean {
+  if (status?.phase === 'Failed' || status?.phase === 'Succeeded') return false
+  const replicaSet = `${deployment}-${metadata?.labels?.['pod-template-hash']}`
+  return metadata?.ownerReferences?.some(({ name }) => name === replicaSet) === true
+}
+
+/**
+ * Like the wait for the Lease, this lasts for as long as the other controller does the work.
+ * @param onStandby called when the API server has answered that the other controller still runs
+ */
+export async function standByUntilReplaced(
+  { clock, log }: Process,
+  client: Client,
+  settings: Replaced,
+  onStandby: () => void,
+  signal: AbortSignal,
+): Promise<void> {
+  let reported: string | undefined
+  while (!signal.aborted) {
+    try {
+      const running = await findStillRunning(client, settings)
+      if (running === undefined) return
+      if (running !== reported) log.info('waiting for the replaced controller to stop', { running })
+      reported = running
+      onStandby()
+    } catch (error) {
+      if (signal.aborted) return
+      log.warn('cannot check whether the replaced controller runs', { error: messageOf(error) })
+    }
+    await clock.sleep(POLL_MS, signal).catch(() => undefined)
+  }
+}

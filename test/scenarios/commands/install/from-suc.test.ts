@@ -1,0 +1,139 @@
+/** `drover install` beside SUC's Deployment. */
+import { expect, test } from '@jest/globals'
+import { MINUTE } from '../../../support/controller/story.ts'
+import { controllerDeployment, DEPLOYMENTS, emptyCluster, NS, SUC } from './kit.ts'
+
+async function besideSuc(container?: object, pod?: object) {
+  const cluster = await emptyCluster()
+  await cluster.s.apply(controllerDeployment(SUC, NS, container, pod))
+  await cluster.s.wait(MINUTE)
+  const state = () => ({
+    suc: cluster.deployment(SUC).spec?.replicas,
+    hasLeader: cluster.peek('leases', SUC) !== undefined,
+  })
+  return { ...cluster, state }
+}
+
+test('with an image that cannot be pulled, SUC keeps working, also once the image is there', async () => {
+  const { s, run, state, deployment } = await besideSuc()
+  s.sandbox.images.missing.add('node:0')
+
+  expect(await run('install --base-image node:0')).toMatch(/^error.*cannot pull.*keeps working/)
+  s.sandbox.images.missing.clear()
+  await s.wait(10 * MINUTE)
+  expect([deployment().status?.readyReplicas, state()]).toEqual([2, { suc: 1, hasLeader: false }])
+
+  expect(await run('install')).toMatch(/^ok/)
+  expect(state()).toEqual({ suc: 0, hasLeader: true })
+  expect(await run('uninstall --delete')).toContain(`scale deployment ${SUC} --replicas=1`)
+})
+
+test('a failed installation can be deleted while SUC holds the Lease', async () => {
+  const { s, run, deployment, peek } = await besideSuc()
+  s.sandbox.images.missing.add('node:0')
+  await run('install --base-image node:0 --timeout 30s')
+  const spec = { holderIdentity: `${SUC}-bcd-bcdfg_1` }
+  await s.apply({
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: { name: SUC, namespace: NS },
+    spec,
+  })
+
+  expect(await run('uninstall --delete')).toMatch(/^ok/)
+  expect([deployment(), peek('leases', SUC)?.['spec']]).toEqual([undefined, spec])
+})
+
+test("Drover waits for SUC's last pod, and then takes over without the command", async () => {
+  const { s, run, state } = await besideSuc()
+  // Its node is down, so nothing ends it.
+  const [{ metadata }] = s.sandbox.server.peekAll('pods', NS) as [never]
+  const { labels, ownerReferences } = metadata
+  await s.apply({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: 'stuck', namespace: NS, labels, ownerReferences, finalizers: ['test/stuck'] },
+    spec: { nodeSelector: { no: 'node' }, containers: [{ name: 'c', image: 'c' }] },
+  })
+
+  expect(await run('install --timeout 1m')).toMatch(/^error.*pod stuck still runs/)
+  expect(state()).toEqual({ suc: 0, hasLeader: false })
+
+  await s.patch(`/api/v1/namespaces/${NS}/pods/stuck`, { metadata: { finalizers: null } })
+  await s.wait(MINUTE)
+  expect(state()).toEqual({ suc: 0, hasLeader: true })
+})
+
+test('a restart of the API server does not end the switch', async () => {
+  const { run, state } = await besideSuc()
+  let refusals = 5
+  const beforeWrite = (write: string) => {
+    if (write.endsWith('/scale') && refusals-- > 0) throw new Error('connection refused')
+  }
+
+  expect([await run('install', { beforeWrite }), state()]).toEqual([
+    expect.stringMatching(/^ok/),
+    { suc: 0, hasLeader: true },
+  ])
+})
+
+test("SUC's variables and certificates are copied, and outlive SUC, updates and edits", async () => {
+  const proxy = { name: 'HTTPS_PROXY', value: 'http://me:hunter2@proxy.test' }
+  const source = { secretRef: { name: 'more', optional: true } }
+  const { s, run, deployment } = await besideSuc(
+    {
+      args: ['--debug'],
+      env: [{ ...proxy, value: 'overridden' }, proxy, { name: 'UNWANTED', value: '1' }],
+      envFrom: [source],
+      volumeMounts: [
+        { name: 'ssl', mountPath: '/etc/ssl' },
+        { name: 'tmp', mountPath: '/tmp' },
+      ],
+    },
+    {
+      volumes: [
+        { name: 'ssl', hostPath: { path: '/etc/ssl' } },
+        { name: 'tmp', emptyDir: {} },
+      ],
+    },
+  )
+  const container = () => deployment().spec!.template.spec!.containers[0]!
+
+  const text = await run('install')
+  expect(text).toMatch(
+    /^ok.*HTTPS_PROXY, UNWANTED, \/etc\/ssl\..*Secret more.*not carried over: the flag --debug\./,
+  )
+  expect(text).not.toContain('hunter2')
+  const { generation } = deployment().metadata!
+  await run('install')
+  expect(deployment().metadata?.generation).toBe(generation)
+
+  const env = container().env?.filter(({ name }) => name !== 'UNWANTED')
+  await s.patch(`${DEPLOYMENTS}/drover`, {
+    spec: { template: { spec: { containers: [{ ...container(), env }] } } },
+  })
+  await run('install')
+  await s.remove(`${DEPLOYMENTS}/${SUC}`)
+  expect(await run('install')).toMatch(/^ok/)
+
+  expect(container().env?.filter(({ name }) => /PROXY|UNWANTED/.test(name))).toEqual([proxy])
+  expect(container().envFrom).toEqual([
+    { configMapRef: { name: 'default-controller-env' } },
+    source,
+  ])
+  expect(container().volumeMounts).toContainEqual({
+    name: 'from-suc-1',
+    mountPath: '/etc/ssl',
+    readOnly: true,
+  })
+})
+
+test("a SUC that runs another namespace's Plans is not stopped", async () => {
+  const env = [{ name: 'SYSTEM_UPGRADE_CONTROLLER_NAMESPACE', value: 'plans' }]
+  const { run, state } = await besideSuc({ env })
+
+  expect([await run('install'), state().suc]).toEqual([
+    expect.stringMatching(/^error.*another namespace, plans/),
+    1,
+  ])
+})
