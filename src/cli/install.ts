@@ -13,6 +13,7 @@ import {
   requireFreeRoleNames,
   requireNoDowngrade,
   requireNoOtherOwner,
+  requireOwnRolesBound,
   requireRemovableBundle,
   requireSamePlans,
   requireServedKinds,
@@ -140,6 +141,7 @@ async function prepare({ session, shipped, request, client }: Context): Promise<
   if (!request.allowDowngrade) requireNoDowngrade(shipped.build, survey)
   const installation = proposeInstallation(shipped, survey, request)
   if (!request.forceConflicts) requireFreeRoleNames(installation, survey)
+  requireOwnRolesBound(installation)
   requireRemovableBundle(installation, survey, session)
   requireSupportedArchitecture(shipped, installation, await readLabeledNodes(client))
   return { survey, installation }
@@ -186,4 +188,4 @@ async function carryOut(prepared: Prepared, context: Context): Promise<Result> {
 }
 
 const SUC_PERMISSIONS =
-  "The upgrade pods still have system-upgrade-controller's broad permissions. When all Plans are complete, remove them as docs/suc-and-rancher.md shows."
+  "The upgrade pods still have system-upgrade-controller's broad permissions. When all Plans are complete, remove them as docs/suc-and-rancher.md shows. Do not delete its whole manifest, which includes the namespace and the settings."

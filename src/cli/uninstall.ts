@@ -48,12 +48,10 @@ export async function uninstallController(
   const timeoutMs = flags['now'] === true ? 0 : durationOf('timeout', values['timeout'] ?? '15m')
   const client = createClient(session.process, { signal })
   let removal: Removal | undefined
-  let needsCleanup = true
   if (flags['delete']) {
     const shipped = loadShipped()
     const survey = await readSurvey(client, shipped, settings.namespace)
     removal = proposeRemoval(shipped, survey, settings)
-    needsCleanup = !(await hasOnlyStoodBy(client, survey))
   }
   // The cleanup reports Plans that cannot be read.
   say(...unfinishedStepsText(await listPlans(client, settings.namespace).catch(() => [])))
@@ -75,6 +73,7 @@ export async function uninstallController(
       cleanup = result
     },
   }
+  const needsCleanup = removal === undefined || !(await hasOnlyStoodBy(client, settings.namespace))
   const complete = needsCleanup ? await uninstall(own, settings, options, signal) : true
   const removed =
     complete && removal && (await removeInstallation(client, settings.namespace, removal))

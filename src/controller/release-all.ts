@@ -108,7 +108,10 @@ export async function releaseAllNodes(
       cleanUpJob(client, jobView(now), path, options, report),
     )
   }
-  const { items: plans } = await client.list(plansPath(namespace))
+  const { items: plans } = await client.list(plansPath(namespace)).catch((error: unknown) => {
+    if (isNotFound(error)) return { items: [] }
+    throw error
+  })
   for (const raw of plans) {
     const path = `${plansPath(namespace)}/${planView(raw)?.name}`
     await retryOnConflict(report, `Plan ${planView(raw)?.key}`, raw, path, client, (now) =>

@@ -3,6 +3,7 @@
  * finish, cleans up, and only then scales down the controller's Deployment, in whose pod it may be
  * running. If it is interrupted before the cleanup, the controller continues.
  */
+import { plansPath } from '../api/names.ts'
 import { linkedController } from '../base/abort.ts'
 import { DroverError, messageOf, TransportError } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
@@ -68,16 +69,18 @@ export async function uninstall(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { clock } = process
-  const { timeoutMs, keepFailures, say } = options
-  const { controller: stop, unlink } = linkedController(signal)
+  const { timeoutMs, say } = options
   const { namespace, name } = settings
   const scale = `/apis/apps/v1/namespaces/${namespace}/deployments/${DEPLOYMENT}/scale`
-  const { uid, holder } = await checkCanStop(
-    createClient(process, { signal }),
-    settings,
-    scale,
-    clock.wall(),
-  )
+  const direct = createClient(process, { signal })
+  const { uid, holder } = await checkCanStop(direct, settings, scale, clock.wall())
+  if (uid === undefined && (await isMissing(direct, `/api/v1/namespaces/${namespace}`)))
+    throw notUninstalled(
+      `namespace ${namespace} does not exist, so nothing was changed`,
+      undefined,
+      'Name the right one with -n. If you have deleted it, create it again to clean up the rest',
+    )
+  const { controller: stop, unlink } = linkedController(signal)
   const acquireTimer = new AbortController()
   // The Lease of a holder that has died can be acquired only after it expires.
   void clock.sleep(2 * settings.lease.durationMs, acquireTimer.signal).then(
@@ -110,27 +113,19 @@ export async function uninstall(
       async onLead(leadSignal, leading) {
         acquireTimer.abort()
         const client = createClient(process, { signal: leadSignal })
-        if (timeoutMs > 0)
+        // Without the CRD, the loop cannot run. The cleanup then reports any running upgrade.
+        if (timeoutMs > 0 && !(await isMissing(client, plansPath(namespace))))
           await waitForUpgrades({ process, client, settings, leading, signal: leadSignal }, options)
         // The controller could not resume after a partial cleanup, so interruptions are ignored
         // from here on.
         unlink()
-        const { done, left } = await releaseAllNodes(client, {
-          namespace,
-          name,
-          kured: settings.kured,
-          keepFailures,
-          now: timeoutMs === 0,
-        })
-        options.cleaned?.({ done, left })
-        for (const line of done) say(line)
-        for (const line of left) say(`not released: ${line}`)
+        const isClean = await cleanUpAndReport(client, settings, options)
         // Print first, because this process may run in one of the pods that are about to stop.
         if (uid !== undefined) {
           say(`Deployment ${DEPLOYMENT}: scaling to 0`)
           await client.mergePatch(scale, { spec: { replicas: 0 } })
         }
-        complete = left.length === 0
+        complete = isClean
       },
     })
   } catch (error) {
@@ -150,6 +145,28 @@ export async function uninstall(
     'uninstall did not finish because another process took over the leader election Lease ' +
       `${namespace}/${name}; run the command again`,
   )
+}
+
+const isMissing = (client: Client, path: string): Promise<boolean> =>
+  client.get(path, { query: { limit: '1' } }).then(() => false, isNotFound)
+
+async function cleanUpAndReport(
+  client: Client,
+  { namespace, name, kured }: Settings,
+  { timeoutMs, keepFailures, say, cleaned }: UninstallOptions,
+): Promise<boolean> {
+  const now = timeoutMs === 0
+  const { done, left } = await releaseAllNodes(client, {
+    namespace,
+    name,
+    kured,
+    keepFailures,
+    now,
+  })
+  cleaned?.({ done, left })
+  for (const line of done) say(line)
+  for (const line of left) say(`not released: ${line}`)
+  return left.length === 0
 }
 
 /**

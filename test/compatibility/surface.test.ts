@@ -47,7 +47,7 @@ test.each(recordings)('everything that release $commit offered still exists', ({
 
 test.each(EXCEPTIONS)('the exception for %s is needed, and the manual explains it', (entry) => {
   expect(missingFrom(current, released)).toContain(entry)
-  const pages = ['CHANGELOG.md', 'docs/reference/compatibility.md']
+  const pages = ['docs/reference/earlier-builds.md', 'docs/reference/compatibility.md']
   const text = pages.map((page) => readFileSync(join(root, page), 'utf8')).join('')
   expect(text).toContain(`\`${entry.split(': ')[1]}\``)
 })

@@ -19,6 +19,8 @@ export interface Controller {
   readonly name: string
   readonly replicas: number
   readonly owner: Owner | undefined
+  /** Changes whenever the Deployment's spec does. */
+  readonly revision: string
   readonly template: PodTemplateSpec | undefined
 }
 
@@ -83,6 +85,7 @@ function controllerIn({ metadata = {}, spec }: Deployment): Controller | undefin
     name,
     replicas: spec?.replicas ?? 1,
     owner: ownerOf(metadata),
+    revision: `${metadata.uid}/${metadata.generation}`,
     template,
   }
 }

@@ -1,26 +1,32 @@
 /** What `drover install` says about SUC before it asks. */
 import { LABEL_CONTROLLER } from '../../api/names.ts'
 import type { Controller } from './controllers.ts'
-import type { CarryOver, SucSettings } from './from-suc.ts'
+import { type CarryOver, type SucSettings, settingOfSuc } from './from-suc.ts'
 import { SETTINGS_CONFIG_MAP, SUC_NAME } from './manifest.ts'
-import type { Survey } from './survey.ts'
+import type { InstallProposal } from './propose.ts'
+import { isSucRunning, type Survey } from './survey.ts'
 
-export function aboutSuc(survey: Survey, carryOver: CarryOver): string[] {
+const OLD_IMAGE = `An image that is older than this command may not wait for ${SUC_NAME} to stop. For such an image, scale it to 0 first.`
+
+export function aboutSuc(survey: Survey, { carryOver, runtime }: InstallProposal): string[] {
   const running = survey.controllers.filter(
     ({ program, replicas }) => program === 'SUC' && replicas > 0,
   )
   return [
     ...running.flatMap((suc) =>
       suc.namespace === survey.namespace
-        ? aboutReplacement(suc)
+        ? aboutReplacement(suc, survey)
         : `${SUC_NAME} keeps running in namespace ${suc.namespace}, with the Plans there. To replace it instead, add -n ${suc.namespace}.`,
     ),
+    ...(isSucRunning(survey) && runtime.bundle === undefined ? [OLD_IMAGE] : []),
     ...aboutSettings(carryOver),
   ]
 }
 
-function aboutReplacement({ name, template }: Controller): string[] {
-  const controllerName = template?.metadata?.labels?.[LABEL_CONTROLLER] ?? SUC_NAME
+function aboutReplacement(suc: Controller, survey: Survey): string[] {
+  const { name, template } = suc
+  const controllerName =
+    settingOfSuc(suc, 'name', survey) ?? template?.metadata?.labels?.[LABEL_CONTROLLER] ?? SUC_NAME
   return [
     `Drover replaces ${SUC_NAME}. Once a pod of Drover is Ready, Deployment ${name} is scaled to 0. Its Plans stay, and no upgrade is repeated.`,
     controllerName === SUC_NAME

@@ -40,7 +40,7 @@ export function installConsequences(
   survey: Survey,
   request: InstallRequest,
 ): string[] {
-  const { ownedElsewhere, namesakes, carryOver, keptFields } = installation
+  const { ownedElsewhere, namesakes, keptFields } = installation
   const isChosen = (request.source ?? sourceOf(templateOf(survey.deployment))) !== undefined
   return [
     ...aboutRuntime(installation, survey, request),
@@ -49,7 +49,7 @@ export function installConsequences(
       ? aboutFirstInstallation(installation, survey)
       : ['Your settings are kept, and a rollout in progress continues.']),
     ...aboutNamespace(installation, survey),
-    ...aboutSuc(survey, carryOver),
+    ...aboutSuc(survey, installation),
     ...namesakes.map(
       (object) => `${kindAndName(object)} is left alone, because Drover did not create it.`,
     ),
@@ -97,7 +97,7 @@ function aboutNamespace({ changes }: InstallProposal, survey: Survey): string[] 
 }
 
 function aboutFirstInstallation(
-  { changes, ownedElsewhere }: InstallProposal,
+  { changes, ownedElsewhere, carryOver }: InstallProposal,
   survey: Survey,
 ): string[] {
   const objects = [
@@ -105,8 +105,11 @@ function aboutFirstInstallation(
     ...ownedElsewhere.flatMap(({ object }) => survey.live(object) ?? []),
   ]
   const settings = objects.find(isSettings) as ConfigMap | undefined
-  const supervise = settings?.data?.['DROVER_SUPERVISE'] ?? 'Off'
-  const workloads = settings?.data?.['DROVER_WORKLOADS'] ?? 'Report'
+  const copied = carryOver.state === 'None' ? [] : carryOver.settings.env
+  const valueOf = (name: string): string | undefined =>
+    copied.find((variable) => variable.name === name)?.value ?? settings?.data?.[name]
+  const supervise = valueOf('DROVER_SUPERVISE') ?? 'Off'
+  const workloads = valueOf('DROVER_WORKLOADS') ?? 'Report'
   return [
     'It carries out the Plans in this namespace, as root on the nodes.',
     supervise === 'Off'

@@ -1,8 +1,10 @@
 /**
- * Carries the settings in SUC's Deployment over to Drover's. They are copied once. From then on,
- * Drover's Deployment is their source, so they can be edited there and SUC can be deleted.
+ * Carries the settings in SUC's Deployment over to Drover's. From then on, Drover's Deployment is
+ * their source, so they can be edited there and SUC can be deleted. They are copied again only if
+ * SUC runs and has changed.
  */
 import type {
+  ConfigMap,
   Container,
   EnvFromSource,
   EnvVar,
@@ -13,6 +15,7 @@ import type {
 } from 'kubernetes-types/core/v1.d.ts'
 import { SETTINGS } from '../../controller/setup/settings-table.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
+import type { Controller } from './controllers.ts'
 import { DEPLOYMENT, type InstallObject, SETTINGS_CONFIG_MAP, SUC_NAME } from './manifest.ts'
 import { CONTROLLER_ENV, templateOf } from './runtime.ts'
 import { sucBeside, type Survey } from './survey.ts'
@@ -26,12 +29,18 @@ export interface SucSettings {
 
 export type CarryOver =
   | { readonly state: 'None' }
-  | { readonly state: 'Copied'; readonly settings: SucSettings; readonly left: readonly string[] }
+  | {
+      readonly state: 'Copied'
+      readonly revision: string
+      readonly settings: SucSettings
+      readonly left: readonly string[]
+    }
   /** An earlier installation has copied them. */
-  | { readonly state: 'Kept'; readonly settings: SucSettings }
+  | { readonly state: 'Kept'; readonly revision: string; readonly settings: SucSettings }
 
 /** On Drover's pods: the names of the copied variables, separated by commas. */
 const ANNOTATION_FROM_SUC = 'drover.io/from-suc'
+const ANNOTATION_SUC_REVISION = 'drover.io/suc-revision'
 const VOLUME_PREFIX = 'from-suc-'
 
 /** Drover sets these itself. */
@@ -47,25 +56,60 @@ const OWN_VARIABLES: ReadonlySet<string> = new Set([
 const COPIED_VOLUMES = ['configMap', 'secret', 'projected', 'hostPath'] as const
 const NETWORK_FIELDS = ['hostNetwork', 'hostAliases', 'dnsConfig'] as const
 
-export const sucContainerOf = (pod: PodSpec | undefined): Container | undefined =>
+const sucContainerOf = (pod: PodSpec | undefined): Container | undefined =>
   pod?.containers.find(({ image = '' }) => imageBasename(image) === SUC_NAME) ?? pod?.containers[0]
 
 const ownContainerOf = (pod: PodSpec | undefined): Container | undefined =>
   pod?.containers.find(({ name }) => name === DEPLOYMENT)
 
+/** Undefined unless a flag, a variable or the usual ConfigMap has the value as plain text. */
+export function settingOfSuc(
+  suc: Controller,
+  setting: 'name' | 'namespace',
+  survey: Survey,
+): string | undefined {
+  const container = sucContainerOf(suc.template?.spec)
+  const line = [...(container?.command ?? []), ...(container?.args ?? [])].join(' ')
+  const flag = new RegExp(`(?:^| )--?${setting}[= ](\\S+)`).exec(line)?.[1]
+  const value = flag ?? variableIn(container, SETTINGS[setting].env, survey)
+  return value?.includes('$') === true ? undefined : value
+}
+
+function variableIn(
+  container: Container | undefined,
+  name: string,
+  survey: Survey,
+): string | undefined {
+  const { env = [], envFrom = [] } = container ?? {}
+  const variable = env.findLast((candidate) => candidate.name === name)
+  if (variable !== undefined) return variable.value
+  if (!envFrom.some(isSettingsSource)) return undefined
+  const metadata = { name: SETTINGS_CONFIG_MAP, namespace: survey.namespace }
+  const settings = survey.live({ apiVersion: 'v1', kind: 'ConfigMap', metadata }) as
+    | ConfigMap
+    | undefined
+  return settings?.data?.[name]
+}
+
 export function carryOverFor(survey: Survey): CarryOver {
   const installed = templateOf(survey.deployment)
-  const names = installed?.metadata?.annotations?.[ANNOTATION_FROM_SUC]
-  if (names !== undefined)
-    return { state: 'Kept', settings: copiedEarlier(installed?.spec, names.split(',')) }
+  const annotations = installed?.metadata?.annotations ?? {}
+  const revision = annotations[ANNOTATION_SUC_REVISION]
+  const earlier = copiedEarlier(installed?.spec, annotations[ANNOTATION_FROM_SUC]?.split(',') ?? [])
   const candidates = sucBeside(survey)
   const running = candidates.find(({ replicas }) => replicas > 0)
   // A SUC that Helm or GitOps manages is stopped before the first installation.
   const suc = installed === undefined ? (running ?? candidates[0]) : running
-  const pod = suc?.template?.spec
-  const container = sucContainerOf(pod)
-  if (pod === undefined || container === undefined) return { state: 'None' }
-  return copyFrom(pod, container, ownContainerOf(installed?.spec))
+  if (suc === undefined || suc.revision === revision)
+    return revision === undefined
+      ? { state: 'None' }
+      : { state: 'Kept', revision, settings: earlier }
+
+  const { env = [], volumeMounts = [] } = ownContainerOf(installed?.spec) ?? {}
+  return copyFrom(suc, {
+    env: env.filter((variable) => !earlier.env.includes(variable)),
+    mounts: volumeMounts.filter((mount) => !earlier.mounts.includes(mount)),
+  })
 }
 
 function copiedEarlier(pod: PodSpec | undefined, names: readonly string[]): SucSettings {
@@ -78,15 +122,21 @@ function copiedEarlier(pod: PodSpec | undefined, names: readonly string[]): SucS
   }
 }
 
-/** @param installed Drover's container, whose own variables and mounts take precedence */
-function copyFrom(pod: PodSpec, suc: Container, installed: Container | undefined): CarryOver {
+/** @param installed Drover's own variables and mounts, which take precedence */
+function copyFrom(
+  { template, revision }: Controller,
+  installed: Pick<SucSettings, 'env' | 'mounts'>,
+): CarryOver {
+  const pod = template?.spec
+  const suc = sucContainerOf(pod)
+  if (pod === undefined || suc === undefined) return { state: 'None' }
   const left: string[] = []
   // A name may be repeated, and the last value counts. Server-side apply allows it only once.
   const env = new Map<string, EnvVar>()
   for (const variable of suc.env ?? []) {
     const { name, valueFrom } = variable
     if (OWN_VARIABLES.has(name)) continue
-    const isSet = installed?.env?.some((own) => own.name === name) === true
+    const isSet = installed.env.some((own) => own.name === name)
     if (isSet || valueFrom?.resourceFieldRef !== undefined) left.push(`the variable ${name}`)
     else env.set(name, variable)
   }
@@ -97,7 +147,7 @@ function copyFrom(pod: PodSpec, suc: Container, installed: Container | undefined
     const { mountPath } = mount
     if (/^\/tmp\/?$/.test(mountPath)) continue
     const volume = pod.volumes?.find(({ name }) => name === mount.name)
-    const isSet = installed?.volumeMounts?.some((own) => own.mountPath === mountPath) === true
+    const isSet = installed.mounts.some((own) => own.mountPath === mountPath)
     if (isSet || !COPIED_VOLUMES.some((type) => volume?.[type] !== undefined)) {
       left.push(`the volume at ${mountPath}`)
       continue
@@ -115,15 +165,18 @@ function copyFrom(pod: PodSpec, suc: Container, installed: Container | undefined
       .map(({ name }) => `the container ${name}`),
   )
   const settings = { env: [...env.values()], envFrom: sourcesOf(suc), mounts, volumes }
-  return { state: 'Copied', settings, left }
+  return { state: 'Copied', revision, settings, left }
 }
 
 const flagNamesOf = ({ command = [], args = [] }: Container): string[] =>
   [...command, ...args].flatMap((word) => /^--?[a-z][-a-z]*/.exec(word)?.[0] ?? [])
 
+const isSettingsSource = ({ configMapRef }: EnvFromSource): boolean =>
+  configMapRef?.name === SETTINGS_CONFIG_MAP
+
 /** A later source overrides an earlier one. */
 function sourcesOf({ envFrom = [] }: Container): readonly EnvFromSource[] {
-  if (envFrom.some(({ configMapRef }) => configMapRef?.name === SETTINGS_CONFIG_MAP)) return envFrom
+  if (envFrom.some(isSettingsSource)) return envFrom
   return [{ configMapRef: { name: SETTINGS_CONFIG_MAP } }, ...envFrom]
 }
 
@@ -149,7 +202,11 @@ export function withCarryOver(
   const template: PodTemplateSpec = {
     metadata: {
       ...metadata,
-      annotations: { ...metadata?.annotations, [ANNOTATION_FROM_SUC]: names },
+      annotations: {
+        ...metadata?.annotations,
+        [ANNOTATION_FROM_SUC]: names,
+        [ANNOTATION_SUC_REVISION]: carryOver.revision,
+      },
     },
     spec: { ...spec, containers, volumes: [...(spec.volumes ?? []), ...volumes] },
   }

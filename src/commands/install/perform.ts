@@ -17,9 +17,16 @@ import {
   deleteBundlesExcept,
   listBundleParts,
 } from './bundles.ts'
-import { DEPLOYMENT, type InstallObject, SUC_NAME, unlessMissing } from './manifest.ts'
+import {
+  DEPLOYMENT,
+  type InstallObject,
+  installObjectPath,
+  isNamed,
+  SUC_NAME,
+  unlessMissing,
+} from './manifest.ts'
 import type { InstallProposal } from './propose.ts'
-import { templateOf } from './runtime.ts'
+import { controllerImageOf, templateOf } from './runtime.ts'
 import { isSucRunning, sucBeside, type Survey } from './survey.ts'
 import { waitForLeader, waitForStandby, type WaitOptions } from './wait.ts'
 import { installUnfinished, writeChanges } from './write.ts'
@@ -45,7 +52,7 @@ export async function performInstallation(
   const checkPods = `Check Drover's pods with: ${listReplicasCommand(kubectl, settings.namespace)}`
   // A bundle that appears later is another command's.
   const earlierParts = await listBundleParts(client, settings.namespace)
-  await writeChanges(client, installation.changes)
+  const stored = await writeChanges(client, installation.changes)
   try {
     await claimBundle(client, installation.runtime.configMaps, process.clock.wall())
   } catch (cause) {
@@ -54,7 +61,7 @@ export async function performInstallation(
 
   if (isSucRunning(survey)) {
     say('Waiting for a pod of Drover to become Ready.')
-    const advice = `${SUC_NAME} keeps working, and Drover's pods stand by until you run this command again. ${checkPods}`
+    const advice = `${SUC_NAME} keeps working. Run this command again, or delete Drover: if its pods start, they take over as soon as ${SUC_NAME} is scaled to 0. ${checkPods}`
     await waitForStandby(process, client, settings, { ...context, advice }, signal)
     say(`Stopping ${SUC_NAME}.`)
   }
@@ -65,7 +72,7 @@ export async function performInstallation(
   const wayBack = hasSuc ? `To return to ${SUC_NAME}, see docs/suc-and-rancher.md. ` : ''
   const advice = `Kubernetes keeps trying. ${wayBack}${checkPods}`
   const leader = await waitForLeader(process, client, settings, { ...context, advice }, signal)
-  await requireOwnBundle(installation, context)
+  await requireNotReplaced(stored, context)
   await deleteOldBundles(earlierParts, context)
   return leader
 }
@@ -105,13 +112,15 @@ async function stopSuc(survey: Survey, context: InstallContext): Promise<void> {
 }
 
 /** Of two commands that run at once, the one that writes the Deployment last wins. */
-async function requireOwnBundle(
-  { runtime }: InstallProposal,
-  { client, settings }: InstallContext,
+async function requireNotReplaced(
+  stored: readonly InstallObject[],
+  { client }: InstallContext,
 ): Promise<void> {
-  const path = `/apis/apps/v1/namespaces/${settings.namespace}/deployments/${DEPLOYMENT}`
-  const installed = bundleIn(templateOf(await client.get(path))?.spec)
-  if (installed?.checksum === runtime.bundle?.checksum) return
+  const own = stored.find((object) => isNamed(object, 'Deployment', DEPLOYMENT))
+  if (own === undefined) return
+  const codeOf = (deployment: object): string | undefined =>
+    bundleIn(templateOf(deployment)?.spec)?.checksum ?? controllerImageOf(templateOf(deployment))
+  if (codeOf(await client.get(installObjectPath(own))) === codeOf(own)) return
   throw new DroverError('InstallUnfinished', 'another build of Drover was installed meanwhile', {
     retry: 'never',
     hint: 'To replace it, run this command again',

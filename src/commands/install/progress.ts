@@ -104,6 +104,12 @@ function containerObstacle({ name, state, lastState }: ContainerStatus): StartOb
       message: `the node cannot pull the image: ${detail(message ?? reason)}`,
       fix: 'Name a mirror with --base-image or --image, or credentials with --image-pull-secret',
     }
+  if (reason === 'CreateContainerConfigError')
+    return {
+      reason: 'Start',
+      message: `container ${name} does not start: ${detail(message ?? reason)}`,
+      fix: 'Create what is missing, or remove the reference to it from Deployment drover',
+    }
   const ended = state?.terminated ?? (state?.waiting && lastState?.terminated)
   const hasFailed = ended !== undefined && ended.exitCode !== 0
   if (!hasFailed && !reason.endsWith('Error')) return undefined

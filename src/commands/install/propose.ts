@@ -69,7 +69,6 @@ export function exportedObjects(
     namespace,
     controllers: [],
     deployment: undefined,
-    registry: { is: 'Public' },
     live: () => undefined,
   }
   return proposeInstallation(shipped, empty, request).changes.map(({ object }) => object)
@@ -96,6 +95,9 @@ export function proposeInstallation(
     ownerOf(survey.live(object)?.metadata ?? {})
   const isNamesake = (object: InstallObject): boolean =>
     !core.has(installObjectPath(object)) && isForeignObject(object, survey)
+  // Roles and Deployments are overwritten, and so become Drover's.
+  const isBorrowed = (object: InstallObject): boolean =>
+    isForeignObject(object, survey) && !ALWAYS_WRITTEN.test(object.kind) && !isDeployment(object)
   const isOurs = (object: InstallObject): boolean =>
     ownerOfLive(object) === undefined && !isNamesake(object)
   const removed = request.removeParts
@@ -106,7 +108,9 @@ export function proposeInstallation(
   function keepingUsersValues(object: InstallObject): InstallObject {
     const live = survey.live(object)
     if (isSettings(object)) {
-      const settings = live === undefined ? object : { ...object, data: live['data'] }
+      // A SUC without this ConfigMap runs with the built-in defaults, which Drover shares.
+      const isNew = live === undefined && carryOver.state === 'None'
+      const settings = isNew ? object : { ...object, data: live?.['data'] }
       return survey.deployment === undefined ? withFirstSettings(settings) : settings
     }
     const isForced =
@@ -125,7 +129,7 @@ export function proposeInstallation(
 
   const own = objects
     .filter(isOurs)
-    .map((object) => (isForeignObject(object, survey) ? withoutOwnLabel(object) : object))
+    .map((object) => (isBorrowed(object) ? withoutOwnLabel(object) : object))
     .map(keepingUsersValues)
   const written = [
     ...own.filter((object) => !isDeployment(object)),

@@ -2,14 +2,20 @@
 import type { Prefixes } from '../../api/advice.ts'
 import { UNPACK_CONTAINER } from '../../api/bundle.ts'
 import { shellCommand } from '../../base/shell.ts'
-import { SETTINGS } from '../../controller/setup/settings-table.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { type Build, buildOf, buildText, isOlderBuild, releaseBuild } from './build.ts'
 import { isRanchersController } from './controllers.ts'
 import { fieldsOfOthers } from './field-owners.ts'
-import { sucContainerOf } from './from-suc.ts'
-import { cannotInstall, groupPath, kindAndName, unlessMissing } from './manifest.ts'
+import { settingOfSuc } from './from-suc.ts'
+import {
+  cannotInstall,
+  groupPath,
+  type InstallObject,
+  isNamed,
+  kindAndName,
+  unlessMissing,
+} from './manifest.ts'
 import { objectsOfPart } from './objects.ts'
 import { isForeignObject } from './origin.ts'
 import type { InstallProposal } from './propose.ts'
@@ -46,11 +52,9 @@ export function requireNoOtherOwner({ controllers, namespace }: Survey): void {
 
 /** Drover would not take over the Plans of such a SUC. */
 export function requireSamePlans(survey: Survey): void {
-  for (const { name, replicas, template } of sucBeside(survey)) {
-    const variables = sucContainerOf(template?.spec)?.env
-    const watched = variables?.findLast(
-      (variable) => variable.name === SETTINGS.namespace.env,
-    )?.value
+  for (const suc of sucBeside(survey)) {
+    const { name, replicas } = suc
+    const watched = settingOfSuc(suc, 'namespace', survey)
     if (replicas > 0 && watched !== undefined && watched !== survey.namespace)
       throw cannotInstall(
         `Deployment ${name} runs the Plans of another namespace, ${watched}`,
@@ -70,6 +74,20 @@ export function requireFreeRoleNames({ changes }: InstallProposal, survey: Surve
     throw cannotInstall(
       `${kindAndName(taken.object)} exists, and Drover did not create it`,
       'Give it another name. To overwrite it, add --force-conflicts',
+    )
+}
+
+/** A part's binding would grant whatever another role of the same name allows. */
+export function requireOwnRolesBound({ changes, namesakes }: InstallProposal): void {
+  const isBound = ({ metadata }: InstallObject): boolean =>
+    changes.some(
+      ({ action, object }) => action === 'create' && isNamed(object, 'RoleBinding', metadata.name),
+    )
+  const role = namesakes.find((object) => object.kind === 'Role' && isBound(object))
+  if (role !== undefined)
+    throw cannotInstall(
+      `${kindAndName(role)} exists, and Drover did not create it`,
+      'Give it another name, or leave the optional part out',
     )
 }
 

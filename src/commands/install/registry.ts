@@ -29,14 +29,14 @@ const PUBLIC_MIRRORS: ReadonlySet<string> = new Set([
   'registry.cn-hangzhou.aliyuncs.com',
 ])
 
-export const defaultSource = (registry: ClusterRegistry): Source =>
-  registry.is === 'Own' && !PUBLIC_MIRRORS.has(registry.name)
+export const defaultSource = (registry: ClusterRegistry | undefined): Source =>
+  registry?.is === 'Own' && !PUBLIC_MIRRORS.has(registry.name)
     ? { from: 'Bundle', baseImage: `${registry.name}/library/node` }
     : { from: 'Bundle' }
 
 /** Explains the choice of `defaultSource`. */
-export function defaultSourceText(registry: ClusterRegistry): string[] {
-  if (registry.is === 'Public') return []
+export function defaultSourceText(registry: ClusterRegistry | undefined): string[] {
+  if (registry === undefined || registry.is === 'Public') return []
   const mirror = 'To pull it from a mirror, add --base-image.'
   if (registry.is === 'Unclear')
     return [`Node.js comes from Docker Hub, because ${registry.why}. ${mirror}`]

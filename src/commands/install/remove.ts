@@ -1,11 +1,12 @@
 /** Deletes what `drover install` creates, except the namespace and the CRDs, which hold the Plans. */
-import { ANNOTATION_MEMORY, plansPath } from '../../api/names.ts'
+import { ANNOTATION_MEMORY, ANNOTATION_RECORD, plansPath } from '../../api/names.ts'
 import { DroverError } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { ownerOf } from '../upgrade/owner.ts'
 import { bundlesOfJobs, deleteBundlesExcept, listBundleParts } from './bundles.ts'
+import { readControllersIn } from './controllers.ts'
 import {
   deleteObject,
   isNamed,
@@ -18,7 +19,7 @@ import {
 import { isSettings, objectsOf } from './objects.ts'
 import { isForeignObject, objectOrigin } from './origin.ts'
 import { PARTS, type Shipped } from './shipped.ts'
-import { isSucRunning, sucBeside, type Survey } from './survey.ts'
+import { sucBeside, type Survey } from './survey.ts'
 
 export interface Removal {
   /** In the order in which they are deleted. */
@@ -62,19 +63,20 @@ export function proposeRemoval(shipped: Shipped, survey: Survey, settings: Setti
 }
 
 /**
- * True if SUC runs, and no Plan has state of Drover's. There is then nothing to clean up, and
- * taking the Lease would disturb SUC.
+ * True if SUC runs, and no Plan or Node has state of Drover's. There is then nothing to clean up,
+ * and taking the Lease would disturb SUC.
  */
-export async function hasOnlyStoodBy(client: Client, survey: Survey): Promise<boolean> {
-  if (!isSucRunning(survey)) return false
-  const states = await unlessMissing(
-    listReduced(
-      client,
-      plansPath(survey.namespace),
-      ({ metadata }: InstallObject) => metadata.annotations?.[ANNOTATION_MEMORY],
-    ),
-  )
-  return states === undefined || states.length === 0
+export async function hasOnlyStoodBy(client: Client, namespace: string): Promise<boolean> {
+  const controllers = await readControllersIn(client, namespace)
+  if (!controllers.some(({ program, replicas }) => program === 'SUC' && replicas > 0)) return false
+  async function isOnAny(path: string, annotation: string): Promise<boolean> {
+    const valueIn = ({ metadata }: InstallObject): string | undefined =>
+      metadata.annotations?.[annotation]
+    const values = (await unlessMissing(listReduced(client, path, valueIn))) ?? []
+    return values.length > 0
+  }
+  if (await isOnAny(plansPath(namespace), ANNOTATION_MEMORY)) return false
+  return !(await isOnAny('/api/v1/nodes', ANNOTATION_RECORD))
 }
 
 function requireDeletable({ controllers, namespace }: Survey): void {

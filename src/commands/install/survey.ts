@@ -14,7 +14,8 @@ export interface Survey {
   readonly controllers: readonly Controller[]
   /** Drover's Deployment in the namespace. */
   readonly deployment: InstallObject | undefined
-  readonly registry: ClusterRegistry
+  /** Missing for `--export`, which reads no cluster. */
+  readonly registry?: ClusterRegistry
   /** The cluster's version of one of Drover's objects. */
   live(object: InstallObject): InstallObject | undefined
 }

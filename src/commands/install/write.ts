@@ -3,7 +3,13 @@ import { DroverError, messageOf } from '../../base/errors.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { INSTALL_FIELD_MANAGER } from './field-owners.ts'
-import { cannotInstall, deleteObject, kindAndName, installObjectPath } from './manifest.ts'
+import {
+  cannotInstall,
+  deleteObject,
+  type InstallObject,
+  kindAndName,
+  installObjectPath,
+} from './manifest.ts'
 import type { ObjectChange } from './propose.ts'
 
 /** Objects in a namespace that does not exist yet cannot be tried. */
@@ -32,21 +38,23 @@ export async function dryRunChanges(
   }
 }
 
+/** Returns the objects as they are stored, which a mutating webhook may have changed. */
 export async function writeChanges(
   client: Client,
   changes: readonly ObjectChange[],
-): Promise<void> {
+): Promise<InstallObject[]> {
+  const options = { fieldManager: INSTALL_FIELD_MANAGER }
+  const stored: InstallObject[] = []
   for (const { action, object } of changes) {
     try {
       if (action === 'delete' || action === 'replace') await deleteObject(client, object)
       if (action !== 'delete')
-        await client.apply(installObjectPath(object), object, {
-          fieldManager: INSTALL_FIELD_MANAGER,
-        })
+        stored.push(await client.apply<InstallObject>(installObjectPath(object), object, options))
     } catch (cause) {
       throw installUnfinished(`cannot ${action} ${kindAndName(object)}: ${messageOf(cause)}`, cause)
     }
   }
+  return stored
 }
 
 export const installUnfinished = (message: string, cause?: unknown): DroverError =>

@@ -6,6 +6,8 @@ import { LABEL_CONTROLLER, LABEL_PLAN, LABEL_ROLE, POLICY_PATH_PREFIX } from '..
 import type { Clock } from '../../base/clock.ts'
 import type { Settings } from '../../base/settings.ts'
 import { inNamespace, shellCommand } from '../../base/shell.ts'
+import { isLiveReplica } from '../../controller/setup/replaced-controllers.ts'
+import { SETTINGS } from '../../controller/setup/settings-table.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { leasePath } from '../../kube/client/lease.ts'
@@ -97,6 +99,15 @@ export function createLeaderCheck(
       ...(lease.renewTime === undefined || isRestored ? {} : { since: lease.renewTime }),
       run: [['Check its pods', listReplicasCommand(kubectl, namespace)]] as const,
     }
+    const awaited = awaitedDeployment(replicas)
+    if (awaited !== undefined)
+      return {
+        situation: 'NoController',
+        endedBy: 'person',
+        text: `Drover stands by, because Deployment ${awaited} has not stopped`,
+        more: 'To replace that controller, run "drover install" again.',
+        ...common,
+      }
     if (ready === 0 && (ageMs > ABANDONED_MS || (!isHeld(lease) && replicas.length === 0)))
       return {
         situation: 'NoController',
@@ -128,6 +139,14 @@ export async function isInstalled(client: Client, namespace: string): Promise<bo
 
 export const listReplicasCommand = (kubectl: string, namespace: string): string =>
   shellCommand(inNamespace(kubectl, namespace), ['get', 'pods'], { '-l': LABEL_CONTROLLER })
+
+/** A Deployment that a pod of Drover replaces, and that still has a pod. */
+function awaitedDeployment(pods: readonly Pod[]): string | undefined {
+  return pods
+    .flatMap(({ spec }) => spec?.containers[0]?.env ?? [])
+    .flatMap(({ name, value = '' }) => (name === SETTINGS.replaces.env ? value.split(',') : []))
+    .find((deployment) => pods.some((pod) => isLiveReplica(pod, deployment)))
+}
 
 const isHeld = ({ holderIdentity = '' }: LeaseSpec): boolean => holderIdentity !== ''
 

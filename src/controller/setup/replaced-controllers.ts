@@ -1,6 +1,6 @@
 /**
- * Keeps a new replica idle beside the controller that it replaces. SUC takes no Lease by default,
- * so leader election would not keep the two apart.
+ * Keeps a new replica idle beside the controller that it replaces. Leader election would not keep
+ * the two apart, because it is optional in SUC.
  */
 import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
@@ -36,10 +36,12 @@ export async function findStillRunning(
 }
 
 /** SUC's selector also matches the pods of its Jobs, and those of Drover. */
-function isLiveReplica({ metadata, status }: Pod, deployment: string): boolean {
+export function isLiveReplica({ metadata, status }: Pod, deployment: string): boolean {
   if (status?.phase === 'Failed' || status?.phase === 'Succeeded') return false
   const replicaSet = `${deployment}-${metadata?.labels?.['pod-template-hash']}`
-  return metadata?.ownerReferences?.some(({ name }) => name === replicaSet) === true
+  // A kubelet can create a pod that its Node owns, and may have chosen that Node's name.
+  const owners = metadata?.ownerReferences ?? []
+  return owners.some(({ kind, name }) => kind === 'ReplicaSet' && name === replicaSet)
 }
 
 /**

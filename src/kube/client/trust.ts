@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { readdir, readFile, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import {
   createSecureContext,
   rootCertificates,
@@ -38,8 +38,8 @@ export interface Trust {
 /**
  * Loads the certificate authorities to trust outside the cluster: Node's bundled roots,
  * SSL_CERT_FILE (or the system's bundle), every file in the SSL_CERT_DIR directories
- * (colon-separated), and NODE_EXTRA_CA_CERTS. Node itself reads only the last, and ignores it when
- * a `ca` is given.
+ * (colon-separated; by default the system's, as in Go), and NODE_EXTRA_CA_CERTS. Node itself reads
+ * only the last, and ignores it when a `ca` is given.
  */
 export async function loadTrust(
   env: Env,
@@ -59,6 +59,7 @@ export async function loadTrust(
     }
     files.push(file)
     for (const block of text.match(CERTIFICATE) ?? []) {
+      if (certificates.has(block)) continue
       if (isValidCertificate(block)) certificates.add(block)
       else problems.push(`${file}: contains an invalid certificate`)
     }
@@ -70,6 +71,11 @@ export async function loadTrust(
   else for (const bundle of systemBundles) if (await read(bundle, false)) break
   for (const directory of (env['SSL_CERT_DIR'] ?? '').split(':').filter((part) => part !== '')) {
     for (const name of await entries(directory, problems)) await read(join(directory, name), false)
+  }
+  if ((env['SSL_CERT_DIR'] ?? '') === '') {
+    const directories = systemBundles.map(dirname).filter((path) => path.endsWith('/certs'))
+    for (const directory of directories)
+      for (const name of await entries(directory, [])) await read(join(directory, name), false)
   }
   const extra = env['NODE_EXTRA_CA_CERTS'] ?? ''
   if (extra !== '') await read(extra, true)

@@ -1,4 +1,5 @@
 import { expect } from '@jest/globals'
+import { planCRD } from '../../../src/api/crd.ts'
 import { TransportError } from '../../../src/base/errors.ts'
 import type { Request, Response } from '../../../src/base/process.ts'
 import { formatError } from '../../../src/cli/errors.ts'
@@ -22,6 +23,8 @@ for (const [path, problem] of [
       `uninstall gives a hint if ${path} is ${answer.name}`,
       { cluster: { servers: 1, agents: 0 } },
       async (s) => {
+        await s.apply(planCRD)
+        await s.wait(1000)
         await s.apply(DEPLOYMENT)
         const user = s.sandbox.process('cli', 'admin')
         const send = (request: Request, signal: AbortSignal) =>

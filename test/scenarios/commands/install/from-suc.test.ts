@@ -1,6 +1,9 @@
 /** `drover install` beside SUC's Deployment. */
 import { expect, test } from '@jest/globals'
-import { MINUTE } from '../../../support/controller/story.ts'
+import { createLeaderCheck } from '../../../../src/commands/view/leader.ts'
+import { createClient } from '../../../../src/kube/client/client.ts'
+import { settingsFor } from '../../../support/controller/harness.ts'
+import { agents, MINUTE, PLANS } from '../../../support/controller/story.ts'
 import { controllerDeployment, DEPLOYMENTS, emptyCluster, NS, SUC } from './kit.ts'
 
 async function besideSuc(container?: object, pod?: object) {
@@ -135,5 +138,121 @@ test("a SUC that runs another namespace's Plans is not stopped", async () => {
   expect([await run('install'), state().suc]).toEqual([
     expect.stringMatching(/^error.*another namespace, plans/),
     1,
+  ])
+})
+
+test('after a failed attempt, the status names SUC, and the next attempt takes its new settings', async () => {
+  const proxy = (value: string) => ({ name: 'HTTPS_PROXY', value })
+  const { s, run, deployment } = await besideSuc({ env: [proxy('http://old.test')] })
+  s.sandbox.images.missing.add('node:0')
+  await run('install --base-image node:0 --timeout 30s')
+
+  const process = s.sandbox.process('status', 'admin')
+  const { signal } = new AbortController()
+  const options = { distrustClock: false, signal }
+  const check = createLeaderCheck(
+    createClient(process, options),
+    process.clock,
+    settingsFor(),
+    options,
+  )
+  expect(await s.sandbox.finish(check())).toMatchObject({
+    endedBy: 'person',
+    text: expect.stringContaining(`Deployment ${SUC}`),
+  })
+
+  await s.patch(
+    `${DEPLOYMENTS}/${SUC}`,
+    controllerDeployment(SUC, NS, { env: [proxy('http://new.test')] }),
+  )
+  expect(await run('install --base-image node')).toMatch(/^ok/)
+  expect(deployment().spec?.template.spec?.containers[0]?.env).toContainEqual(
+    proxy('http://new.test'),
+  )
+})
+
+test('a SUC that elects a leader is replaced when its Lease has expired', async () => {
+  const { s, run, peek } = await besideSuc()
+  const spec = { holderIdentity: `${SUC}-bcd-bcdfg_1`, leaseDurationSeconds: 45 }
+  await s.apply({
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: { name: SUC, namespace: NS },
+    spec,
+  })
+
+  expect(await run('install')).toMatch(/^ok/)
+  expect(peek('leases', SUC)?.['spec']).toMatchObject({
+    holderIdentity: expect.stringMatching(/^drover-/),
+  })
+})
+
+test.each([
+  ['NAMESPACE', /^error.*another namespace, other/],
+  ['NAME', /^ok.*a controller called other/],
+])("SUC's %s is also read from its ConfigMap", async (suffix, text) => {
+  const name = 'default-controller-env'
+  const { s, run } = await besideSuc({ envFrom: [{ configMapRef: { name } }] })
+  const data = { [`SYSTEM_UPGRADE_CONTROLLER_${suffix}`]: 'other' }
+  await s.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace: NS }, data })
+
+  expect(await run('install --dry-run')).toMatch(text)
+})
+
+test('a missing Secret that SUC refers to is named with its remedy', async () => {
+  const { run } = await besideSuc({ envFrom: [{ secretRef: { name: 'gone' } }] })
+
+  expect(await run('install --timeout 1m')).toMatch(/^error.*"gone".*remove the reference/)
+})
+
+test.each([
+  [{ args: ['--namespace', 'plans'] }, /^error.*another namespace, plans/],
+  [{ args: ['--namespace=$(OWN)'] }, /^ok/],
+  [{ env: [{ name: 'DROVER_SUPERVISE', value: 'Off' }] }, /Automatic rollback is off/],
+])('the confirmation takes account of %j', async (container, text) => {
+  const { run } = await besideSuc(container)
+
+  expect(await run('install --dry-run')).toMatch(text)
+})
+
+test("a SUC without the ConfigMap keeps its defaults, and a Node's pod is not its replica", async () => {
+  const { s, run, peek } = await besideSuc()
+  await s.apply({ apiVersion: 'v1', kind: 'Node', metadata: { name: `${SUC}-x` } })
+  const { name, uid } = s.sandbox.server.peek('nodes', `${SUC}-x`)!.metadata
+  await s.apply({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: {
+      name: 'static',
+      namespace: NS,
+      labels: { 'pod-template-hash': 'x' },
+      ownerReferences: [{ apiVersion: 'v1', kind: 'Node', name, uid }],
+    },
+    spec: { containers: [{ name: 'c', image: 'c' }] },
+  })
+
+  expect(await run('install')).toMatch(/^ok/)
+  expect(peek('configmaps', 'default-controller-env')?.['data']).toEqual({
+    DROVER_SUPERVISE: 'Auto',
+    DROVER_WORKLOADS: 'Protect',
+  })
+})
+
+test('beside SUC, uninstall still releases the node of a deleted Plan', async () => {
+  const { s, run } = await besideSuc()
+  await run('install')
+  await s.apply(
+    agents({
+      nodeSelector: {},
+      upgrade: { image: 'alpine', command: ['sh'], args: ['-c', 'sleep 500'] },
+    }),
+  )
+  await s.until('the Job runs', () => s.record('server-1').work?.startedAt !== undefined)
+  await s.patch(`${DEPLOYMENTS}/${SUC}`, { spec: { replicas: 1 } })
+  await s.remove(`${PLANS}/agents`)
+
+  expect([await run('uninstall --delete --now'), s.cordoned('server-1')]).toEqual([
+    expect.stringMatching(/^ok/),
+    false,
   ])
 })

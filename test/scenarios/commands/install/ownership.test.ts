@@ -38,7 +38,28 @@ test("a role that only has Drover's name is not overwritten", async () => {
 
   expect(await run('install')).toMatch(/^error.*ClusterRole drover exists/)
   expect(await run('install --force-conflicts')).toMatch(/^ok/)
+  expect(await run('uninstall --delete')).toContain('ClusterRole drover: deleted')
 })
+
+test("a part is not bound to another's role", async () => {
+  const { s, run } = await emptyCluster()
+  await s.apply({
+    apiVersion: `${RBAC}/v1`,
+    kind: 'Role',
+    metadata: { name: 'drover-channel', namespace: NS },
+  })
+
+  expect(await run('install --with channel')).toMatch(/^error.*Role drover-channel exists/)
+})
+
+test.each(['uninstall', 'uninstall --delete'])(
+  '%s succeeds in a cluster without the CRDs',
+  async (command) => {
+    const { run } = await emptyCluster()
+
+    expect(await run(command)).toMatch(/^ok/)
+  },
+)
 
 test.each([
   ['without a label', {}],
@@ -104,4 +125,24 @@ test('a command whose build has been replaced meanwhile does not report success'
 
   expect(await run('install', { beforeWrite })).toMatch(/^error.*another build/)
   expect(await other).toMatch(/^ok/)
+})
+
+test('an interrupted installation does not take its own account for an older one', async () => {
+  const { s, run } = await emptyCluster()
+  let accounts = 0
+  const beforeWrite = (write: string) => {
+    if (write.includes('serviceaccounts') && ++accounts === 2) throw new Error('killed')
+  }
+  await s.remove(`/api/v1/namespaces/${NS}/serviceaccounts/${NS}`)
+  await run('install', { beforeWrite })
+  await s.wait(MINUTE)
+  await run('install')
+
+  expect(await run('uninstall --delete')).toContain('ServiceAccount system-upgrade: deleted')
+})
+
+test('uninstall names a namespace that does not exist', async () => {
+  const { run } = await emptyCluster()
+
+  expect(await run('uninstall -n typo')).toMatch(/^error.*namespace typo does not exist/)
 })

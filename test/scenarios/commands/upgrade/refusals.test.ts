@@ -216,3 +216,20 @@ test.each([
 ])('the command line %s is invalid', (args, message) => {
   expect(() => readUpgradeFlags(lineOf('upgrade', args.split(' ')))).toThrow(message)
 })
+
+test("a worker's mirror pod does not pass for SUC", async () => {
+  const cluster = await createCluster()
+  const mirror = {
+    metadata: { name: 'suc', annotations: { 'kubernetes.io/config.mirror': 'x' } },
+    spec: { containers: [{ name: 'a', image: 'rancher/system-upgrade-controller:v0.20.2' }] },
+  }
+  const run = await cluster.run(`--to ${NEW} --yes`, {
+    async send({ path, query }, send) {
+      const response = await send()
+      const isSearch =
+        path.endsWith('system-upgrade/pods') && query?.['fieldSelector'] === 'status.phase=Running'
+      return isSearch ? { ...response, body: { metadata: {}, items: [mirror] } } : response
+    },
+  })
+  expect([run.code, run.err]).toEqual([0, ''])
+})

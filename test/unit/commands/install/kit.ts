@@ -45,6 +45,7 @@ export const surveyOf = (
     name: 'system-upgrade-controller',
     replicas: 1,
     owner: undefined,
+    revision: '1',
     template: undefined,
     ...controller,
   })),

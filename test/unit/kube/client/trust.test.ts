@@ -53,6 +53,15 @@ describe('loadTrust', () => {
     ).toEqual([named])
   })
 
+  test("takes the other files in the system's directory, unless SSL_CERT_DIR is set", async () => {
+    const own = selfSigned().cert.trim()
+    mkdirSync(join(directory, 'certs'))
+    file('certs/own.pem', own)
+    const bundles = [join(directory, 'certs/absent.crt')]
+    expect(extra((await loadTrust({}, bundles)).certificates)).toEqual([own])
+    expect(extra((await loadTrust({ SSL_CERT_DIR: 'other' }, bundles)).certificates)).toEqual([])
+  })
+
   test('says what it could not read, and goes on with the rest', async () => {
     const good = selfSigned().cert.trim()
     const bad = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----'
