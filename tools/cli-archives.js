@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
 import { downloadNode, HOST, OFFICIAL, runningNode } from './node-binaries.js'
+import { sbomText } from './sbom.js'
 import { tarGz } from './tar.js'
 
 const PLATFORMS = Object.keys(OFFICIAL.platforms)
@@ -67,7 +68,7 @@ function notices(root, node) {
     ['LICENSE', readFileSync(join(root, 'LICENSE'))],
     ['NODE-LICENSE.txt', readFileSync(node.license)],
     ['THIRD-PARTY-LICENSES.txt', readFileSync(join(root, 'dist/THIRD-PARTY-LICENSES.txt'))],
-    ['sbom.cdx.json', Buffer.from(`${JSON.stringify(sbom, null, 2)}\n`)],
+    ['sbom.cdx.json', Buffer.from(sbomText(sbom))],
   ]
 }
 

@@ -1,5 +1,6 @@
 // Says what is in the bundle: an SBOM in CycloneDX's JSON, and the license texts of the packages.
 // Neither contains a time or a random number, so the same sources always give the same files.
+import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -14,10 +15,28 @@ export function aboutPackages(root, outdir, metafile) {
   return [
     {
       path: join(outdir, 'sbom.cdx.json'),
-      contents: `${JSON.stringify(sbom(readJson(root, 'package.json'), packages), null, 2)}\n`,
+      contents: sbomText(sbom(readJson(root, 'package.json'), packages)),
     },
     { path: join(outdir, 'THIRD-PARTY-LICENSES.txt'), contents: licenses(root, packages) },
   ]
+}
+
+/** Sets the serial number, without which actions/attest rejects the file (its src/sbom.ts). */
+export function sbomText(document) {
+  const contents = JSON.stringify({ ...document, serialNumber: undefined })
+  const serialNumber = `urn:uuid:${uuidOf(contents)}`
+  return `${JSON.stringify({ ...document, serialNumber }, null, 2)}\n`
+}
+
+/** Chosen at random, once. */
+const UUID_NAMESPACE = Buffer.from('af4da9f472fa4f21b15186be93038512', 'hex')
+
+/** A name-based UUID of version 5 (RFC 4122, section 4.3). */
+function uuidOf(name) {
+  const bytes = createHash('sha1').update(UUID_NAMESPACE).update(name).digest()
+  bytes[6] = (bytes[6] & 0x0f) | 0x50
+  bytes[8] = (bytes[8] & 0x3f) | 0x80
+  return bytes.toString('hex', 0, 16).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
 /**

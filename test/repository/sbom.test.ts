@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
+import { sbomText } from '../../tools/sbom.js'
 import { bundle } from '../support/bundle.ts'
 import { shippedPackages } from '../support/shipped-packages.ts'
 
@@ -64,6 +65,16 @@ test('the SBOM says what it is about', () => {
     specVersion: '1.6',
     metadata: { component: { name, version, licenses: [{ expression: license }] } },
   })
+})
+
+test('the SBOM has the serial number that actions/attest requires, which follows from its contents', () => {
+  const serialOf = (document: object): string => JSON.parse(sbomText(document)).serialNumber
+
+  expect(sbom).toHaveProperty('serialNumber', serialOf(sbom))
+  expect(serialOf(sbom)).toMatch(
+    /^urn:uuid:[\da-f]{8}-[\da-f]{4}-5[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/,
+  )
+  expect(serialOf({ ...sbom, components: [] })).not.toBe(serialOf(sbom))
 })
 
 test('the license texts of all packages in the bundle are there', () => {
