@@ -16,6 +16,8 @@ COPY manifests manifests
 # For the name of the base image.
 COPY Dockerfile ./
 COPY src src
+# For `drover version`: the output of `git log -1 --format='%H %ct'`. `npm run image` sets it.
+ARG DROVER_COMMIT
 RUN npm run build
 # Only `drover install` needs these.
 RUN rm dist/bundle.br dist/install.json

@@ -1,8 +1,10 @@
 #!/usr/bin/env node
+import { manualFolders } from './base/executable.ts'
 import { besideController } from './cli/beside-controller.ts'
 import { isPlugin, isStartedAs } from './cli/command-prefix.ts'
 import { dispatch } from './cli/dispatch.ts'
 import { GROUPS } from './cli/commands.ts'
+import { collectPages, findManual, pageLocations } from './cli/manual.ts'
 
 // Set by bin/drover.
 const isInPod = process.env['DROVER_BESIDE_CONTROLLER'] === 'true'
@@ -30,6 +32,8 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(141)
 })
 
+const pages = collectPages([process.stdout, process.stderr])
+
 // kubectl completes `kubectl drover` by running `kubectl_complete-drover WORD…`.
 const implied = isStartedAs('kubectl_complete-') ? ['__complete'] : []
 const code = await dispatch(
@@ -43,6 +47,8 @@ const code = await dispatch(
   },
   stop.signal,
 )
+if (pages.size > 0 && process.stderr.isTTY)
+  process.stderr.write(`${pageLocations(pages, findManual(manualFolders())).join('\n')}\n`)
 // Exit explicitly, because kept-alive sockets would keep the process running, but only after
 // standard output is flushed.
 process.stdout.write('', () => process.exit(code))

@@ -12,7 +12,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { at, exec, refuse, root, say } from './checkout.js'
+import { at, exec, lastCommit, refuse, root, say } from './checkout.js'
 import { aboutPackages } from './sbom.js'
 
 /** The command that ships. Its bundle is complete: it needs no node_modules. */
@@ -94,9 +94,19 @@ async function pages(esbuild) {
 }
 
 async function loadInstallFiles() {
-  const sources = ['tools', 'src/commands/install']
+  const sources = ['tools', 'src/base', 'src/commands/install']
   const file = await build({ ...program('tools/install-files.ts', 'install-files'), sources })
   return (await import(pathToFileURL(file).href)).installFiles
+}
+
+/** A new commit changes no source's time, but `drover version` has to name it. */
+function namesAnotherCommit() {
+  const file = at(PRODUCT.outdir, 'build.json')
+  if (!existsSync(file)) return true
+  const current = lastCommit(root)
+  if (current === undefined) return false
+  const { commit } = JSON.parse(readFileSync(file, 'utf8'))
+  return commit === undefined || !current.startsWith(commit.hash)
 }
 
 /** Bundles an entry if a source is newer than its bundle. Returns the bundle's path. */
@@ -105,10 +115,11 @@ export async function build({ entry, name = 'main', outdir, sources }, { force =
   const output = at(outdir, `${name}.js`)
   const age = newest(sources.map((path) => at(path)))
   const built = statSync(output, { throwIfNoEntry: false })
-  if (!force && built !== undefined && built.mtimeMs >= age) return output
+  const product = outdir === PRODUCT.outdir
+  const isStale = built === undefined || built.mtimeMs < age || (product && namesAnotherCommit())
+  if (!force && !isStale) return output
   const started = Date.now()
   const { build: esbuild } = await import('esbuild')
-  const product = outdir === PRODUCT.outdir
   const { outputFiles, metafile } = await esbuild({
     absWorkingDir: root,
     entryPoints: { [name]: entry },

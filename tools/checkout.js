@@ -1,5 +1,6 @@
 // Finds files and runs programs in the checkout, for the tasks.
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -37,4 +38,33 @@ export function exec(command, args, env = {}) {
       resolve(code ?? 128 + ({ SIGINT: 2, SIGKILL: 9, SIGTERM: 15 }[signal] ?? 1)),
     )
   })
+}
+
+const GIT_MS = 10_000
+const COMMIT = /^[0-9a-f]{40,} \d+$/
+
+/**
+ * Returns the commit of the sources as `HASH SECONDS`, if it is known. An image is built without
+ * .git, and gets it from a build argument.
+ * @param {string} folder
+ * @returns {string | undefined}
+ */
+export function lastCommit(folder) {
+  const given = process.env.DROVER_COMMIT
+  if (given && !COMMIT.test(given))
+    refuse(`DROVER_COMMIT is "${given}", but must be the output of: git log -1 --format='%H %ct'`)
+  const commit = given || recordedCommit(folder).trim()
+  return COMMIT.test(commit) ? commit : undefined
+}
+
+/** npm fetches a GitHub repository as an archive, in which Git has filled in commit.txt. */
+function recordedCommit(folder) {
+  if (!existsSync(join(folder, '.git')))
+    return readFileSync(join(folder, 'tools/commit.txt'), 'utf8')
+  const { status, stdout } = spawnSync(
+    'git',
+    ['log', '-1', '--no-show-signature', '--format=%H %ct'],
+    { cwd: folder, encoding: 'utf8', timeout: GIT_MS },
+  )
+  return status === 0 ? stdout : ''
 }

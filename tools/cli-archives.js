@@ -1,6 +1,6 @@
 // Makes the archives with the standalone executable, and the krew manifest that lists them.
 import { createHash } from 'node:crypto'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stringify } from 'yaml'
@@ -9,6 +9,14 @@ import { sbomText } from './sbom.js'
 import { tarGz } from './tar.js'
 
 const PLATFORMS = Object.keys(OFFICIAL.platforms)
+
+/**
+ * Where src/base/executable.ts looks. At the top of the archive, the manual would overwrite the
+ * README.md and manifests/ of the folder in which a user unpacks it.
+ */
+const MANUAL_FOLDER = 'share/doc/drover'
+/** The entries of `files` in package.json that the executable replaces. */
+const PROGRAM = ['bin/npm', 'dist', '!dist/dev']
 
 const archiveName = (version, platform) => `drover-${version}-${platform.replace('/', '-')}.tar.gz`
 const executableName = (platform) => (platform.startsWith('windows/') ? 'drover.exe' : 'drover')
@@ -24,11 +32,19 @@ export async function buildArchives(root, { cli, mirror, version, seconds }) {
   try {
     const own = running ?? downloadNode(HOST, mirror, folder)
     const blob = await makeBlob(root, own, folder)
+    const manual = manualFiles(root).map((path) => [
+      `${MANUAL_FOLDER}/${path}`,
+      readFileSync(join(root, path)),
+    ])
     const archives = []
     for (const platform of platforms) {
       const node = platform === HOST ? own : downloadNode(platform, mirror, folder)
       const executable = await makeExecutable(platform, node, blob, folder)
-      const files = [[executableName(platform), executable, 0o755], ...notices(root, own)]
+      const files = [
+        [executableName(platform), executable, 0o755],
+        ...notices(root, own),
+        ...manual,
+      ]
       const contents = tarGz(files, seconds)
       archives.push({ platform, name: archiveName(version, platform), contents })
     }
@@ -50,6 +66,23 @@ function checkPlatforms(platforms) {
     throw new Error(
       'the executable for macOS has to be built on a Mac, which signs it; name the other platforms with --cli',
     )
+}
+
+/**
+ * The pages of the npm package, and the files that they and messages refer to.
+ * @param {string} root
+ * @returns {string[]}
+ */
+export function manualFiles(root) {
+  const filesAt = (path) =>
+    statSync(join(root, path)).isDirectory()
+      ? readdirSync(join(root, path)).flatMap((name) => filesAt(`${path}/${name}`))
+      : [path]
+  const { files } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  return files
+    .filter((path) => !PROGRAM.includes(path))
+    .flatMap(filesAt)
+    .toSorted()
 }
 
 /** The licenses and the SBOM, which cover Node.js too. */

@@ -60,7 +60,7 @@ export async function makeBlob(root, node, folder) {
     output: 'drover.blob',
     disableExperimentalSEAWarning: true,
     assets: Object.fromEntries(
-      ['page.html', 'fleet.js', 'install.json', 'bundle.br'].map((name) => [
+      ['page.html', 'fleet.js', 'build.json', 'install.json', 'bundle.br'].map((name) => [
         name,
         join(root, 'dist', name),
       ]),

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { lastCommit } from './checkout.js'
 
 /** `version` fails without a program, and for docker also without its daemon. */
 const works = (program) => spawnSync(program, ['version'], { stdio: 'ignore' }).status === 0
@@ -35,6 +36,11 @@ function stageDefaults(root, file, command) {
   )
 }
 
+function commitArgument(root) {
+  const commit = lastCommit(root)
+  return commit === undefined ? [] : ['--build-arg', `DROVER_COMMIT=${commit}`]
+}
+
 /** `args`: a Dockerfile (default: `Dockerfile`), then options for the builder. */
 export function imageCommand(root, args, environment = process.env) {
   const [file, ...options] = args[0]?.startsWith('-') === false ? args : ['Dockerfile', ...args]
@@ -51,6 +57,7 @@ export function imageCommand(root, args, environment = process.env) {
       file,
       ...(named ? [] : ['--tag', `drover:${version}`]),
       ...stageDefaults(root, file, command),
+      ...commitArgument(root),
       ...options,
       '.',
     ],
@@ -96,6 +103,7 @@ export function publishImage(root, name, { platforms, seconds, archive, options 
         '--provenance=false',
         '--build-arg',
         `SOURCE_DATE_EPOCH=${seconds}`,
+        ...commitArgument(root),
         ...options,
         '.',
       )
@@ -117,6 +125,7 @@ export function publishImage(root, name, { platforms, seconds, archive, options 
       layers,
       '--build-arg',
       here,
+      ...commitArgument(root),
     ]
     run('build', ...what, ...stageDefaults(root, 'Dockerfile', command), ...options, '.')
     run('manifest', 'push', '--all', '--rm', '--digestfile', result, list, target)

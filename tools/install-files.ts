@@ -1,9 +1,9 @@
-/** Builds the files that `drover install` needs beside the program. */
-import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+/** Builds the files that `drover install` and `drover version` need beside the program. */
+import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { brotliCompressSync, constants } from 'node:zlib'
 import { parse, parseAllDocuments } from 'yaml'
+import { BUILD_FILE } from '../src/base/version.ts'
 import type { Build } from '../src/commands/install/build.ts'
 import type { InstallObject } from '../src/commands/install/manifest.ts'
 import {
@@ -13,6 +13,7 @@ import {
   type Kustomization,
   PARTS,
 } from '../src/commands/install/shipped.ts'
+import { lastCommit } from './checkout.js'
 
 export interface OutputFile {
   readonly path: string
@@ -22,17 +23,20 @@ export interface OutputFile {
 /** Level 11 saves a tenth, but takes ten times as long. */
 const BROTLI = { [constants.BROTLI_PARAM_QUALITY]: 9, [constants.BROTLI_PARAM_LGWIN]: 24 }
 
-const GIT_MS = 10_000
-
 /** @param files the other files in `outdir`, all of which are text */
-export const installFiles = (
+export function installFiles(
   root: string,
   outdir: string,
   files: readonly OutputFile[],
-): readonly OutputFile[] => [
-  { path: join(outdir, BUNDLE_FILE), contents: packBundle(files) },
-  { path: join(outdir, DESCRIPTION_FILE), contents: JSON.stringify(descriptionOf(root)) },
-]
+): readonly OutputFile[] {
+  const description = descriptionOf(root)
+  const build = { path: join(outdir, BUILD_FILE), contents: JSON.stringify(description.build) }
+  return [
+    build,
+    { path: join(outdir, BUNDLE_FILE), contents: packBundle([...files, build]) },
+    { path: join(outdir, DESCRIPTION_FILE), contents: JSON.stringify(description) },
+  ]
+}
 
 /** The script in src/api/bundle.ts unpacks it. */
 export function packBundle(files: readonly OutputFile[]): Uint8Array {
@@ -77,19 +81,8 @@ function kustomization(folder: string): Kustomization {
 
 function buildOf(root: string): Build {
   const { version } = JSON.parse(read(root, 'package.json')) as Build
-  const [, hash, seconds] = /^([0-9a-f]{8})[0-9a-f]+ (\d+)$/.exec(lastCommit(root).trim()) ?? []
+  const [hash, seconds] = lastCommit(root)?.split(' ') ?? []
   if (hash === undefined) return { version }
   const time = new Date(Number(seconds) * 1000).toISOString().replace('.000', '')
-  return { version, commit: { hash, time } }
-}
-
-/** npm fetches a GitHub repository as an archive, in which Git has filled in commit.txt. */
-function lastCommit(root: string): string {
-  if (!existsSync(join(root, '.git'))) return read(root, 'tools/commit.txt')
-  const { status, stdout } = spawnSync(
-    'git',
-    ['log', '-1', '--no-show-signature', '--format=%H %ct'],
-    { cwd: root, encoding: 'utf8', timeout: GIT_MS },
-  )
-  return status === 0 ? stdout : ''
+  return { version, commit: { hash: hash.slice(0, 8), time } }
 }

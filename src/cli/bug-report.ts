@@ -1,13 +1,12 @@
 /** `drover report --bundle FILE`. */
 import { writeFile } from 'node:fs/promises'
 import { codeOf, CommandError, messageOf } from '../base/errors.ts'
-import { VERSION } from '../base/version.ts'
 import { collectBugReport } from '../commands/bug-report/collect.ts'
 import { writeLines } from '../commands/view/write-lines.ts'
 import { type CommandLine, invalidValue } from './command-line.ts'
 import { openSession } from './connect.ts'
 import { printResult, serialize } from './output.ts'
-import { readDescription } from './shipped.ts'
+import { readBuild } from './shipped.ts'
 
 /** @throws CommandError `InvalidFile` when the file exists or cannot be written */
 export async function writeBugReport(
@@ -18,8 +17,7 @@ export async function writeBugReport(
   if (file === '-') throw invalidValue('bundle', file, 'the name of a file')
   const session = await openSession(line, signal)
   try {
-    const build = readDescription()?.build ?? { version: VERSION }
-    const report = await collectBugReport(session, build, signal)
+    const report = await collectBugReport(session, readBuild(), signal)
     await writePrivately(file, await serialize('json', report))
     const { missing } = report
     if (session.output === 'text')

@@ -1,6 +1,8 @@
-/** Reads the manifests and the bundle that came with this command. Pods have neither. */
+/** Reads the files that came with this command. Pods have neither manifests nor a packed bundle. */
 import { codeOf, DroverError } from '../base/errors.ts'
 import { readShippedBytes, readShippedFile } from '../base/executable.ts'
+import { BUILD_FILE, VERSION } from '../base/version.ts'
+import type { Build } from '../commands/install/build.ts'
 import {
   BUNDLE_FILE,
   DESCRIPTION_FILE,
@@ -8,9 +10,15 @@ import {
   type Shipped,
 } from '../commands/install/shipped.ts'
 
-export function readDescription(): Description | undefined {
+export const readBuild = (): Build =>
+  (readIfShipped(BUILD_FILE) as Build | undefined) ?? { version: VERSION }
+
+export const readDescription = (): Description | undefined =>
+  readIfShipped(DESCRIPTION_FILE) as Description | undefined
+
+function readIfShipped(name: string): unknown {
   try {
-    return JSON.parse(readShippedFile(DESCRIPTION_FILE, import.meta.url)) as Description
+    return JSON.parse(readShippedFile(name, import.meta.url))
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return undefined
     throw error

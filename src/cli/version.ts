@@ -1,24 +1,31 @@
 /** `drover version`. */
+import { join } from 'node:path'
 import { withDeadline } from '../base/abort.ts'
 import { systemClock } from '../base/clock.ts'
+import { manualFolders } from '../base/executable.ts'
 import { stripControlCharacters } from '../base/plain-text.ts'
-import { VERSION } from '../base/version.ts'
 import { type Build, buildText } from '../commands/install/build.ts'
 import type { CommandLine } from './command-line.ts'
 import type { ControllerBuild } from './controller-build.ts'
+import { findManual, NO_MANUAL } from './manual.ts'
 import { outputFormat, printResult } from './output.ts'
-import { readDescription } from './shipped.ts'
+import { readBuild } from './shipped.ts'
 
 const CLUSTER_MS = 2_000
+
+/** Both arrive as `--client`, but scripts compare their whole output. */
+const ONE_LINE_FLAGS = ['--version', '--short']
 
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
   const format = outputFormat(line)
   const controller = line.flags['client'] ? undefined : await tryController(line, signal)
-  const commit = controller && readDescription()?.build.commit
-  const own = { version: VERSION, ...(commit && { commit }) }
-  await printResult(format, { ...own, controller }, () => [
-    `drover ${VERSION}`,
-    ...(controller === undefined ? [] : comparison(own, controller)),
+  const own = readBuild()
+  const folder = findManual(manualFolders())
+  const manual = folder && join(folder, 'docs')
+  const isOneLine = ONE_LINE_FLAGS.some((flag) => process.argv.includes(flag))
+  await printResult(format, { ...own, controller, manual }, () => [
+    `drover ${own.version}`,
+    ...(isOneLine ? [] : details(own, controller, manual)),
   ])
   return 0
 }
@@ -32,9 +39,15 @@ const tryController = (
     (await import('./controller-build.ts')).readControllerBuild(line, CLUSTER_MS, limited),
   ).catch(() => undefined)
 
-const comparison = (own: Build, { build, image }: ControllerBuild): string[] => [
-  `Command:    ${buildText(own)}`,
-  stripControlCharacters(
-    `Controller: ${build === undefined ? `image ${image}` : buildText(build)}`,
-  ),
+const details = (
+  own: Build,
+  controller: ControllerBuild | undefined,
+  manual: string | undefined,
+): string[] => [
+  `Command:    ${buildText(own)}${own.commit === undefined ? ' (commit unknown)' : ''}`,
+  ...(controller === undefined ? [] : [`Controller: ${controllerText(controller)}`]),
+  `Manual:     ${manual ?? NO_MANUAL}`,
 ]
+
+const controllerText = ({ build, image }: ControllerBuild): string =>
+  stripControlCharacters(build === undefined ? `image ${image}` : buildText(build))

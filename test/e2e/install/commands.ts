@@ -9,6 +9,7 @@ import { promisify } from 'node:util'
 import { brotliDecompressSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import type { InstallObject } from '../../../src/commands/install/manifest.ts'
+import { manualFiles } from '../../../tools/cli-archives.js'
 import { runIn } from './install.ts'
 
 export const { version: VERSION } = JSON.parse(readFileSync('package.json', 'utf8')) as {
@@ -88,7 +89,16 @@ export function testCommands(commands: () => string, programs: readonly string[]
 
   test('drover prints its version', async () => {
     expect(await run('drover', '--version')).toBe(`drover ${VERSION}\n`)
-    expect(await run('drover', 'version', '-o', 'yaml')).toBe(`version: ${VERSION}\n`)
+    expect(await run('drover', 'version', '-o', 'yaml')).toContain(`version: ${VERSION}\n`)
+    expect(await run('drover', 'version', '--client')).toMatch(/^Command: +\S+ \([\da-f]{8}, /m)
+  })
+
+  test('drover version leads to the whole manual', async () => {
+    const { manual } = JSON.parse(await run('kubectl', 'drover', 'version', '-ojson'))
+
+    expect(manual).not.toContain(process.cwd())
+    for (const path of manualFiles('.'))
+      expect(readFileSync(join(manual, '..', path), 'utf8')).toBe(readFileSync(path, 'utf8'))
   })
 
   test('drover install has its manifests and its bundle', async () => {

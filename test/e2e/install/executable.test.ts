@@ -33,6 +33,7 @@ test('the archive has the licenses and an SBOM, which cover Node.js', () => {
     'THIRD-PARTY-LICENSES.txt',
     'drover',
     'sbom.cdx.json',
+    'share',
   ])
   expect(read('unpacked/NODE-LICENSE.txt')).toMatch(/^Node\.js is licensed/)
   expect(JSON.parse(read('unpacked/sbom.cdx.json')).components).toEqual([
@@ -54,6 +55,17 @@ test('SHA256SUMS and the krew manifest have the checksum of the archive', () => 
       bin: 'drover',
     },
   ])
+})
+
+test('installed in PREFIX/bin, it finds the manual once that is in PREFIX/share', async () => {
+  const version = (): Promise<string> => runIn(folder, at('usr/bin/drover'), 'version', '--client')
+  mkdirSync(at('usr/bin'), { recursive: true })
+
+  await runIn(at('usr/bin'), 'tar', '-xzf', at(`release/${ARCHIVE}`), 'drover')
+  expect(await version()).toMatch(/^Manual: +not installed/m)
+
+  await runIn(at('usr'), 'tar', '-xzf', at(`release/${ARCHIVE}`), 'share')
+  expect(await version()).toContain(at('usr/share/doc/drover/docs'))
 })
 
 describe('commands', () => testCommands(() => at('bin'), ['kubectl']))

@@ -4,6 +4,7 @@ import { lstatSync, mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
+import { manualFiles } from '../../../tools/cli-archives.js'
 import { testCommands } from './commands.ts'
 import { installFromGit, installTarball } from './install.ts'
 
@@ -27,19 +28,18 @@ describe.each([
     expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(15_000_000)
   })
 
-  test('it has the bundle and the notices, and no tests, sources or other packages', () => {
+  test('it has the bundle, the notices and the manual, and no tests, sources or other packages', () => {
     expect(readdirSync(join(prefix, 'lib/node_modules'))).toEqual(['drover'])
     const isChunk = (path: string): boolean => /^dist\/[\w.-]+-[A-Z0-9]{8}\.js$/.test(path)
-    expect(below(join(prefix, 'lib/node_modules/drover')).filter((path) => !isChunk(path))).toEqual(
+    const folder = join(prefix, 'lib/node_modules/drover')
+    const files = below(folder).filter((path) => !lstatSync(join(folder, path)).isDirectory())
+    expect(files.filter((path) => !isChunk(path))).toEqual(
       [
-        'LICENSE',
-        'README.md',
-        'bin',
-        'bin/npm',
+        ...manualFiles('.'),
         'bin/npm/kubectl-drover',
         'bin/npm/kubectl_complete-drover',
-        'dist',
         'dist/THIRD-PARTY-LICENSES.txt',
+        'dist/build.json',
         'dist/bundle.br',
         'dist/fleet.js',
         'dist/install.json',
@@ -47,7 +47,7 @@ describe.each([
         'dist/page.html',
         'dist/sbom.cdx.json',
         'package.json',
-      ],
+      ].toSorted(),
     )
     expect(below(commands)).toEqual(['drover', 'kubectl-drover', 'kubectl_complete-drover'])
   })

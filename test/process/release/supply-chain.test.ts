@@ -69,3 +69,13 @@ test('the packages in the SBOM can be listed', () => {
     /^pkg:npm\/%40kubernetes\/client-node@[\d.]+\n(pkg:npm\/\S+\n)+$/,
   )
 })
+
+test('a bundle names its commit without the files that an image lacks, also if only the commit is new', () => {
+  const version = 'rm dist/install.json dist/bundle.br; node dist/main.js version --client'
+  const buildIfStale = `node -e "import('./tools/build.js').then(({ build, PRODUCT }) => build(PRODUCT))"`
+
+  for (const hash of ['aaaaaaaa', 'bbbbbbbb']) {
+    run(`DROVER_COMMIT='${hash.repeat(5)} 1700000000' ${buildIfStale}`)
+    expect(run(version)).toContain(`(${hash}, 2023-11-14)\nManual:     not installed`)
+  }
+})

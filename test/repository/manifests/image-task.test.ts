@@ -71,3 +71,18 @@ test('fails when the builder fails', () => {
   builder('docker', '[ "$1" = version ] || exit 3')
   expect(image().status).toBe(3)
 })
+
+test('passes the commit, because the image is built without .git', () => {
+  const commit = `${'ab'.repeat(20)} 1700000000`
+  builder('docker')
+  builder('git', `echo ${commit}`)
+  expect(image().output).toContain(`--build-arg DROVER_COMMIT=${commit} `)
+})
+
+test('refuses a commit without its time', () => {
+  builder('docker')
+  expect(image([], { DROVER_COMMIT: 'abcdef12' })).toEqual({
+    status: 1,
+    output: expect.stringContaining('DROVER_COMMIT is "abcdef12", but must be'),
+  })
+})
