@@ -9,7 +9,10 @@ const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as {
 }
 
 interface Job {
-  readonly needs?: string
+  readonly needs?: string | readonly string[]
+  readonly if?: string
+  readonly 'runs-on'?: string | readonly string[]
+  readonly permissions?: Readonly<Record<string, string>>
   readonly 'timeout-minutes': number
   readonly steps: readonly { readonly run?: string }[]
   /** Another workflow that it runs; then it has no steps. */
@@ -17,6 +20,7 @@ interface Job {
 }
 
 interface Workflow {
+  readonly on: object
   readonly permissions: Readonly<Record<string, string>>
   readonly jobs: Readonly<Record<string, Job>>
 }
@@ -51,7 +55,7 @@ test.each(readdirSync(FOLDER))(
 const jobsOf = (name: string) => (parse(readFileSync(`${FOLDER}/${name}`, 'utf8')) as Workflow).jobs
 const commandsOf = (job: Job | undefined) => job?.steps.flatMap(({ run }) => run ?? [])
 
-test('every change runs the gate, and a release is built and published only after the full run', () => {
+test('every change runs the gate, and a release is published only after the full run', () => {
   expect(commandsOf(jobsOf('ci.yaml')['gate'])).toEqual([
     'git config --system --add safe.directory "$GITHUB_WORKSPACE"',
     'bash .ci/run',
@@ -62,13 +66,38 @@ test('every change runs the gate, and a release is built and published only afte
     'bash .ci/full',
   ])
   expect(Object.entries(release).map(([name, { needs }]) => [name, needs])).toEqual([
+    ['prepare', undefined],
     ['scan', undefined],
-    ['test', 'scan'],
-    ['executables', 'test'],
+    ['executables', 'prepare'],
     ['try', 'executables'],
-    ['build', 'try'],
-    ['publish', 'build'],
+    ['build', ['prepare', 'executables']],
+    ['rehearse', 'build'],
+    ['test', ['scan', 'try', 'rehearse']],
+    ['push', ['prepare', 'test']],
+    ['pull', ['prepare', 'push']],
+    ['publish', 'pull'],
   ])
+})
+
+const mayWrite = ({ permissions = {} }: Job): boolean =>
+  Object.values(permissions).includes('write')
+
+test('a manual run rehearses a release on hosted runners, without a permission to write', () => {
+  const { on, jobs } = parse(readFileSync(`${FOLDER}/release.yaml`, 'utf8')) as Workflow
+  const trial = Object.values(jobs).filter((job) => job.if !== "github.event_name == 'push'")
+
+  expect(on).toEqual({ push: { tags: ['v*'] }, workflow_dispatch: null })
+  expect(trial).toContain(jobs['rehearse'])
+  expect(trial.filter(mayWrite)).toEqual([])
+  expect(trial.flatMap((job) => job['runs-on'])).not.toContain('self-hosted')
+})
+
+test('no job that may write runs npm, and the job that pulls does not log in', () => {
+  const release = jobsOf('release.yaml')
+  const privileged = Object.values(release).filter(mayWrite).flatMap(commandsOf)
+
+  expect(privileged.join('\n')).not.toMatch(/\b(npm|node)\b/)
+  expect(commandsOf(release['pull'])).toEqual(['bash .ci/release pull'])
 })
 
 test.each(['Dockerfile', 'payload/Dockerfile'])('the gate runs the Node.js of %s', (file) => {
