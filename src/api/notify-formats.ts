@@ -15,9 +15,10 @@ export function bodyOf(format: NotifyFormat, message: NotifyMessage, summary: Su
 }
 
 /** The field `text` of the generic body. */
-export function slackText({ lines, run }: Summary): string {
+export function slackText({ lines, prefix = '', run }: Summary): string {
   const command = run === undefined ? [] : [`${run[0]}: \`${run[1]}\``]
-  return escapeHTML([...lines.map(withoutMarkup), ...command].join('\n'))
+  const shown = lines.map((line) => withoutMarkupAfter(prefix, line))
+  return escapeHTML([...shown, ...command].join('\n'))
 }
 
 /** Emphasis, code, emoji, URLs, and the links and mentions of programs that read Markdown. */
@@ -29,6 +30,12 @@ const MARKUP = /[*~`]|\b_|\B@|\]\(|:\/\/|\B:[\w+-]+:/
  */
 const withoutMarkup = (line: string): string =>
   MARKUP.test(line) ? `\`${line.replaceAll('`', '\u02cb')}\`` : line
+
+/** Receivers route by the prefix, so it stays outside the code span unless it is markup itself. */
+function withoutMarkupAfter(prefix: string, line: string): string {
+  if (!line.startsWith(prefix) || MARKUP.test(prefix)) return withoutMarkup(line)
+  return prefix + withoutMarkup(line.slice(prefix.length))
+}
 
 /** Also what Slack requires, where `<!channel>` is a mention and `<URL|text>` a link. */
 const escapeHTML = (text: string): string =>

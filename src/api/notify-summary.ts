@@ -9,6 +9,8 @@ type Suggestion = NonNullable<Advice['run']>
 export type Summary = Pick<Advice, 'run' | 'otherwise'> & {
   /** One or two. The first begins with the cluster's name, if it has one. */
   readonly lines: readonly string[]
+  /** That beginning, such as `[prod] `. */
+  readonly prefix?: string
 }
 
 /** Longest line or command. It keeps a body far below 28 KB for Teams and 32 kB for Google Chat. */
@@ -29,6 +31,7 @@ export function summaryOf(
     text === undefined ? [inCluster(clusterName, what)] : [inCluster(clusterName, text), what]
   return {
     lines: lines.map((line) => bounded(line, MAX_TEXT)),
+    prefix: inCluster(clusterName, ''),
     ...(arrivesUnaltered(run) ? { run } : {}),
     ...(arrivesUnaltered(run) && arrivesUnaltered(otherwise) ? { otherwise } : {}),
   }

@@ -80,6 +80,14 @@ describe('the text for Slack', () => {
     expect(textsIn(body('Generic', what))).toEqual([text])
   })
 
+  test.each([
+    ['prod', '[prod] `see https://x.example`'],
+    ['admin@eu_1', '[admin@eu_1] `see https://x.example`'],
+    ['@channel', '`[@channel] see https://x.example`'],
+  ])('begins with the name %s, unless that is markup', (cluster, text) => {
+    expect(textsIn(body('Generic', 'see https://x.example', undefined, cluster))).toEqual([text])
+  })
+
   test('leaves an ordinary line as it is', () => {
     const what = 'Plan n/p: set DROVER_SUPERVISE at 2026-03-02T11:00:00Z for image@sha256:0f (1)'
     expect(textsIn(body('Generic', what, undefined, 'prod'))).toEqual([`[prod] ${what}`])
