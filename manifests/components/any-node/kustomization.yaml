@@ -4,10 +4,11 @@
 #
 # Keep other workloads off the controller's node: root on that node can read the controller's token,
 # which grants root access to every node.
-#
-# List it after the component `channel`, because it changes only what comes before it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
+# The patches change only what comes before this component. This is for a `channel` after it.
+configurations:
+  - later-channel.yml
 patches:
   - patch: |
       apiVersion: apps/v1

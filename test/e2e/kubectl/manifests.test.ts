@@ -92,3 +92,30 @@ test('the optional parts are built when their lines in the kustomization are unc
     { matchExpressions: [{ key: 'kubernetes.io/os', operator: 'In', values: ['linux'] }] },
   ])
 })
+
+test.each([
+  ['components: [components/any-node, components/channel]', false],
+  ['components: [components/channel, components/any-node]', false],
+  ['components: [components/any-node, components/channel]\nnamespace: n\nnamePrefix: p-', false],
+  ['components: [components/channel]', true],
+])('with %j, whether pods need a control-plane node is %s', (lines, isNeeded) => {
+  const built = parseManifests(
+    buildWith((text) => `${text}${lines}\n`),
+    'kubectl kustomize',
+  )
+  const needs = built
+    .filter(({ kind }) => kind === 'Deployment')
+    .map((one) => (one as Deployment).spec?.template.spec?.affinity?.nodeAffinity)
+    .map((affinity) => JSON.stringify(affinity).includes('control-plane'))
+
+  expect(needs).toEqual([isNeeded, isNeeded])
+})
+
+test('the channel can be built without the controller', () => {
+  const built = parseManifests(
+    buildWith(() => 'components: [components/channel]'),
+    'kubectl kustomize',
+  )
+
+  expect(byName(built)).toEqual(byName(manifestsOf('manifests/components/channel')))
+})

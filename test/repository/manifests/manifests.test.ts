@@ -45,12 +45,20 @@ test.each(readdirSync('manifests/components'))(
   'the optional part %s lists all its files',
   (part) => {
     const folder = `manifests/components/${part}`
-    const { kind, resources = [] } = parse(
-      readFileSync(`${folder}/kustomization.yaml`, 'utf8'),
-    ) as { kind: string; resources?: string[] }
+    const {
+      kind,
+      resources = [],
+      configurations = [],
+    } = parse(readFileSync(`${folder}/kustomization.yaml`, 'utf8')) as {
+      kind: string
+      resources?: string[]
+      configurations?: string[]
+    }
 
     expect(kind).toBe('Component')
-    expect(['kustomization.yaml', ...resources].toSorted()).toEqual(readdirSync(folder).toSorted())
+    expect(['kustomization.yaml', ...resources, ...configurations].toSorted()).toEqual(
+      readdirSync(folder).toSorted(),
+    )
   },
 )
 
