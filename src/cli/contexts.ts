@@ -2,6 +2,7 @@
 import { delimiter } from 'node:path'
 import { DroverError } from '../base/errors.ts'
 import { upToFive } from '../base/text.ts'
+import { writeLines } from '../commands/view/write-lines.ts'
 import { type KnownContext, knownContexts } from '../kube/client/kubeconfig-contexts.ts'
 import { currentContextIn } from '../kube/client/kubeconfig-file.ts'
 import { isFolder } from '../kube/client/kubeconfig-folder.ts'
@@ -47,6 +48,7 @@ export function selectedContexts(
   const all = [...new Set(found)]
   if (all.length > MAX_CONTEXTS)
     throw new UsageError(`--context matches ${all.length} contexts; the limit is ${MAX_CONTEXTS}`)
+  warnOfOverrides(all)
   return all
 }
 
@@ -59,6 +61,7 @@ export function selectedContext(
   const named = line.values['context']
   if (!paths.some(isFolder)) {
     const wanted = named ?? currentContextIn(paths)
+    warnOfOverrides(known.filter(({ name }) => name === wanted))
     return known.find(({ name, files }) => name === wanted && files !== undefined)
   }
   if (named === undefined && known.length > 1)
@@ -68,7 +71,19 @@ export function selectedContext(
     )
   const found = known.find(({ name }) => named === undefined || name === named)
   if (found === undefined) throw noSuchContext(named ?? '', paths, known)
+  warnOfOverrides([found])
   return found
+}
+
+function warnOfOverrides(contexts: readonly KnownContext[]): void {
+  const warnings = contexts
+    .flatMap(({ override }) => override ?? [])
+    .map(
+      ({ kind, name, firstFile, ownFile }) =>
+        `Warning: as in kubectl, the ${kind} ${JSON.stringify(name)} of ${firstFile} overrides ` +
+        `that of ${ownFile}. If they are unrelated, rename one.`,
+    )
+  if (warnings.length > 0) writeLines(process.stderr, [...new Set(warnings)])
 }
 
 /** The command line with which kubectl would reach the context too. */

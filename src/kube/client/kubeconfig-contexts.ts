@@ -7,8 +7,9 @@ import { existsSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { DroverError } from '../../base/errors.ts'
-import { type Entries, entriesIn } from './kubeconfig-file.ts'
+import { entriesIn } from './kubeconfig-file.ts'
 import { isFolder, kubeconfigsIn } from './kubeconfig-folder.ts'
+import { type Clash, clashOf, type FileEntries } from './kubeconfig-overrides.ts'
 
 export interface KnownContext {
   /** Unique. It is the context's name, unless that is taken, or is `default` in a folder. */
@@ -18,10 +19,11 @@ export interface KnownContext {
   readonly files: readonly string[] | undefined
   /** Rancher has written this context for a server of the cluster that has that name. */
   readonly endpointOf: string | undefined
+  /** An entry of an earlier file that applies as in kubectl, but may not be meant to. */
+  readonly override: Clash | undefined
 }
 
-interface Source extends Entries {
-  readonly file: string
+interface Source extends FileEntries {
   /** The name for its cluster `default`. */
   readonly label: string
   readonly isInFolder: boolean
@@ -37,15 +39,19 @@ export function knownContexts(paths: readonly string[]): readonly KnownContext[]
     const earlier = source.isInFolder ? [] : merged.slice(0, merged.indexOf(source))
     const names = new Map<string, string>()
     for (const context of source.contexts.keys()) {
-      const isApart = source.isInFolder || isHidden(context, source, earlier)
-      if (!isApart && earlier.some(({ contexts }) => contexts.has(context))) continue
+      const clash = clashOf(context, source, earlier)
+      const namesake = earlier.find(({ contexts }) => contexts.has(context))?.contexts.get(context)
+      const isSame = isDeepStrictEqual(namesake, source.contexts.get(context))
+      if (isSame && clash === undefined) continue
+      // kubectl cannot reach a context whose name is taken, so its second name changes no command.
+      const isApart = source.isInFolder || namesake !== undefined || clash?.is === 'Collision'
       const isFree = (text: string): boolean =>
         !known.has(text) && (text === context || !ownNames.has(text))
       const name = namesFor(context, source).find(isFree) ?? `${context}@${source.file}`
       names.set(context, name)
       const files = isApart ? filesFor(context, source, merged) : undefined
       const endpointOf = names.get(proxiedContextOf(context, source) ?? '')
-      known.set(name, { name, context, files, endpointOf })
+      known.set(name, { name, context, files, endpointOf, override: isApart ? undefined : clash })
     }
   }
   return [...known.values()]
@@ -80,17 +86,6 @@ function namesFor(context: string, { label, isInFolder }: Source): readonly stri
   const qualified = `${context}@${label}`
   if (context !== 'default') return [context, qualified]
   return isInFolder ? [label, qualified] : [context, label, qualified]
-}
-
-/** A file without contexts is there to override the entries of others, so it hides nothing. */
-function isHidden(context: string, source: Source, earlier: readonly Source[]): boolean {
-  const { cluster, user } = source.contexts.get(context) ?? {}
-  const differs = (list: keyof Entries, name = ''): boolean => {
-    const first = earlier.find((other) => other[list].has(name))
-    if (first === undefined || first.contexts.size === 0 || !source[list].has(name)) return false
-    return !isDeepStrictEqual(first[list].get(name), source[list].get(name))
-  }
-  return differs('contexts', context) || differs('clusters', cluster) || differs('users', user)
 }
 
 function filesFor(context: string, source: Source, merged: readonly Source[]): readonly string[] {

@@ -112,6 +112,50 @@ test('a renamed context reaches the cluster of its own file', async () => {
   expect(paused()).toEqual([false, true, false])
 })
 
+const config = (context: string, name: string, cluster: object, user: object = {}): string =>
+  JSON.stringify({
+    'current-context': 'team',
+    clusters: [{ name, cluster }],
+    users: [{ name: 'me', user }],
+    contexts: [{ name: context, context: { cluster: name, user: 'me' } }],
+  })
+
+test.each(['pause all', 'pause all --context team', 'pause all --yes --timeout 1m --context t*'])(
+  '%s follows an override in the first file as kubectl does, and says so',
+  async (line) => {
+    const files = listOf({
+      mine: config('mine', 'prod', { server: urls[0] }),
+      team: config('team', 'prod', { server: urls[1] }),
+    })
+    const { err } = await drover(line, files.join(delimiter))
+    expect(paused()).toEqual([true, false, false])
+    expect(err).toContain(`the cluster "prod" of ${files[0]} overrides that of ${files[1]}`)
+  },
+)
+
+const at = (server: string, authority?: string) => ({
+  server,
+  'certificate-authority-data': authority,
+})
+const certificate = (data: string) => ({ 'client-certificate-data': data })
+
+test.each([
+  ['a tunnel', 'prod', at('tunnel', 'A'), certificate('team'), 'merged'],
+  ['a tunnel without an authority', 'prod', at('tunnel'), certificate('team'), 'merged'],
+  ['a new authority', 'prod', at('a', 'B'), certificate('team'), 'merged'],
+  ['a personal certificate', 'prod', at('a', 'A'), certificate('mine'), 'merged'],
+  ['a token for several clusters', 'lab', at('b', 'B'), { token: 'mine' }, 'merged'],
+  ['another cluster of the same name', 'prod', at('b', 'B'), certificate('team'), 'apart'],
+  ["another cluster's certificate", 'lab', at('b', 'B'), certificate('mine'), 'apart'],
+])('a context after a file with %s', (_, name, cluster, user, expected) => {
+  const files = listOf({
+    mine: config('mine', name, cluster, user),
+    team: config('team', 'prod', at('a', 'A'), certificate('team')),
+  })
+  const [, team] = knownContexts(files)
+  expect([team?.name, team?.files ? 'apart' : 'merged']).toEqual(['team', expected])
+})
+
 test("Rancher's contexts for one cluster count once, even if a server is down", async () => {
   const servers = {
     shop: 'http://127.0.0.1:1/k8s/clusters/c-1',
