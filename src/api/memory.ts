@@ -68,6 +68,8 @@ const healthRecord = z.object({
   beganAt: stamp.optional(),
   /** The add-ons that are AlreadyDown, with the number of their missing pods. */
   baseline: z.record(z.string(), z.union([z.number(), z.literal('all')])).optional(),
+  /** The baseline lacks the workloads outside kube-system, until they can be read. */
+  partialBaseline: z.boolean().optional(),
   /** A server was upgraded before the baseline was taken, so the baseline may contain damage. */
   late: z.boolean().optional(),
   /** The nodes and static pods that are AlreadyDown. */

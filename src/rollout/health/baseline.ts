@@ -20,28 +20,55 @@ export function withBaseline(
 ): HealthRecord {
   const { baseline, problems } = record
   const isFirst = baseline === undefined
-  const isFromBefore = (fault: AddOnFault): boolean =>
-    isInScope(fault, addedNamespaces(reconcile)) &&
-    (isFirst || !counts(fault, record, reconcile)) &&
-    problems?.includes(idOf(fault)) !== true &&
-    !(fault.kind === 'Job' && doServersDiffer(reconcile))
-  const found = report.faults
-    .filter(isFromBefore)
-    .map((fault) => [idOf(fault), missingPods(fault, reconcile)] as const)
-    .filter(([, missing]) => missing !== 0)
+  const isNewInScope = (fault: AddOnFault): boolean => isFirst || !counts(fault, record, reconcile)
+  const found = entriesFor(report.faults.filter(isNewInScope), record, reconcile)
   const faulty = new Set(report.faults.map(idOf))
   const next: HealthRecord = {
     ...record,
     phase: 'Active',
     beganAt: stampNow(reconcile),
-    baseline: Object.fromEntries(
-      [...Object.entries(baseline ?? {}), ...found].slice(0, MAX_LISTED),
-    ),
+    baseline: extended(baseline, found),
+    partialBaseline: isFirst ? isPartlyRefused(report) || undefined : record.partialBaseline,
     workloadsBefore: recordWorkloadsBefore(report, reconcile),
     late: isFirst ? (found.length > 0 && isLate(reconcile)) || undefined : record.late,
     problems: problems?.filter((id) => !isFirst || !isAddOn(id) || faulty.has(id)),
   }
   return { ...next, providers: trackProviders(report, next, reconcile) }
+}
+
+/** Adds the other namespaces to a partial baseline, once an update of Drover or its roles shows them. */
+export function withCompletedBaseline(
+  record: HealthRecord,
+  report: AddOnReport,
+  reconcile: Reconcile,
+): HealthRecord {
+  if (!record.partialBaseline || record.baseline === undefined || isPartlyRefused(report))
+    return record
+  const unseen = report.faults.filter(({ namespace }) => namespace !== undefined)
+  const baseline = extended(record.baseline, entriesFor(unseen, record, reconcile))
+  return { ...record, baseline, partialBaseline: false }
+}
+
+const isPartlyRefused = ({ unread = [] }: AddOnReport): boolean =>
+  unread.some(({ kind, cause }) => kind !== 'Job' && cause === 'Refused')
+
+type Baseline = HealthRecord['baseline']
+type Entry = readonly [id: string, missing: number | 'all']
+
+const extended = (baseline: Baseline, entries: readonly Entry[]): Baseline =>
+  Object.fromEntries([...Object.entries(baseline ?? {}), ...entries].slice(0, MAX_LISTED))
+
+function entriesFor(
+  faults: readonly AddOnFault[],
+  { problems = [] }: HealthRecord,
+  reconcile: Reconcile,
+): readonly Entry[] {
+  return faults
+    .filter((fault) => isInScope(fault, addedNamespaces(reconcile)))
+    .filter((fault) => !problems.includes(idOf(fault)))
+    .filter((fault) => fault.kind !== 'Job' || !doServersDiffer(reconcile))
+    .map((fault): Entry => [idOf(fault), missingPods(fault, reconcile)])
+    .filter(([, missing]) => missing !== 0)
 }
 
 /** Returns true when a server has been upgraded to a version for which no Plan had a baseline. */

@@ -4,7 +4,7 @@ import type { MissingWorkload } from '../../api/plan.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { addOnFaults, trackProviders } from './add-on-faults.ts'
-import { withBaseline } from './baseline.ts'
+import { withBaseline, withCompletedBaseline } from './baseline.ts'
 import { awaitCharts, chartWaitOf, firstUsefulRead } from './charts.ts'
 import { evidenceOf, type ComponentFault, keepEvidence, recentFailures } from './evidence.ts'
 import { isAddOn, isGate, isIgnored, nodeNameOf } from './ids.ts'
@@ -109,10 +109,11 @@ function observeAddOns(stored: HealthRecord, reconcile: Reconcile): ObservedAddO
     keepEvidence(isAddOn, reconcile)
     return { addOns, record: { ...stored, charts }, faults: [], awaited }
   }
+  const completed = withCompletedBaseline(stored, addOns, reconcile)
   const current =
     stored.phase === 'Starting'
-      ? withBaseline(stored, addOns, reconcile)
-      : { ...stored, phase: watchers.every(isQualified) ? 'Qualified' : stored.phase }
+      ? withBaseline(completed, addOns, reconcile)
+      : { ...completed, phase: watchers.every(isQualified) ? 'Qualified' : stored.phase }
   const record = { ...current, charts, providers: trackProviders(addOns, current, reconcile) }
   return { addOns, record, faults: addOnFaults(addOns, record, reconcile), awaited }
 }

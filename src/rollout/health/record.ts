@@ -11,6 +11,7 @@ import {
 } from '../../api/memory.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { shortened } from './ids.ts'
+import { unwatchedAndDown } from './unwatched.ts'
 import { addOnWatchersOf, kubernetesPlansOf, watchersOf } from './watch.ts'
 
 /** Longest list of objects in the persisted state. */
@@ -34,16 +35,22 @@ export function storedRecord(reconcile: Reconcile): HealthRecord {
   const [newest] = [...reconcile.rollouts.values()]
     .flatMap(({ state }) => state.health ?? [])
     .toSorted(newestFirst)
-  return copyOf(newest?.round === undefined ? mergedFromPlans(reconcile) : newest)
+  if (newest?.round === undefined) return copyOf(mergedFromPlans(reconcile))
+  // Release `eb3e889a` stored no workloads, and did not mark a baseline that older roles had limited.
+  const isUnmarked = newest.refused === true && newest.workloadsBefore === undefined
+  return copyOf(
+    isUnmarked ? { ...newest, partialBaseline: newest.partialBaseline ?? true } : newest,
+  )
 }
 
-/** Release `cbab0bd6` stored a separate health for each Plan. */
+/** Release `cbab0bd6` stored a separate health for each Plan, and read only kube-system. */
 function mergedFromPlans(reconcile: Reconcile): HealthRecord {
   const watching = watchersOf(reconcile).map(({ rollout }) => rollout)
   const [latest] = addOnWatchersOf(reconcile)
     .flatMap(({ watch }) => (watch.baseline === undefined ? [] : watch))
     .toSorted((a, b) => b.activeAt - a.activeAt)
   const offline = watching.flatMap(({ state }) => state.soak?.offline ?? [])
+  const began = watchersOf(reconcile).map(({ watch }) => Math.min(watch.since, watch.activeAt))
   const reporting = watching.length > 0 ? watching : kubernetesPlansOf(reconcile)
   return {
     round: 0,
@@ -51,8 +58,13 @@ function mergedFromPlans(reconcile: Reconcile): HealthRecord {
     phase: latest === undefined ? 'Starting' : 'Active',
     beganAt: latest?.activeAt,
     baseline: latest?.baseline,
+    partialBaseline: latest && true,
     late: latest?.late,
-    offline: listed(offline.map((name) => shortened(`Node/${name}`))),
+    offline: listed([
+      ...offline.map((name) => shortened(`Node/${name}`)),
+      ...unwatchedAndDown(watching, reconcile),
+    ]),
+    offlineAt: began.length === 0 ? undefined : Math.min(...began),
     problems: listed(reporting.flatMap(({ state }) => state.health?.problems ?? [])),
   }
 }
