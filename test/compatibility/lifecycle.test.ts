@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, test } from '@jest/globals'
 import { MINUTE, NEW, OLD, type Story, storyOf } from '../support/controller/story.ts'
 import { createdJobs, programsOn } from '../support/controller/supervision-kit.ts'
-import { hasLifecycle, recordedReleases } from './recordings.ts'
+import { hasHealth, hasLifecycle, recordedReleases } from './recordings.ts'
 import {
   BOTH_PLANS,
   LIFECYCLE,
@@ -39,41 +39,45 @@ afterEach(async () => {
   for (const s of started.splice(0)) await s.stop()
 })
 
-const releases = recordedReleases().filter(({ commit }) => hasLifecycle(commit))
+/** `recorded` is the release's status of both Plans. `observed` has only new notifications. */
+async function takeOver(folder: string, name: keyof typeof LIFECYCLE) {
+  const { env }: Phase = LIFECYCLE[name]
+  const snapshot = readSnapshot(join(folder, 'stored', `${name}.jsonl`))
+  const observed = { ...snapshot.observed, notified: [] }
+  const s = storyOf(await restore(snapshot, observed))
+  started.push(s)
+  const recorded = statuses(s)
+  await s.begin('current', env)
+  return { s, observed, recorded }
+}
 
-describe.each(releases)('a cluster that $commit left', ({ folder }) => {
-  /** `recorded` is the release's status of both Plans. `observed` has only new notifications. */
-  async function takeOver(name: keyof typeof LIFECYCLE) {
-    const { env }: Phase = LIFECYCLE[name]
-    const snapshot = readSnapshot(join(folder, 'stored', `${name}.jsonl`))
-    const observed = { ...snapshot.observed, notified: [] }
-    const s = storyOf(await restore(snapshot, observed))
-    started.push(s)
-    const recorded = statuses(s)
-    await s.begin('current', env)
-    return { s, observed, recorded }
-  }
+const withHealth = recordedReleases().filter(({ commit }) => hasHealth(commit))
+const withLifecycle = recordedReleases().filter(({ commit }) => hasLifecycle(commit))
 
-  test('a soak ends when the release said it would', async () => {
-    const { s, observed, recorded } = await takeOver('version-soaking')
-    expect(readyPlans(s)).toEqual([])
+describe.each(withHealth)('the health that $commit stored', ({ folder }) => {
+  test.each(['version-soaking', 'soaking-with-old-damage'] as const)(
+    '%s: the soak ends when the release said it would',
+    async (name) => {
+      const { s, observed, recorded } = await takeOver(folder, name)
+      expect(readyPlans(s)).toEqual([])
 
-    await untilBoth(s, 'the version is qualified', (status) => status.qualified !== undefined)
+      await untilBoth(s, 'the version is qualified', (status) => status.qualified !== undefined)
 
-    for (const [index, entries] of qualified(s).entries()) {
-      expect(entries).toMatchObject([{ version: NEW, from: OLD }])
-      const promised = Date.parse(recorded[index]?.health?.qualifiesAt ?? '')
-      const delayMs = Date.parse(entries?.[0]?.qualifiedAt ?? '') - promised
-      expect(delayMs).toBeGreaterThanOrEqual(0)
-      expect(delayMs).toBeLessThan(MINUTE)
-    }
-    expect(readyPlans(s)).toEqual(BOTH_PLANS)
-    expect(observed.notified).toEqual(['ReleaseQualified', 'ReleaseQualified'])
-    expectInService(s, observed, NEW, onEach(1))
-  })
+      for (const [index, entries] of qualified(s).entries()) {
+        expect(entries).toMatchObject([{ version: NEW, from: OLD }])
+        const promised = Date.parse(recorded[index]?.health?.qualifiesAt ?? '')
+        const delayMs = Date.parse(entries?.[0]?.qualifiedAt ?? '') - promised
+        expect(delayMs).toBeGreaterThanOrEqual(0)
+        expect(delayMs).toBeLessThan(MINUTE)
+      }
+      expect(readyPlans(s)).toEqual(BOTH_PLANS)
+      expect(observed.notified).toEqual(['ReleaseQualified', 'ReleaseQualified'])
+      expectInService(s, observed, NEW, onEach(1))
+    },
+  )
 
   test('a version stays qualified, also after the next upgrade', async () => {
-    const { s, observed, recorded } = await takeOver('version-qualified')
+    const { s, observed, recorded } = await takeOver(folder, 'version-qualified')
     await s.wait(2 * MINUTE)
     expect([readyPlans(s), observed.notified]).toEqual([BOTH_PLANS, []])
 
@@ -84,8 +88,22 @@ describe.each(releases)('a cluster that $commit left', ({ folder }) => {
     expectInService(s, observed, NEXT, onEach(2))
   })
 
+  test('what was down before the rollout neither revokes the version nor is blamed on it', async () => {
+    const { s, observed, recorded } = await takeOver(folder, 'qualified-with-old-damage')
+
+    await s.wait(15 * MINUTE)
+
+    expect([readyPlans(s), observed.notified]).toEqual([BOTH_PLANS, []])
+    expect(qualified(s)).toEqual(recorded.map((status) => status.qualified))
+    const { health, workloadsNotReturned } = statusOf(s, SERVER_PLAN)
+    expect(health?.components).toMatchObject([
+      { name: 'Deployment/calico-system/calico-typha', state: 'AlreadyDown' },
+    ])
+    expect(workloadsNotReturned).toBeUndefined()
+  })
+
   test('a version stays revoked until the cluster recovers, and needs no second soak', async () => {
-    const { s, observed, recorded } = await takeOver('version-revoked')
+    const { s, observed, recorded } = await takeOver(folder, 'version-revoked')
     const revocations = () =>
       qualified(s)
         .flat()
@@ -105,7 +123,7 @@ describe.each(releases)('a cluster that $commit left', ({ folder }) => {
   })
 
   test('a degraded cluster stops the rollout until the new damage is repaired', async () => {
-    const { s, observed, recorded } = await takeOver('degraded')
+    const { s, observed, recorded } = await takeOver(folder, 'degraded')
     await s.wait(5 * MINUTE)
     expect([installed(s), s.cordons('agent-1'), observed.notified]).toEqual([[[], []], 0, []])
     expect(statuses(s)).toMatchObject(
@@ -118,13 +136,15 @@ describe.each(releases)('a cluster that $commit left', ({ folder }) => {
     expect(observed.notified).toContain('ClusterRecovered')
     expectInService(s, observed, NEW, onEach(1))
   })
+})
 
+describe.each(withLifecycle)('a cluster that $commit left', ({ folder }) => {
   test.each([
     ['supervised-checking', SUPERVISED, 1, 'True'],
     ['supervised-upgrading', ['drover upgrade'], 0, 'True'],
     ['supervised-fallback', ['rancher/rke2-upgrade'], 0, 'False'],
   ] as const)('%s: the server continues with %j', async (name, programs, newJobs, supervised) => {
-    const { s, observed } = await takeOver(name)
+    const { s, observed } = await takeOver(folder, name)
 
     await untilAllRun(s, NEW)
 
@@ -136,7 +156,7 @@ describe.each(releases)('a cluster that $commit left', ({ folder }) => {
   })
 
   test('a node that has rolled itself back waits for a retry', async () => {
-    const { s, observed } = await takeOver('supervised-rolled-back')
+    const { s, observed } = await takeOver(folder, 'supervised-rolled-back')
     await s.wait(5 * MINUTE)
     expect(NODES.flatMap((node) => upgradeProgramsOn(s, node))).toEqual([])
     expect(Object.values(s.record('server-1').past ?? {})).toMatchObject([
@@ -153,7 +173,7 @@ describe.each(releases)('a cluster that $commit left', ({ folder }) => {
     ['rollback-in-progress', [OLD, NEXT]],
     ['rollback-served', [NEXT]],
   ] as const)('%s: the nodes skip the bad release, and take the next', async (name, binaries) => {
-    const { s, observed } = await takeOver(name)
+    const { s, observed } = await takeOver(folder, name)
     await untilAllRun(s, OLD)
     await s.wait(5 * MINUTE)
     expect(observed.stable).toBe(NEW)

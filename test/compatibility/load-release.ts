@@ -2,11 +2,8 @@
  * Loads a release's own code into this process, so that it can run on the current test models and
  * on virtual time.
  */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { build } from 'esbuild'
 import type { rollback } from '../../src/cli/rollback.ts'
 import type { readRollbackFlags } from '../../src/cli/upgrade-flags.ts'
 import type { runController } from '../../src/controller/run.ts'
@@ -14,6 +11,7 @@ import type { DEFAULTS } from '../../src/payload/options.ts'
 import type { runPayload } from '../../src/payload/run.ts'
 import type { lineOf } from '../support/cli/line.ts'
 import type { settingsFor } from '../support/controller/harness.ts'
+import { importBundle } from './import-bundle.ts'
 
 export interface ReleaseCode {
   readonly runController: typeof runController
@@ -47,23 +45,5 @@ ${existsSync(join(release, 'src/cli/rollback.ts')) ? ROLLBACK_COMMAND : ''}
 `
 
 /** @param release a folder from `buildRelease` */
-export async function loadRelease(release: string): Promise<ReleaseCode> {
-  const folder = mkdtempSync(join(tmpdir(), 'drover-release-'))
-  const outfile = join(folder, 'release.mjs')
-  try {
-    await build({
-      stdin: { contents: entryOf(release), resolveDir: release },
-      bundle: true,
-      platform: 'node',
-      format: 'esm',
-      // The bundled CommonJS packages call `require`.
-      banner: {
-        js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
-      },
-      outfile,
-    })
-    return (await import(pathToFileURL(outfile).href)) as ReleaseCode
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
-}
+export const loadRelease = (release: string): Promise<ReleaseCode> =>
+  importBundle(release, entryOf(release))

@@ -6,8 +6,9 @@ import { copyFileSync, existsSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { messageOf } from '../../src/base/errors.ts'
 import { root } from '../support/root.ts'
+import { recordBehavior } from './behavior/record.ts'
 import { buildRelease, resolveCommit } from './build-release.ts'
-import { RELEASES } from './recordings.ts'
+import { hasLifecycle, RELEASES } from './recordings.ts'
 import { recordStored } from './stored/record.ts'
 import { recordSurface } from './surface/record.ts'
 import { KINDS, writeSurface } from './surface/surface.ts'
@@ -19,6 +20,7 @@ async function record(commit: string): Promise<void> {
   const surface = await recordSurface(release)
   writeSurface(folder, surface)
   await recordStored(release, folder)
+  if (hasLifecycle(hash.slice(0, 7))) await recordBehavior(release, folder)
   const values = join(release, 'charts/drover/values.yaml')
   if (existsSync(values)) copyFileSync(values, join(folder, 'values.yaml'))
   const counts = KINDS.map((kind) => `  ${kind}: ${surface[kind].length}\n`)

@@ -20,9 +20,11 @@ export function recordedReleases(): readonly RecordedRelease[] {
     .map((commit) => ({ commit, folder: join(RELEASES, commit) }))
 }
 
-/** Earlier recordings have neither the phases of stored/lifecycle.ts nor an installation. */
-export const hasLifecycle = (commit: string): boolean =>
-  !['9eaa453', 'ad7be31', 'cbab0bd'].includes(commit)
+/** Earlier releases neither watch the cluster's health nor qualify versions. */
+export const hasHealth = (commit: string): boolean => !['9eaa453', 'ad7be31'].includes(commit)
+
+/** Earlier recordings have no supervision, rollback, installation or scenarios. */
+export const hasLifecycle = (commit: string): boolean => hasHealth(commit) && commit !== 'cbab0bd'
 
 export function readLines<T>(file: string): T[] {
   return readFileSync(file, 'utf8')

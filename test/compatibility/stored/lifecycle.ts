@@ -7,7 +7,7 @@ import { serverPlan } from '../../support/controller/harness.ts'
 import { MINUTE, NEW, OLD, SECOND, type Story } from '../../support/controller/story-kit.ts'
 import { AUTO, machine } from '../../support/controller/supervision-kit.ts'
 import type { ReleaseCode } from '../load-release.ts'
-import { hasLifecycle } from '../recordings.ts'
+import { hasHealth, hasLifecycle } from '../recordings.ts'
 import { NOTIFY, type Phase, PLAN, untilRecorded, untilUpgrading } from './phases.ts'
 import { CHANNEL, type Observed } from './surroundings.ts'
 
@@ -24,8 +24,13 @@ const ON_CHANNEL = { version: undefined, channel: CHANNEL }
 export const statusOf = (s: Story, plan: string) =>
   (s.plan(plan)?.status ?? {}) as unknown as PlanStatus
 
-export const setBroken = (s: Story, addOn: string, isBroken: boolean): Promise<void> =>
-  s.patch(`/apis/apps/v1/namespaces/kube-system/deployments/${addOn}`, {
+export const setBroken = (
+  s: Story,
+  addOn: string,
+  isBroken: boolean,
+  namespace = 'kube-system',
+): Promise<void> =>
+  s.patch(`/apis/apps/v1/namespaces/${namespace}/deployments/${addOn}`, {
     spec: { template: { spec: { nodeSelector: isBroken ? { none: 'such' } : null } } },
   })
 
@@ -58,12 +63,32 @@ const WATCHED = {
   },
 }
 const SOAKED = { ...WATCHED, policy: { ...NOTIFY, release: { soak: '15m' } } }
+
+/** Down before the rollout too, where `cbab0bd6` did not look, and where `eb3e889a` did not. */
+const OLD_DAMAGE = [
+  { name: 'calico-typha', namespace: 'calico-system', replicas: 1 },
+  { name: 'shop', namespace: 'default', replicas: 1 },
+]
+const WITH_OLD_DAMAGE = {
+  ...SOAKED,
+  cluster: { ...TWO_NODES, workloads: OLD_DAMAGE },
+  async before(s: Story) {
+    for (const { name, namespace } of OLD_DAMAGE) await setBroken(s, name, true, namespace)
+    await s.wait(MINUTE)
+  },
+}
 const SUPERVISED = { cluster: TWO_NODES, env: AUTO }
 const FOLLOWING = {
   cluster: TWO_NODES,
   env: { ...AUTO, SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '1m' },
   plan: ON_CHANNEL,
   before: (_: Story, observed: Observed) => void (observed.stable = NEW),
+}
+
+async function beginSoak(s: Story): Promise<void> {
+  await s.apply(serverPlan())
+  await untilAllRun(s, NEW)
+  await s.wait(5 * MINUTE)
 }
 
 async function qualify(s: Story): Promise<void> {
@@ -110,15 +135,10 @@ async function startRollback(
   if (code !== 0) throw new Error(`drover rollback exited with ${code}:\n${printed}`)
 }
 
-export const LIFECYCLE = {
-  'version-soaking': {
-    ...SOAKED,
-    async reach(s) {
-      await s.apply(serverPlan())
-      await untilAllRun(s, NEW)
-      await s.wait(5 * MINUTE)
-    },
-  },
+const HEALTH = {
+  'version-soaking': { ...SOAKED, reach: beginSoak },
+  'soaking-with-old-damage': { ...WITH_OLD_DAMAGE, reach: beginSoak },
+  'qualified-with-old-damage': { ...WITH_OLD_DAMAGE, reach: qualify },
   'version-qualified': { ...SOAKED, reach: qualify },
   'version-revoked': {
     ...SOAKED,
@@ -130,6 +150,7 @@ export const LIFECYCLE = {
   degraded: {
     ...WATCHED,
     policy: { ...NOTIFY, health: { onDegraded: 'Stop' }, soak: '1m' },
+    plan: { prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', SERVER_PLAN] } },
     async reach(s, { notified }) {
       await s.apply(serverPlan())
       await s.until('the server is upgraded', () => machine(s, 'server-1').running === NEW)
@@ -138,6 +159,10 @@ export const LIFECYCLE = {
       await s.wait(10 * SECOND)
     },
   },
+} satisfies Record<string, Phase>
+
+export const LIFECYCLE = {
+  ...HEALTH,
   'supervised-checking': {
     ...SUPERVISED,
     async reach(s) {
@@ -190,5 +215,7 @@ export const LIFECYCLE = {
   },
 } satisfies Record<string, Phase>
 
-export const lifecycleOf = (commit: string): readonly (readonly [string, Phase])[] =>
-  hasLifecycle(commit) ? Object.entries(LIFECYCLE) : []
+export function lifecycleOf(commit: string): readonly (readonly [string, Phase])[] {
+  if (hasLifecycle(commit)) return Object.entries(LIFECYCLE)
+  return hasHealth(commit) ? Object.entries(HEALTH) : []
+}

@@ -29,7 +29,11 @@ export async function restore(snapshot: Snapshot, observed: Observed): Promise<W
     await world.apply(planCRD)
     await world.apply(policyCRD)
   }
-  for (const namespace of ['default', 'kube-system']) {
+  const used = snapshot.objects.flatMap(({ metadata }) => metadata.namespace ?? [])
+  const added = [...new Set(used)].filter((name) => !world.sandbox.server.peek('namespaces', name))
+  for (const name of added)
+    await world.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } })
+  for (const namespace of ['default', 'kube-system', ...added]) {
     await world.apply({
       apiVersion: 'v1',
       kind: 'ServiceAccount',

@@ -61,6 +61,7 @@ export function slowPayload(observed: Observed, ms: number): ImageProgram {
 
 function slowUpgrade(upgrade: ImageProgram, { upgradeJobs }: Observed, ms: number): ImageProgram {
   return async (pod, machine, io) => {
+    if (io.args.includes('prepare')) return upgrade(pod, machine, io)
     const job = pod.metadata.ownerReferences?.[0]?.uid ?? pod.metadata.uid
     upgradeJobs[machine.name] = [...new Set([...(upgradeJobs[machine.name] ?? []), job])]
     return (await pause(io.clock, ms, io.killed)) ? upgrade(pod, machine, io) : 143
