@@ -1,4 +1,5 @@
 /** Turns `--context` with several names or a pattern, or a folder of kubeconfigs, into a fleet. */
+import { getHeapStatistics } from 'node:v8'
 import pLimit from 'p-limit'
 import { systemClock } from '../../base/clock.ts'
 import type { Settings } from '../../base/settings.ts'
@@ -73,6 +74,7 @@ export function openFleet(line: CommandLine, signal: AbortSignal): OpenFleet {
     controller: settings.name,
     plans: line.positionals,
     timeoutMs,
+    heapBytes: getHeapStatistics().heap_size_limit,
     settings,
     isCurrentContext,
     prefixesOf: prefixes,

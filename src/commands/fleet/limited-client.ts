@@ -1,5 +1,4 @@
 /** Reads from a cluster that may send anything, in a process that serves other clusters too. */
-import { getHeapStatistics } from 'node:v8'
 import { DroverError } from '../../base/errors.ts'
 import type { Process, Transport } from '../../base/process.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
@@ -18,8 +17,8 @@ const FREE_REQUESTS = 50
 const BYTES_PER_REQUEST = 4096
 
 /** The limits apply to all requests of the client together, so create one for each read. */
-export function limitedClient(process: Process, signal: AbortSignal): Client {
-  const maxMemory = Math.max(MIN_MEMORY_BYTES, getHeapStatistics().heap_size_limit * HEAP_SHARE)
+export function limitedClient(process: Process, signal: AbortSignal, heapBytes = 0): Client {
+  const maxMemory = Math.max(MIN_MEMORY_BYTES, heapBytes * HEAP_SHARE)
   let requests = 0
   let bytes = 0
   let memory = 0

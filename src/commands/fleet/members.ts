@@ -44,6 +44,8 @@ export interface Fleet {
   readonly plans: readonly string[]
   /** How long a cluster may take to respond. */
   readonly timeoutMs: number
+  /** The limit of this process's heap. With a large one, a cluster may have more Plans. */
+  readonly heapBytes?: number
 }
 
 export interface Plans {
@@ -78,7 +80,7 @@ export async function ask<T>(
   work: (client: Client, inTime: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const process = await member.connect()
-  const run = (inTime: AbortSignal) => work(limitedClient(process, inTime), inTime)
+  const run = (inTime: AbortSignal) => work(limitedClient(process, inTime, fleet.heapBytes), inTime)
   return limitOf(fleet)(() => withDeadline(fleet.clock, fleet.timeoutMs, signal, run))
 }
 
