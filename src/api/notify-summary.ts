@@ -10,7 +10,7 @@ export type Summary = Pick<Advice, 'run' | 'otherwise'> & {
   /** One or two. The first begins with the cluster's name, if it has one. */
   readonly lines: readonly string[]
   /** That beginning, such as `[prod] `. */
-  readonly prefix?: string
+  readonly prefix?: string | undefined
 }
 
 /** Longest line or command. It keeps a body far below 28 KB for Teams and 32 kB for Google Chat. */
@@ -31,7 +31,7 @@ export function summaryOf(
     text === undefined ? [inCluster(clusterName, what)] : [inCluster(clusterName, text), what]
   return {
     lines: lines.map((line) => bounded(line, MAX_TEXT)),
-    prefix: inCluster(clusterName, ''),
+    prefix: clusterName === undefined ? undefined : inCluster(clusterName, ''),
     ...(arrivesUnaltered(run) ? { run } : {}),
     ...(arrivesUnaltered(run) && arrivesUnaltered(otherwise) ? { otherwise } : {}),
   }
