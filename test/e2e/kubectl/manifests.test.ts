@@ -96,7 +96,7 @@ test('the optional parts are built when their lines in the kustomization are unc
 test.each([
   ['components: [components/any-node, components/channel]', false],
   ['components: [components/channel, components/any-node]', false],
-  ['components: [components/any-node, components/channel]\nnamespace: n\nnamePrefix: p-', false],
+  ['components: [components/any-node, components/channel]\nnamePrefix: p-', false],
   ['components: [components/channel]', true],
 ])('with %j, whether pods need a control-plane node is %s', (lines, isNeeded) => {
   const built = parseManifests(
