@@ -155,18 +155,16 @@ const metrics = (): string =>
   'apiserver_requested_deprecated_apis{group="resource.k8s.io",removed_release="1.38",' +
   'resource="deviceclasses",subresource="",version="v1beta1"} 1\n'
 
+export const largeCluster = () => ({
+  nodes: times(NODES, node),
+  pods: times(PODS, pod),
+  poddisruptionbudgets: times(APPS, budget),
+  persistentvolumes: times(LOCAL_VOLUMES, volume),
+})
+
 export async function* measureCheck(bundle: Shipped): AsyncGenerator<Figure> {
-  const commands = await commandsOn(
-    bundle,
-    {
-      nodes: times(NODES, node),
-      pods: times(PODS, pod),
-      poddisruptionbudgets: times(APPS, budget),
-      persistentvolumes: times(LOCAL_VOLUMES, volume),
-      secrets: times(HELM_RELEASES, helmRelease),
-    },
-    metrics(),
-  )
+  const secrets = times(HELM_RELEASES, helmRelease)
+  const commands = await commandsOn(bundle, { ...largeCluster(), secrets }, metrics())
   try {
     const args = ['check', '--to', 'v1.35.6+k3s1', '-o', 'json']
     // The server serializes its responses during the first run.

@@ -9,6 +9,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
+import { isObject } from '../src/base/json.ts'
 import { kubeconfig } from '../src/sandbox/listen.ts'
 import { fatNode } from './fat-nodes.ts'
 import { nameOf, type Objects } from './many-plans.ts'
@@ -54,6 +55,9 @@ export async function commandsOn(
     response.writeHead(200, { 'content-type': 'application/json' })
     if (searchParams.has('watch')) return response.flushHeaders()
     if (pathname.includes('/leases/')) return void response.end(JSON.stringify(renewedLease()))
+    // Secrets can add up to gigabytes.
+    if (pathname.endsWith('/secrets'))
+      return void response.end(JSON.stringify(read(lists, pathname, searchParams)))
     if (!responses.has(url))
       responses.set(url, Buffer.from(JSON.stringify(read(lists, pathname, searchParams))))
     response.end(responses.get(url))
@@ -106,7 +110,11 @@ function read(
   const named = lists[resource]?.find((object) => nameOf(object) === last)
   if (named !== undefined) return named
   // No pod in the lists has the labels that a command selects.
-  const items = last === 'pods' && query.has('labelSelector') ? [] : (lists[last] ?? [])
+  const all = last === 'pods' && query.has('labelSelector') ? [] : (lists[last] ?? [])
+  const isNamespaced = last === 'secrets' && path.includes('/namespaces/')
+  const items = isNamespaced
+    ? all.filter(({ metadata }) => isObject(metadata) && metadata['namespace'] === resource)
+    : all
   const from = Number(query.get('continue'))
   const to = from + Number(query.get('limit') ?? items.length)
   return {

@@ -9,6 +9,7 @@ import { measureCheck } from './check.ts'
 import { measureDecide } from './decide.ts'
 import type { Figure } from './figure.ts'
 import { measureFleet } from './fleet.ts'
+import { measureHelmSecrets } from './helm-secrets.ts'
 import { measureHelp } from './help.ts'
 import { measureMemory, type MemoryBench } from './memory.ts'
 import { measureRehearsal } from './rehearse.ts'
@@ -48,6 +49,7 @@ export const PARTS: readonly Part[] = [
   { name: 'decide', measure: measureDecide, release: 'Beside' },
   { name: 'rehearse', measure: measureRehearsal, release: 'Beside' },
   { name: 'check', measure: () => withBundle(measureCheck), release: 'Beside' },
+  { name: 'helm-secrets', measure: () => withBundle(measureHelmSecrets), release: 'NotRun' },
   { name: 'fleet', measure: () => withBundle(measureFleet), release: 'Before' },
   { name: 'requests', measure: measureRequests, release: 'NotRun' },
   { name: 'scale', measure: () => withBundle(measureScale), release: 'Beside' },

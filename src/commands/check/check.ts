@@ -62,10 +62,11 @@ export async function checkCluster(
 ): Promise<CheckResult> {
   const client = createClient(process, { signal })
   const unsupported = await contact(client, signal)
+  // Alone and first: beside the pods of a large cluster, the memory for both would add up.
+  const helm = await checkHelmReleases(client, options.to, process.clock)
   const independent = Promise.all([
     checkCharts(client, process.clock.wall()),
     checkRemovedApis(client, options.to),
-    checkHelmReleases(client, options.to),
   ])
   const { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, defaults, unread } =
     await readState(process, client, settings)
@@ -80,16 +81,15 @@ export async function checkCluster(
   const forEachStep = (check: (of: CheckedUpgrade) => CheckOutcome): Promise<CheckOutcome> =>
     withNodes(() => mergedOutcome(steps.map(check)))
   const protection = await checkProtection(client, upgrade, defaults.ok)
-  const [version, snapshot, drain, crds, workloads, certs, [charts, apis, helm]] =
-    await Promise.all([
-      forEachStep((of) => checkVersionPath(of, cluster.plans)),
-      withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
-      withNodes((of) => checkDrains(client, of, allocatable, protection.facts)),
-      checkCrds(client, steps, options.kubectl),
-      checkHealth(client, cluster),
-      withNodes((of) => checkCertificates(client, of)),
-      independent,
-    ])
+  const [version, snapshot, drain, crds, workloads, certs, [charts, apis]] = await Promise.all([
+    forEachStep((of) => checkVersionPath(of, cluster.plans)),
+    withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
+    withNodes((of) => checkDrains(client, of, allocatable, protection.facts)),
+    checkCrds(client, steps, options.kubectl),
+    checkHealth(client, cluster),
+    withNodes((of) => checkCertificates(client, of)),
+    independent,
+  ])
   signal.throwIfAborted()
   const wayBack = upgrade && wayBackOf(upgrade, charts.names)
   const rollback = upgrade && (await checkRollback(client, upgrade, wayBack, failureOf(defaults)))

@@ -1,27 +1,30 @@
-/**
- * Finds Helm releases whose chart does not support the target version. A release's Secret holds its
- * values and manifests, so nothing but the chart's version constraint leaves this file.
- * Source: helm, pkg/storage/driver.
- */
-import { gunzipSync } from 'node:zlib'
+/** Finds Helm releases whose chart does not support the target version. */
 import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { Version } from '../../api/version.ts'
+import type { Clock } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
 import { isBundledChart } from '../../controller/gather/bundled.ts'
-import type { Client } from '../../kube/client/client.ts'
-import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { Client, ListOptions } from '../../kube/client/client.ts'
 import { upToThree } from '../../rollout/reconcile/events.ts'
 import { attempt } from '../cluster/attempt.ts'
 import { allowsVersion } from './helm-constraint.ts'
+import { chartConstraintsIn } from './helm-secret.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { NO_TARGET } from './versions.ts'
 
-/** Each can have 1 MiB. */
-const RELEASES_PER_PAGE = 20
-const MAX_RELEASE_BYTES = 32 * 1024 * 1024
+/** A Secret can have 1.5 MiB, so large ones are listed in smaller pages. */
+const DEPLOYED: ListOptions = {
+  query: { labelSelector: 'owner=helm,status=deployed' },
+  pageSize: 20,
+  maxBytes: 2 * 1024 * 1024,
+}
 
-/** Rancher's own charts state their range here. */
-const RANCHER_CONSTRAINT = 'catalog.cattle.io/kube-version'
+/** Any tenant can add Secrets, so a list ends at these limits. */
+const MAX_RELEASES = 5_000
+const MAX_SECONDS = 30
+
+const ALL_SECRETS = '/api/v1/secrets'
+const RANCHER_SECRETS = '/api/v1/namespaces/cattle-system/secrets'
 
 interface Release {
   /** `namespace/name` */
@@ -31,49 +34,86 @@ interface Release {
     | { readonly is: 'Excluded'; readonly by: string }
 }
 
+interface Listing {
+  readonly releases: readonly Release[]
+  /** Why there may be more releases. */
+  readonly incomplete: string | undefined
+}
+
 export async function checkHelmReleases(
   client: Client,
   to: Version | undefined,
+  clock: Clock,
 ): Promise<CheckOutcome> {
   if (to === undefined) return { notChecked: NO_TARGET }
-  const read = await attempt(
-    'the Secrets of Helm releases',
-    listReduced(client, '/api/v1/secrets', (secret: Secret) => releaseIn(secret, to), {
-      query: { labelSelector: 'owner=helm,status=deployed' },
-      pageSize: RELEASES_PER_PAGE,
-    }),
-  )
-  if (!read.ok) return { notChecked: read.why }
-  const unreadable = read.value.flatMap(({ name, verdict }) =>
+  const all = await listReleases(client, ALL_SECRETS, to, clock)
+  if (all.incomplete === undefined) return outcomeOf(all, to)
+  // The Secrets of other namespaces must not hide Rancher's own chart.
+  const ranchers = await listReleases(client, RANCHER_SECRETS, to, clock)
+  const listed = new Set(all.releases.map(({ name }) => name))
+  const missed = ranchers.releases.filter(({ name }) => !listed.has(name))
+  return outcomeOf({ ...all, releases: [...missed, ...all.releases] }, to)
+}
+
+/** Keeps what it has read before a limit or an error. */
+async function listReleases(
+  client: Client,
+  path: string,
+  to: Version,
+  clock: Clock,
+): Promise<Listing> {
+  const deadline = clock.mono() + MAX_SECONDS * 1000
+  let releases: Release[] = []
+  const stoppedAt = (limit: string): string =>
+    `stopped reading Helm releases at the limit of ${limit}, after ${releases.at(-1)?.name ?? 'none'}`
+  const readPages = async (): Promise<string | undefined> => {
+    for await (const { items, first, last } of client.pages<Secret>(path, DEPLOYED)) {
+      if (first) releases = []
+      for (const secret of items) {
+        if (releases.length === MAX_RELEASES) return stoppedAt(`${MAX_RELEASES} releases`)
+        const release = releaseIn(secret, to)
+        if (release !== undefined) releases.push(release)
+      }
+      if (!last && clock.mono() >= deadline) return stoppedAt(`${MAX_SECONDS} seconds`)
+    }
+    return undefined
+  }
+  const read = await attempt('the Secrets of Helm releases', readPages())
+  return { releases, incomplete: read.ok ? read.value : read.why }
+}
+
+function outcomeOf({ releases, incomplete }: Listing, to: Version): CheckOutcome {
+  const gaps = incomplete === undefined ? [] : [incomplete]
+  const unreadable = releases.flatMap(({ name, verdict }) =>
     verdict.is === 'Unreadable' ? name : [],
   )
+  if (unreadable.length > 0)
+    gaps.push(
+      `cannot read the supported versions of ${plural(unreadable.length, 'Helm release')}: ${upToThree(unreadable)}`,
+    )
   return {
-    problems: read.value.flatMap(({ name, verdict }): CheckProblem[] =>
-      verdict.is === 'Excluded'
-        ? [
-            {
-              code: 'ChartExcludesVersion',
-              severity: 'warning',
-              object: `HelmRelease/${name}`,
-              message: `the chart of Helm release ${name} requires Kubernetes ${verdict.by}`,
-              fix: `First upgrade the release to a chart that supports ${to.text}. Helm refuses to install or upgrade this one afterward.`,
-            },
-          ]
-        : [],
+    problems: releases.flatMap(({ name, verdict }) =>
+      verdict.is === 'Excluded' ? exclusion(name, verdict.by, to) : [],
     ),
-    passed: `${plural(read.value.length, 'Helm release')}, none of which excludes ${to.text}`,
-    notChecked:
-      unreadable.length === 0
-        ? undefined
-        : `cannot read the supported versions of these Helm releases: ${upToThree(unreadable)}`,
+    passed: `${plural(releases.length, 'Helm release')}, none of which excludes ${to.text}`,
+    notChecked: gaps.join('; ') || undefined,
   }
 }
+
+const exclusion = (name: string, constraint: string, to: Version): CheckProblem => ({
+  code: 'ChartExcludesVersion',
+  severity: 'warning',
+  object: `HelmRelease/${name}`,
+  message: `the chart of Helm release ${name} requires Kubernetes ${constraint}`,
+  fix: `First upgrade the release to a chart that supports ${to.text}. Helm refuses to install or upgrade this one afterward.`,
+})
 
 /** Undefined for a chart that the upgrade replaces. */
 function releaseIn({ metadata, data }: Secret, to: Version): Release | undefined {
   const { namespace, labels: { name = '' } = {} } = metadata ?? {}
   if (namespace === 'kube-system' && isBundledChart(name)) return undefined
-  return { name: `${namespace}/${name}`, verdict: verdictOn(constraintsIn(data?.['release']), to) }
+  const constraints = chartConstraintsIn(data?.['release'] ?? '')
+  return { name: `${namespace}/${name}`, verdict: verdictOn(constraints, to) }
 }
 
 function verdictOn(constraints: readonly string[] | undefined, to: Version): Release['verdict'] {
@@ -81,27 +121,4 @@ function verdictOn(constraints: readonly string[] | undefined, to: Version): Rel
   if (by !== undefined) return { is: 'Excluded', by: by.replaceAll(/\s+/g, ' ').trim() }
   const isSupported = constraints?.every((constraint) => allowsVersion(constraint, to) === true)
   return { is: isSupported === true ? 'Supported' : 'Unreadable' }
-}
-
-function constraintsIn(stored = ''): string[] | undefined {
-  try {
-    const bytes = Buffer.from(Buffer.from(stored, 'base64').toString('latin1'), 'base64')
-    const isCompressed = bytes[0] === 0x1f && bytes[1] === 0x8b
-    const json = isCompressed ? gunzipSync(bytes, { maxOutputLength: MAX_RELEASE_BYTES }) : bytes
-    const { chart } = JSON.parse(json.toString()) as {
-      readonly chart: {
-        readonly metadata: {
-          readonly kubeVersion?: unknown
-          readonly annotations?: Readonly<Record<string, unknown>>
-        }
-      }
-    }
-    const { kubeVersion, annotations } = chart.metadata
-    return [kubeVersion, annotations?.[RANCHER_CONSTRAINT]].filter(
-      (value): value is string => typeof value === 'string' && value !== '',
-    )
-  } catch {
-    // The error could quote the content.
-    return undefined
-  }
 }
