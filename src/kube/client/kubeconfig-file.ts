@@ -1,13 +1,12 @@
 /** Reads the cluster and the user of the current context from kubeconfig files. */
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
-import { parse } from 'yaml'
 import * as z from 'zod'
 import { getOrSet } from '../../base/cached.ts'
-import { decodeText } from '../../base/decode-text.ts'
 import { DroverError, messageOf } from '../../base/errors.ts'
 import { describeValidationError } from '../../base/validation-error.ts'
 import { isObject, type JsonObject } from '../../base/json.ts'
+import { readKubeconfigYaml } from './kubeconfig-yaml.ts'
 import { isProxyURL, PROXY_URL_RULE } from './proxy.ts'
 
 /** Empty text and null count as not set. */
@@ -242,8 +241,9 @@ export const currentContextIn = (files: readonly string[]): string | undefined =
 const parsed = new Map<string, { readonly stamp: string; readonly source: Source }>()
 
 function sourceOf(file: string): Source {
-  const { ino, size, ctimeNs } = attempt(file, () => statSync(file, { bigint: true }))
-  const stamp = `${ino} ${size} ${ctimeNs}`
+  const stats = attempt(file, () => statSync(file, { bigint: true }))
+  // A pipe can be read only once, and writing to it changes its time.
+  const stamp = stats.isFile() ? `${stats.ino} ${stats.size} ${stats.ctimeNs}` : `${stats.ino}`
   const known = parsed.get(file)
   if (known?.stamp === stamp) return known.source
   const source = { file, config: decoded(file, document, yamlOf(file), '') }
@@ -300,15 +300,13 @@ function attempt<T>(file: string, work: () => T): T {
   try {
     return work()
   } catch (error) {
-    // The parser's further lines quote the file, which can contain credentials.
-    throw kubeconfigError(file, messageOf(error).replace(/:?\n.*/s, ''))
+    throw kubeconfigError(file, messageOf(error))
   }
 }
 
 function yamlOf(file: string): JsonObject {
-  // kubectl takes a lone carriage return for a line break. An empty file is valid.
-  const content = attempt(file, () => decodeText(readFileSync(file))).replace(/\r\n?/g, '\n')
-  const read = attempt<unknown>(file, () => parse(content) ?? {})
+  // An empty file is valid.
+  const read = attempt(file, () => readKubeconfigYaml(file)) ?? {}
   if (!isObject(read))
     throw kubeconfigError(file, 'not a kubeconfig: the top level must be a YAML mapping')
   return read

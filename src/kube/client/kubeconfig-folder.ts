@@ -1,5 +1,5 @@
 /** Finds the kubeconfigs in a folder, each of which stands on its own. */
-import { readdirSync, statSync } from 'node:fs'
+import { readdirSync, type Stats, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { DroverError, messageOf } from '../../base/errors.ts'
 
@@ -8,11 +8,15 @@ const OTHER_FILE = /^\.|~$|^README|\.(?:bak|orig|lock|md|crt|key|pem|token)$/i
 
 const MAX_FILES = 2_000
 
-export function isFolder(path: string): boolean {
+export const isFolder = (path: string): boolean => statsOf(path)?.isDirectory() === true
+
+const isPipe = (path: string): boolean => statsOf(path)?.isFIFO() === true
+
+function statsOf(path: string): Stats | undefined {
   try {
-    return statSync(path).isDirectory()
+    return statSync(path)
   } catch {
-    return false
+    return undefined
   }
 }
 
@@ -26,6 +30,9 @@ export function kubeconfigsIn(folder: string): readonly string[] {
   const nested = files.find(isFolder)
   if (nested !== undefined)
     throw folderError(nested, 'a folder of kubeconfigs may have only one level of subfolders')
+  // Opening a pipe that has no writer would wait forever.
+  const pipe = files.find(isPipe)
+  if (pipe !== undefined) throw folderError(pipe, 'a folder of kubeconfigs cannot contain a pipe')
   if (files.length === 0) throw folderError(folder, 'the folder has no kubeconfig')
   if (files.length > MAX_FILES)
     throw folderError(folder, `the folder has ${files.length} files; the limit is ${MAX_FILES}`)
