@@ -84,6 +84,13 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Required<Template>>> = {
     text: 'Rancher has disabled Plan {plan}',
     run: ['Add the label and restore the selector', EDIT],
   },
+  NotLabeledByRancher: {
+    text: 'Plan {plan} has waited too long for Rancher',
+    run: [
+      'Show the nodes and their label',
+      kubectl(['get', 'nodes'], { '-L': 'upgrade.cattle.io/kubernetes-upgrade' }),
+    ],
+  },
   MemoryUnreadable: {
     text: 'The saved rollout state of Plan {plan} is corrupt',
     run: [

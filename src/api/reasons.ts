@@ -10,6 +10,7 @@ export const BLOCKER_REASONS = {
   PlanUnreadable: 'person',
   PlanInvalid: 'person',
   DisabledByRancher: 'person',
+  NotLabeledByRancher: 'person',
   VersionUnresolved: 'cluster',
   MemoryUnreadable: 'person',
   Paused: 'person',

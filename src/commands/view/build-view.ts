@@ -12,7 +12,7 @@ import { upToFive } from '../../base/text.ts'
 import { workOn } from '../../rollout/reconcile/node.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
 import { isComplete } from '../../rollout/reconcile/rollout.ts'
-import { nodesAwaitingLabel } from '../../rollout/status/rancher-labels.ts'
+import { nodesAwaitingLabel } from '../../rollout/plans/rancher-labels.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import {
   involvesAny,

@@ -63,6 +63,7 @@ import { requireEtcdUpgradePath, requireVersionAllowed } from './versions.ts'
 import { requireSupervisable } from './supervision.ts'
 import { requireEarlierWavesDone } from './waves.ts'
 import { requireWorkloadsWorking } from './workloads.ts'
+import { requireLabeledByRancher } from './rancher-labels.ts'
 import { requireNetworkAfterCharts } from './network.ts'
 import {
   requireNoAbandonedRestart,
@@ -86,6 +87,7 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireReleaseNotBlocked,
   requireKnownRollbackTarget,
   requireNoAbandonedRestart,
+  requireLabeledByRancher,
   requireNoEtcdReset,
   requireImageMatchesVersion,
   requireValidDrainTimeout,

@@ -21,6 +21,7 @@ const CONTINUOUS = [
     'recordingNotifications',
     'channelFailing',
     'crdsRead',
+    'awaitingLabel',
   ],
   // A node that waits for its turn.
   [

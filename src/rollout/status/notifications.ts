@@ -256,9 +256,14 @@ function failuresOf({ key, hash, plan }: Rollout, reconcile: Reconcile): readonl
 const isInProgress = ({ rollout, counts }: Progress): boolean =>
   rollout.hash !== '' && counts.done < counts.selected
 
+/** With these, the nodes that need the upgrade are not among the selected ones. */
+const ABOUT_UNSELECTED: ReadonlySet<string> = new Set(['DisabledByRancher', 'NotLabeledByRancher'])
+
 /** What stalls the Plan, unless all nodes are done. */
 const stallOf = ({ stalled, counts }: Progress): Progress['stalled'] =>
-  counts.done === counts.selected && stalled?.reason !== 'DisabledByRancher' ? undefined : stalled
+  counts.done === counts.selected && !ABOUT_UNSELECTED.has(stalled?.reason ?? '')
+    ? undefined
+    : stalled
 
 /** A stall that has lasted STALL_MS. A wave that waits for approval has its own event. */
 function lastingStall(progress: Progress, reconcile: Reconcile): Progress['stalled'] {

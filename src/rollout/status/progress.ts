@@ -18,7 +18,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { findRelease, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Admission, Slots } from '../stages/stage.ts'
-import { nodesAwaitingLabel } from './rancher-labels.ts'
+import { nodesAwaitingLabel } from '../plans/rancher-labels.ts'
 import { upcomingOf } from './upcoming.ts'
 
 export function progressOf(

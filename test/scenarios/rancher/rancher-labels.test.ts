@@ -4,6 +4,7 @@ import type { NotifyMessage } from '../../../src/api/notify.ts'
 import type { PlanStatus } from '../../../src/api/plan.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { headlineOf } from '../../../src/commands/view/headline.ts'
+import { outcomeOf } from '../../../src/commands/view/outcome.ts'
 import { conditionOf, ENV, statusView } from './rancher-kit.ts'
 import {
   labelByRancher,
@@ -90,5 +91,40 @@ story(
       'Waiting for the cluster',
       'Rancher has not labeled agent-1, server-1 for the upgrade yet',
     ])
+  },
+)
+
+story(
+  'a Plan is stalled after 15 minutes without a label, and continues once it arrives',
+  { cluster: { servers: 1, agents: 2, version: OLD }, sandbox: calm, outside },
+  async (s) => {
+    sent.length = 0
+    s.controller('drover-1', ENV)
+    await s.wait(MINUTE)
+    await s.apply({
+      apiVersion: 'drover.io/v1alpha1',
+      kind: 'RolloutPolicy',
+      metadata: { name: 'default', namespace },
+      spec: { notify: [{ url: 'https://example.com/hook', events: ['RolloutStalled'] }] },
+    })
+    await upgradeByRancher(s, NEW, ['agent-2'])
+    await s.until('one agent is done', () => statusOf(s, WORKERS)?.nodeCounts?.done === 1)
+    await s.wait(14 * MINUTE)
+    expect(outcomeOf(statusView(s))).toBe('waiting')
+
+    await s.wait(2 * MINUTE)
+    expect(conditionOf(s, WORKERS, 'Stalled')).toMatchObject({
+      status: 'True',
+      reason: 'NotLabeledByRancher',
+    })
+    expect(outcomeOf(statusView(s))).toBe('stalled')
+    expect(statusView(s).say[0].run?.[0]?.[1]).toBe(
+      'kubectl get nodes -L upgrade.cattle.io/kubernetes-upgrade',
+    )
+    await s.wait(15 * MINUTE)
+    expect(sent).toEqual([`RolloutStalled ${WORKERS}`])
+
+    await labelByRancher(s, 'agent-2')
+    await s.until('the workers are done', () => completeOf(s, WORKERS) === 'True')
   },
 )

@@ -89,6 +89,7 @@ export function aPlan(
   spec: Partial<PlanSpec> = {},
   more: {
     status?: Partial<PlanStatus>
+    labels?: Record<string, string>
     annotations?: Record<string, string>
     generation?: number
     noted?: boolean
@@ -105,7 +106,7 @@ export function aPlan(
       uid: `uid-${name}`,
       resourceVersion: '1',
       generation: more.generation ?? 1,
-      labels: {},
+      labels: more.labels ?? {},
       annotations,
     },
     spec: {

@@ -140,6 +140,22 @@ export const OF_PLANS: Cases = {
     ),
     says: /rancher-managed=false.*upgrade\.cattle\.io\/disable/,
   },
+  NotLabeledByRancher: {
+    world: ready(
+      aPlan(
+        'p',
+        {
+          nodeSelector: {
+            matchExpressions: [{ key: 'upgrade.cattle.io/kubernetes-upgrade', operator: 'Exists' }],
+          },
+        },
+        { labels: { 'rancher-managed': 'true' } },
+      ),
+      [a],
+    ),
+    everyMs: 300_000,
+    says: /Rancher has not labeled a\b/,
+  },
   VersionUnresolved: {
     world: ready(aPlan('p', { version: undefined, channel: 'https://c.example/stable' } as never), [
       a,

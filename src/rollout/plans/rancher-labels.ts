@@ -1,7 +1,7 @@
 /** Finds the nodes that one of Rancher's upgrade Plans will select, but does not select yet. */
 import { LABEL_RANCHER_UPGRADE } from '../../api/names.ts'
 import { compareToTarget } from '../../api/version.ts'
-import { selectNodes } from '../plans/node-selector.ts'
+import { selectNodes } from './node-selector.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 
