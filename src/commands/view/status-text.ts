@@ -8,7 +8,15 @@
 import { excerptOf, severityOf, shortenLine } from '../../base/log-excerpt.ts'
 import { plural } from '../../base/text.ts'
 import { breakCommand } from './wrap-command.ts'
-import { drawTimeline } from './timeline.ts'
+import {
+  type Block,
+  fitNotices,
+  heightOf,
+  type MainNotice,
+  type OtherNotice,
+} from './fit-notices.ts'
+import { mergeOutages } from './merge-outages.ts'
+import { drawTimeline, MIN_TIMELINE_HEIGHT } from './timeline.ts'
 import { drawSkipped } from './skipped-nodes.ts'
 import {
   columns,
@@ -26,7 +34,7 @@ import type { Notice, View } from './view.ts'
 export interface StatusFormat extends TerminalFormat {
   /** Defaults to that of the process. */
   readonly timeZone?: string
-  /** The number of lines available. Rows that do not fit are left out, nodes in progress last. */
+  /** The number of lines available. Rows are left out first, then parts of the notices. */
   readonly height?: number
   /** Puts the main notice first, for a view that is redrawn from the top of the screen. */
   readonly mainNoticeFirst?: boolean
@@ -47,9 +55,9 @@ const DETAILS_HEIGHT = 16
 
 /** Returns the lines. None is wider than the terminal, which has at least 40 columns. */
 export function drawStatus(view: View, format: StatusFormat): string[] {
-  const { width } = format
+  const { width, height = Number.POSITIVE_INFINITY } = format
   const times = timeFormatAt(Date.parse(view.now), format.timeZone)
-  const [first, ...others] = withoutRepeatedCommands(view.say)
+  const [first, ...others] = withoutRepeatedCommands(mergeOutages(view))
   const head = [heading(view, times, width)]
   const skipped = drawSkipped(
     view,
@@ -57,18 +65,14 @@ export function drawStatus(view: View, format: StatusFormat): string[] {
     width,
     format.height === undefined ? SKIPPED_PRINTED : SKIPPED_ON_SCREEN,
   )
-  const also = [
-    ...others.map((notice) => drawNotice(notice, view, times, width)),
-    ...(skipped.length === 0 ? [] : [skipped]),
-  ]
-  const mainNotice = drawMainNotice(first, view, times, width)
-  const taken = [head, mainNotice, ...also].reduce((lines, block) => lines + block.length + 1, 0)
-  const progress = drawTimeline(
-    view,
-    times,
-    width,
-    format.height === undefined ? undefined : format.height - taken,
+  const notices = others.map((notice) => drawNotice(notice, view, times, width))
+  if (skipped[0] !== undefined) notices.push({ whole: skipped, oneLine: skipped[0] })
+  const [mainNotice, ...also] = fitNotices(
+    drawMainNotice(first, view, times, width),
+    notices,
+    height - heightOf([head]) - MIN_TIMELINE_HEIGHT,
   )
+  const progress = drawTimeline(view, times, width, height - heightOf([head, mainNotice, ...also]))
   const rule: Line = [['─'.repeat(width), 'dim']]
   const blocks =
     format.mainNoticeFirst === true
@@ -106,7 +110,7 @@ function heading(view: View, times: TimeFormat, width: number): Line {
   return justify([[cluster, versions].filter((text) => text !== '').join('  ')], right, width)
 }
 
-function drawMainNotice(notice: Notice, view: View, times: TimeFormat, width: number): Line[] {
+function drawMainNotice(notice: Notice, view: View, times: TimeFormat, width: number): MainNotice {
   const headline = headlineOf(notice, view)
   const title: Piece = [
     `${headline.sign} ${headlineWords(notice, view)}${durationNote(notice, view)}`,
@@ -114,29 +118,33 @@ function drawMainNotice(notice: Notice, view: View, times: TimeFormat, width: nu
   ]
   const end = endText(view, times)
   const fits = columns(title[0] + end) + 2 <= width
-  return [
+  const summary: Block = [
     ...(fits
       ? [justify([title], end, width)]
       : [[title], ...wrap(end, width - 2).map((text): Line => ['  ', text])]),
     ...wrap(times.local(notice.text), width - 2).map((text): Line => ['  ', [text, 'bold']]),
-    ...wrap(times.local(notice.more ?? ''), width - 2, DETAILS_HEIGHT).map(
-      (text): Line => ['  ', text],
-    ),
-    ...drawLog(notice.log ?? '', width),
-    ...drawCommands(notice, width, [[]]),
   ]
+  const details = wrap(times.local(notice.more ?? ''), width - 2, DETAILS_HEIGHT)
+  return {
+    summary,
+    details: details.map((text): Line => ['  ', text]),
+    log: drawLog(notice.log ?? '', width),
+    commands: drawCommands(notice, width),
+  }
 }
 
-function drawNotice(notice: Notice, view: View, times: TimeFormat, width: number): Line[] {
+function drawNotice(notice: Notice, view: View, times: TimeFormat, width: number): OtherNotice {
   const { sign, style } = headlineOf(notice, view)
   const text =
     notice.more === undefined ? notice.text : `${endSentence(notice.text)} ${notice.more}`
   const [first = '', ...rest] = wrap(times.local(text), width - 2, DETAILS_HEIGHT)
-  return [
+  const whole: Block = [
     [[sign, style], ` ${first}`],
     ...rest.map((line) => [`  ${line}`]),
-    ...drawCommands(notice, width, []),
+    ...drawCommands(notice, width).flat(),
   ]
+  const [brief = ''] = wrap(times.local(notice.text), width - 2, 1)
+  return { whole, oneLine: [[sign, style], ` ${brief}`] }
 }
 
 /**
@@ -147,8 +155,7 @@ function drawLog(log: string, width: number): Line[] {
   const lines = excerptOf(log, { lines: LOG_LINES })
     .split('\n')
     .filter((line) => line.trim() !== '')
-  if (lines.length === 0) return []
-  const drawn = lines.flatMap((line) => {
+  return lines.flatMap((line) => {
     const style = severityOf(line) === 'other' ? 'dim' : 'red'
     // Wrapping between words leaves room unused, so the line may take up to twice its height.
     const shown = shortenLine(
@@ -157,12 +164,10 @@ function drawLog(log: string, width: number): Line[] {
     )
     return wrap(shown, width - 4, 2 * LOG_LINE_HEIGHT).map((text): Line => ['    ', [text, style]])
   })
-  return [[], ...drawn]
 }
 
-function drawCommands({ run = [] }: Notice, width: number, before: readonly Line[]): Line[] {
-  return run.flatMap(([what, command]) => [
-    ...before,
+function drawCommands({ run = [] }: Notice, width: number): Block[] {
+  return run.map(([what, command]) => [
     ...wrap(`${what}:`, width - 2).map((text) => [`  ${text}`]),
     ...breakCommand(command, width).map((text) => [text]),
   ])

@@ -56,6 +56,10 @@ const GAP = '  '
 
 type Line = readonly Piece[]
 
+const MIN_ROWS = 3
+/** The rows, and a line that counts the others. */
+export const MIN_TIMELINE_HEIGHT = MIN_ROWS + 1
+
 /** @param height the number of lines available; unlimited by default */
 export function drawTimeline(
   view: View,
@@ -63,33 +67,43 @@ export function drawTimeline(
   width: number,
   height = Number.POSITIVE_INFINITY,
 ): Line[] {
-  if (view.groups !== undefined) return drawGroups(view.groups, width)
+  if (view.groups !== undefined) return drawGroups(view.groups, width, height)
   const nodes = view.nodes ?? []
-  let shown = nodes
-  let lines = drawNodes(view, nodes, shown, times, width)
-  while (lines.length > height && shown.length > 0) {
-    shown = mostRelevant(nodes, shown.length + height - lines.length)
-    lines = drawNodes(view, nodes, shown, times, width)
-  }
-  return lines
+  const ranked = byRelevance(nodes, view)
+  const draw = (count: number, layout: Layout): Line[] =>
+    drawNodes(view, ranked.slice(0, count), layout, times, width)
+  const all = draw(nodes.length, 'WithHeadings')
+  if (all.length <= height) return all
+  const headings = draw(0, 'WithHeadings').length
+  return height - headings >= MIN_ROWS
+    ? draw(height - headings, 'WithHeadings')
+    : draw(Math.max(1, height - 1), 'RowsOnly')
 }
 
-/** Prefers nodes in progress, then those that finished last and those that come next. */
-function mostRelevant(nodes: readonly NodeRow[], count: number): readonly NodeRow[] {
+type Layout = 'WithHeadings' | 'RowsOnly'
+
+/**
+ * The node of the main notice comes first, then nodes in progress, then those that finished last
+ * and those that come next.
+ */
+function byRelevance(nodes: readonly NodeRow[], { say }: View): readonly NodeRow[] {
   const done = nodes.filter(({ phase }) => phase === 'Done').toReversed()
   const pending = nodes.filter(({ phase }) => phase === 'Pending')
   const distance = (node: NodeRow): number => Math.max(done.indexOf(node), pending.indexOf(node))
-  const near = nodes.toSorted((a, b) => distance(a) - distance(b)).slice(0, Math.max(0, count))
-  return nodes.filter((node) => near.includes(node))
+  const isNamed = ({ name }: NodeRow): boolean => name === say[0].node
+  return nodes.toSorted(
+    (a, b) => Number(isNamed(b)) - Number(isNamed(a)) || distance(a) - distance(b),
+  )
 }
 
 function drawNodes(
   view: View,
-  nodes: readonly NodeRow[],
   shown: readonly NodeRow[],
+  layout: Layout,
   times: TimeFormat,
   width: number,
 ): Line[] {
+  const { nodes = [] } = view
   if (nodes.length === 0) return []
   const now = Date.parse(view.now)
   const { selected, done } = view.nodeCounts
@@ -183,6 +197,7 @@ function drawNodes(
   const drains = nodes.some(({ steps }) => steps.some(([what]) => what === 'Draining'))
   const before = !drains ? 'preparing' : prepares ? 'preparing or draining' : 'draining'
   const meanings = { '-': before, '=': phaseInWords('Upgrading', view).toLowerCase(), ...LEGEND }
+  if (layout === 'RowsOnly') return [...rowsOf(rows), legend(meanings, signs, left, more)]
   return [
     [' '.repeat(left), labels(axis, view, times, room)],
     ...lines,
@@ -294,7 +309,7 @@ function labels(axis: Axis, view: View, times: TimeFormat, width: number): strin
   return text
 }
 
-function drawGroups(groups: readonly Group[], width: number): Line[] {
+function drawGroups(groups: readonly Group[], width: number, height: number): Line[] {
   const names = shorten(
     groups.map(({ name }) => name),
     width,
@@ -320,7 +335,15 @@ function drawGroups(groups: readonly Group[], width: number): Line[] {
     })
     return [names[index]! + GAP + GAP, ...track, ' '.repeat(room - length), GAP, notes[index]!]
   })
-  return [...rows, [], legend(GROUP_LEGEND, signs, left)]
+  const all = [...rows, [], legend(GROUP_LEGEND, signs, left)]
+  if (all.length <= height) return all
+  const rank = ({ phases }: Group): number =>
+    LETTERS.findIndex(({ letter }) => phases.includes(letter))
+  const shown = groups.toSorted((a, b) => rank(a) - rank(b)).slice(0, Math.max(1, height - 1))
+  return [
+    ...rows.filter((_, index) => shown.includes(groups[index]!)),
+    legend(GROUP_LEGEND, signs, left, groups.length - shown.length),
+  ]
 }
 
 /** Explains the symbols in use, and counts the rows that are left out. */
