@@ -145,7 +145,7 @@ spec:
                       duration:
                         type: string
                         description: How long the maintenance window stays open, such as 6h. Maximum 168h.
-                        pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                        pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                       timeZone:
                         type: string
                         description: IANA time zone of the cron expression in the start field, such as Europe/Berlin. Defaults to UTC.
@@ -176,7 +176,7 @@ spec:
                 lead:
                   type: string
                   description: Minimum time that must remain in the maintenance window for a node upgrade to start. Specify a duration such as 30m, or Auto to use the duration of the Plan's slowest node upgrade so far. 0s disables the check. Defaults to Auto.
-                  pattern: ^Auto$|^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                  pattern: ^Auto$|^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                 release:
                   type: object
                   description: Rules for which release of a Plan's channel is installed and when, and for when an installed version counts as qualified.
@@ -184,11 +184,11 @@ spec:
                     minAge:
                       type: string
                       description: How long this cluster must have seen a release in the channel before the release can start, such as 168h. A Plan takes the newest release that is old enough. Does not apply to Plans that set spec.version. Defaults to 0s.
-                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                     stagger:
                       type: string
                       description: Longest additional wait after minAge. Each cluster waits for a share of this time that depends on the cluster and the release, so that clusters with the same policy do not start together. Defaults to 0s.
-                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                     minorsBehind:
                       type: integer
                       description: Number of minor versions to stay behind the Plan's channel. With 1, if the channel returns a v1.35 release, the Plan follows the channel v1.34 of the same server. A cluster that already runs a newer minor version keeps getting its patch releases. Applies only to channels of RKE2 and K3s. Between 0 and 3. Defaults to 0.
@@ -207,7 +207,7 @@ spec:
                     soak:
                       type: string
                       description: How long the cluster must stay healthy after the Plan is complete for the version to be qualified. Until then, the Plan is not Ready, and takes no newer release from its channel unless the cluster is unhealthy. If unset, versions are not qualified.
-                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                   minProperties: 1
                 health:
                   type: object
@@ -279,12 +279,12 @@ spec:
                     timeout:
                       type: string
                       description: How long to wait for an upgraded node to pass verification before marking the node as failed. The time is measured from when the upgrade Job ends or the node stops sending heartbeats, whichever comes first. Defaults to the controller setting DROVER_VERIFY_TIMEOUT (15m).
-                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                   minProperties: 1
                 soak:
                   type: string
                   description: How long to wait after a node is upgraded and uncordoned before marking that node as done and starting the next one. Defaults to the Plan's postCompleteDelay.
-                  pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                  pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                 waves:
                   type: array
                   description: Ordered groups of nodes (waves). Each wave is upgraded before the next one starts, so the first can serve as a canary. Nodes are assigned to waves once per rollout, and nodes that belong to no wave are upgraded last.
@@ -344,7 +344,7 @@ spec:
                       soak:
                         type: string
                         description: How long to wait after the last node of the wave is upgraded before starting the next wave, such as 30m. Defaults to 0s.
-                        pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                        pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                       approval:
                         type: string
                         description: 'Whether the rollout waits for approval after this wave is complete. Manual: the next wave starts only after you run "kubectl drover approve PLAN". None: no approval is needed. Defaults to None.'
@@ -420,7 +420,7 @@ spec:
                     timeout:
                       type: string
                       description: Time limit for draining a node, such as 30m, measured from when it is cordoned. 0s means no limit. If unset, the Plan's spec.drain.timeout applies. If both this field and onTimeout are unset, a drain that times out is retried until the upgrade Job's backoff limit or deadline is reached.
-                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                     onTimeout:
                       type: string
                       description: 'What to do when draining a node times out. Fail (the default): mark the node as failed. Release: uncordon the node and retry it after the other nodes. Quarantine: leave the node cordoned until you run "kubectl drover retry", and continue with other nodes. Proceed: upgrade the node anyway, if the only pods left are those whose eviction was refused.'
@@ -439,7 +439,7 @@ spec:
                     volumeDetachTimeout:
                       type: string
                       description: How long to wait for volumes to detach from a drained node. After this time, the upgrade starts anyway. Defaults to 0s, which means no wait.
-                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                     freedByOperator:
                       type: array
                       description: Selects further pods, in all namespaces, that an operator program frees once their drain has begun. Their PodDisruptionBudgets and webhooks then neither prevent the cordon nor count as needing manual action. At most 20 selectors are allowed.
@@ -530,7 +530,7 @@ spec:
                           timeout:
                             type: string
                             description: How long to wait for the selected pods to finish before evicting them, measured from when the node is cordoned. Only valid with behavior WaitCompleted. If unset or 0s, only the drain timeout applies.
-                            pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                            pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                         required:
                           - podSelector
                         x-kubernetes-validations:
@@ -551,7 +551,7 @@ spec:
                     maxAge:
                       type: string
                       description: Maximum age of an etcd snapshot that still counts as recent. Must be greater than 0. Defaults to 24h.
-                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                     policy:
                       type: string
                       description: "What to do if there is no recent etcd snapshot before a server upgrade. Off: do not check. Warn: emit a warning event and continue. Require: wait for a snapshot. Defaults to Off."
@@ -923,11 +923,11 @@ spec:
                       stableFor:
                         type: string
                         description: How long this check must pass without interruption before the rollout continues. Defaults to 0s.
-                        pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                        pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                       timeout:
                         type: string
                         description: How long to wait for this check to pass before taking the action set in onTimeout. If unset, the rollout waits indefinitely.
-                        pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                        pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                       onTimeout:
                         type: string
                         description: 'What to do if this check does not pass within its timeout. Pause: keep waiting, and report the Plan as stalled. Fail: stop the rollout until you run "kubectl drover retry" (for a check at NodeEnd, mark the node as failed instead). Continue: proceed as if the check had passed. Defaults to Pause.'
@@ -969,7 +969,7 @@ spec:
                           timeout:
                             type: string
                             description: How long to wait for the external program to set its annotation on the node before reporting the Plan as stalled. Drover keeps waiting even after this timeout. If unset, there is no timeout.
-                            pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                            pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                         required:
                           - ackAnnotation
                           - name
@@ -995,7 +995,7 @@ spec:
                           timeout:
                             type: string
                             description: How long to wait for the external program to set its annotation on the node before reporting the Plan as stalled. Drover keeps waiting even after this timeout. If unset, there is no timeout.
-                            pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                            pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h|d))+$|^0$
                         required:
                           - ackAnnotation
                           - name

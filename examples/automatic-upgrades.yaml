@@ -8,7 +8,7 @@ metadata:
 spec:
   supervise: Auto # Roll back a release that does not start.
   release:
-    minAge: 168h # Wait a week before installing a release.
+    minAge: 7d # Wait a week before installing a release.
     soak: 48h # Qualify it after two healthy days.
     block: [] # Versions to skip.
   windows:

@@ -7,7 +7,7 @@
 import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
 import * as z from 'zod'
 import { isObject, type Json } from '../base/json.ts'
-import { parseDuration } from '../kube/objects/duration.ts'
+import { parseDuration, parseDurationWithDays } from '../kube/objects/duration.ts'
 import { type IntOrPercent, parseIntOrPercent } from '../kube/objects/int-or-percent.ts'
 import { labelSelector as selectorSchema } from './crd-container.ts'
 import type { Schema } from './crd-parts.ts'
@@ -174,9 +174,11 @@ export const name = (limits: Schema = {}) =>
   )
 
 /** A Go duration without a sign. */
-export const DURATION = '^([0-9]+(\\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$'
-export function readDuration(value: string): DecodeResult<number> {
-  const result = parseDuration(value)
+export const GO_DURATION = '^([0-9]+(\\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$'
+/** The same, with days. */
+export const DURATION = GO_DURATION.replace('|h)', '|h|d)')
+export function readDuration(value: string, parse = parseDurationWithDays): DecodeResult<number> {
+  const result = parse(value)
   if (!result.ok)
     return { ok: false, error: `${result.error}; use a duration such as 90s, 15m or 1h30m` }
   return result.ns < 0n
@@ -184,6 +186,12 @@ export function readDuration(value: string): DecodeResult<number> {
     : { ok: true, value: Number(result.ns / 1_000_000n) }
 }
 export const duration = parsed(textWithin({ pattern: DURATION }), readDuration, 'duration')
+/** For a field in a CEL rule, which the API server evaluates with Go's parser. */
+export const goDuration = parsed(
+  textWithin({ pattern: GO_DURATION }),
+  (value) => readDuration(value, parseDuration),
+  'duration',
+)
 
 const intOrText = (kind: string, limits: Schema, error: string) =>
   defineKind(

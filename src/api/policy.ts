@@ -157,12 +157,12 @@ const wave = f.object(
 
 const backoff = f.group(
   {
-    base: f.duration(
+    base: f.goDuration(
       'Delay before the first retry of a failed node upgrade. The delay doubles with each ' +
         'further retry. Defaults to 5m.',
       { default: '5m', as: 'baseMs' },
     ),
-    cap: f.duration(
+    cap: f.goDuration(
       'Maximum delay between retries of a failed node upgrade. Must not be shorter than ' +
         'backoff.base. Defaults to 24h.',
       { default: '24h', as: 'capMs' },

@@ -30,12 +30,19 @@ export function formatMicroTime(wallMs: number): string {
   return `${new Date(wallMs).toISOString().slice(0, 23)}000Z`
 }
 
+/** Almost 25 days. Node.js fires a longer timer at once. */
+const MAX_TIMER_MS = 2 ** 31 - 1
+
 export const systemClock: Clock = {
   wall: () => Date.now(),
   mono: () => performance.now(),
   // Not node:timers/promises, which creates an error with a stack trace for each sleep that ends
   // early. Each request ends one.
   sleep(ms, signal) {
+    if (ms > MAX_TIMER_MS)
+      return systemClock
+        .sleep(MAX_TIMER_MS, signal)
+        .then(() => systemClock.sleep(ms - MAX_TIMER_MS, signal))
     return new Promise((resolve, reject) => {
       const interrupt = (): void => {
         clearTimeout(timer)

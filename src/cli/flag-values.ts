@@ -1,11 +1,11 @@
 /** Reads the values of flags that several commands have. Each throws a UsageError. */
 import { durationFix } from '../api/suggest.ts'
-import { durationToMs, parseDuration } from '../kube/objects/duration.ts'
+import { durationToMs, parseDurationWithDays } from '../kube/objects/duration.ts'
 import { type CommandLine, invalidValue } from './command-line.ts'
 
 /** In milliseconds. */
 export function durationOf(flag: string, text: string): number {
-  const parsed = parseDuration(text)
+  const parsed = parseDurationWithDays(text)
   if (parsed.ok && parsed.ns > 0n) return durationToMs(parsed.ns)
   throw invalidValue(flag, text, 'a positive duration, such as 30m', durationFix(text))
 }

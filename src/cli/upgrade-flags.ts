@@ -2,7 +2,7 @@
 import { isKnownImage } from '../api/classify.ts'
 import type { RollbackOptions } from '../api/rollback-request.ts'
 import { MAX_NAMED_STEPS } from '../api/upgrade-path.ts'
-import { durationToMs, parseDuration } from '../kube/objects/duration.ts'
+import { durationToMs, parseDurationWithDays } from '../kube/objects/duration.ts'
 import { parseImage } from '../kube/objects/image.ts'
 import { checkChannelURL } from '../suc/channel.ts'
 import type { NewPlanOptions } from '../commands/upgrade/new-plans.ts'
@@ -109,7 +109,7 @@ export function timeoutIn({ values, flags }: CommandLine): number | undefined {
   const text = values['timeout']
   if (text === undefined) return undefined
   if (flags['no-wait']) throw new UsageError('flag --timeout cannot be used with --no-wait')
-  const parsed = parseDuration(text)
+  const parsed = parseDurationWithDays(text)
   const ms = parsed.ok ? durationToMs(parsed.ns) : 0
   if (ms > 0 && ms <= MAX_TIMEOUT_HOURS * 3_600_000) return ms
   throw invalidValue('timeout', text, `a positive duration up to ${MAX_TIMEOUT_HOURS}h, such as 4h`)

@@ -3,7 +3,7 @@ import { planCRD } from '../../api/crd.ts'
 import type { Schema } from '../../api/crd-parts.ts'
 import { policyCRD } from '../../api/crd-policy.ts'
 import { type FieldPath, useValue } from '../../api/fault.ts'
-import { DURATION } from '../../api/policy-fields.ts'
+import { DURATION, GO_DURATION } from '../../api/policy-fields.ts'
 import {
   durationFix,
   durationMsOf,
@@ -130,11 +130,9 @@ function fixBySchema({ pattern = '', ...schema }: Schema, value: string | number
     const choice = suggestChoice(text, schema.enum)
     return choice === 'Off' && text === 'false' ? 'Use "Off", with the quotes' : useValue(choice)
   }
+  if (pattern === DURATION || pattern === GO_DURATION) return durationFix(value)
   if (pattern.endsWith(DURATION))
-    return (
-      (pattern === DURATION ? undefined : useValue(suggestChoice(text, ['Auto']))) ??
-      durationFix(value)
-    )
+    return useValue(suggestChoice(text, ['Auto'])) ?? durationFix(value)
   if (pattern.endsWith('%?$'))
     return useValue(
       suggestPercent(value) ?? (typeof value === 'string' ? numberIn(text) : undefined),

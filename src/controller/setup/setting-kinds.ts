@@ -3,7 +3,7 @@
  * the same syntax is accepted here. An invalid value causes a warning and falls back to the
  * default, as in SUC.
  */
-import { durationToMs, parseDuration } from '../../kube/objects/duration.ts'
+import { durationToMs, parseDurationWithDays } from '../../kube/objects/duration.ts'
 import { parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 
 /** Parses the text of a setting. Returns the value, or a description of what is accepted. */
@@ -56,11 +56,11 @@ export function integerWithin(min: number, max: number): SettingKind<number> {
 }
 
 /**
- * Accepts the same values as Go's time.ParseDuration (`1h30m`, `90s`, `1.5m`, `0`). Returns
- * milliseconds, rounded up.
+ * Accepts the same values as Go's time.ParseDuration (`1h30m`, `90s`, `1.5m`, `0`), and by default
+ * days. Returns milliseconds, rounded up.
  * @param above the duration must be longer than this many milliseconds; -1 allows 0
  */
-export function duration(above: number): SettingKind<number> {
+export function duration(above: number, parse = parseDurationWithDays): SettingKind<number> {
   const expected =
     above < 0
       ? 'a duration such as 1h30m or 90s'
@@ -68,7 +68,7 @@ export function duration(above: number): SettingKind<number> {
   return {
     name: 'duration',
     read(value) {
-      const parsed = parseDuration(value)
+      const parsed = parse(value)
       const ms = parsed.ok ? durationToMs(parsed.ns) : Number.NaN
       return parsed.ok && ms > above && !value.startsWith('-') ? { ok: ms } : { expected }
     },

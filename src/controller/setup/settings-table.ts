@@ -1,3 +1,4 @@
+import { parseDuration } from '../../kube/objects/duration.ts'
 import { DEFAULT_KURED_DAEMONSET } from '../../api/kured-lock.ts'
 import { RPM_MODES, SUPERVISE_MODES } from '../../api/supervision.ts'
 import { WORKLOAD_MODES } from '../../api/workloads.ts'
@@ -151,7 +152,8 @@ export const SETTINGS = {
   }),
   planPollingInterval: row({
     env: 'SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL',
-    kind: duration(MINUTE),
+    // SUC reads this variable too, and has no unit for days.
+    kind: duration(MINUTE, parseDuration),
     default: '15m',
     about: 'How often to check a release channel for a new version. Must be longer than 1m.',
   }),

@@ -4,7 +4,9 @@ export type DurationResult =
   | { readonly ok: true; readonly ns: bigint }
   | { readonly ok: false; readonly error: string }
 
-const UNITS: Readonly<Record<string, bigint>> = {
+type Units = Readonly<Record<string, bigint>>
+
+const GO_UNITS: Units = {
   ns: 1n,
   us: 1_000n,
   µs: 1_000n, // U+00B5
@@ -14,10 +16,17 @@ const UNITS: Readonly<Record<string, bigint>> = {
   m: 60_000_000_000n,
   h: 3_600_000_000_000n,
 }
+const UNITS_WITH_DAYS: Units = { ...GO_UNITS, d: 86_400_000_000_000n }
 const LIMIT = 2n ** 63n
 
 /** Parses `1h30m`, `-1.5s`, `300ms`, `0`. A number without a unit is refused, except 0. */
-export function parseDuration(text: string): DurationResult {
+export const parseDuration = (text: string): DurationResult => parseIn(GO_UNITS, text)
+
+/** Also accepts `7d`, with days of 24 hours. Not for values that SUC or the API server parses. */
+export const parseDurationWithDays = (text: string): DurationResult =>
+  parseIn(UNITS_WITH_DAYS, text)
+
+function parseIn(units: Units, text: string): DurationResult {
   const invalid: DurationResult = { ok: false, error: `time: invalid duration ${quote(text)}` }
   const negative = text.startsWith('-')
   let rest = negative || text.startsWith('+') ? text.slice(1) : text
@@ -34,7 +43,7 @@ export function parseDuration(text: string): DurationResult {
     if (count.length > 19 || BigInt(count) > LIMIT) return invalid
     const name = /^[^.0-9]*/.exec(rest)?.[0] ?? ''
     if (name === '') return { ok: false, error: `time: missing unit in duration ${quote(text)}` }
-    const unit = Object.hasOwn(UNITS, name) ? UNITS[name] : undefined
+    const unit = Object.hasOwn(units, name) ? units[name] : undefined
     if (unit === undefined)
       return { ok: false, error: `time: unknown unit ${quote(name)} in duration ${quote(text)}` }
     rest = rest.slice(name.length)

@@ -43,7 +43,7 @@ test('says how to end the input at a terminal', async () => {
 })
 
 test.each([
-  [policy('soak: 1d'), /^error: <stdin>:6: .*Use "24h"/],
+  [policy('soak: 1 day'), /^error: <stdin>:6: .*Use "24h"/],
   [policy('exclusions:\n- {from: 2026-12-18, to: 2027-01-02T00:00:00Z}'), /:7: .*18T00:00:00Z"/],
   [
     plan('window: {days: [sat], timeZone: europe/berlin}'),

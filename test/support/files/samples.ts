@@ -252,7 +252,7 @@ export const INVALID: readonly Refused[] = [
   ['a missing field', plan('prepare: {args: []}'), /^6: .*spec.prepare.image is required/],
   ['a value outside an enum', plan('window: {days: [Monday]}'), /^6: .*Did you mean monday/],
   ['an empty list', plan('window: {days: []}'), /^6: .*at least 1 item/],
-  ['a value outside a pattern', policy('soak: 1d'), /^6: .*spec.soak/],
+  ['a value outside a pattern', policy('soak: 1w'), /^6: .*spec.soak/],
   [
     'a repeated list key',
     policy('waves:\n- {name: a, size: 1}\n- {name: a, size: 2}'),

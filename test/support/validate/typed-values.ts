@@ -12,11 +12,11 @@ const WINDOW = 'windows: [{start: "0 22 * * SAT", duration: 6h, timeZone: $}]'
 
 export const TYPED: readonly Case[] = [
   ...each('RolloutPolicy', 'soak: $', {
-    '1d': 'Use "24h"',
+    '1 day': 'Use "24h"',
     '2w': 'Use "336h"',
     '1 hour': 'Use "1h"',
     '1h 30min': 'Use "1h30m"',
-    '1d12h': 'Use "36h"',
+    '1d 12h': 'Use "36h"',
     '1,5h': 'Use "1h30m"',
     '.5h': 'Use "30m"',
     '6H': 'Use "6h"',
@@ -27,6 +27,7 @@ export const TYPED: readonly Case[] = [
     P1M: 'use a duration such as 90s, 15m or 1h30m',
     '1 month': 'use a duration such as 90s, 15m or 1h30m',
   }),
+  ...each('RolloutPolicy', 'failure: {backoff: {cap: $}}', { '2d': 'Use "48h"' }),
   ...each('RolloutPolicy', 'lead: $', { auto: 'Use "Auto"', '30 min': 'Use "30m"' }),
   ...each('RolloutPolicy', WINDOW, {
     Berlin: 'Use "Europe/Berlin"',

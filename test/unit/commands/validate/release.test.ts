@@ -49,8 +49,8 @@ test.each<[code: string, text: string, objects: object[]]>([
   ['SuspiciousFile', 'spec.release has no value', [...pair, policy({ release: null })]],
   ['SuspiciousFile', 'minAge has no value', [...pair, withRelease({ minAge: null, soak: '1h' })]],
   ['SuspiciousFile', 'soak has no value', [...pair, withRelease({ minAge: '1h', soak: null })]],
-  ['InvalidFile', '168h', [...pair, withRelease({ minAge: '7d' })]],
-  ['InvalidFile', '48h', [...pair, withRelease({ soak: '2d' })]],
+  ['InvalidFile', '168h', [...pair, withRelease({ minAge: '1w' })]],
+  ['InvalidFile', '48h', [...pair, withRelease({ soak: '2 days' })]],
 ])('%s: %s', (code, text, objects) => {
   expect(validateObjects(...objects)).toMatchObject([
     { code, message: expect.stringContaining(text) },

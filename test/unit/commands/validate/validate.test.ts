@@ -216,7 +216,7 @@ metadata: {name: default}
 spec:
   windows:
     - start: "22:00"
-      duration: 1d
+      duration: 1day
       timeZone: Berlin
   soak: soon
 `)
