@@ -5,6 +5,7 @@ import { isPlugin, isStartedAs } from './cli/command-prefix.ts'
 import { dispatch } from './cli/dispatch.ts'
 import { GROUPS } from './cli/commands.ts'
 import { collectPages, findManual, pageLocations } from './cli/manual.ts'
+import { widthOf } from './cli/wrap-message.ts'
 
 // Set by bin/drover.
 const isInPod = process.env['DROVER_BESIDE_CONTROLLER'] === 'true'
@@ -42,6 +43,7 @@ const code = await dispatch(
     groups: isInPod ? besideController(GROUPS) : GROUPS,
     // `kubectl drover -n NAMESPACE` with a forgotten command must not start a second controller.
     byDefault: isPlugin() || isInPod || isNewcomer ? 'help' : 'controller',
+    errorWidth: widthOf(process.stderr),
     out: (text) => void process.stdout.write(text),
     err: (text) => void process.stderr.write(text),
   },

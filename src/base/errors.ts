@@ -54,11 +54,15 @@ export class CommandError extends DroverError {
     code: 'NotFound' | 'NoLeader' | 'LeaseHeld' | 'InvalidFile' | 'ClusterUnreadable' | 'Forbidden',
     message: string,
     cause?: unknown,
+    hint?: string,
   ) {
-    super(code, message, { retry: 'never', cause })
+    super(code, message, { retry: 'never', cause, hint })
     this.name = 'CommandError'
   }
 }
+
+/** The hint for an argument that should have been a flag's value. */
+export const flagHint = (flag: string, value: string): string => `Did you mean ${flag} ${value}?`
 
 const MAX_PLAN_NAMES = 10
 
@@ -68,6 +72,7 @@ export function notFound(
   name: string,
   namespace: string,
   plans: readonly { readonly name: string }[] = [],
+  hint?: string,
 ): CommandError {
   if (kind === 'node') return new CommandError('NotFound', `node ${JSON.stringify(name)} not found`)
   const names = plans.map((plan) => plan.name).toSorted()
@@ -77,6 +82,8 @@ export function notFound(
   return new CommandError(
     'NotFound',
     `Plan ${JSON.stringify(name)} not found in namespace ${namespace}${others}`,
+    undefined,
+    hint,
   )
 }
 

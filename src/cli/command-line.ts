@@ -1,5 +1,5 @@
 /** A parsed command line, and the errors about it, which cause exit code 2. */
-import { DroverError } from '../base/errors.ts'
+import { DroverError, flagHint } from '../base/errors.ts'
 import { nearestName } from '../commands/files/nearest-name.ts'
 
 export class UsageError extends DroverError {
@@ -31,8 +31,12 @@ export const invalidValue = (
 ): UsageError =>
   new UsageError(`invalid value ${JSON.stringify(value)} for --${flag}: must be ${expected}`, fix)
 
-export const unexpectedArgument = (command: string, argument: string): UsageError =>
-  new UsageError(`unexpected argument ${JSON.stringify(argument)}`, seeHelp(command))
+/** @param flag the flag whose value the argument seems to be */
+export const unexpectedArgument = (command: string, argument: string, flag?: string): UsageError =>
+  new UsageError(
+    `unexpected argument ${JSON.stringify(argument)}`,
+    flag === undefined ? seeHelp(command) : flagHint(flag, argument),
+  )
 
 export interface CommandLine {
   readonly positionals: readonly string[]

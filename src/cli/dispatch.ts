@@ -3,7 +3,7 @@ import { DroverError, TransportError } from '../base/errors.ts'
 import { commandIndex, isHelpFlag } from './command-index.ts'
 import { type CommandLine, unexpectedArgument, unknownCommand } from './command-line.ts'
 import { commandsOf } from './commands.ts'
-import type { Command, Commands } from './definitions/command.ts'
+import { type Command, type Commands, listedCommands } from './definitions/command.ts'
 import { formatError } from './errors.ts'
 import { helpText, overview } from './help.ts'
 import { nameIn } from './references.ts'
@@ -12,6 +12,8 @@ export interface CliProgram {
   readonly groups: Readonly<Record<string, Commands>>
   /** Runs when the command line names no command. */
   readonly byDefault: 'controller' | 'help'
+  /** The columns of the terminal that shows errors, if one does. */
+  readonly errorWidth?: number | undefined
   out(text: string): void
   err(text: string): void
 }
@@ -20,7 +22,7 @@ export interface CliProgram {
 const USAGE_ERRORS = ['UnknownFlag', 'BadFlag', 'MissingSetting', 'Usage']
 
 const NO_COMMAND =
-  'Without a command, drover runs the controller. For commands, see "drover --help".\n'
+  'Without a command, this runs the controller. For commands, see "drover --help".\n'
 
 /**
  * @returns the exit code: the command's own, 1 when it threw, 2 when the command line is invalid
@@ -36,7 +38,8 @@ export async function dispatch(
     const interrupted =
       signal.aborted &&
       (error === signal.reason || (error instanceof TransportError && error.code === 'Aborted'))
-    program.err(formatError(interrupted ? new TransportError('Aborted', 'interrupted') : error))
+    const shown = interrupted ? new TransportError('Aborted', 'interrupted') : error
+    program.err(formatError(shown, program.errorWidth))
     if (!(error instanceof DroverError && USAGE_ERRORS.includes(error.code))) return 1
     // Someone who follows the error's advice would start a controller on their own machine.
     if (commandIndex(argv, commandsOf(program.groups)) === -1) program.err(NO_COMMAND)
@@ -57,8 +60,8 @@ async function execute(
   }
   const commandNamed = (name: string): Command => {
     const command = commands.get(name)
-    if (command === undefined) throw unknownCommand(name, [...commands.keys(), 'help'])
-    return command
+    if (command !== undefined) return command
+    throw unknownCommand(name, [...listedCommands(commands).map(([listed]) => listed), 'help'])
   }
   const index = commandIndex(argv, commands)
   const rest = argv.filter((_, position) => position !== index)
@@ -93,7 +96,8 @@ async function parse(
   const line = readCommandLine(argv, command.flags)
   if (kind === 'node' || kind === 'plan')
     return { ...line, positionals: line.positionals.map((argument) => nameIn(argument, kind)) }
-  if (kind === 'none' && line.positionals[0] !== undefined)
-    throw unexpectedArgument(name, line.positionals[0])
+  const [argument] = line.positionals
+  if (kind === 'none' && argument !== undefined)
+    throw unexpectedArgument(name, argument, command.flagFor?.(argument))
   return line
 }

@@ -2,9 +2,11 @@
 import { DroverError, messageOf, TransportError } from '../base/errors.ts'
 import { ApiError, isForbidden, NETWORK_HINT } from '../kube/client/api-error.ts'
 import { harmless } from '../commands/view/write-lines.ts'
+import { wrapMessage } from './wrap-message.ts'
 
 /** Returns `error: MESSAGE (CODE). HINT`, without the parts that the error does not have. */
-export const formatError = (error: unknown): string => `${harmless(lineOf(error))}\n`
+export const formatError = (error: unknown, width?: number): string =>
+  `${wrapMessage(harmless(lineOf(error)), width).join('\n')}\n`
 
 function lineOf(error: unknown): string {
   const code = error instanceof DroverError ? ` (${error.code})` : ''

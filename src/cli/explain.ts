@@ -23,6 +23,7 @@ import { openSession, type Session } from './connect.ts'
 import { warnWithoutController } from './no-controller.ts'
 import { printResult } from './output.ts'
 import { type ReferenceKind, kindOf, nameIn } from './references.ts'
+import { widthOf, wrapMessage } from './wrap-message.ts'
 
 /** For a Plan that no controller has started yet, or that is between two steps. */
 const NOT_BLOCKED = 'not blocked; the rollout will continue as long as the controller is running'
@@ -46,9 +47,10 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
         ? nodeExplanation(name, cluster, decision)
         : planExplanation(`${settings.namespace}/${name}`, cluster, decision)
     if (found === undefined) throw notFound(kind, name, settings.namespace)
-    await printResult(output, found, () =>
-      'node' in found ? nodeText(found) : planText(found, cluster),
-    )
+    await printResult(output, found, () => {
+      const lines = 'node' in found ? nodeText(found) : planText(found, cluster)
+      return lines.flatMap((text) => wrapMessage(text, widthOf(process.stdout)))
+    })
     await warnWithoutController(session, signal)
     return 0
   } finally {

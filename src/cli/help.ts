@@ -1,7 +1,7 @@
 /** The output of `--help`. */
-import type { Command, Commands, Flag } from './definitions/command.ts'
+import { type Command, type Commands, type Flag, listedCommands } from './definitions/command.ts'
 
-const WIDTH = 100
+const WIDTH = 80
 
 /** Returns the flag as the help shows it, such as `-o, --output json|yaml`. */
 export const spellingOf = ({ name, short, value }: Flag): string =>
@@ -36,12 +36,11 @@ export function overview(groups: Readonly<Record<string, Commands>>): string {
     ['usage: drover COMMAND [arguments] [flags]'],
     ...Object.entries(groups).map(([title, commands]) => [
       `${title}:`,
-      ...Object.entries(commands).map(([name, { about }]) => `  ${name.padEnd(width)}  ${about}`),
+      ...listedCommands(Object.entries(commands)).map(
+        ([name, { about }]) => `  ${name.padEnd(width)}  ${about}`,
+      ),
     ]),
-    [
-      'Use "drover COMMAND --help" for more information about a command.',
-      'Without a command, drover runs the controller.',
-    ],
+    ['Use "drover COMMAND --help" for more information about a command.'],
   ]
   return join(blocks)
 }

@@ -3,6 +3,7 @@ import { createClient } from '../kube/client/client.ts'
 import { createLeaderCheck, isInstalled } from '../commands/view/leader.ts'
 import { writeLines } from '../commands/view/write-lines.ts'
 import type { Session } from './connect.ts'
+import { widthOf, wrapMessage } from './wrap-message.ts'
 
 const TAKEOVER_MS = 2_000
 
@@ -13,7 +14,8 @@ const TAKEOVER_MS = 2_000
 export async function warnWithoutController(
   { process: cli, settings, command, kubectl }: Session,
   signal: AbortSignal,
-  warn = (text: string): void => writeLines(process.stderr, [text]),
+  warn = (text: string): void =>
+    writeLines(process.stderr, wrapMessage(text, widthOf(process.stderr))),
 ): Promise<void> {
   const client = createClient(cli, { signal })
   // SUC uses the same Lease, so a leader is no evidence of Drover.

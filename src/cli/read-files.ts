@@ -19,6 +19,7 @@ import { writeLines } from '../commands/view/write-lines.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
 import { withDefaultSignals } from './default-signals.ts'
 import { findFiles, isURL, splitPaths } from './find-files.ts'
+import { widthOf, wrapMessage } from './wrap-message.ts'
 
 const STDIN = '<stdin>'
 
@@ -60,7 +61,10 @@ export async function requireManifests(
     .filter((problem) => problem !== last)
     .map((problem) => `${problem.severity}: ${problemText(problem)}`)
   if (last === undefined) lines.push(...objectsText(objects))
-  writeLines(process.stderr, lines)
+  writeLines(
+    process.stderr,
+    lines.flatMap((text) => wrapMessage(text, widthOf(process.stderr))),
+  )
   if (last !== undefined) throw new CommandError('InvalidFile', problemText(last))
   const used = objects.filter(({ type }) => type !== 'other')
   return { objects: used.map(({ object }) => object), places: used.map(placeText) }

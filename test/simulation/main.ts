@@ -179,20 +179,28 @@ const ROLLBACKS: Series = {
   ],
 }
 
-const USAGE = `Usage: npm run simulate -- [--every-crash | --rollbacks | --fleets | --operators | --workloads] [--seeds N] [--seed FIRST] [--also FIRST] [--jobs N] [--keep-going] [--trace]
-  --every-crash   no random worlds, but one rollout, whose controller is killed before and after each of its writes; each crash has a seed
-  --rollbacks     random worlds in which an operator rolls the release back at some moment
-  --fleets        rings of clusters that follow each other's channel, one fleet after the other (default 20)
-  --operators     an operator runs the real commands over several releases, and their results are compared with the machines (default 100)
-  --workloads     applications of many kinds are drained under workloads: Protect (default 100)
+const USAGE = `Usage: npm run simulate -- [--every-crash | --rollbacks | --fleets |
+         --operators | --workloads] [flags]
+  --every-crash   no random worlds, but one rollout, whose controller is killed
+                  before and after each of its writes; each crash has a seed
+  --rollbacks     random worlds in which an operator rolls the release back at
+                  some moment
+  --fleets        rings of clusters that follow each other's channel, one fleet
+                  after the other (default 20)
+  --operators     an operator runs the real commands over several releases, and
+                  their results are compared with the machines (default 100)
+  --workloads     applications of many kinds are drained under workloads:
+                  Protect (default 100)
   --seeds N       how many worlds (default 300, or every crash)
   --seed FIRST    seed of the first (default 1)
   --also FIRST    as many worlds again, from this seed on
   --jobs N        how many at once (default 2)
   --keep-going    go on after the first violation
-  --trace         one after the other in this process, printing every write and fault
+  --trace         one after the other in this process, printing every write and
+                  fault
   --log           with --trace: the controllers' log lines too
-  --shrink        make the world of --seed smaller as long as it still breaks the promise, and tell what happens in it
+  --shrink        make the world of --seed smaller as long as it still breaks
+                  the promise, and tell what happens in it
   --world FILE    play the world that --shrink has written there
   --counters      print all counters`
 

@@ -1,7 +1,7 @@
 /** Decides what can follow on a command line, from the definitions of the commands. */
 import type { CommandLine } from '../command-line.ts'
 import { commandIndex } from '../command-index.ts'
-import { type Command, type Flag, findFlag } from '../definitions/command.ts'
+import { type Command, type Flag, findFlag, listedCommands } from '../definitions/command.ts'
 import { COMMON_FLAGS } from '../definitions/shared-flags.ts'
 import { readCommandLine } from '../parse-arguments.ts'
 import { type ReferenceKind, kindOf } from '../references.ts'
@@ -76,7 +76,7 @@ const plain = (words: readonly string[]): Suggestion[] =>
   [...new Set(words)].map((word) => ({ word }))
 
 const commandNames = (commands: ReadonlyMap<string, Command>): Suggestion[] =>
-  [...commands].map(([word, { about }]) => ({ word, description: about }))
+  listedCommands(commands).map(([word, { about }]) => ({ word, description: about }))
 
 /** The common flags, and those of any command that are already typed. */
 function flagsBeforeCommand(

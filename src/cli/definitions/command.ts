@@ -33,6 +33,10 @@ export interface Command {
    * `unparsed` passes the whole command line on as arguments, for a command with its own parser.
    */
   readonly arguments?: 'node' | 'plan' | 'none' | 'unparsed'
+  /** The help, completion and hints leave it out, because users do not type it. */
+  readonly isHidden?: true
+  /** The flag that a user has probably left out before an unexpected argument. */
+  readonly flagFor?: (argument: string) => string | undefined
   /** `run` gets `--help` too, because only it knows the flags. */
   readonly printsHelp?: true
   /** Loads the code only when the command is called, so that the others start fast. */
@@ -40,6 +44,11 @@ export interface Command {
 }
 
 export type Commands = Readonly<Record<string, Command>>
+
+type NamedCommand = readonly [name: string, command: Command]
+
+export const listedCommands = (commands: Iterable<NamedCommand>): NamedCommand[] =>
+  [...commands].filter(([, { isHidden }]) => isHidden !== true)
 
 /** @param spelling such as `--yes` or `-o, --output json|yaml` */
 export function flag(spelling: string, description: string): Flag {

@@ -37,7 +37,7 @@ export const CONTROL = {
     load: action('pause'),
   },
   resume: {
-    about: 'Resume a Plan that is paused, aborted or blocked by the deletion of its RolloutPolicy',
+    about: 'Resume a Plan that is paused or aborted, or has lost its policy',
     usage: ['resume PLAN…', 'resume --all'],
     description: [
       'Resumes a Plan that was paused or aborted. If the Plan is blocked because its RolloutPolicy was deleted, lets the Plan continue without that policy.',
@@ -54,7 +54,7 @@ export const CONTROL = {
     load: action('resume'),
   },
   start: {
-    about: 'Start a waiting release now, once, without editing the RolloutPolicy',
+    about: 'Start a waiting release now, once, without editing the policy',
     usage: ['start [PLAN…]', 'start --cancel [PLAN…]'],
     description: [
       "Starts the newest waiting release that is not blocked, on all Plans that wait for it. The release skips the RolloutPolicy's minAge and stagger, the soak of the current version, and the maintenance windows. Also starts a Plan that waits only for its window. Exclusions, pauses, holds, approvals, gates and safety checks still apply.",
@@ -75,7 +75,7 @@ export const CONTROL = {
     load: () => import('../start.ts'),
   },
   approve: {
-    about: 'Approve a wave (a group of nodes), so that the rollout continues with the next one',
+    about: 'Approve a wave (a group of nodes), so that the next one starts',
     usage: ['approve PLAN…'],
     description: [
       'Approves a wave (a group of nodes in a RolloutPolicy), so that the rollout continues with the next wave.',
@@ -133,7 +133,7 @@ export const CONTROL = {
     load: action('release'),
   },
   holds: {
-    about: 'List the nodes that are on hold and the Plans that are paused or aborted',
+    about: 'List the nodes on hold and the Plans that are paused or aborted',
     usage: ['holds'],
     description: [
       "Lists everything that operators have stopped, with the reasons: nodes on hold, paused and aborted Plans, and a hold on the Plans' namespace.",

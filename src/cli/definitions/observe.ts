@@ -4,7 +4,7 @@ import { COMMON_FLAGS, FLEET_FLAGS, EXIT_CODE } from './shared-flags.ts'
 
 export const OBSERVE = {
   status: {
-    about: 'Show the progress of rollouts, what blocks them and how to unblock them',
+    about: 'Show the progress of rollouts, what blocks them and what to do',
     usage: ['status [PLAN…]'],
     description: [
       'Shows the progress of rollouts, when they will finish, what blocks them and how to unblock them.',
@@ -32,7 +32,7 @@ export const OBSERVE = {
     load: () => import('../view.ts'),
   },
   explain: {
-    about: 'Show why a node or a Plan is waiting, or which controller is the leader',
+    about: 'Show why a node or a Plan is waiting, or which controller leads',
     usage: ['explain node NAME', 'explain plan NAME', 'explain controller'],
     description: [
       'Lists everything that blocks a node or a Plan. You can also write node/NAME or plan/NAME, or only the name of a node. "explain controller" shows which controller replica is the leader. It fails if there is no leader, or if you lack permission to read the resources that the controller reads.',

@@ -18,7 +18,7 @@ export const OTHER = {
     load: () => import('../test-notify.ts'),
   },
   uninstall: {
-    about: 'Stop the controller, remove its cordons and Jobs, and optionally delete Drover',
+    about: 'Stop the controller, clean up, and optionally delete Drover',
     usage: ['uninstall [--delete]'],
     description: [
       "Waits for node upgrades in progress to finish. Then removes Drover's cordons, annotations, labels and Jobs, releases the kured reboot lock if Drover holds it, and scales the controller's Deployment to 0. Upgraded nodes keep the labels that mark them as upgraded. If you interrupt the command while it is waiting, the uninstall is canceled and the controller resumes. Asks for confirmation on a terminal, and always with --delete.",
@@ -76,8 +76,8 @@ export const OTHER = {
     arguments: 'plan',
     load: () => import('../channel.ts'),
   },
-  payload: { ...PAYLOAD, load: () => import('../payload.ts') },
-  simulate: { ...SIMULATE, load: () => import('../simulate.ts') },
+  payload: { ...PAYLOAD, isHidden: true, load: () => import('../payload.ts') },
+  simulate: { ...SIMULATE, isHidden: true, load: () => import('../simulate.ts') },
   completion: {
     about: 'Print the completion script for bash, zsh or fish',
     usage: ['completion bash|zsh|fish'],

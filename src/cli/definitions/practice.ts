@@ -20,7 +20,7 @@ export const PRACTICE = {
     load: () => import('../demo.ts'),
   },
   sandbox: {
-    about: 'Run a simulated cluster on localhost that you can use with kubectl',
+    about: 'Run a simulated cluster on localhost, for use with kubectl',
     usage: ['sandbox'],
     description: [
       'Runs a simulated cluster, with its API server on localhost, until you press Ctrl-C.',

@@ -20,6 +20,12 @@ const ROLLOUT_FLAGS = [
   ),
 ]
 
+const flagForVersion = (argument: string): string | undefined =>
+  /^v?\d+\.\d+/i.test(argument) ? '--to' : undefined
+
+const flagForTarget = (argument: string): string | undefined =>
+  /^(?:stable$|latest$|https?:)/.test(argument) ? '--channel' : flagForVersion(argument)
+
 export const PREPARE = {
   install: {
     about: 'Install or update the controller',
@@ -71,6 +77,7 @@ export const PREPARE = {
       ...FLEET_FLAGS,
     ],
     arguments: 'none',
+    flagFor: flagForVersion,
     load: () => import('../check.ts'),
   },
   validate: {
@@ -86,6 +93,7 @@ export const PREPARE = {
       ...COMMON_FLAGS,
     ],
     arguments: 'none',
+    flagFor: () => '-f',
     load: () => import('../validate.ts'),
   },
   rehearse: {
@@ -99,7 +107,7 @@ export const PREPARE = {
     load: () => import('../rehearse.ts'),
   },
   upgrade: {
-    about: 'Upgrade the cluster: check, rehearse, confirm, write the Plans and watch',
+    about: 'Upgrade the cluster: check, rehearse, confirm and watch',
     usage: ['upgrade [--to VERSION]', 'upgrade --channel CHANNEL'],
     description: [
       'Checks the cluster, rehearses the upgrade, shows the Plans that it will create or update, asks for confirmation, and watches the rollout. A cluster that cannot go directly to the version takes all the steps that it needs. Exits with code 3 if the check finds an error or the rollout cannot finish. Does not edit Plans that Rancher or a GitOps tool manages. On a terminal, it lists the next versions if you name none, and offers to install a missing controller. See docs/reference/upgrade.md for details.',
@@ -135,6 +143,7 @@ export const PREPARE = {
       ...COMMON_FLAGS,
     ],
     arguments: 'none',
+    flagFor: flagForTarget,
     load: () => import('../upgrade.ts'),
   },
   rollback: {

@@ -2,7 +2,7 @@
 import { plansPath } from '../../api/names.ts'
 import type { PlanStatus } from '../../api/plan.ts'
 import type { PolicyView } from '../../api/policy.ts'
-import { CommandError, notFound } from '../../base/errors.ts'
+import { CommandError, flagHint, notFound } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Settings } from '../../base/settings.ts'
 import { planView } from '../../controller/watch/views.ts'
@@ -50,8 +50,10 @@ export async function readSubjects(
       : await list('all' in targets ? {} : { labelSelector: targets.selector })
   for (const name of new Set('names' in targets ? targets.names : [])) {
     const [subject] = await list(named(name))
-    if (subject === undefined)
-      throw notFound(kind, name, namespace, kind === 'plan' ? await list({}) : [])
+    if (subject === undefined) {
+      const hint = action === 'retry' ? await nodeHint(client, name) : undefined
+      throw notFound(kind, name, namespace, kind === 'plan' ? await list({}) : [], hint)
+    }
     found.push(subject)
   }
   if (found.length === 0) {
@@ -74,6 +76,11 @@ export async function readSubjects(
     ...subject,
     awaitsRetry: awaitsRetry(subject.view?.key ?? '', reconcile),
   }))
+}
+
+async function nodeHint(client: Client, name: string): Promise<string | undefined> {
+  const nodes = await unlessForbidden(client.list(NODES_PATH, { query: named(name) }))
+  return nodes?.items.length === 1 ? flagHint('--node', name) : undefined
 }
 
 function subjectOf(raw: JsonObject, collection: string, kind: 'plan' | 'node') {

@@ -42,7 +42,7 @@ test('help lists the commands', async () => {
   const { code, out } = await start(['--help']).ended
 
   expect(code).toBe(0)
-  for (const command of ['explain', 'rehearse', 'uninstall', 'sandbox', 'payload'])
+  for (const command of ['explain', 'rehearse', 'uninstall', 'sandbox'])
     expect(out).toContain(`\n  ${command} `)
 })
 

@@ -63,6 +63,6 @@ test.each([
 test.each([
   ['drover', overview(GROUPS)],
   ...[...COMMANDS].map(([name, command]) => [name, helpText(command)]),
-])('the help of %s fits in 100 columns', (_, text) => {
-  expect(text.split('\n').filter((line) => line.length > 100)).toEqual([])
+])('the help of %s fits in 80 columns', (_, text) => {
+  expect(text.split('\n').filter((line) => line.length > 80)).toEqual([])
 })

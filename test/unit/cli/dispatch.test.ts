@@ -5,6 +5,8 @@ import { dispatch } from '../../../src/cli/dispatch.ts'
 import { SETTINGS } from '../../../src/controller/setup/settings-table.ts'
 import { COMMANDS } from '../../support/cli/commands.ts'
 
+const HIDDEN = ['payload', 'simulate']
+
 const signal = new AbortController().signal
 
 /** Dispatches to the real definitions, with each command's code replaced by `outcome`. */
@@ -117,6 +119,11 @@ test.each([
   ['hold plan/a', '"plan/a" is not the name of a node (Usage). Write NAME or node/NAME'],
   ['pause node/a', '"node/a" is not the name of a Plan (Usage)'],
   ['pause a,metadata.namespace=b', 'is not the name of a Plan (Usage)'],
+  ['upgrade v1.33.6', 'Did you mean --to v1.33.6?'],
+  ['upgrade stable', 'Did you mean --channel stable?'],
+  ['upgrade agent-1', 'See "drover upgrade --help"'],
+  ['check 1.34', 'Did you mean --to 1.34?'],
+  ['validate plan.yaml', 'Did you mean -f plan.yaml?'],
   ['sandbox now', 'unexpected argument "now" (Usage)'],
 ])('%s is refused with exit code 2', async (line, message) => {
   expect(await call(line)).toMatchObject({
@@ -127,11 +134,20 @@ test.each([
   })
 })
 
-test.each(['help', '--help', '-h', '-n ns --help'])('%s lists every command', async (line) => {
-  const { code, out, err, loaded } = await call(line)
+test.each(['help', '--help', '-h', '-n ns --help'])(
+  '%s lists the commands for users',
+  async (line) => {
+    const { code, out, err, loaded } = await call(line)
 
-  expect([code, err, loaded]).toEqual([0, '', []])
-  for (const name of COMMANDS.keys()) expect(out).toContain(`\n  ${name}  `)
+    expect([code, err, loaded]).toEqual([0, '', []])
+    expect([...COMMANDS.keys()].filter((name) => !out.includes(`\n  ${name}  `))).toEqual(HIDDEN)
+    expect(out).not.toContain('Without a command')
+  },
+)
+
+test.each(HIDDEN)('%s runs, but is not suggested', async (name) => {
+  expect((await call(name)).loaded).toEqual([name])
+  expect((await call('frobnicate')).err).not.toContain(name)
 })
 
 test.each(['release -h', 'release a --nope --help', 'help release', '-h release'])(
@@ -169,7 +185,7 @@ test('an error of a controller that was not asked for by name points to the help
   const error = 'error: no namespace (MissingSetting)\n'
 
   expect((await call('', { outcome })).err).toBe(
-    `${error}Without a command, drover runs the controller. For commands, see "drover --help".\n`,
+    `${error}Without a command, this runs the controller. For commands, see "drover --help".\n`,
   )
   expect((await call('controller', { outcome })).err).toBe(error)
 })

@@ -71,3 +71,12 @@ story('approve warns of a wave that the Plan does not have', {}, async (s) => {
   await s.wait(MINUTE)
   await expectOnlyCanary()
 })
+
+story('retry suggests --node for the name of a node, and only for that', {}, async (s) => {
+  await s.begin()
+  await expect(planAction(s, 'retry', 'agent-2')).rejects.toMatchObject({
+    code: 'NotFound',
+    hint: 'Did you mean --node agent-2?',
+  })
+  await expect(planAction(s, 'retry', 'agent-9')).rejects.toMatchObject({ hint: undefined })
+})
