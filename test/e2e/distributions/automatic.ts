@@ -41,7 +41,7 @@ export async function followChannel(
   const example = readFileSync(join(root, 'examples/automatic-upgrades.yaml'), 'utf8')
     .replaceAll('https://update.rke2.io', ORIGIN)
     .replaceAll('rancher/rke2-upgrade', `rancher/${release.distribution}-upgrade`)
-    .replace('minAge: 168h', 'minAge: 5s')
+    .replace('minAge: 7d', 'minAge: 5s')
     .replace('soak: 48h', 'soak: 30s')
     .replace('0 22 * * SAT', '0 * * * *')
   for (const document of parseAllDocuments(example)) await cluster.apply(document.toJS() as object)
