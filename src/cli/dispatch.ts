@@ -78,7 +78,7 @@ async function execute(
     program.out(helpText(command))
     return 0
   }
-  const line = await parse(name, command, index === -1 && name === 'version' ? ['--client'] : rest)
+  const line = await parse(name, command, index === -1 && name === 'version' ? ['--short'] : rest)
   return (await command.load()).run(line, signal)
 }
 

@@ -40,7 +40,10 @@ export function overview(groups: Readonly<Record<string, Commands>>): string {
         ([name, { about }]) => `  ${name.padEnd(width)}  ${about}`,
       ),
     ]),
-    ['Use "drover COMMAND --help" for more information about a command.'],
+    [
+      'Use "drover COMMAND --help" for more information about a command.',
+      '"drover version" shows where the manual (docs/) is.',
+    ],
   ]
   return join(blocks)
 }

@@ -13,16 +13,14 @@ import { readBuild } from './shipped.ts'
 
 const CLUSTER_MS = 2_000
 
-/** Both arrive as `--client`, but scripts compare their whole output. */
-const ONE_LINE_FLAGS = ['--version', '--short']
-
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
   const format = outputFormat(line)
-  const controller = line.flags['client'] ? undefined : await tryController(line, signal)
+  const isOneLine = line.flags['short'] === true
+  const controller =
+    isOneLine || line.flags['client'] ? undefined : await tryController(line, signal)
   const own = readBuild()
   const folder = findManual(manualFolders())
   const manual = folder && join(folder, 'docs')
-  const isOneLine = ONE_LINE_FLAGS.some((flag) => process.argv.includes(flag))
   await printResult(format, { ...own, controller, manual }, () => [
     `drover ${own.version}`,
     ...(isOneLine ? [] : details(own, controller, manual)),

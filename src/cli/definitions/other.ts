@@ -91,13 +91,11 @@ export const OTHER = {
     about: 'Print the versions of this command and of the controller',
     usage: ['version'],
     description: [
-      "Prints the version of this command. If the cluster responds within two seconds and a controller is the leader, it then prints the builds of both, or the controller's image.",
+      "Prints the version and commit of this command, and the folder of its manual. If the cluster responds within two seconds and a controller is the leader, it also prints the controller's build or image.",
     ],
     flags: [
-      {
-        ...flag('--client', 'Do not contact the cluster.'),
-        alias: 'short',
-      },
+      flag('--client', 'Do not contact the cluster.'),
+      flag('--short', 'Print only the first line, and do not contact the cluster.'),
       ...COMMON_FLAGS,
     ],
     load: () => import('../version.ts'),
