@@ -25,8 +25,9 @@ export const PROMISES = [
   { number: 12, name: 'Clean-up', checkers: ['12 nothing left behind'] },
 ] as const
 
-/** What the other checkers verify. Those of RolloutPolicies are missing: the demo has no policy. */
+/** What the other checkers verify. Most of RolloutPolicies are missing: the demo has no policy. */
 export const OTHER_CHECKS: Readonly<Record<string, string>> = {
+  '1 policy drain': 'drains follow their rules',
   '4.5 no start while held': 'no upgrade starts on a node on hold or in a paused Plan',
   '8 no hot loop': 'the controller does not write in a loop',
   '10 drained at reboot': 'nodes are drained before they reboot',

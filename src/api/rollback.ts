@@ -15,7 +15,8 @@ export interface Rollback {
 }
 
 const ROLLS_BACK = 'a release that does not start is rolled back automatically'
-const CANNOT = 'nodes cannot roll back'
+/** `drover rollback` works even so. */
+const IS_OFF = 'automatic rollback is off'
 
 export const SUPERVISED_ROLLBACK: Rollback = {
   automatic: true,
@@ -38,7 +39,7 @@ export function limitedPromise(reversibility: Reversibility): string | undefined
 export const SUPERVISION_OFF: Rollback = {
   automatic: false,
   reason: 'Off',
-  message: `${CANNOT}, because upgrades are not supervised`,
+  message: `${IS_OFF}, because upgrades are not supervised`,
   fix: 'Set supervise: Auto in the RolloutPolicy, or DROVER_SUPERVISE=Auto for the controller.',
 }
 
@@ -57,7 +58,7 @@ export function rollbackOfContainer(upgrade: ContainerSpec): Rollback | undefine
     return {
       automatic: false,
       reason: 'CustomCommand',
-      message: `${CANNOT}, because the Plan runs its own program`,
+      message: `${IS_OFF}, because the Plan runs its own program`,
       fix: 'Use rancher/rke2-upgrade or rancher/k3s-upgrade without a command, and supervise it.',
     }
   return disabledIn(upgrade) ?? { automatic: true, reason: 'DroverImage', message: ROLLS_BACK }
@@ -72,7 +73,7 @@ export function disabledIn({ args = [], envs = [] }: ContainerSpec): Rollback | 
   return {
     automatic: false,
     reason: 'Disabled',
-    message: `${CANNOT}, because the Plan turns that off`,
+    message: `${IS_OFF}, because the Plan disables it`,
     fix: "Remove --no-rollback and DROVER_PAYLOAD_NO_ROLLBACK from the Plan's spec.upgrade.",
   }
 }

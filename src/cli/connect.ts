@@ -11,6 +11,7 @@ import { createClient } from '../kube/client/client.ts'
 import { connect, kubeconfigFiles } from '../kube/client/config.ts'
 import { inClusterAccess } from '../kube/client/in-cluster.ts'
 import { isFolder } from '../kube/client/kubeconfig-folder.ts'
+import { isSimulatedCluster, withSimulatedChannels } from '../commands/demo/channels.ts'
 import { createOutside } from '../kube/client/outside.ts'
 import { DEFAULT_NAMESPACE, findNamespace } from '../commands/view/find-namespace.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
@@ -120,12 +121,15 @@ export async function openContext(
     burst: 100,
     resendMs: 5_000,
   })
+  const outside = createOutside({ clock: systemClock, log: silentLog, env })
   const process = {
     name: 'drover-cli',
     clock: systemClock,
     random: Math.random,
     transport,
-    outside: createOutside({ clock: systemClock, log: silentLog, env }),
+    outside: isSimulatedCluster(context, server)
+      ? withSimulatedChannels(outside, transport)
+      : outside,
     log: silentLog,
   }
   const namespace =

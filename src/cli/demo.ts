@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { systemClock } from '../base/clock.ts'
-import { serveHttp } from '../base/http-server.ts'
 import { silentLog } from '../base/log.ts'
+import { withSimulatedChannels } from '../commands/demo/channels.ts'
 import { FLEET_INTRODUCTION, fleetDemo } from '../commands/demo/fleet.ts'
-import { instructions, PRACTICE_CLUSTER, practice } from '../commands/demo/practice.ts'
+import { instructions, PRACTICE_CLUSTER, preparePractice } from '../commands/demo/practice.ts'
 import {
   AGENTS,
   FROM,
@@ -14,12 +14,11 @@ import {
   NAMESPACE,
   SEED,
   SERVERS,
-  SHORTENED,
-  TARGET,
+  TIME_LAPSE_MS,
 } from '../commands/demo/scenario.ts'
 import { passed, verdictLines } from '../commands/demo/summary.ts'
+import { timeLapseClock } from '../commands/demo/time-lapse.ts'
 import { buildCluster, type DemoOptions, demoUpgrade } from '../commands/demo/upgrade.ts'
-import { answerChannel } from '../commands/fleet/protocol.ts'
 import { createOutside } from '../kube/client/outside.ts'
 import { createSandbox } from '../sandbox/cluster.ts'
 import { openToUser } from '../sandbox/interactive.ts'
@@ -27,10 +26,16 @@ import { listen } from '../sandbox/listen.ts'
 import { openScreen } from '../commands/view/screen.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
 import { openFleetScreen } from './fleet/status.ts'
-import { exportKubeconfig } from './sandbox.ts'
+import { PAYLOAD } from './definitions/payload.ts'
+import { readCommandLine } from './parse-arguments.ts'
+import { payloadOptions } from './payload.ts'
+import { exportKubeconfig, logTo } from './sandbox.ts'
 import { print } from './terminal.ts'
 
 const printLines = (lines: readonly string[]): void => print(process.stdout, lines)
+
+export const readPayloadOptions: DemoOptions['readPayloadOptions'] = (args, env) =>
+  payloadOptions(readCommandLine(args, PAYLOAD.flags), env).options
 
 /** Returns 0 if all checks pass, 1 if not. `check` adds checks to the summary. */
 export async function run(
@@ -62,36 +67,35 @@ async function demo(
 ): Promise<number> {
   const sandbox = createSandbox({
     clock: 'real',
+    realClock: timeLapseClock(systemClock, TIME_LAPSE_MS),
     heartbeatMs: HEARTBEAT_MS,
     seed: SEED,
     ...(keep ? PRACTICE_CLUSTER : {}),
   })
-  const channels = await serveHttp('127.0.0.1:0', ({ method = 'GET', url = '/' }) =>
-    answerChannel({ stable: TARGET }, method, url),
-  )
+  const network = createOutside({ clock: sandbox.clock, log: silentLog, env: {} })
+  const outside = withSimulatedChannels(network, sandbox.as('admin'))
+  const practice = preparePractice({ sandbox, outside, readPayloadOptions, logTo, signal })
   const listener = await listen(sandbox.server, { kubeconfigPath })
   try {
     printLines(introduction(kubeconfigPath))
     await buildCluster(sandbox)
-    const outside = createOutside({ clock: sandbox.clock, log: silentLog, env: {} })
     const code = await demoUpgrade({
       sandbox,
       show: openScreen(process.stdout, process.env),
       print: printLines,
       outside,
-      channel: `http://127.0.0.1:${channels.port}/v1-release/channels/stable`,
+      readPayloadOptions,
       check,
       signal,
     })
     if (keep) {
       openToUser(sandbox, (line) => printLines([line]))
       printLines(instructions(exportKubeconfig(kubeconfigPath)))
-      await practice({ sandbox, outside, signal })
+      await practice()
     }
     return code
   } finally {
     await listener.close()
-    await channels.close()
     await sandbox.stop()
   }
 }
@@ -110,9 +114,10 @@ async function rings(signal: AbortSignal): Promise<number> {
 
 function introduction(kubeconfigPath: string): string[] {
   return [
-    `Upgrading a simulated cluster of ${SERVERS} servers and ${AGENTS} agents from RKE2 ${FROM} to ${TARGET}.`,
-    'Servers are upgraded first, one at a time. Then agents are drained and upgraded, two at a time.',
-    ...SHORTENED.map((text) => `Shortened: ${text}.`),
+    `A simulated cluster of ${SERVERS} servers and ${AGENTS} agents runs RKE2 ${FROM}.`,
+    'It gets a bad release, and then a good one. Drover runs with the defaults of',
+    '"drover install", but waits are shortened, and the clock runs twice as fast.',
+    '',
     'Follow along from a second terminal:',
     `  ${exportKubeconfig(kubeconfigPath)}`,
     '  kubectl get nodes -w',

@@ -5,8 +5,12 @@ import { useValue } from '../api/fault.ts'
 import { suggestVersion } from '../api/suggest.ts'
 import { parseVersion } from '../api/version.ts'
 import { whenAborted } from '../base/abort.ts'
+import { type Log, silentLog } from '../base/log.ts'
+import { pinoLog } from '../base/pino-log.ts'
 import { shellCommand, shellQuote } from '../base/shell.ts'
 import { plural } from '../base/text.ts'
+import { runDroverPods } from '../commands/demo/drover-pods.ts'
+import { createOutside } from '../kube/client/outside.ts'
 import { createSandbox } from '../sandbox/cluster.ts'
 import { openToUser } from '../sandbox/interactive.ts'
 import { kubeconfig as kubeconfigFor, listen } from '../sandbox/listen.ts'
@@ -47,6 +51,8 @@ export function parseSandboxFlags({ values, flags }: CommandLine): SandboxFlags 
   return { port, servers, agents, version, kubeconfig, fast: flags['fast'] ?? false }
 }
 
+export const logTo = (write: (line: string) => void): Log => pinoLog({ write })
+
 export const exportKubeconfig = (path: string): string => `export KUBECONFIG=${shellQuote(path)}`
 
 /**
@@ -83,6 +89,8 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
       ...(fast ? { machine: (spec) => ({ ...spec, ...FAST.machine }) } : {}),
     })
     openToUser(sandbox, (text) => printLines([text]))
+    const outside = createOutside({ clock: sandbox.clock, log: silentLog, env: process.env })
+    runDroverPods(sandbox, { outside, logTo })
     printLines([
       `Simulating a cluster of ${plural(servers, 'server')} and ${plural(agents, 'agent')} with version ${version} at ${listener.url}`,
       '',

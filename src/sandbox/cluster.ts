@@ -28,6 +28,8 @@ export interface SandboxOptions {
   readonly seed?: number
   /** Default `virtual`. Several sandboxes can share a virtual clock. */
   readonly clock?: 'virtual' | 'real' | VirtualClock
+  /** What `real` stands for. Default: the system's clock. */
+  readonly realClock?: Clock
   /** Start of the virtual wall time. Default 2026-01-01T00:00:00Z. */
   readonly startWallMs?: number
   /** Default: no faults; latency 1–5 ms on the virtual clock, none on the real one. */
@@ -112,7 +114,7 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
             ...(options.startWallMs === undefined ? {} : { startWallMs: options.startWallMs }),
             random: seededRandom(seed ^ 0x5eed),
           })
-  const clock = virtual ?? systemClock
+  const clock = virtual ?? options.realClock ?? systemClock
   const random = seededRandom(seed)
   const log = options.log ?? silentLog
   const faults =

@@ -12,6 +12,8 @@ export interface WorkloadSpec {
   /** Default `default`. */
   readonly namespace?: string
   readonly replicas: number
+  /** Besides `app`. */
+  readonly labels?: Readonly<Record<string, string>>
   /** Default `Deployment`; a DaemonSet ignores `replicas`. */
   readonly kind?: 'Deployment' | 'DaemonSet' | 'StatefulSet'
   /** Gives each pod of a StatefulSet a volume that pins it to its first node. */
@@ -171,7 +173,7 @@ function namespaceObjects(name: string): readonly ApplyObject[] {
 export function workloadObjects(workload: WorkloadSpec): readonly ApplyObject[] {
   const { name } = workload
   const namespace = workload.namespace ?? 'default'
-  const labels = { app: name }
+  const labels = { app: name, ...workload.labels }
   const container = {
     name: 'main',
     image: 'registry.example/app:1',

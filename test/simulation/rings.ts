@@ -14,7 +14,7 @@ import {
   type RingCluster,
   startCluster,
 } from '../../src/commands/demo/rings.ts'
-import { FROM, NAMESPACE } from '../../src/commands/demo/scenario.ts'
+import { NAMESPACE } from '../../src/commands/demo/scenario.ts'
 import { type RingChannel, ringChannel } from '../../src/commands/fleet/channel.ts'
 import { answerChannel } from '../../src/commands/fleet/protocol.ts'
 import { createClient } from '../../src/kube/client/client.ts'
@@ -23,6 +23,8 @@ import { apply } from '../../src/sandbox/standard-cluster.ts'
 import { recordOf, type SeenNode } from './checkers/seen.ts'
 import { rankOf } from './checkers/versions.ts'
 import { isSupervisedSeed, SUPERVISED_ENV } from './supervision.ts'
+
+const FROM = 'v1.33.4+rke2r1'
 
 const MINUTE = 60_000
 /** One poll of the ring and one of its channel, with time for the writes between them. */
@@ -108,7 +110,7 @@ export async function playFleet(seed: number, trace = (_line: string) => {}): Pr
       const policy = { release: { ...release, stagger: pick('0s', '3m') }, gates: [GATE] }
       const follows = rings.at(-1)?.name ?? 'upstream'
       const cluster = await startCluster(
-        { name, seed: seed * 16 + index * 4 + i, follows, policy },
+        { name, seed: seed * 16 + index * 4 + i, version: FROM, follows, policy },
         world,
       )
       const metadata = { name: 'alerts', namespace: 'default' }

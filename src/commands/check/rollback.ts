@@ -33,7 +33,7 @@ function rollbackOn(node: NodeView, { intentOf, reconcile }: CheckedUpgrade): Ro
   if (reported?.reason === 'ImageUnknown') return reported
   const obstacle = knownObstacle(intent, node, reconcile)
   if (obstacle === undefined) return disabledIn(upgrade) ?? SUPERVISED_ROLLBACK
-  const message = `upgrades cannot be supervised or rolled back: ${obstacle.message}`
+  const message = `upgrades cannot be supervised or rolled back automatically: ${obstacle.message}`
   return { automatic: false, reason: obstacle.reason, message, fix: OBSTACLE_FIX }
 }
 

@@ -8,10 +8,10 @@ import { fleetViewOf, type ClusterReading, rowReader } from '../fleet/rows.ts'
 import type { FleetView } from '../fleet/states.ts'
 import { virtualClock } from '../../sandbox/clock.ts'
 import { fleetOf, networkOf, type RingCluster, startCluster } from './rings.ts'
-import { FROM, NAMESPACE, TARGET } from './scenario.ts'
+import { FROM, NAMESPACE, NEXT_VERSION, TARGET } from './scenario.ts'
 import type { DemoVerdict } from './summary.ts'
 
-const BAD = 'v1.33.6+rke2r1'
+const BAD = NEXT_VERSION
 const RINGS = {
   staging: ['staging'],
   canary: ['canary-1', 'canary-2'],
@@ -48,7 +48,13 @@ export async function fleetDemo(
   let follows = 'upstream'
   for (const [ring, names] of Object.entries(RINGS)) {
     for (const name of names) {
-      const spec = { name, seed: clusters.length + 1, follows, policy: { release: { soak: '3m' } } }
+      const spec = {
+        name,
+        seed: clusters.length + 1,
+        version: FROM,
+        follows,
+        policy: { release: { soak: '3m' } },
+      }
       clusters.push(await startCluster(spec, world))
       clusters.at(-1)?.sandbox.releases.set(BAD, 'crash')
     }

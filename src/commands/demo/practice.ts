@@ -5,11 +5,21 @@ import type { Sandbox, SandboxOptions } from '../../sandbox/cluster.ts'
 import { etcdSnapshot, snapshotDefinition } from '../../sandbox/etcd-snapshots.ts'
 import { ANNOTATION_FAULT } from '../../sandbox/node-faults.ts'
 import { apply } from '../../sandbox/standard-cluster.ts'
+import { SIMULATED_CHANNELS_PATH } from './channels.ts'
 import { withController } from './controller.ts'
-import { BLOCKING_WORKLOAD, ENVIRONMENT, PLANS } from './scenario.ts'
+import { type DroverPodOptions, runDroverPods } from './drover-pods.ts'
+import { realPayloadProgram } from './real-payload.ts'
+import {
+  DEMO_MINOR,
+  DROVER_IMAGE,
+  ENVIRONMENT,
+  NEXT_VERSION,
+  PLANS,
+  SHORT_WAITS,
+} from './scenario.ts'
 import type { DemoOptions } from './upgrade.ts'
 
-export const NEXT_VERSION = 'v1.33.6+rke2r1'
+const CHANNELS = { stable: NEXT_VERSION, latest: NEXT_VERSION, [DEMO_MINOR]: NEXT_VERSION }
 
 /** A node that is down becomes NotReady after 15 s instead of 40 s. */
 export const PRACTICE_CLUSTER: SandboxOptions = {
@@ -18,36 +28,38 @@ export const PRACTICE_CLUSTER: SandboxOptions = {
 
 /** A node takes about 20 s: slow enough to intervene, and nobody waits 15 minutes for a failure. */
 const SETTINGS = {
-  ...ENVIRONMENT,
+  ...SHORT_WAITS.controller,
   DROVER_VERIFY_MIN_READY: '10s',
   DROVER_VERIFY_TIMEOUT: '1m',
   SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT: '1',
 }
+const PAYLOAD_SETTINGS = { ...SHORT_WAITS.payload, DROVER_PAYLOAD_DOWN: '10s' }
 const SLOWER_RESTART_MS = 5000
 const SNAPSHOT_AGE_MS = 3_600_000
 
-const scale = (replicas: number): string =>
-  `kubectl scale deployment ${BLOCKING_WORKLOAD} --replicas=${replicas}`
+const setBudget = (maxUnavailable: number): string =>
+  `kubectl patch pdb shop -p '${JSON.stringify({ spec: { maxUnavailable } })}'`
 const breakNode = (node: string, fault: string): string =>
   `kubectl annotate node ${node} ${ANNOTATION_FAULT}=${fault}`
 const repair = (node: string): string => `kubectl annotate node ${node} ${ANNOTATION_FAULT}-`
 
 const EXERCISES: Readonly<Record<string, readonly string[]>> = {
-  'Start an upgrade. It takes about 3 minutes. Once it runs, Ctrl-C gives you the prompt back:': [
-    `drover check --to ${NEXT_VERSION}`,
-    `drover upgrade --to ${NEXT_VERSION}`,
+  'Start an upgrade of about 3 minutes. Once it runs, Ctrl-C returns to the prompt:': [
+    'drover check --to stable',
+    'drover install',
+    'drover upgrade --to stable',
   ],
-  'While the servers are upgraded, cause trouble. "drover status" shows what happens:': [
+  'While the servers are upgraded, cause trouble. "drover status" shows it:': [
     `drover pause ${PLANS.agent}`,
     'drover hold agent-1',
-    `${scale(1)}    # its PodDisruptionBudget blocks a drain`,
+    `${setBudget(0)}    # blocks a drain`,
     breakNode('agent-2', 'upgrade-fails'),
     breakNode('agent-3', 'down'),
   ],
   'Then fix one thing at a time:': [
     `drover resume ${PLANS.agent}`,
     'drover release agent-1',
-    scale(2),
+    setBudget(2),
     repair('agent-3'),
     'drover logs agent-2    # after its upgrade has failed',
     repair('agent-2'),
@@ -55,13 +67,14 @@ const EXERCISES: Readonly<Record<string, readonly string[]>> = {
   ],
   'Finally, pretend that the release is bad, and undo it. This also works halfway:': [
     'drover rollback',
+    'drover history',
   ],
 }
 
 export function instructions(exportLine: string): string[] {
   return [
     '',
-    'The cluster and its controller keep running until you press Ctrl-C here. In a second terminal:',
+    'The cluster keeps running until you press Ctrl-C here. In a second terminal:',
     `  ${exportLine}`,
     ...Object.entries(EXERCISES).flatMap(([title, commands]) => [
       '',
@@ -73,16 +86,33 @@ export function instructions(exportLine: string): string[] {
   ]
 }
 
-/** Runs a controller until the signal aborts. @throws when the controller fails */
-export async function practice(
-  options: Pick<DemoOptions, 'sandbox' | 'outside' | 'signal'>,
-): Promise<void> {
-  slowDown(options.sandbox)
-  await listSnapshot(options.sandbox)
-  await withController(options, SETTINGS, async (_, controller) => {
-    const ending = await Promise.race([controller.done, whenAborted(options.signal)])
-    if (typeof ending === 'object') throw ending.error
+type PracticeOptions = Pick<DemoOptions, 'sandbox' | 'outside' | 'readPayloadOptions' | 'signal'> &
+  Pick<DroverPodOptions, 'logTo'>
+
+/**
+ * Call this before users can reach the cluster, because they may not wait for the demo's end. The
+ * result starts the practice. It runs until the signal aborts, and throws if its controller fails.
+ */
+export function preparePractice(options: PracticeOptions): () => Promise<void> {
+  const { sandbox, outside, readPayloadOptions, logTo, signal } = options
+  sandbox.server.serve(SIMULATED_CHANNELS_PATH, () => CHANNELS)
+  const payload = realPayloadProgram(sandbox, readPayloadOptions, PAYLOAD_SETTINGS)
+  const installed = new Promise<void>((onControllerStart) => {
+    runDroverPods(sandbox, { outside, logTo, payload, defaults: SETTINGS, onControllerStart })
   })
+
+  return async () => {
+    slowDown(sandbox)
+    await listSnapshot(sandbox)
+    sandbox.programs.set(DROVER_IMAGE, payload)
+    const environment = { ...ENVIRONMENT, ...SETTINGS }
+    // This controller has no pod. It releases the Lease as soon as an installed one starts.
+    await withController({ sandbox, outside }, environment, async (_, controller) => {
+      const ending = await Promise.race([controller.done, installed, whenAborted(signal)])
+      if (typeof ending === 'object') throw ending.error
+    })
+    await whenAborted(signal)
+  }
 }
 
 function slowDown({ machines }: Sandbox): void {

@@ -17,7 +17,7 @@ import { createSandbox, type Sandbox } from '../../sandbox/cluster.ts'
 import { openToUser } from '../../sandbox/interactive.ts'
 import type { Spawned } from '../../sandbox/spawn.ts'
 import { standardCluster } from '../../sandbox/standard-cluster.ts'
-import { FROM, NAMESPACE, plans } from './scenario.ts'
+import { NAMESPACE, plans } from './scenario.ts'
 
 export interface RingCluster {
   readonly name: string
@@ -30,6 +30,7 @@ export interface RingCluster {
 export interface ClusterSpec {
   readonly name: string
   readonly seed: number
+  readonly version: string
   /** The host name of its channel. */
   readonly follows: string
   /** The spec of its RolloutPolicy. */
@@ -52,11 +53,11 @@ export const networkOf = (channels: ReadonlyMap<string, Pick<RingChannel, 'answe
 
 /** Creates a cluster of one server and one agent, with a controller, a policy and two Plans. */
 export async function startCluster(
-  { name, seed, follows, policy }: ClusterSpec,
+  { name, seed, version, follows, policy }: ClusterSpec,
   { clock, outside, settings }: { clock: VirtualClock; outside: Outside; settings: Settings },
 ): Promise<RingCluster> {
   const sandbox = createSandbox({ clock, seed, outside })
-  await standardCluster(sandbox, { servers: 1, agents: 1, version: FROM })
+  await standardCluster(sandbox, { servers: 1, agents: 1, version })
   openToUser(sandbox, () => undefined)
   let count = 0
   const lead = (): Spawned =>
@@ -79,7 +80,7 @@ export async function startCluster(
     spec: policy,
   }
   await sandbox.finish(client.create(policiesPath(NAMESPACE), rollout))
-  for (const plan of plans(`https://${follows}/v1-release/channels/stable`))
+  for (const plan of plans({ channel: `https://${follows}/v1-release/channels/stable` }))
     await sandbox.finish(client.create(plansPath(NAMESPACE), plan))
   return { name, sandbox, lead, first }
 }

@@ -1,27 +1,36 @@
 /** What the demo upgrades: the Plans of the RKE2 documentation, workloads, and shortened times. */
+import { END_OF_LIFE } from '../../api/end-of-life.ts'
 import { formatPlanState } from '../../api/memory.ts'
 import type { JsonObject } from '../../base/json.ts'
+import { SETTINGS_CONFIG_MAP } from '../install/manifest.ts'
+import { withFirstSettings } from '../install/objects.ts'
 
 export const NAMESPACE = 'system-upgrade'
 /** Name of the context in the kubeconfig. */
 export const CLUSTER = 'sandbox'
 export const SERVERS = 3
 export const AGENTS = 5
-export const FROM = 'v1.33.4+rke2r1'
-export const TARGET = 'v1.33.5+rke2r1'
+
+/** The newest minor version that Drover knows, which is the last to reach its end of life. */
+export const DEMO_MINOR = `v1.${Math.max(...END_OF_LIFE.map(({ minor }) => minor))}`
+export const FROM = `${DEMO_MINOR}.1+rke2r1`
+/** Does not start on the simulated machines. That says nothing about a real release of this name. */
+export const BAD_RELEASE = `${DEMO_MINOR}.2+rke2r1`
+export const TARGET = `${DEMO_MINOR}.3+rke2r1`
+/** What the channels offer after the demo. */
+export const NEXT_VERSION = `${DEMO_MINOR}.4+rke2r1`
+
 export const PLANS = { server: 'server-plan', agent: 'agent-plan' } as const
 
-/** The workload whose PodDisruptionBudget blocks a drain until it has a second healthy replica. */
-export const BLOCKING_WORKLOAD = 'ledger'
 const WORKER_LABEL = 'node-role.kubernetes.io/worker'
 
 /**
- * The Plans for servers and agents from examples/rke2/by-channel.yaml, with the demo's channel.
+ * The Plans for servers and agents from examples/rke2/by-channel.yaml, with the demo's release.
  * The agents are drained and upgraded two at a time, so that there is more to see.
  */
-export function plans(channel: string) {
+export function plans(release: { readonly channel: string } | { readonly version: string }) {
   const image = 'rancher/rke2-upgrade'
-  const common = { serviceAccountName: 'system-upgrade', upgrade: { image }, channel }
+  const common = { serviceAccountName: 'system-upgrade', upgrade: { image }, ...release }
   return [
     plan(PLANS.server, {
       concurrency: 1,
@@ -67,54 +76,51 @@ function plan(name: string, spec: JsonObject) {
 }
 
 /**
- * The Plans' persisted state, with the durations of an earlier upgrade: 2 s to drain a node and 5 s
+ * The Plans' persisted state, with the durations of an earlier upgrade: 3 s to drain a node and 8 s
  * to upgrade it. Without it, the view would estimate the times of real machines.
  */
 export const PLAN_STATE = formatPlanState({
   v: 1,
-  upgrades: { hash: 'before', took: [[2, 5]], earlier: [], pullSeconds: 1 },
+  upgrades: { hash: 'before', took: [[3, 8]], earlier: [], pullSeconds: 1 },
 })
 
 /** The workloads select the agents by these labels. */
 export const AGENT_LABELS = { [WORKER_LABEL]: 'true' } as const
 
-/**
- * `ledger` has one replica and a budget that requires one, so its node cannot be drained until
- * another replica is added.
- */
+const ON_AGENTS = {
+  readyAfterMs: 1000,
+  graceSeconds: 1,
+  template: { nodeSelector: AGENT_LABELS },
+} as const
+
+/** A plain drain would interrupt `ledger`, which has one replica and no PodDisruptionBudget. */
+export const APPLICATIONS = [
+  { ...ON_AGENTS, name: 'shop', replicas: 4, maxUnavailable: 2 },
+  { ...ON_AGENTS, name: 'ledger', replicas: 1 },
+] as const
+
 export const WORKLOADS = [
+  ...APPLICATIONS,
+  // The network probe needs it.
   {
-    name: 'shop',
-    replicas: 6,
-    minAvailable: 4,
+    name: 'coredns',
+    namespace: 'kube-system',
+    labels: { 'k8s-app': 'kube-dns' },
+    replicas: 2,
+    spread: true,
     readyAfterMs: 1000,
     graceSeconds: 1,
-    template: { nodeSelector: AGENT_LABELS },
-  },
-  {
-    name: 'search',
-    replicas: 3,
-    maxUnavailable: 2,
-    readyAfterMs: 1000,
-    graceSeconds: 1,
-    template: { nodeSelector: AGENT_LABELS },
-  },
-  {
-    name: BLOCKING_WORKLOAD,
-    replicas: 1,
-    minAvailable: 1,
-    readyAfterMs: 1000,
-    graceSeconds: 1,
-    template: { nodeSelector: AGENT_LABELS },
   },
   { name: 'node-exporter', kind: 'DaemonSet', replicas: 1 },
 ] as const
 
-/** With this seed the drain is blocked in the middle of the rollout, while other nodes continue. */
 export const SEED = 1
 
-/** How long the blocked drain is shown before the demo adds a replica. */
-export const BLOCKED_FOR_MS = 3000
+/** How long the rolled-back node is shown before the good release follows. */
+export const READING_MS = 14_000
+
+/** About half of the demo's simulated time. It is less than a Lease lasts, for other commands. */
+export const TIME_LAPSE_MS = 70_000
 
 /** Times of the simulated machines in milliseconds, much shorter than real ones. */
 export const HEARTBEAT_MS = 1000
@@ -126,18 +132,25 @@ export const MACHINE = {
   bootMs: [2000, 5000],
 } as const
 
-/** The controller's environment. SHORTENED lists everything that differs from the defaults. */
-export const ENVIRONMENT: Readonly<Record<string, string>> = {
+type Variables = Readonly<Record<string, string>>
+
+const FIRST_SETTINGS = withFirstSettings({
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  metadata: { name: SETTINGS_CONFIG_MAP },
+})['data'] as Variables
+
+export const DROVER_IMAGE = 'drover'
+
+/** The settings of a first `drover install`, for a controller that has no pod. */
+export const ENVIRONMENT: Variables = {
+  ...FIRST_SETTINGS,
   SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: NAMESPACE,
-  DROVER_VERIFY_MIN_READY: '1s',
-  DROVER_STATUS_DELAY: '500ms',
-  DROVER_METRICS_ADDRESS: '',
+  DROVER_SUPERVISE_IMAGE: DROVER_IMAGE,
 }
 
-/** Printed at the start, so that these times are not mistaken for real ones. */
-export const SHORTENED: readonly string[] = [
-  'a node must be Ready for 1 s after its upgrade instead of 10 s (DROVER_VERIFY_MIN_READY)',
-  "a Plan's status is updated within 0.5 s instead of 25 s (DROVER_STATUS_DELAY)",
-  'simulated machines send a heartbeat every 1 s instead of 10 s, pull an image in 0.5 s, ' +
-    'and restart in 0.5 to 1.5 s',
-]
+/** docs/reference/sandbox.md compares these with the defaults. */
+export const SHORT_WAITS = {
+  controller: { DROVER_VERIFY_MIN_READY: '1s', DROVER_STATUS_DELAY: '500ms' },
+  payload: { DROVER_PAYLOAD_STABLE: '1s', DROVER_PAYLOAD_DOWN: '4s' },
+} as const

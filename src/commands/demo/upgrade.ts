@@ -1,11 +1,11 @@
-/** Runs the demo's upgrade. It opens no sockets and works with a real or virtual clock. */
+/** Runs the demo's two rollouts. It opens no sockets and works with a real or virtual clock. */
 import { ANNOTATION_MEMORY, plansPath } from '../../api/names.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Settings } from '../../base/settings.ts'
 import { silentLog } from '../../base/log.ts'
 import type { Outside } from '../../base/process.ts'
 import { planView } from '../../controller/watch/views.ts'
-import { createClient } from '../../kube/client/client.ts'
+import { type Client, createClient } from '../../kube/client/client.ts'
 import { isComplete } from '../../rollout/reconcile/rollout.ts'
 import type { Sandbox } from '../../sandbox/cluster.ts'
 import { standardCluster } from '../../sandbox/standard-cluster.ts'
@@ -13,13 +13,16 @@ import { follow } from '../view/follow.ts'
 import type { Show } from '../view/screen.ts'
 import { formatSpan } from '../view/time-format.ts'
 import type { View } from '../view/view.ts'
+import { type Availability, measureAvailability } from './availability.ts'
+import { type ReadPayloadOptions, realPayloadProgram } from './real-payload.ts'
 import { CONTROLLER, withController } from './controller.ts'
 import {
   AGENT_LABELS,
   AGENTS,
-  BLOCKED_FOR_MS,
-  BLOCKING_WORKLOAD,
+  APPLICATIONS,
+  BAD_RELEASE,
   CLUSTER,
+  DROVER_IMAGE,
   ENVIRONMENT,
   FROM,
   MACHINE,
@@ -27,15 +30,18 @@ import {
   PLANS,
   plans,
   PLAN_STATE,
+  READING_MS,
   SERVERS,
+  SHORT_WAITS,
   TARGET,
   WORKLOADS,
 } from './scenario.ts'
-import { countRequests, passed, summary, type DemoVerdict } from './summary.ts'
+import { passed, summary, type DemoVerdict } from './summary.ts'
+import { availabilityVerdict, quorumVerdict, rollbackVerdict, versionVerdict } from './verdicts.ts'
 
 const POLL_MS = 250
-/** A demo that takes longer has failed. */
-const LIMIT_MS = 120_000
+/** A step of the demo that takes longer has failed. */
+const LIMIT_MS = 180_000
 
 export interface DemoOptions {
   readonly sandbox: Sandbox
@@ -43,8 +49,7 @@ export interface DemoOptions {
   /** Prints lines below the last view. */
   readonly print: (lines: readonly string[]) => void
   readonly outside: Outside
-  /** URL of the channel in both Plans. */
-  readonly channel: string
+  readonly readPayloadOptions: ReadPayloadOptions
   /** More checks for the summary. `complete` is false if the rollout was cut short. */
   readonly check?: ((sandbox: Sandbox, complete: boolean) => readonly DemoVerdict[]) | undefined
   readonly signal: AbortSignal
@@ -52,6 +57,7 @@ export interface DemoOptions {
 
 /** Creates the machines and workloads, all of them Ready. */
 export async function buildCluster(sandbox: Sandbox): Promise<void> {
+  sandbox.releases.set(BAD_RELEASE, 'crash')
   await standardCluster(sandbox, {
     servers: SERVERS,
     agents: AGENTS,
@@ -70,85 +76,108 @@ export async function buildCluster(sandbox: Sandbox): Promise<void> {
  * checks pass, 1 if not.
  */
 export async function demoUpgrade(options: DemoOptions): Promise<number> {
-  return withController(options, ENVIRONMENT, (settings) => watchUpgrade(options, settings))
+  const { sandbox, readPayloadOptions } = options
+  const payload = realPayloadProgram(sandbox, readPayloadOptions, SHORT_WAITS.payload)
+  sandbox.programs.set(DROVER_IMAGE, payload)
+  const environment = { ...ENVIRONMENT, ...SHORT_WAITS.controller }
+  const { applications, stop } = measureAvailability(sandbox, APPLICATIONS)
+  const started = sandbox.clock.mono()
+  return withController(options, environment, async (settings) => {
+    const view = await showRollouts(options, settings, applications)
+    return printSummary(options, view, applications, sandbox.clock.mono() - started)
+  }).finally(stop)
 }
 
-async function watchUpgrade(
-  { sandbox, show, print, channel, check, signal }: DemoOptions,
+/** The demo's own lines above the view. */
+type Notes = () => readonly string[]
+
+/** Returns the last view. */
+async function showRollouts(
+  { sandbox, show, signal }: DemoOptions,
   settings: Settings,
-): Promise<number> {
-  const { clock } = sandbox
-  const viewer = sandbox.process('viewer', 'viewer')
+  applications: readonly Availability[],
+): Promise<View> {
+  const { clock, server } = sandbox
+  const viewer = sandbox.process('demo')
   const client = createClient({ ...viewer, log: silentLog }, { signal })
-  const started = clock.mono()
-  const inTime = (): boolean => clock.mono() - started < LIMIT_MS
+  const startDeadline = clock.mono() + LIMIT_MS
   // The controller installs the Plan CRD before it acquires the Lease.
-  while (sandbox.server.peek('leases', settings.name, NAMESPACE) === undefined && inTime())
+  while (!server.peek('leases', settings.name, NAMESPACE) && clock.mono() < startDeadline)
     await clock.sleep(POLL_MS, signal)
-  for (const plan of plans(channel)) {
-    const annotations = { [ANNOTATION_MEMORY]: PLAN_STATE }
-    await client.create(plansPath(NAMESPACE), {
-      ...plan,
-      metadata: { ...plan.metadata, annotations },
-    })
-  }
+  await createPlans(client, BAD_RELEASE)
   const follower = await follow(
     viewer,
     client,
     { settings, plans: [], cluster: CLUSTER, prefixes: { command: 'drover', kubectl: 'kubectl' } },
     signal,
   )
-  let notes: readonly string[] = []
-  let blockedSince: number | undefined
-  while (incomplete(sandbox).length > 0 && inTime()) {
-    const view = follower.view()
-    show(view, notes)
-    if (
-      view.say.some(
-        ({ blockedBy }) => blockedBy === `PodDisruptionBudget/default/${BLOCKING_WORKLOAD}`,
-      )
-    )
-      blockedSince ??= clock.mono()
-    if (
-      notes.length === 0 &&
-      blockedSince !== undefined &&
-      clock.mono() - blockedSince >= BLOCKED_FOR_MS
-    ) {
-      await client.mergePatch(`/apis/apps/v1/namespaces/default/deployments/${BLOCKING_WORKLOAD}`, {
-        spec: { replicas: 2 },
-      })
-      notes = [
-        `The demo scaled ${BLOCKING_WORKLOAD} to 2 replicas, so that its PodDisruptionBudget allows an eviction.`,
-      ]
+
+  async function showUntil(notes: Notes, isOver: () => boolean, limitMs: number): Promise<void> {
+    const deadline = clock.mono() + limitMs
+    while (!isOver() && clock.mono() < deadline) {
+      await clock.sleep(POLL_MS, signal)
+      show(follower.view(), notes())
     }
-    await clock.sleep(POLL_MS, signal)
   }
-  const elapsedMs = clock.mono() - started
+  const showFor = (notes: Notes, ms: number): Promise<void> => showUntil(notes, () => false, ms)
+
+  const bad: Notes = () => [
+    `Demo 1 of 2: a bad release. In this simulation, ${BAD_RELEASE} does not start.`,
+  ]
+  await showUntil(bad, () => hasFailedNode(sandbox), LIMIT_MS)
+  await showFor(bad, READING_MS)
+
+  for (const name of [PLANS.agent, PLANS.server])
+    await client.mergePatch(`${plansPath(NAMESPACE)}/${name}`, { spec: { version: TARGET } })
+  const good: Notes = () => [
+    `Demo 2 of 2: a good release. The demo has set the Plans to ${TARGET}.`,
+    servingText(applications),
+  ]
+  await showUntil(good, () => incomplete(sandbox).length === 0, LIMIT_MS)
   // Let the view's watches catch up.
-  await clock.sleep(POLL_MS, signal)
-  const last = follower.view()
-  show(last, notes)
+  await showFor(good, POLL_MS)
+  return follower.view()
+}
+
+async function createPlans(client: Client, version: string): Promise<void> {
+  const annotations = { [ANNOTATION_MEMORY]: PLAN_STATE }
+  for (const plan of plans({ version })) {
+    const metadata = { ...plan.metadata, annotations }
+    await client.create(plansPath(NAMESPACE), { ...plan, metadata })
+  }
+}
+
+function servingText(applications: readonly Availability[]): string {
+  const counts = applications.map(({ name, serving }) => `${name} ${serving}`)
+  return `Pods serving each application: ${counts.join(', ')}`
+}
+
+/** Returns the exit code. */
+function printSummary(
+  { sandbox, print, check }: DemoOptions,
+  view: View,
+  applications: readonly Availability[],
+  elapsedMs: number,
+): number {
   const verdicts = [
     ...(check?.(sandbox, incomplete(sandbox).length === 0) ?? []),
-    ...machineVerdicts(sandbox, last, elapsedMs),
+    completionVerdict(sandbox, view, elapsedMs),
+    versionVerdict(sandbox),
+    quorumVerdict(sandbox),
+    rollbackVerdict(sandbox),
+    ...applications.map(availabilityVerdict),
   ]
   const evictions = sandbox.history.filter(
     ({ ref, user, dryRun }) => ref.subresource === 'eviction' && user === CONTROLLER && !dryRun,
   )
-  const requests = countRequests(sandbox.server.requests.rows(), CONTROLLER)
-  print([
-    '',
-    ...summary({
-      verdicts,
-      evictions,
-      nodes: sandbox.machines.size,
-      elapsedMs,
-      from: FROM,
-      target: TARGET,
-      requests,
-    }),
-  ])
+  const nodes = sandbox.machines.size
+  print(['', ...summary({ verdicts, evictions, nodes, elapsedMs, from: FROM, target: TARGET })])
   return passed(verdicts) ? 0 : 1
+}
+
+function hasFailedNode({ server }: Sandbox): boolean {
+  const view = planView(server.peek('plans', PLANS.server, NAMESPACE) as JsonObject)
+  return (view?.plan?.status.nodeCounts?.failed ?? 0) > 0
 }
 
 /** The names of the Plans that are not Complete, read directly from the API server. */
@@ -159,34 +188,14 @@ function incomplete({ server }: Sandbox): readonly string[] {
   })
 }
 
-/** Compares the result with the state of the simulated machines themselves. */
-function machineVerdicts(sandbox: Sandbox, view: View, elapsedMs: number): DemoVerdict[] {
-  const { etcd, machines } = sandbox
-  const outdated = [...machines.values()]
-    .filter((machine) => machine.running !== TARGET)
-    .map((machine) => machine.name)
+function completionVerdict(sandbox: Sandbox, view: View, elapsedMs: number): DemoVerdict {
   const left = incomplete(sandbox)
-  return [
-    {
-      what: 'etcd kept quorum',
-      ok: etcd.lost === 0 && etcd.members.size === SERVERS,
-      seen: `quorum lost ${etcd.lost} times; etcd has ${etcd.members.size} members`,
-    },
-    {
-      what: 'all machines run the target version',
-      ok: outdated.length === 0 && machines.size === SERVERS + AGENTS,
-      seen:
-        outdated.length === 0
-          ? `${machines.size} machines on ${TARGET}`
-          : `not on ${TARGET}: ${outdated.join(', ')}`,
-    },
-    {
-      what: 'both Plans are Complete',
-      ok: left.length === 0,
-      seen:
-        left.length === 0
-          ? `after ${formatSpan(elapsedMs)}`
-          : `waiting for ${left.join(', ')}: ${view.say[0].text}`,
-    },
-  ]
+  return {
+    what: 'both Plans are Complete',
+    ok: left.length === 0,
+    seen:
+      left.length === 0
+        ? `after ${formatSpan(elapsedMs)}`
+        : `waiting for ${left.join(', ')}: ${view.say[0].text}`,
+  }
 }

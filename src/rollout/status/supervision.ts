@@ -82,7 +82,7 @@ export function supervisedCondition(
   if (!wantsSupervision(rollout) || isRestartPlan(plan)) return undefined
   const obstacle = planObstacle(rollout, reconcile)
   if (obstacle !== undefined) {
-    const message = `upgrades are not supervised and cannot roll back: ${obstacle.message}`
+    const message = `upgrades are not supervised and cannot roll back automatically: ${obstacle.message}`
     return { type: SUPERVISED, status: 'False', reason: obstacle.reason, message }
   }
   const notes = notesOf(rollout)

@@ -11,6 +11,8 @@ import {
   writeReplicaFailure,
 } from './workloads.ts'
 
+const REVISION = 'deployment.kubernetes.io/revision'
+
 /** Manages the ReplicaSets of Deployments: one for each template. */
 export function startDeployments(context: ControllerContext): void {
   const { deployments, replicaSets } = context
@@ -46,6 +48,7 @@ async function reconcile(context: ControllerContext, key: string): Promise<undef
     await client.update(REPLICA_SETS, set, { spec: { replicas } })
   }
   const all = replicaSets.by('owner', deployment.metadata.uid)
+  await writeRevision(context, deployment, all, name)
   await writeCounts(context, DEPLOYMENTS, deployment, countsOf(deployment, all, name))
   const failure = all.map(replicaFailureIn).find((message) => message !== undefined)
   if (failure !== replicaFailureIn(deployment))
@@ -56,6 +59,25 @@ async function reconcile(context: ControllerContext, key: string): Promise<undef
   const excess = Math.max(0, old.length - (deployment.spec?.revisionHistoryLimit ?? 10))
   for (const set of old.slice(0, excess)) await client.remove(REPLICA_SETS, set)
   return undefined
+}
+
+/** Unlike in Kubernetes, the first revision has no annotation, which saves a write. */
+const revisionOf = ({ metadata }: Deployment | ReplicaSet): number =>
+  Number(metadata?.annotations?.[REVISION] ?? 1)
+
+/** Clients find the ReplicaSet of the current template by the revision that both share. */
+async function writeRevision(
+  { client }: ControllerContext,
+  deployment: Stored<Deployment>,
+  sets: readonly Stored<ReplicaSet>[],
+  name: string,
+): Promise<void> {
+  const current = sets.find((set) => set.metadata.name === name)
+  if (current === undefined) return
+  const revision = Math.max(...sets.map((set) => revisionOf(set) + (set === current ? 0 : 1)))
+  const patch = { metadata: { annotations: { [REVISION]: String(revision) } } }
+  if (revisionOf(current) !== revision) await client.update(REPLICA_SETS, current, patch)
+  if (revisionOf(deployment) !== revision) await client.update(DEPLOYMENTS, deployment, patch)
 }
 
 const isEmpty = ({ spec, status }: ReplicaSet): boolean =>

@@ -32,7 +32,7 @@ interface ContainerRun {
 
 /** Resolves with the exit code. */
 export async function runContainerProgram(
-  { host, pod, spec, env, sigterm, isDead, leaveMessage }: ContainerRun,
+  { host, pod, spec, env, sigterm, sigkill, isDead, leaveMessage }: ContainerRun,
   program: ImageProgram,
 ): Promise<number> {
   const { fleet, client } = host
@@ -55,6 +55,7 @@ export async function runContainerProgram(
       log,
       leaveMessage,
       killed: sigterm,
+      sigkill,
       read: (path) => readMounted(client, pod, spec, path),
     })
   } catch (error) {

@@ -23,6 +23,8 @@ export interface ProgramIo {
   leaveMessage(text: string): void
   /** Aborts on SIGTERM. A program that keeps running is killed when the grace period is over. */
   readonly killed: AbortSignal
+  /** Aborts on SIGKILL and when the machine loses power. Missing where neither happens. */
+  readonly sigkill?: AbortSignal
   /** Returns the text of a file from a mounted Secret, ConfigMap or downward API volume. */
   read(path: string): Promise<string | undefined>
 }

@@ -7,7 +7,7 @@ import { scriptProgram } from './script.ts'
 import { upgradeProgram } from './upgrade.ts'
 
 /** Without the command `payload`, the image runs the controller, which does not touch its machine. */
-const droverProgram: ImageProgram = async (pod, machine, io) => {
+export const droverProgram: ImageProgram = async (pod, machine, io) => {
   if (io.args.includes('images')) return imagesProgram(pod, machine, io)
   if (io.args.includes('payload')) return payloadProgram(pod, machine, io)
   await whenAborted(io.killed)

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
 import { type PageServer, servePage } from '../../../src/commands/view/page-server.ts'
 import { drawStatus } from '../../../src/commands/view/status-text.ts'
 import type { Situation, Topic, View } from '../../../src/commands/view/view.ts'
+import { playDemo } from '../../support/demo.ts'
 import { example, states } from '../../support/view/states.ts'
 import { type Chromium, startChromium, type Tab } from './chromium.ts'
 
@@ -82,11 +83,22 @@ const drawn = (): Promise<string[]> =>
     return ['band: ' + look(document.querySelector('#now')), 'bar: ' + boxes(document.querySelector('.bar')), ...rows]
   })()`)
 
-async function writeReadmePicture(): Promise<void> {
+test("the demo's page says that nodes roll back, and is the README's picture", async () => {
+  const { views } = await playDemo()
+  const drainsAndUpgrades = (view: View): boolean => {
+    const text = drawStatus(view, { width: 80, color: false }).join('\n')
+    return text.includes('✓ agent') && text.includes('Draining,') && text.includes('Verifying,')
+  }
+  await open(views.find(drainsAndUpgrades)!, DESK)
+
+  const text = await tab.evaluate<string>('document.body.innerText')
+  expect(text).toContain('is rolled back automatically')
+  expect(text).not.toContain('cannot roll back')
+  if (process.env['UPDATE_DOCS'] !== '1') return
   const clip = { x: 0, y: 0, width: 1440, height: 620, scale: 0.8 }
   const { data } = await tab.send<{ data: string }>('Page.captureScreenshot', { clip })
   writeFileSync('docs/images/page.png', Buffer.from(data, 'base64'))
-}
+}, 120_000)
 
 /** `UPDATE_DOCS=1 npm run test:page` writes the file, and a picture of each state for readers. */
 test('each state says and draws what is in page.txt', async () => {
@@ -117,7 +129,6 @@ test('each state says and draws what is in page.txt', async () => {
       quality: 30,
       clip,
     })
-    if (name === 'blocked') await writeReadmePicture()
     mkdirSync(join(FOLDER, 'pictures'), { recursive: true })
     writeFileSync(join(FOLDER, 'pictures', `${name}.webp`), Buffer.from(data, 'base64'))
   }

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { fleetDemo } from '../../../../src/commands/demo/fleet.ts'
+import { NEXT_VERSION, TARGET } from '../../../../src/commands/demo/scenario.ts'
 
 test('a good release passes through the rings in order, and a bad one stops in the first', async () => {
   const seen = new Set<string>()
@@ -9,10 +10,10 @@ test('a good release passes through the rings in order, and a bad one stops in t
         seen.add(`${cluster.split('-')[0]} ${state} ${target}`)
   }, new AbortController().signal)
   expect([...seen]).toEqual([
-    'staging Soaking v1.33.5+rke2r1',
-    'canary Soaking v1.33.5+rke2r1',
-    'shop Soaking v1.33.5+rke2r1',
-    'staging Failed v1.33.6+rke2r1',
+    `staging Soaking ${TARGET}`,
+    `canary Soaking ${TARGET}`,
+    `shop Soaking ${TARGET}`,
+    `staging Failed ${NEXT_VERSION}`,
   ])
   expect(verdicts.map(({ ok }) => ok)).toEqual([true, true])
 }, 300_000)

@@ -13,7 +13,7 @@ test("the demo's Plans are the example's, except for the channel, servers that a
     (document) => document.toJS() as JsonObject & { spec: JsonObject },
   )
   const channel = 'http://127.0.0.1:1/v1-release/channels/stable'
-  expect(plans(channel)).toEqual([
+  expect(plans({ channel })).toEqual([
     { ...server, spec: { ...server!.spec, channel, drain: undefined } },
     { ...agent, spec: { ...agent!.spec, channel, concurrency: 2 } },
   ])

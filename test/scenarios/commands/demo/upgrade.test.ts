@@ -1,81 +1,70 @@
 /** The demo from start to end, on virtual time. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import type { Outside } from '../../../../src/base/process.ts'
-import { answerChannel } from '../../../../src/commands/fleet/protocol.ts'
-import { checkPromises } from '../../../../demo/promises.ts'
-import { HEARTBEAT_MS, SEED, TARGET } from '../../../../src/commands/demo/scenario.ts'
-import { buildCluster, demoUpgrade } from '../../../../src/commands/demo/upgrade.ts'
-import { createSandbox, type Sandbox } from '../../../../src/sandbox/cluster.ts'
-import { noOutsideAccess } from '../../../../src/base/no-outside-access.ts'
-import { openScreen } from '../../../../src/commands/view/screen.ts'
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import { readPayloadOptions } from '../../../../src/cli/demo.ts'
+import {
+  BAD_RELEASE,
+  FROM,
+  SEED,
+  TARGET,
+  TIME_LAPSE_MS,
+} from '../../../../src/commands/demo/scenario.ts'
 import { drawStatus } from '../../../../src/commands/view/status-text.ts'
+import { playDemo } from '../../../support/demo.ts'
 import { terminalSvg } from './terminal-svg.ts'
 
 const PICTURE = new URL('../../../../docs/images/demo.svg', import.meta.url)
 const DESCRIPTION =
-  'The progress of an upgrade: its status, what blocks it, and when each node was drained and upgraded.'
-
-const outside: Outside = {
-  ...noOutsideAccess,
-  get: async (url) => {
-    const answer = answerChannel({ stable: TARGET }, 'GET', new URL(url).pathname)
-    return { ...answer, statusLine: `HTTP/1.1 ${answer.status}` }
-  },
-}
+  'A release did not start on the first server, which rolled back by itself. The rollout has stopped.'
 
 const LOOK = { width: 88, color: true, mainNoticeFirst: true, timeZone: 'Europe/Berlin' }
 
-interface Played {
-  readonly code: number | undefined
-  readonly text: string
-  /** All that a terminal shows, one after the other. */
-  readonly frames: readonly (readonly string[])[]
-}
+test.each([
+  [SEED, 2026],
+  [2, 2027],
+  [3, 2040],
+])(
+  'with seed %d in %d, one node rolls back, and then the applications stay up',
+  async (seed, year) => {
+    const { code, text, sandbox } = await playDemo({ seed, startWallMs: Date.UTC(year, 11, 31) })
 
-async function play(trouble: (sandbox: Sandbox) => void, seed = SEED): Promise<Played> {
-  const sandbox = createSandbox({ heartbeatMs: HEARTBEAT_MS, seed })
-  await buildCluster(sandbox)
-  trouble(sandbox)
-  const written: string[] = []
-  const write = (text: string): unknown => written.push(text)
-  const showLines = openScreen({ write }, {})
-  const frames: string[][] = []
-  let code: number | undefined
-  void demoUpgrade({
-    sandbox,
-    show(view, notes) {
-      frames.push(drawStatus(view, LOOK))
-      showLines(view, notes)
-    },
-    print: (lines) => write(lines.join('\n')),
-    outside,
-    check: checkPromises,
-    channel: 'http://channels/v1-release/channels/stable',
-    signal: new AbortController().signal,
-  }).then((result) => (code = result))
-  await sandbox.run(() => code !== undefined, 300_000)
-  await sandbox.stop()
-  return { code, text: written.join(''), frames }
-}
-
-test.each([SEED, 2, 3])(
-  'with seed %d everything is as promised, and the blocked drain is shown by name',
-  async (seed) => {
-    const { code, text } = await play(() => {}, seed)
-    expect(text).not.toContain('BROKEN')
+    expect(text).not.toMatch(/BROKEN|cannot roll back|not supervised|not checked|end of life/)
     expect(code).toBe(0)
-    expect(text).toMatch(
-      /PodDisruptionBudget default\/ledger never allows the eviction of pod default\/ledger-\S+/,
-    )
-    expect(text).toContain('The demo scaled ledger to 2 replicas')
+    // The sandbox's model of the payload does not read the service's log.
+    expect(text).toContain(`${BAD_RELEASE} failed to start`)
+    expect(text).toContain(`(simulated crash); rolled back to ${FROM}, which is running`)
+    expect(text).toContain('ledger stayed up: at worst, 1 of 1 pods served')
     expect(text).toContain(`Done: All 8 nodes run ${TARGET}.`)
-    expect(text.match(/^ {4}ok /gm)).toHaveLength(16)
+    expect(text.match(/^ {4}ok /gm)).toHaveLength(20)
+    expect(sandbox.clock.mono() - TIME_LAPSE_MS).toBeLessThan(80_000)
   },
 )
 
+test('if the payload does not roll back, the demo says so and ends with 1', async () => {
+  const { code, text } = await playDemo({
+    readPayloadOptions: (args, env) => readPayloadOptions([...args, '--no-rollback'], env),
+  })
+
+  expect(code).toBe(1)
+  expect(text).toMatch(/BROKEN {2}one node rolled back: server-\d did not return/)
+})
+
+test("an outage counts although the application's pod is Ready in the API", async () => {
+  const { code, text } = await playDemo({
+    onView({ server, machines }) {
+      const pods = server.peekAll('pods', 'default') as readonly Pod[]
+      const ledger = pods.find(({ metadata }) => metadata?.labels?.['app'] === 'ledger')
+      machines.get(ledger?.spec?.nodeName ?? '')?.powerOff()
+    },
+  })
+
+  expect(code).toBe(1)
+  expect(text).toMatch(/BROKEN {2}ledger stayed up: at worst, 0 of 1/)
+})
+
 test('with a release whose kubelet never starts it says what is broken and ends with 1', async () => {
-  const { code, text } = await play((sandbox) => sandbox.releases.set(TARGET, 'crash'))
+  const { code, text } = await playDemo({ onView: ({ releases }) => releases.set(TARGET, 'crash') })
   expect(code).toBe(1)
   expect(text).toMatch(/BROKEN {2}all machines run the target version/)
   // The promises are kept even then.
@@ -89,15 +78,15 @@ test('with a release whose kubelet never starts it says what is broken and ends 
 const withoutChance = (svg: string) =>
   svg
     .replace(/ (?:x|textLength)="[\d.]+"/g, '')
-    .replace(/<tspan[^>]*>[-=!·│]+<\/tspan>/g, '')
+    .replace(/<tspan[^>]*>[-=!·│✗]+<\/tspan>/g, '')
     .replace(/(?<=default\/\w+)-\w+-\w+/g, '')
     .replace(/(?<![\w.+#])\d+/g, 'N')
     .replace(/ +/g, ' ')
     .split('\n')
 
 test('the demo draws every line of docs/images/demo.svg; `UPDATE_DOCS=1 npm test -- test/scenarios/commands/demo/upgrade.test.ts` writes the picture', async () => {
-  const { frames } = await play(() => {})
-  const telling = ['✓', 'Upgrading', 'Draining', '·', 'never allows']
+  const frames = (await playDemo()).views.map((view) => drawStatus(view, LOOK))
+  const telling = ['✗', 'is back on']
   const draw = (lines: readonly string[]) => terminalSvg(lines, 'npm run demo', DESCRIPTION)
   if (process.env['UPDATE_DOCS'] === '1') {
     const moments = frames.filter((lines) =>

@@ -108,7 +108,7 @@ scenario('all commands say when the waiting release starts, and it does', async 
   expect(view.say.map(({ topic, text, run }) => [topic, text, run])).toEqual([
     [undefined, `All 3 nodes run ${OLD}`, undefined],
     ['Upcoming', upcoming?.message, [['Start it now', 'drover start']]],
-    ['NoRollback', 'Nodes cannot roll back, because upgrades are not supervised', undefined],
+    ['NoRollback', 'Automatic rollback is off, because upgrades are not supervised', undefined],
   ])
   expect(drawStatus(view, { width: 80, color: false, timeZone: 'UTC' })).toContain(
     `… ${NEW} first seen ${upcoming?.firstSeen.slice(11, 16)}; starts ${upcoming?.startsAt?.slice(11, 16)}`,
@@ -117,7 +117,7 @@ scenario('all commands say when the waiting release starts, and it does', async 
   expect(explainPlan('system-upgrade/agent-plan', cluster, decision)?.slice(1)).toEqual([
     'the rollout is complete',
     upcoming?.message,
-    expect.stringContaining('Nodes cannot roll back'),
+    expect.stringContaining('Automatic rollback is off'),
   ])
   const inventory = await s.sandbox.finish(
     readHoldSources(createClient(operator(s)), 'system-upgrade'),

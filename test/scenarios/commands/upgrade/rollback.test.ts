@@ -44,7 +44,12 @@ function statusAndReport({ sandbox }: Cluster): [status: string, report: string]
 
 test.each([
   ['Auto', AUTO, ROLLS_BACK, '**Automatic rollback:** yes'],
-  ['Off', {}, `Nodes cannot roll back, because upgrades are not supervised. ${TURN_ON}`, TURN_ON],
+  [
+    'Off',
+    {},
+    `Automatic rollback is off, because upgrades are not supervised. ${TURN_ON}`,
+    TURN_ON,
+  ],
 ])("all four follow the controller's default %s", async (_mode, env, sentence, reported) => {
   const cluster = await clusterWith(env)
 
