@@ -25,9 +25,8 @@ export const PROMISES = [
   { number: 12, name: 'Clean-up', checkers: ['12 nothing left behind'] },
 ] as const
 
-/** What the other checkers verify. Most of RolloutPolicies are missing: the demo has no policy. */
+/** What the other checkers verify. Those of RolloutPolicies are missing: the demo has no policy. */
 export const OTHER_CHECKS: Readonly<Record<string, string>> = {
-  '1 policy drain': 'drains follow their rules',
   '4.5 no start while held': 'no upgrade starts on a node on hold or in a paused Plan',
   '8 no hot loop': 'the controller does not write in a loop',
   '10 drained at reboot': 'nodes are drained before they reboot',
@@ -35,6 +34,9 @@ export const OTHER_CHECKS: Readonly<Record<string, string>> = {
   '11 says who ends it': 'the status names a pod that can never be evicted',
   supervision: 'a supervised node is checked and backed up first, and runs no stock script',
 }
+
+/** This checker of RolloutPolicies applies without a policy too, if workloads are protected. */
+const DESCRIPTIONS: typeof OTHER_CHECKS = { ...OTHER_CHECKS, '1 policy drain': 'drains follow their rules' }
 
 export const checkPromises = (sandbox: Sandbox, complete: boolean): readonly DemoVerdict[] =>
   verdictsOf(checkHistory(sandbox, complete))
@@ -83,7 +85,7 @@ export function verdictsOf(judge: Pick<Judge, 'checks' | 'violations'>): DemoVer
       verdict(`promise ${number} (${name})`, checkers),
     ),
     ...others.flatMap((checker) =>
-      verdict(OTHER_CHECKS[checker] ?? checker.replace(/^[\d.]+ /, ''), [checker]),
+      verdict(DESCRIPTIONS[checker] ?? checker.replace(/^[\d.]+ /, ''), [checker]),
     ),
   ]
 }

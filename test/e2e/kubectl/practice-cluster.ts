@@ -23,6 +23,8 @@ export interface Typing {
   readonly isEnough?: (output: string) => boolean
   /** The command waits for the cluster, so time passes once it has been confirmed. */
   readonly waits?: boolean
+  /** Default 0. */
+  readonly exitCode?: number
 }
 
 export interface PracticeCluster {
@@ -35,12 +37,18 @@ export interface PracticeCluster {
 }
 
 const POLL_MS = 20
-const STEP_MS = 500
+const STEP_MS = 1000
 const QUESTION = /\[y\/n\]/i
 
+/** Options of Node.js that set a command's clock. */
+function startingAt(wallMs: number): string {
+  const script = `Date.now = () => Math.round(${wallMs} + performance.now())`
+  return `--import=data:text/javascript,${encodeURIComponent(script)}`
+}
+
 /**
- * The cluster runs on virtual time, which passes only where the test says so. It starts in the
- * future, so that the controller's Lease never looks expired to the commands.
+ * The cluster runs on virtual time, which passes only where the test says so. Each command starts at
+ * that time, so today's date does not matter.
  */
 export async function withPracticeCluster(
   work: (cluster: PracticeCluster) => Promise<void>,
@@ -49,7 +57,7 @@ export async function withPracticeCluster(
   const sandbox = createSandbox({
     heartbeatMs: HEARTBEAT_MS,
     seed: SEED,
-    startWallMs: Date.now() + 600_000,
+    startWallMs: Date.UTC(2026, 11, 31),
     faults: createFaults({ random: seededRandom(SEED), latencyMs: [0, 0] }),
     ...PRACTICE_CLUSTER,
   })
@@ -60,10 +68,13 @@ export async function withPracticeCluster(
   const pass = (ms: number) => sandbox.run(() => false, ms)
   const versions = () => [...new Set([...sandbox.machines.values()].map(({ running }) => running))]
 
-  async function shell(line: string, { isEnough, waits }: Typing = {}): Promise<string> {
+  async function shell(
+    line: string,
+    { isEnough, waits, exitCode = 0 }: Typing = {},
+  ): Promise<string> {
     const args = ['-qec', `${exportKubeconfig(kubeconfigPath)}; ${line}`, '/dev/null']
     const child = spawn('script', args, {
-      env,
+      env: { ...env, NODE_OPTIONS: startingAt(sandbox.clock.wall()) },
       cwd: folder,
       timeout: 120_000,
       killSignal: 'SIGKILL',
@@ -82,7 +93,7 @@ export async function withPracticeCluster(
       if (waits && (QUESTION.test(out) || line.includes('--yes'))) await pass(STEP_MS)
       await sleep(POLL_MS)
     }
-    if (child.exitCode !== 0 && !interrupted)
+    if (child.exitCode !== exitCode && !interrupted)
       throw new Error(`${line} failed:\n${out.slice(-4000)}`)
     return out
   }

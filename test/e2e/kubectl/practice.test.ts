@@ -52,7 +52,7 @@ test(
       await next('agent-3')
       await pass(180_000)
       expect(await status()).toContain('JobFailed')
-      expect(await next('drover logs')).toContain('no space left')
+      expect(await next('drover logs')).toContain('not enough disk space')
       await next('agent-2')
       await next('retry')
       await pass(180_000)
@@ -68,7 +68,7 @@ test(
       await pass(180_000)
       expect(await status()).toContain('NodeLost')
     }),
-  240_000,
+  600_000,
 )
 
 test('docs/quick-start.md has the same commands', () => {

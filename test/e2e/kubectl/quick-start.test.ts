@@ -29,8 +29,10 @@ async function runAll(
   const outputs = new Map<string, string>()
   for (const command of commands) {
     const isEnough = (text: string): boolean => ENDLESS[command]?.test(text) === true
-    const output = await shell(command, { isEnough, waits: true })
-    expect(output).not.toMatch(/cannot roll back|not supervised|did not respond/)
+    // Without a version, it lists them and ends as a usage error.
+    const exitCode = command === 'drover upgrade' ? 2 : 0
+    const output = await shell(command, { isEnough, waits: true, exitCode })
+    expect(output).not.toMatch(/cannot roll back|not supervised|did not respond|EndOfLife/)
     outputs.set(command, output)
     await pass(5000)
   }

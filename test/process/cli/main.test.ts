@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
+import { TARGET } from '../../../src/commands/demo/scenario.ts'
 import { bundle } from '../../support/bundle.ts'
 
 const MAIN = 'dist/main.js'
@@ -129,7 +130,7 @@ function startInstalled(...args: readonly string[]) {
 
 test('outside a checkout, the demo upgrades its cluster', async () => {
   const { code, out, err } = await startInstalled('demo').ended
-  expect(out).toMatch(/ok +all machines run the target version: 8 machines on v1.33.5/)
+  expect(out).toContain(`ok      all machines run the target version: 8 machines on ${TARGET}`)
   expect([code, err]).toEqual([0, ''])
 })
 

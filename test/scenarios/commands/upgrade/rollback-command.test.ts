@@ -25,6 +25,17 @@ const CHANNEL = 'https://update.rke2.io/v1-release/channels/stable'
 const rules = (spec: object) => policy({ planNames: BOTH, ...spec })
 const K3S = { old: 'v1.33.3+k3s1', new: 'v1.33.4+k3s1' }
 
+test('without supervision, it does not say that nodes cannot roll back', async () => {
+  const cluster = await upgraded(await createCluster())
+  await takeSnapshot(cluster)
+
+  const { out } = await cluster.run('rollback', { confirm: () => true })
+
+  expect(cluster.versions()).toEqual([OLD])
+  expect(flat(out)).toContain('Automatic rollback is off')
+  expect(flat(out)).not.toContain('cannot roll back')
+})
+
 test('it takes a finished rollout back, servers first, and a second run changes nothing', async () => {
   const cluster = await upgraded(await supervisedCluster({ cluster: { servers: 3 } }))
   const since = cluster.sandbox.clock.mono()
