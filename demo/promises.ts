@@ -36,7 +36,10 @@ export const OTHER_CHECKS: Readonly<Record<string, string>> = {
 }
 
 /** This checker of RolloutPolicies applies without a policy too, if workloads are protected. */
-const DESCRIPTIONS: typeof OTHER_CHECKS = { ...OTHER_CHECKS, '1 policy drain': 'drains follow their rules' }
+const DESCRIPTIONS: typeof OTHER_CHECKS = {
+  ...OTHER_CHECKS,
+  '1 policy drain': 'drains follow their rules',
+}
 
 export const checkPromises = (sandbox: Sandbox, complete: boolean): readonly DemoVerdict[] =>
   verdictsOf(checkHistory(sandbox, complete))

@@ -16,7 +16,7 @@ export interface Availability {
 export function measureAvailability(
   sandbox: Sandbox,
   workloads: readonly WorkloadSpec[],
-): { readonly applications: readonly Availability[]; stop(): void } {
+): { readonly applications: readonly Availability[]; readonly stop: () => void } {
   const applications = workloads.map(({ name, replicas }) => ({
     name,
     replicas,
@@ -24,7 +24,7 @@ export function measureAvailability(
     fewest: Number.POSITIVE_INFINITY,
   }))
   function count(): void {
-    const pods = sandbox.server.peekAll('pods', 'default') as readonly Pod[]
+    const pods = sandbox.server.peekAll('pods', 'default') as unknown as readonly Pod[]
     const serving = pods.filter((pod) => serves(pod, sandbox))
     for (const application of applications) {
       const own = serving.filter(({ metadata }) => metadata?.labels?.['app'] === application.name)

@@ -39,7 +39,7 @@ import {
 import { passed, summary, type DemoVerdict } from './summary.ts'
 import { availabilityVerdict, quorumVerdict, rollbackVerdict, versionVerdict } from './verdicts.ts'
 
-const POLL_MS = 250
+const POLL_MS = 500
 /** A step of the demo that takes longer has failed. */
 const LIMIT_MS = 180_000
 

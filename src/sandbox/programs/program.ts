@@ -18,9 +18,9 @@ export interface ProgramIo {
   readonly clock: Clock
   readonly random: () => number
   /** Appends a line to the container's log. */
-  log(line: string): void
+  readonly log: (line: string) => void
   /** Sets the container's termination message. */
-  leaveMessage(text: string): void
+  readonly leaveMessage: (text: string) => void
   /** Aborts on SIGTERM. A program that keeps running is killed when the grace period is over. */
   readonly killed: AbortSignal
   /** Aborts on SIGKILL and when the machine loses power. Missing where neither happens. */

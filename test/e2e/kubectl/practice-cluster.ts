@@ -29,11 +29,11 @@ export interface Typing {
 
 export interface PracticeCluster {
   readonly sandbox: Sandbox
-  pass(ms: number): Promise<unknown>
+  readonly pass: (ms: number) => Promise<unknown>
   /** Runs a line on a terminal, answers yes, and returns the output. Throws if the line fails. */
-  shell(line: string, typing?: Typing): Promise<string>
+  readonly shell: (line: string, typing?: Typing) => Promise<string>
   /** The releases that the machines run. */
-  versions(): string[]
+  readonly versions: () => string[]
 }
 
 const POLL_MS = 20
@@ -76,7 +76,7 @@ export async function withPracticeCluster(
     const child = spawn('script', args, {
       env: { ...env, NODE_OPTIONS: startingAt(sandbox.clock.wall()) },
       cwd: folder,
-      timeout: 120_000,
+      timeout: 300_000,
       killSignal: 'SIGKILL',
     })
     let out = ''

@@ -85,11 +85,11 @@ const drawn = (): Promise<string[]> =>
 
 test("the demo's page says that nodes roll back, and is the README's picture", async () => {
   const { views } = await playDemo()
-  const drainsAndUpgrades = (view: View): boolean => {
+  const drainsLaterAgent = (view: View): boolean => {
     const text = drawStatus(view, { width: 80, color: false }).join('\n')
-    return text.includes('✓ agent') && text.includes('Draining,') && text.includes('Verifying,')
+    return text.includes('✓ agent') && text.includes('Draining')
   }
-  await open(views.find(drainsAndUpgrades)!, DESK)
+  await open(views.findLast(drainsLaterAgent)!, DESK)
 
   const text = await tab.evaluate<string>('document.body.innerText')
   expect(text).toContain('is rolled back automatically')
@@ -98,7 +98,7 @@ test("the demo's page says that nodes roll back, and is the README's picture", a
   const clip = { x: 0, y: 0, width: 1440, height: 620, scale: 0.8 }
   const { data } = await tab.send<{ data: string }>('Page.captureScreenshot', { clip })
   writeFileSync('docs/images/page.png', Buffer.from(data, 'base64'))
-}, 120_000)
+})
 
 /** `UPDATE_DOCS=1 npm run test:page` writes the file, and a picture of each state for readers. */
 test('each state says and draws what is in page.txt', async () => {

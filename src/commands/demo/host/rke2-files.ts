@@ -49,7 +49,7 @@ interface SimulatedProcess {
 export interface Rke2Files {
   readonly files: MemoryFiles
   /** Brings the files up to date with the machine. */
-  refresh(): void
+  readonly refresh: () => void
 }
 
 export function createRke2Files(machine: Machine, clock: Clock): Rke2Files {

@@ -53,7 +53,7 @@ test('if the payload does not roll back, the demo says so and ends with 1', asyn
 test("an outage counts although the application's pod is Ready in the API", async () => {
   const { code, text } = await playDemo({
     onView({ server, machines }) {
-      const pods = server.peekAll('pods', 'default') as readonly Pod[]
+      const pods = server.peekAll('pods', 'default') as unknown as readonly Pod[]
       const ledger = pods.find(({ metadata }) => metadata?.labels?.['app'] === 'ledger')
       machines.get(ledger?.spec?.nodeName ?? '')?.powerOff()
     },
