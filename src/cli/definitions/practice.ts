@@ -5,7 +5,7 @@ export const PRACTICE = {
   demo: {
     about: 'Upgrade a simulated cluster and show the progress',
     usage: ['demo'],
-    description: ['Upgrades a simulated cluster in less than a minute and shows the progress.'],
+    description: ['Upgrades a simulated cluster in about a minute and shows the progress.'],
     flags: [
       flag(
         '--keep',
