@@ -22,6 +22,8 @@ const DEPLOYED: ListOptions = {
 /** Any tenant can add Secrets, so a list ends at these limits. */
 const MAX_RELEASES = 5_000
 const MAX_SECONDS = 30
+/** A release has about 30. V8 keeps the name of each parsed field until its next full collection. */
+const MAX_FIELDS = 250_000
 
 const ALL_SECRETS = '/api/v1/secrets'
 const RANCHER_SECRETS = '/api/v1/namespaces/cattle-system/secrets'
@@ -64,6 +66,7 @@ async function listReleases(
 ): Promise<Listing> {
   const deadline = clock.mono() + MAX_SECONDS * 1000
   let releases: Release[] = []
+  let fields = 0
   const stoppedAt = (limit: string): string =>
     `stopped reading Helm releases at the limit of ${limit}, after ${releases.at(-1)?.name ?? 'none'}`
   const readPages = async (): Promise<string | undefined> => {
@@ -73,6 +76,8 @@ async function listReleases(
         if (releases.length === MAX_RELEASES) return stoppedAt(`${MAX_RELEASES} releases`)
         const release = releaseIn(secret, to)
         if (release !== undefined) releases.push(release)
+        fields += countFields(secret)
+        if (fields > MAX_FIELDS) return stoppedAt(`${MAX_FIELDS} fields`)
       }
       if (!last && clock.mono() >= deadline) return stoppedAt(`${MAX_SECONDS} seconds`)
     }
@@ -80,6 +85,18 @@ async function listReleases(
   }
   const read = await attempt('the Secrets of Helm releases', readPages())
   return { releases, incomplete: read.ok ? read.value : read.why }
+}
+
+/** Not recursive, because `managedFields` can be nested to any depth. */
+function countFields(secret: Secret): number {
+  const pending: object[] = [secret]
+  let count = 0
+  for (const object of pending)
+    for (const value of Object.values(object) as unknown[]) {
+      count += 1
+      if (typeof value === 'object' && value !== null) pending.push(value)
+    }
+  return count
 }
 
 function outcomeOf({ releases, incomplete }: Listing, to: Version): CheckOutcome {

@@ -47,23 +47,28 @@ test('a member is what JSON.parse finds', () => {
 })
 
 test.each([
-  ['5000 releases', 0],
-  ['30 seconds', 1_000],
-])("an endless list stops at %s, and does not hide Rancher's chart", async (limit, msPerPage) => {
-  const junk = helmRelease('a-tenant', 'junk', {})
-  const rancher = helmRelease('cattle-system', 'rancher', { kubeVersion: '< 1.34' })
-  let now = 0
-  async function* pages(path: string) {
-    while (!path.includes('/cattle-system/')) {
-      now += msPerPage
-      yield { items: [junk], first: false, last: false }
+  ['5000 releases', 0, 0],
+  ['30 seconds', 1_000, 0],
+  ['250000 fields', 0, 1_000],
+])(
+  "an endless list stops at %s, and does not hide Rancher's chart",
+  async (limit, msPerPage, keys) => {
+    const junk = helmRelease('a-tenant', 'junk', {})
+    for (let key = 0; key < keys; key++) Object.assign(junk.data, { [`k${key}`]: '' })
+    const rancher = helmRelease('cattle-system', 'rancher', { kubeVersion: '< 1.34' })
+    let now = 0
+    async function* pages(path: string) {
+      while (!path.includes('/cattle-system/')) {
+        now += msPerPage
+        yield { items: [junk], first: false, last: false }
+      }
+      yield { items: [rancher], first: true, last: true }
     }
-    yield { items: [rancher], first: true, last: true }
-  }
-  const clock = { ...systemClock, mono: () => now }
-  const client = { pages } as unknown as Client
-  expect(await checkHelmReleases(client, parseVersion('v1.34.1+k3s1'), clock)).toMatchObject({
-    problems: [{ object: 'HelmRelease/cattle-system/rancher' }],
-    notChecked: `stopped reading Helm releases at the limit of ${limit}, after a-tenant/junk`,
-  })
-})
+    const clock = { ...systemClock, mono: () => now }
+    const client = { pages } as unknown as Client
+    expect(await checkHelmReleases(client, parseVersion('v1.34.1+k3s1'), clock)).toMatchObject({
+      problems: [{ object: 'HelmRelease/cattle-system/rancher' }],
+      notChecked: `stopped reading Helm releases at the limit of ${limit}, after a-tenant/junk`,
+    })
+  },
+)
