@@ -48,8 +48,22 @@ export function selectedContexts(
   const all = [...new Set(found)]
   if (all.length > MAX_CONTEXTS)
     throw new UsageError(`--context matches ${all.length} contexts; the limit is ${MAX_CONTEXTS}`)
-  warnOfOverrides(all)
-  return all
+  const distinct = all.map((context) => apartIfMerged(context, all, paths))
+  warnOfOverrides(distinct)
+  return distinct
+}
+
+/** An override must not make one cluster of two selected contexts, and so leave the other out. */
+function apartIfMerged(
+  context: KnownContext,
+  selected: readonly KnownContext[],
+  paths: readonly string[],
+): KnownContext {
+  const { override } = context
+  if (override?.kind !== 'cluster') return context
+  if (!selected.some(({ name }) => override.usedBy.includes(name))) return context
+  const files = new Set([override.ownFile, ...paths.filter((path) => !isFolder(path))])
+  return { ...context, files: [...files], override: undefined }
 }
 
 /** For a command that takes one cluster. Undefined if the kubeconfig itself has to tell. */

@@ -11,13 +11,15 @@ export interface FileEntries extends Entries {
 
 type Kind = 'cluster' | 'user'
 
-/** An earlier file has another entry of the same name, and uses it in a context of its own. */
+/** An earlier file has another entry of the same name, and contexts of its own. */
 export interface Clash {
   readonly is: 'Override' | 'Collision'
   readonly kind: Kind
   readonly name: string
   readonly firstFile: string
   readonly ownFile: string
+  /** The contexts of the first file that use its entry. */
+  readonly usedBy: readonly string[]
 }
 
 /** What RKE2 and K3s call every entry. */
@@ -37,22 +39,28 @@ export function clashOf(
     const first = earlier.find((source) => entryIn(source) !== undefined)
     if (first === undefined || entryIn(own) === undefined) continue
     if (isDeepStrictEqual(entryIn(first), entryIn(own))) continue
-    const clusters = clustersUsing(kind, name, first)
-    // An entry that its file does not use is there only to override.
-    if (clusters.length === 0) continue
+    // A file without contexts is there only to override.
+    if (first.contexts.size === 0) continue
+    const users = [...first.contexts].filter(([, entry]) => entry[kind] === name)
+    const clusters = users.map(([, { cluster = '' }]) => first.clusters.get(cluster))
     // A token or a credential plugin may be valid in many clusters.
     const isForOneCluster = kind === 'cluster' || hasCertificate(entryIn(first))
-    const isForAnother = isForOneCluster && clusters.every((one) => areUnrelated(one, ownCluster))
+    const isForAnother =
+      isForOneCluster &&
+      clusters.length > 0 &&
+      clusters.every((one) => areUnrelated(one, ownCluster))
     const is = name === STOCK_NAME || isForAnother ? 'Collision' : 'Override'
-    return { is, kind, name, firstFile: first.file, ownFile: own.file }
+    return {
+      is,
+      kind,
+      name,
+      firstFile: first.file,
+      ownFile: own.file,
+      usedBy: users.map(([user]) => user),
+    }
   }
   return undefined
 }
-
-const clustersUsing = (kind: Kind, name: string, { contexts, clusters }: Entries): unknown[] =>
-  [...contexts.values()]
-    .filter((context) => context[kind] === name)
-    .map(({ cluster = '' }) => clusters.get(cluster))
 
 const fieldOf = (entry: unknown, field: string): unknown =>
   (Object(entry) as Record<string, unknown>)[field]

@@ -88,9 +88,14 @@ function tokensOf(text: string): readonly string[] {
     if (tokens.length > MAX_TOKENS)
       throw new Error(`the file has more than ${MAX_TOKENS / 1e6} million YAML tokens; ${SPLIT_IT}`)
   }
-  const aliases = tokens.filter((token) => CST.tokenType(token) === 'alias')
-  if (aliases.length > MAX_ALIASES)
-    throw new Error(`the file has more than ${MAX_ALIASES} YAML aliases; ${SPLIT_IT}`)
+  for (const [type, name] of [
+    ['alias', 'aliases'],
+    ['anchor', 'anchors'],
+  ]) {
+    const found = tokens.filter((token) => CST.tokenType(token) === type)
+    if (found.length > MAX_ALIASES)
+      throw new Error(`the file has more than ${MAX_ALIASES} YAML ${name}; ${SPLIT_IT}`)
+  }
   return tokens
 }
 

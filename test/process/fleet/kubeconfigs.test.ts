@@ -133,6 +133,26 @@ test.each(['pause all', 'pause all --context team', 'pause all --yes --timeout 1
   },
 )
 
+test('an override does not leave out one of two selected clusters', async () => {
+  const files = listOf({
+    mine: config('mine', 'local', { server: urls[0] }),
+    team: config('team', 'local', { server: urls[1] }),
+  })
+  await drover('pause all --yes --timeout 1m --context *', files.join(delimiter))
+  expect(paused()).toEqual([true, true, false])
+})
+
+test('a leftover cluster called default does not redirect the context of another file', async () => {
+  const mine = JSON.parse(config('mine', 'other', { server: urls[2] }))
+  mine.clusters.push({ name: 'default', cluster: { server: urls[0] } })
+  const files = listOf({
+    mine: JSON.stringify(mine),
+    team: config('team', 'default', { server: urls[1] }),
+  })
+  await drover('pause all', files.join(delimiter))
+  expect(paused()).toEqual([false, true, false])
+})
+
 const at = (server: string, authority?: string) => ({
   server,
   'certificate-authority-data': authority,

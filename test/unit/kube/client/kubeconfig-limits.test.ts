@@ -35,6 +35,7 @@ test.each([
   ['the file is larger than 10 MiB', OVERSIZED],
   ['the file has more than 1 million YAML tokens', `a: [${'{},'.repeat(340_000)}]`],
   ['the file has more than 10000 YAML aliases', `a: [${'&a 1,*a,'.repeat(10_001)}]`],
+  ['the file has more than 10000 YAML anchors', `a: [${'&a 1,'.repeat(10_001)}]`],
   ['values are nested more than 100 levels deep at line 1', `a: ${'['.repeat(10_000)}`],
   ['values are nested more than 100 levels deep at line 2', `a:\n${'- '.repeat(10_000)}b`],
   ['remove the Markdown code fence at line 1', '```yaml\nkind: Config\n```\n'],
