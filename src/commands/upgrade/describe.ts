@@ -4,7 +4,12 @@ import { isOwnImage } from '../../api/classify.ts'
 import { isAborted } from '../../api/abort.ts'
 import { ANNOTATION_PAUSED } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
-import { isKubernetesVersion, toReleaseForm, toTagForm } from '../../api/version.ts'
+import {
+  compareVersionTexts,
+  isKubernetesVersion,
+  toReleaseForm,
+  toTagForm,
+} from '../../api/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { plural, upToFive } from '../../base/text.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
@@ -104,7 +109,10 @@ export function stepsText(
 ): string[] {
   const servers = changes.flatMap(({ nodes }) => nodes.filter(isServer)).map(({ name }) => name)
   const upgrades = rehearsal?.upgrades.filter(({ node }) => servers.includes(node)) ?? []
-  const steps = [...new Set(upgrades.flatMap(({ version }) => version ?? []))]
+  const versions = upgrades.flatMap(({ version }) => version ?? [])
+  const last = versions.at(-1) ?? ''
+  // A higher version is that of a running Job, which ends before a rollback begins.
+  const steps = [...new Set(versions)].filter((version) => compareVersionTexts(version, last) !== 1)
   if (steps.length < 2) return []
   return [`The servers take ${steps.length} steps, and restart for each: ${steps.join(', then ')}.`]
 }

@@ -36,6 +36,18 @@ test('without supervision, it does not say that nodes cannot roll back', async (
   expect(flat(out)).not.toContain('cannot roll back')
 })
 
+test("a server's running upgrade is not announced as a step of the rollback", async () => {
+  const cluster = await supervisedCluster({ cluster: { servers: 3 } })
+  await takeSnapshot(cluster)
+  await cluster.run(`--to ${NEW} --yes --no-wait`)
+  await cluster.wait(() => cluster.versions().includes(NEW))
+
+  const { out } = await cluster.run('rollback --dry-run')
+
+  expect(flat(out)).toContain(`${NEW} -> ${OLD}`)
+  expect(flat(out)).not.toContain('2 steps')
+})
+
 test('it takes a finished rollout back, servers first, and a second run changes nothing', async () => {
   const cluster = await upgraded(await supervisedCluster({ cluster: { servers: 3 } }))
   const since = cluster.sandbox.clock.mono()
