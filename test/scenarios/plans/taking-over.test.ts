@@ -215,7 +215,7 @@ describe('after SUC', () => {
   for (const cordon of [false, true])
     story(
       `an agent's Job that waits for the servers ${cordon ? "is adopted under an operator's cordon" : 'is replaced by a supervised one'}`,
-      { cluster: { servers: 3, agents: 1 }, env: AUTO },
+      { cluster: { servers: 3, agents: 1 } },
       async (s) => {
         const nodeSelector = { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true' } }
         const prepare = { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] }
@@ -225,9 +225,9 @@ describe('after SUC', () => {
         await s.wait(MINUTE)
         await s.setCordon('agent-1', cordon)
         await sucJobOn(s, first, 'server-1')
-        await s.begin()
+        await s.begin(undefined, AUTO)
         await s.wait(MINUTE)
-        const status = JSON.stringify(s.plan('agents').status)
+        const status = JSON.stringify(s.plan('agents')?.status)
         expect(status.includes('without automatic rollback')).toBe(cordon)
 
         await s.until('all is done', () => s.complete('agents'))

@@ -116,7 +116,10 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
     // The first controller creates the CRD; the second finds it changed.
     const first = world.controller('first')
     await sandbox.run(
-      () => sandbox.server.peek('customresourcedefinitions', CRD) !== undefined,
+      () =>
+        [CRD, 'rolloutpolicies.drover.io'].every((name) =>
+          sandbox.server.peek('customresourcedefinitions', name),
+        ),
       MINUTE,
     )
     first.crash()
@@ -129,11 +132,7 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
       metadata: { name: 'script', namespace: 'system-upgrade' },
       data: { 'run.sh': 'ZWNobwo=' },
     })
-    await sandbox.run(
-      () =>
-        sandbox.server.peek('customresourcedefinitions', 'rolloutpolicies.drover.io') !== undefined,
-      MINUTE,
-    )
+    await sandbox.run(() => false, 1000)
     await world.apply({
       apiVersion: 'drover.io/v1alpha1',
       kind: 'RolloutPolicy',
