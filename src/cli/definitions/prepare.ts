@@ -16,7 +16,7 @@ const ROLLOUT_FLAGS = [
   flag('--no-wait', 'Exit as soon as the Plans are written.'),
   flag(
     '--timeout TIME',
-    'Stop watching after this long, and exit with code 1. The rollout continues. Defaults to no limit.',
+    'Stop watching after this long, and exit with code 1. The rollout continues. Maximum 500h. Defaults to no limit.',
   ),
 ]
 

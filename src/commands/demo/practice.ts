@@ -74,15 +74,18 @@ const EXERCISES: Readonly<Record<string, readonly string[]>> = {
 export function instructions(exportLine: string): string[] {
   return [
     '',
-    'The cluster keeps running until you press Ctrl-C here. In a second terminal:',
-    `  ${exportLine}`,
+    'The cluster keeps running until you press Ctrl-C here.',
     ...Object.entries(EXERCISES).flatMap(([title, commands]) => [
       '',
       title,
       ...commands.map((command) => `  ${command}`),
     ]),
     '',
-    'To start over, upgrade to a later patch version. Here, every version has an image.',
+    'To start over, upgrade to a later patch version. Each has an image here.',
+    '',
+    // Last, so that it is on the screen: without it, the commands reach the user's own cluster.
+    'Use a second terminal, and run this first:',
+    `  ${exportLine}`,
   ]
 }
 

@@ -66,7 +66,8 @@ export function drawStatus(view: View, format: StatusFormat): string[] {
     format.height === undefined ? SKIPPED_PRINTED : SKIPPED_ON_SCREEN,
   )
   const notices = others.map((notice) => drawNotice(notice, view, times, width))
-  if (skipped[0] !== undefined) notices.push({ whole: skipped, oneLine: skipped[0] })
+  if (skipped.length > 0)
+    notices.push({ whole: skipped, oneLine: [['Some nodes are skipped', 'dim']] })
   const [mainNotice, ...also] = fitNotices(
     drawMainNotice(first, view, times, width),
     notices,
