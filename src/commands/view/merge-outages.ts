@@ -9,16 +9,23 @@ const isOutage = ({ situation }: Notice): boolean =>
 
 export function mergeOutages(view: View): View['say'] {
   let notices: readonly Notice[] = view.say
-  for (const outage of view.say.filter(isOutage)) notices = mergeOutage(outage, notices)
+  for (const outage of view.say.filter(isOutage)) notices = mergeOutage(outage, notices, view)
   const [main = view.say[0], ...others] = notices
   return [main, ...others.flatMap((notice) => withoutKnownFaults(notice, view) ?? [])]
 }
 
 /** The failure stays, if there is one, because it says what to do. */
-function mergeOutage(outage: Notice, notices: readonly Notice[]): readonly Notice[] {
+function mergeOutage(
+  outage: Notice,
+  notices: readonly Notice[],
+  { kind }: View,
+): readonly Notice[] {
   const isOfNode = ({ node, alsoNodes }: Notice): boolean =>
     node === outage.node && alsoNodes === undefined
-  const kept = notices.filter((notice) => !(notice.reason === 'NodeNotReady' && isOfNode(notice)))
+  // In a rollback, the blocker says how to put the old binary back.
+  const isRepetition = (notice: Notice): boolean =>
+    kind !== 'Rollback' && notice.reason === 'NodeNotReady' && isOfNode(notice)
+  const kept = notices.filter((notice) => !isRepetition(notice))
   const failure = kept.find((notice) => notice.failed === true && isOfNode(notice))
   if (failure === undefined) return kept
   const { run = [] } = failure
