@@ -14,7 +14,7 @@ test(
   'every exercise has the effect that it promises',
   () =>
     withPracticeCluster(async ({ sandbox, pass, shell, versions }) => {
-      const printed = commandsIn(instructions('export KUBECONFIG')).slice(1)
+      const printed = commandsIn(instructions('export KUBECONFIG')).slice(0, -1)
       const untilPlansHave = (text: string): Typing => ({
         isEnough: () =>
           sandbox.server.peekAll('plans').every((plan) => JSON.stringify(plan).includes(text)),
