@@ -64,7 +64,6 @@ export async function runCommand(s: Story, build: string, args: readonly string[
     const ended = cli.run([...args, '--yes'], { KUBECONFIG: kubeconfigPath })
     while (generation() === before) if (await Promise.race([ended, sleep(POLL_MS)])) break
     await s.wait(REPLACE_PODS_MS)
-    await deleteEmptyReplicaSets(s)
     const { code, stdout, stderr } = await ended
     if (code !== 0) throw new Error(`drover ${args[0]} exited with ${code}:\n${stdout}${stderr}`)
   } finally {
@@ -72,14 +71,4 @@ export async function runCommand(s: Story, build: string, args: readonly string[
     await api.close()
     rmSync(scratch, { recursive: true, force: true })
   }
-}
-
-/** The sandbox's ReplicaSets have no revisions, so the command could take an old one for the new. */
-async function deleteEmptyReplicaSets(s: Story): Promise<void> {
-  const path = `/apis/apps/v1/namespaces/${NAMESPACE}/replicasets`
-  const sets = s.sandbox.server.peekAll('replicasets', NAMESPACE)
-  const empty = sets.filter(({ spec }) => (spec as { replicas: number }).replicas === 0)
-  // `drover uninstall` may be deleting them.
-  if (empty.length === sets.length) return
-  for (const { metadata } of empty) await s.remove(`${path}/${metadata.name}`)
 }

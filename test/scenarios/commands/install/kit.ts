@@ -20,7 +20,8 @@ export const NS = 'system-upgrade'
 export const SUC = 'system-upgrade-controller'
 export const DEPLOYMENTS = `/apis/apps/v1/namespaces/${NS}/deployments`
 
-const description = descriptionOf(root)
+/** The commit would change the names of the pods, and so the order of events. */
+const description = { ...descriptionOf(root), build: { version: '1.0.0' } }
 export const buildNumber = (number: number): Shipped => ({
   ...description,
   bundle: Uint8Array.of(number),

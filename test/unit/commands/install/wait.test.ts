@@ -1,8 +1,8 @@
 /** Why `drover install` says that no leader has come. */
 import { expect, test } from '@jest/globals'
-import { installProgressOf } from '../../../../src/commands/install/progress.ts'
+import { installProgressOf, standbyProgressOf } from '../../../../src/commands/install/progress.ts'
 import type { Replicas } from '../../../../src/commands/install/replicas.ts'
-import { waitForLeader } from '../../../../src/commands/install/wait.ts'
+import { waitForLeader, waitForStandby } from '../../../../src/commands/install/wait.ts'
 import type { Client } from '../../../../src/kube/client/client.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
@@ -46,42 +46,58 @@ test.each<[string, Replicas, string, string]>([
   expect([progress.state, JSON.stringify(progress)]).toEqual([state, expect.stringContaining(text)])
 })
 
-test('a running pod that does not lead is reported with the permission that it lacks', async () => {
-  const sandbox = createSandbox({ clock: 'virtual' })
-  const { deployment, replicaSet, pods } = replicasOf(READY)
-  type Review = { spec: { user: string; resourceAttributes: { verb: string; resource: string } } }
-  const client = {
-    get: async (path: string) => (path.includes('deployments') ? deployment : {}),
-    list: async (path: string) => ({ items: path.endsWith('pods') ? pods : [replicaSet] }),
-    async create(_path: string, { spec: { user, resourceAttributes: access } }: Review) {
-      const isOurs = user === 'system:serviceaccount:system-upgrade:drover'
-      return {
-        status: { allowed: isOurs && `${access.verb} ${access.resource}` !== 'create leases' },
-      }
-    },
-  } as unknown as Client
-  const said: string[] = []
-  const options = {
-    timeoutMs: 60_000,
-    onObstacle: ({ message }: { message: string }) => void said.push(message),
-    advice: '',
-  }
-  let error: unknown
-
-  waitForLeader(
-    sandbox.process('cli', 'admin'),
-    client,
-    settingsFor(),
-    options,
-    new AbortController().signal,
-  ).catch((thrown: unknown) => (error = thrown))
-  await sandbox.run(() => error !== undefined, 120_000)
-  await sandbox.stop()
-
-  const missing =
-    'the ServiceAccount drover may not create leases.coordination.k8s.io in namespace system-upgrade'
-  expect([said, error]).toMatchObject([
-    [missing],
-    { code: 'NoLeader', message: expect.stringContaining(missing) },
-  ])
+test.each<[string, Replicas, string]>([
+  ['a Ready pod', replicasOf(READY), 'StandingBy'],
+  ['a pod that is not Ready', replicasOf({ phase: 'Running' }), 'Running'],
+  ['a Ready pod of an old template', { ...replicasOf(READY), replicaSet: undefined }, 'Starting'],
+  ['a paused Deployment', replicasOf(READY, '', { spec: { paused: true } }), 'Blocked'],
+])('beside SUC: %s', (_what, replicas, state) => {
+  expect(standbyProgressOf(replicas).state).toBe(state)
 })
+
+const missing =
+  'the ServiceAccount drover may not create leases.coordination.k8s.io in namespace system-upgrade'
+
+test.each([
+  ['does not lead', waitForLeader, [missing]],
+  ['is to replace SUC', waitForStandby, []],
+])(
+  'a running pod that %s is reported with the permission that it lacks',
+  async (_what, wait, obstacles) => {
+    const sandbox = createSandbox({ clock: 'virtual' })
+    const { deployment, replicaSet, pods } = replicasOf(READY)
+    type Review = { spec: { user: string; resourceAttributes: { verb: string; resource: string } } }
+    const client = {
+      get: async (path: string) => (path.includes('deployments') ? deployment : {}),
+      list: async (path: string) => ({ items: path.endsWith('pods') ? pods : [replicaSet] }),
+      async create(_path: string, { spec: { user, resourceAttributes: access } }: Review) {
+        const isOurs = user === 'system:serviceaccount:system-upgrade:drover'
+        return {
+          status: { allowed: isOurs && `${access.verb} ${access.resource}` !== 'create leases' },
+        }
+      },
+    } as unknown as Client
+    const said: string[] = []
+    const options = {
+      timeoutMs: 60_000,
+      onObstacle: ({ message }: { message: string }) => void said.push(message),
+      advice: '',
+    }
+    let error: unknown
+
+    wait(
+      sandbox.process('cli', 'admin'),
+      client,
+      settingsFor(),
+      options,
+      new AbortController().signal,
+    ).catch((thrown: unknown) => (error = thrown))
+    await sandbox.run(() => error !== undefined, 120_000)
+    await sandbox.stop()
+
+    expect([said, error]).toMatchObject([
+      obstacles,
+      { code: 'NoLeader', message: expect.stringContaining(missing) },
+    ])
+  },
+)
