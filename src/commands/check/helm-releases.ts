@@ -7,6 +7,7 @@ import { isBundledChart } from '../../controller/gather/bundled.ts'
 import type { Client, ListOptions } from '../../kube/client/client.ts'
 import { upToThree } from '../../rollout/reconcile/events.ts'
 import { attempt } from '../cluster/attempt.ts'
+import { RANCHER_NAMESPACE } from '../view/find-namespace.ts'
 import { allowsVersion } from './helm-constraint.ts'
 import { chartConstraintsIn } from './helm-secret.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
@@ -26,7 +27,7 @@ const MAX_SECONDS = 30
 const MAX_FIELDS = 250_000
 
 const ALL_SECRETS = '/api/v1/secrets'
-const RANCHER_SECRETS = '/api/v1/namespaces/cattle-system/secrets'
+const RANCHER_SECRETS = `/api/v1/namespaces/${RANCHER_NAMESPACE}/secrets`
 
 interface Release {
   /** `namespace/name` */

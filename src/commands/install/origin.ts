@@ -1,6 +1,6 @@
 /**
  * Tells Drover's objects from others of the same name. Drover's label marks what an installation
- * has created, so it is never put on an object that was there before.
+ * has created or overwritten, so it is not put on an existing object that Drover only uses.
  */
 import { covers } from '../../controller/setup/install-crds.ts'
 import { DEPLOYMENT, type InstallObject, OWN_LABELS } from './manifest.ts'
@@ -27,8 +27,7 @@ export function isForeignObject(object: InstallObject, survey: Survey): boolean 
   return origin === 'Foreign' || origin === 'Mislabeled'
 }
 
-export const hasOwnLabel = ({ metadata }: InstallObject): boolean =>
-  covers(metadata.labels, OWN_LABELS)
+const hasOwnLabel = ({ metadata }: InstallObject): boolean => covers(metadata.labels, OWN_LABELS)
 
 export function withoutOwnLabel(object: InstallObject): InstallObject {
   if (!hasOwnLabel(object)) return object
