@@ -1,6 +1,6 @@
 /** Measures the CPU time of one decision over a large cluster. */
 import { applyJobName } from '../src/suc/names.ts'
-import { attemptMark } from '../src/api/attempt.ts'
+import { attemptMark } from '../src/api/state/attempt.ts'
 import { decide } from '../src/rollout/decide.ts'
 import type { Decision, Phase } from '../src/rollout/reconcile/decision.ts'
 import type { NodeView, ClusterState } from '../src/rollout/reconcile/cluster-state.ts'

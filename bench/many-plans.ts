@@ -3,9 +3,9 @@
  * own pool of nodes, a Secret and a RolloutPolicy. The statuses are those that the controller
  * writes.
  */
-import { attemptMark } from '../src/api/attempt.ts'
-import { decodePolicy } from '../src/api/decode-policy.ts'
-import { formatPlanState } from '../src/api/memory.ts'
+import { attemptMark } from '../src/api/state/attempt.ts'
+import { decodePolicy } from '../src/api/policy/decode-policy.ts'
+import { formatPlanState } from '../src/api/state/memory.ts'
 import {
   ANNOTATION_ATTEMPT,
   ANNOTATION_MEMORY,

@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { planCRD } from '../src/api/crd.ts'
+import { planCRD } from '../src/api/plan/crd.ts'
 import type { Json } from '../src/base/json.ts'
 import { createSandbox, type Sandbox } from '../src/sandbox/cluster.ts'
 import { listen } from '../src/sandbox/listen.ts'

@@ -1,5 +1,5 @@
 # Exactly the permissions in src/controller/setup/permissions.ts that every
-# cluster needs, and those for src/api/known-crds.ts; a test compares them.
+# cluster needs, and those for src/api/releases/known-crds.ts; a test compares them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

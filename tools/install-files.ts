@@ -38,7 +38,7 @@ export function installFiles(
   ]
 }
 
-/** The script in src/api/bundle.ts unpacks it. */
+/** The script in src/api/pods/bundle.ts unpacks it. */
 export function packBundle(files: readonly OutputFile[]): Uint8Array {
   const texts = files.map(({ path, contents }) => [
     `dist/${basename(path)}`,

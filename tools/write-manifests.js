@@ -23,7 +23,11 @@ function write(path, text) {
   writeFileSync(file, text)
 }
 
-const modules = ['./api/crd.ts', './api/crd-policy.ts', './controller/setup/settings-table.ts']
+const modules = [
+  './api/plan/crd.ts',
+  './api/policy/crd-policy.ts',
+  './controller/setup/settings-table.ts',
+]
 const stdin = {
   contents: modules.map((path) => `export * from '${path}'`).join('\n'),
   resolveDir: join(root, 'src'),

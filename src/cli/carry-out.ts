@@ -1,6 +1,6 @@
 /** What `drover upgrade` and `drover rollback` share: asking, writing the Plans and watching. */
-import { undoAdvice } from '../api/advice.ts'
-import type { MissingWorkload } from '../api/plan.ts'
+import { undoAdvice } from '../api/reasons/advice.ts'
+import type { MissingWorkload } from '../api/plan/plan.ts'
 import { stripControlCharacters } from '../base/plain-text.ts'
 import { shellCommand } from '../base/shell.ts'
 import { withoutPassword } from '../base/url.ts'

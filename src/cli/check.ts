@@ -1,5 +1,5 @@
 /** `drover check`: prints whether the cluster is ready for an upgrade. It only reads. */
-import type { Version } from '../api/version.ts'
+import type { Version } from '../api/releases/version.ts'
 import { createClient } from '../kube/client/client.ts'
 import { checkCluster } from '../commands/check/check.ts'
 import type { CheckResult } from '../commands/check/result.ts'

@@ -1,6 +1,6 @@
 /** How the commands that Drover prints begin, so that they reach the cluster that it shows. */
 import { basename, delimiter, resolve } from 'node:path'
-import type { Prefixes } from '../api/advice.ts'
+import type { Prefixes } from '../api/reasons/advice.ts'
 import type { Settings } from '../base/settings.ts'
 import { shellCommand, shellQuote } from '../base/shell.ts'
 import { withoutPassword } from '../base/url.ts'

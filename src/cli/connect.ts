@@ -1,7 +1,7 @@
 /**
  * Connects a command to the cluster that its flags and environment select.
  */
-import type { Prefixes } from '../api/advice.ts'
+import type { Prefixes } from '../api/reasons/advice.ts'
 import { systemClock } from '../base/clock.ts'
 import { silentLog } from '../base/log.ts'
 import type { Process } from '../base/process.ts'

@@ -1,5 +1,5 @@
 /** Finds out which build the leading controller runs. */
-import { bundleIn } from '../api/bundle.ts'
+import { bundleIn } from '../api/pods/bundle.ts'
 import { type Build, buildOf } from '../commands/install/build.ts'
 import { leaderAmong, readLeadership } from '../commands/install/replicas.ts'
 import { controllerImageOf } from '../commands/install/runtime.ts'

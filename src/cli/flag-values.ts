@@ -1,5 +1,5 @@
 /** Reads the values of flags that several commands have. Each throws a UsageError. */
-import { durationFix } from '../api/suggest.ts'
+import { durationFix } from '../api/schema/suggest.ts'
 import { durationToMs, parseDurationWithDays } from '../kube/objects/duration.ts'
 import { type CommandLine, invalidValue } from './command-line.ts'
 

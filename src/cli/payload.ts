@@ -1,7 +1,7 @@
 /** `drover payload`: the program that upgrades the machine it runs on. */
-import { isPinnedImage } from '../api/image-list.ts'
-import { durationFix } from '../api/suggest.ts'
-import { RPM_MODES } from '../api/supervision.ts'
+import { isPinnedImage } from '../api/state/image-list.ts'
+import { durationFix } from '../api/schema/suggest.ts'
+import { RPM_MODES } from '../api/policy/supervision.ts'
 import { systemClock } from '../base/clock.ts'
 import { parseDuration } from '../kube/objects/duration.ts'
 import { linuxHost } from '../payload/machine/linux-host.ts'

@@ -1,5 +1,5 @@
 /** Prints the warnings of `drover validate` for the Plans and RolloutPolicies of a cluster. */
-import { scriptsIn } from '../api/secret-scripts.ts'
+import { scriptsIn } from '../api/plan/secret-scripts.ts'
 import { metadataOf } from '../rollout/policy/select.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { type Answer, questionKey } from '../rollout/reconcile/questions.ts'

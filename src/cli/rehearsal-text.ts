@@ -8,7 +8,7 @@ import type { RehearsedRelease } from '../commands/rehearsal/releases.ts'
 import { nodeCount } from '../rollout/reconcile/events.ts'
 import { replaceTimes } from '../commands/view/time-format.ts'
 import { wrapWords } from './help.ts'
-import { OPERATION_WORDS, type Operation } from '../api/rollback-request.ts'
+import { OPERATION_WORDS, type Operation } from '../api/state/rollback-request.ts'
 
 /** Further nodes are only counted. */
 const MAX_ROWS = 40

@@ -1,5 +1,5 @@
 /** `drover restart`: rehearses, asks, writes the Plan and watches. See src/commands/restart. */
-import { RESTART_PLAN } from '../api/restart.ts'
+import { RESTART_PLAN } from '../api/state/restart.ts'
 import { stripControlCharacters } from '../base/plain-text.ts'
 import { shellCommand } from '../base/shell.ts'
 import { restartConsequences, restartedNodesText } from '../commands/restart/describe-restart.ts'

@@ -1,5 +1,5 @@
 /** The steps of a restore, with the command for each machine. */
-import type { RollbackStep } from '../api/rollback-request.ts'
+import type { RollbackStep } from '../api/state/rollback-request.ts'
 import { groupedBy } from '../base/cached.ts'
 import { shellCommand } from '../base/shell.ts'
 import {

@@ -1,5 +1,5 @@
 /** The text of a guided restore. Commands are not wrapped. */
-import type { RollbackStep } from '../api/rollback-request.ts'
+import type { RollbackStep } from '../api/state/rollback-request.ts'
 import { formatTime } from '../base/clock.ts'
 import { INSTRUCTIONS_FILE } from '../payload/rollback/manual-rollback.ts'
 import type { Restore } from '../commands/upgrade/restore.ts'

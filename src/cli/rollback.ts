@@ -1,5 +1,5 @@
 /** `drover rollback`: checks, rehearses, asks, sets the Plans back and watches. See src/commands/upgrade. */
-import type { Version } from '../api/version.ts'
+import type { Version } from '../api/releases/version.ts'
 import { shellCommand } from '../base/shell.ts'
 import { releaseSourceOf } from '../commands/upgrade/release-source.ts'
 import { createClient } from '../kube/client/client.ts'

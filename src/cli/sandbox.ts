@@ -1,9 +1,9 @@
 /** `drover sandbox`: serves a simulated cluster for kubectl until it is interrupted. */
 import { readFileSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { useValue } from '../api/fault.ts'
-import { suggestVersion } from '../api/suggest.ts'
-import { parseVersion } from '../api/version.ts'
+import { useValue } from '../api/schema/fault.ts'
+import { suggestVersion } from '../api/schema/suggest.ts'
+import { parseVersion } from '../api/releases/version.ts'
 import { whenAborted } from '../base/abort.ts'
 import { type Log, silentLog } from '../base/log.ts'
 import { pinoLog } from '../base/pino-log.ts'

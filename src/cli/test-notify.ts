@@ -1,5 +1,5 @@
 /** `drover test-notify`: has the controller notify the webhooks of a RolloutPolicy. */
-import type { WebhookResult } from '../api/notify.ts'
+import type { WebhookResult } from '../api/policy/notify.ts'
 import { type TestResult, testNotification } from '../commands/operations/test-notification.ts'
 import { writeLines } from '../commands/view/write-lines.ts'
 import { type CommandLine, unexpectedArgument } from './command-line.ts'

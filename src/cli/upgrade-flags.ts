@@ -1,7 +1,7 @@
 /** Validates the command line of `drover upgrade` and `drover rollback`. */
-import { isKnownImage } from '../api/classify.ts'
-import type { RollbackOptions } from '../api/rollback-request.ts'
-import { MAX_NAMED_STEPS } from '../api/upgrade-path.ts'
+import { isKnownImage } from '../api/plan/classify.ts'
+import type { RollbackOptions } from '../api/state/rollback-request.ts'
+import { MAX_NAMED_STEPS } from '../api/state/upgrade-path.ts'
 import { durationToMs, parseDurationWithDays } from '../kube/objects/duration.ts'
 import { parseImage } from '../kube/objects/image.ts'
 import { checkChannelURL } from '../suc/channel.ts'

@@ -1,5 +1,5 @@
 /** Checks and rehearses the Plans that `drover upgrade` or `drover rollback` would write. */
-import type { PathRelease } from '../api/upgrade-path.ts'
+import type { PathRelease } from '../api/state/upgrade-path.ts'
 import { messageOf } from '../base/errors.ts'
 import { checkCluster } from '../commands/check/check.ts'
 import type { CheckResult } from '../commands/check/result.ts'

@@ -3,7 +3,7 @@
  * anything, for `drover explain`.
  */
 import { PLAN_PATH_PREFIX } from '../api/names.ts'
-import { hasListedSteps } from '../api/upgrade-path.ts'
+import { hasListedSteps } from '../api/state/upgrade-path.ts'
 import { CommandError, TransportError } from '../base/errors.ts'
 import type { Process, Transport } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'

@@ -5,7 +5,7 @@ import {
   ANNOTATION_RETIRED,
   LABEL_DETACHED,
   LABEL_TEMPLATE_HASH,
-} from '../api/workloads.ts'
+} from '../api/policy/workloads.ts'
 import type { Client } from '../kube/client/client.ts'
 import { listReduced } from '../kube/client/list-reduced.ts'
 import type { Ref } from '../rollout/reconcile/cluster-state.ts'

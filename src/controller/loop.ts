@@ -2,7 +2,7 @@
  * The reconcile loop: gather the state of the cluster, decide, act. It runs on every change, and
  * when a timer is due.
  */
-import { TEST_EVENT } from '../api/notify.ts'
+import { TEST_EVENT } from '../api/policy/notify.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'

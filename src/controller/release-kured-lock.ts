@@ -6,7 +6,7 @@ import { messageOf } from '../base/errors.ts'
 import type { Settings } from '../base/settings.ts'
 import { isConflict } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
-import { lockOwners, KURED_TTL_MS } from '../api/kured-lock.ts'
+import { lockOwners, KURED_TTL_MS } from '../api/state/kured-lock.ts'
 import { readKured, writeKured } from './gather/kured.ts'
 
 /** One line about what was done, or why the lock was kept. Empty when Drover did not hold it. */

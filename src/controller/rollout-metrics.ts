@@ -2,10 +2,10 @@
  * Updates the rollout metrics after each reconcile: nodes by phase, blockers, failures, stalled
  * Plans, and the duration of phases.
  */
-import type { NodeCounts } from '../api/plan.ts'
-import { defaultEndedBy, isFailureReason } from '../api/reasons.ts'
-import type { PlanKey } from '../api/record.ts'
-import { isRestartPlan } from '../api/restart.ts'
+import type { NodeCounts } from '../api/plan/plan.ts'
+import { defaultEndedBy, isFailureReason } from '../api/reasons/reasons.ts'
+import type { PlanKey } from '../api/state/record.ts'
+import { isRestartPlan } from '../api/state/restart.ts'
 import type { Clock } from '../base/clock.ts'
 import type {
   FailureCount,

@@ -1,5 +1,5 @@
-import type { StableRun } from '../api/payload-result.ts'
-import { DEFAULT_MAX_WAIT_MS, DEFAULT_TIMEOUT_MS, type RpmMode } from '../api/supervision.ts'
+import type { StableRun } from '../api/pods/payload-result.ts'
+import { DEFAULT_MAX_WAIT_MS, DEFAULT_TIMEOUT_MS, type RpmMode } from '../api/policy/supervision.ts'
 
 /** Options of the payload. Durations are in milliseconds. */
 export interface PayloadOptions {

@@ -2,7 +2,7 @@
  * Runs a command of the payload and returns its exit code and the one line that the controller
  * reads.
  */
-import type { PayloadCommand, PayloadResult } from '../api/payload-result.ts'
+import type { PayloadCommand, PayloadResult } from '../api/pods/payload-result.ts'
 import { messageOf } from '../base/errors.ts'
 import { excerptOf } from '../base/log-excerpt.ts'
 import { requireListedImages } from './images/listed-images.ts'

@@ -2,7 +2,7 @@
  * Everything that follows the swap of the binary: restart, verification and verdict. It needs only
  * the journal and the machine, so any payload can continue it, and so can the standby.
  */
-import type { StableRun } from '../api/payload-result.ts'
+import type { StableRun } from '../api/pods/payload-result.ts'
 import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { requiredOfNewRelease } from './verify/baseline.ts'

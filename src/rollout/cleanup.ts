@@ -2,8 +2,8 @@
  * Cleans up what is no longer needed: cordons and records without work, Jobs without a record, and
  * unused pods that pull, prepare, probe or check images.
  */
-import { parseAttemptMark } from '../api/attempt.ts'
-import { IMAGE_CHECK_ROLE } from '../api/image-list.ts'
+import { parseAttemptMark } from '../api/state/attempt.ts'
+import { IMAGE_CHECK_ROLE } from '../api/state/image-list.ts'
 import {
   AHEAD_ROLE,
   LABEL_NODE,
@@ -12,8 +12,8 @@ import {
   LABEL_ROLE,
   planLabel,
 } from '../api/names.ts'
-import { blocker } from '../api/reasons.ts'
-import type { DrainTimeoutRecord, PlanKey } from '../api/record.ts'
+import { blocker } from '../api/reasons/reasons.ts'
+import type { DrainTimeoutRecord, PlanKey } from '../api/state/record.ts'
 import { messageOf } from '../base/errors.ts'
 import {
   applyJobName,
@@ -38,7 +38,7 @@ import { isDone } from './reconcile/rollout.ts'
 import type { JobView, NodeView } from './reconcile/cluster-state.ts'
 import { uncordonIf } from './stages/cordon.ts'
 import { advanceOrphan } from './stages/advance-nodes.ts'
-import { PROBE_ROLE } from '../api/probe.ts'
+import { PROBE_ROLE } from '../api/pods/probe.ts'
 import { awaitsNetworkRepair } from './probe/failed-node.ts'
 
 export function cleanUp(reconcile: Reconcile): void {

@@ -3,7 +3,7 @@
  * the nodes, and computes the status. Pure: the same cluster state gives the same decision. An
  * error while reconciling one Plan blocks only that Plan.
  */
-import type { Blocker } from '../api/reasons.ts'
+import type { Blocker } from '../api/reasons/reasons.ts'
 import { messageOf } from '../base/errors.ts'
 import { PLAN_GUARDS } from './guards/all-guards.ts'
 import { checkPlan } from './guards/guard.ts'

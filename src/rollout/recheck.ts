@@ -2,8 +2,8 @@
  * Runs the guards outside a regular reconcile: to explain a node, and to check a claim or a start
  * against fresh reads.
  */
-import { type Blocker, blocker } from '../api/reasons.ts'
-import type { PlanKey } from '../api/record.ts'
+import { type Blocker, blocker } from '../api/reasons/reasons.ts'
+import type { PlanKey } from '../api/state/record.ts'
 import { NODE_GUARDS, PLAN_GUARDS, START_PLAN_GUARDS } from './guards/all-guards.ts'
 import { requireFailuresWithinLimits } from './guards/drain-timeouts.ts'
 import { checkNode, checkPlan, everyBlocker } from './guards/guard.ts'

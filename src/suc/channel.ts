@@ -2,8 +2,8 @@
  * SUC's protocol for release channels: the headers to send, and the version that a response names
  * (status 302). The request is made elsewhere.
  */
-import { isVersionName } from '../api/release.ts'
-import { isKubernetesVersion, toTagForm } from '../api/version.ts'
+import { isVersionName } from '../api/policy/release.ts'
+import { isKubernetesVersion, toTagForm } from '../api/releases/version.ts'
 import type { OutsideResponse } from '../base/process.ts'
 import { withoutPassword } from '../base/url.ts'
 import { goQuote } from '../kube/objects/go-quote.ts'

@@ -1,5 +1,5 @@
 import { LABEL_CONTROLLER } from '../api/names.ts'
-import type { DrainSpec } from '../api/plan.ts'
+import type { DrainSpec } from '../api/plan/plan.ts'
 import { durationToMs, parseDuration } from '../kube/objects/duration.ts'
 import {
   addRequirements,

@@ -5,7 +5,7 @@
 import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import { createHash } from 'node:crypto'
 import { ANNOTATION_DIGEST } from '../api/names.ts'
-import type { Plan } from '../api/plan.ts'
+import type { Plan } from '../api/plan/plan.ts'
 import type { Json, JsonObject } from '../base/json.ts'
 import { compareUtf8 } from '../kube/objects/utf8-order.ts'
 

@@ -13,7 +13,7 @@ import {
   LABEL_VERSION,
   planLabel,
 } from '../api/names.ts'
-import type { Plan } from '../api/plan.ts'
+import type { Plan } from '../api/plan/plan.ts'
 import type { JobSettings } from '../base/settings.ts'
 import { parseDuration } from '../kube/objects/duration.ts'
 import { withDefaultTag } from '../kube/objects/image.ts'

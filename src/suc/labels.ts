@@ -3,7 +3,7 @@
  * finished node gets.
  */
 import { ANNOTATION_RESTART, planLabel } from '../api/names.ts'
-import type { Plan } from '../api/plan.ts'
+import type { Plan } from '../api/plan/plan.ts'
 import { expandVariables } from '../kube/objects/expand.ts'
 
 type Pairs = Readonly<Record<string, string>>

@@ -8,7 +8,7 @@
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { createHash } from 'node:crypto'
 import { LABEL_OBJECTSET, OBJECTSET, PLAN_API_VERSION } from '../api/names.ts'
-import type { Plan } from '../api/plan.ts'
+import type { Plan } from '../api/plan/plan.ts'
 
 const OWNER_GVK = `${PLAN_API_VERSION}, Kind=Plan`
 

@@ -13,7 +13,7 @@ import type {
 } from 'kubernetes-types/core/v1.d.ts'
 import { posix } from 'node:path'
 import { LABEL_EXCLUSIVE, LABEL_HOSTNAME, LABEL_OS, LABEL_PLAN } from '../api/names.ts'
-import type { ContainerSpec, HostPathVolume, Plan, SecretSpec } from '../api/plan.ts'
+import type { ContainerSpec, HostPathVolume, Plan, SecretSpec } from '../api/plan/plan.ts'
 import type { JobSettings } from '../base/settings.ts'
 import { CORDON_TAINT } from '../kube/objects/taints.ts'
 import { secretVolumeName } from './names.ts'

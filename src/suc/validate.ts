@@ -1,7 +1,7 @@
 /** Validates Plans like SUC, with the same messages. */
-import { type Fault, selectorFaults, useValue } from '../api/fault.ts'
-import type { DrainSpec, Plan, PlanSpec, TimeWindowSpec } from '../api/plan.ts'
-import { suggestDays, suggestTimeOfDay, suggestZone } from '../api/suggest-schedule.ts'
+import { type Fault, selectorFaults, useValue } from '../api/schema/fault.ts'
+import type { DrainSpec, Plan, PlanSpec, TimeWindowSpec } from '../api/plan/plan.ts'
+import { suggestDays, suggestTimeOfDay, suggestZone } from '../api/schema/suggest-schedule.ts'
 import { parseDuration } from '../kube/objects/duration.ts'
 import { compileLabelSelector } from '../kube/objects/selector.ts'
 import { parseWindow } from './window.ts'

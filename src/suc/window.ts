@@ -3,7 +3,7 @@
  * local day must be listed, even after midnight. A window that ends before it starts is extended by
  * 24 hours of absolute time, not by a calendar day.
  */
-import type { TimeWindowSpec } from '../api/plan.ts'
+import type { TimeWindowSpec } from '../api/plan/plan.ts'
 import { WEEKDAYS } from '../kube/objects/cron-names.ts'
 import {
   dayStarts,

@@ -4,10 +4,10 @@
  */
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
-import { parseAttemptMark } from '../../src/api/attempt.ts'
-import { parseMemory } from '../../src/api/memory.ts'
+import { parseAttemptMark } from '../../src/api/state/attempt.ts'
+import { parseMemory } from '../../src/api/state/memory.ts'
 import * as names from '../../src/api/names.ts'
-import { parseRecord } from '../../src/api/record.ts'
+import { parseRecord } from '../../src/api/state/record.ts'
 import { leaseAnnotations } from '../../src/controller/setup/published-settings.ts'
 import { settingsFor } from '../support/controller/harness.ts'
 import { HOUR, MINUTE, NEW, type Story, storyOf } from '../support/controller/story.ts'

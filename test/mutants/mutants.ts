@@ -172,7 +172,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a blocked release is installed',
-    file: 'src/api/release.ts',
+    file: 'src/api/policy/release.ts',
     find: 'isSameVersion(blocked, text) || isSameVersion(blocked, withoutSuffix)',
     replace: 'false',
     breaks: ['release blocked'],

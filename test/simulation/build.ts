@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { policyCRD } from '../../src/api/crd-policy.ts'
-import { planCRD } from '../../src/api/crd.ts'
+import { policyCRD } from '../../src/api/policy/crd-policy.ts'
+import { planCRD } from '../../src/api/plan/crd.ts'
 import type { JsonObject } from '../../src/base/json.ts'
 import type { Sandbox } from '../../src/sandbox/cluster.ts'
 import { apply, type ApplyObject, standardCluster } from '../../src/sandbox/standard-cluster.ts'

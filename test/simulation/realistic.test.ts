@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { decodePlan } from '../../src/api/decode-plan.ts'
-import { decodePolicy } from '../../src/api/decode-policy.ts'
+import { decodePlan } from '../../src/api/plan/decode-plan.ts'
+import { decodePolicy } from '../../src/api/policy/decode-policy.ts'
 import type { Json } from '../../src/base/json.ts'
 import { faultsOf } from '../../src/rollout/policy/rules.ts'
 import { objectsIn, read } from '../support/docs/snippets.ts'

@@ -3,7 +3,7 @@
  * good and bad releases, and outages of clusters, controllers and channels. The checks read only
  * the API servers' writes and the channels' responses.
  */
-import { toReleaseForm } from '../../src/api/version.ts'
+import { toReleaseForm } from '../../src/api/releases/version.ts'
 import { TransportError } from '../../src/base/errors.ts'
 import { silentLog } from '../../src/base/log.ts'
 import { seededRandom } from '../../src/base/random.ts'

@@ -1,4 +1,4 @@
-import type { Work } from '../../src/api/record.ts'
+import type { Work } from '../../src/api/state/record.ts'
 
 /**
  * An upgrade that Drover never began, as a kubelet can write it into the record of its own Node. No

@@ -4,7 +4,7 @@
  */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Container } from 'kubernetes-types/core/v1.d.ts'
-import type { Plan } from '../../src/api/plan.ts'
+import type { Plan } from '../../src/api/plan/plan.ts'
 import { type JsonObject, stringifyJson } from '../../src/base/json.ts'
 import type { JobInput } from '../../src/suc/pod.ts'
 import { withMarks } from '../../src/suc/ownership.ts'

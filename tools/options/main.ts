@@ -18,7 +18,7 @@ const PROGRAMS = [
   'kube-proxy',
   'kubelet',
 ]
-const FILE = 'src/api/rejected-options.ts'
+const FILE = 'src/api/releases/rejected-options.ts'
 const FLAGS_FILE = 'src/payload/prechecks/known-flags.ts'
 
 interface Options {

@@ -1,6 +1,6 @@
 /** The contents of the file that `drover report --bundle` writes. Its layout is not stable. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import { bundleIn } from '../../api/bundle.ts'
+import { bundleIn } from '../../api/pods/bundle.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Json, JsonObject } from '../../base/json.ts'
 import { lastErrorOf } from '../../base/log-excerpt.ts'

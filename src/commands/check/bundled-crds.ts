@@ -1,14 +1,14 @@
 /** Checks whether the target's bundled charts would make Helm delete the user's objects. */
-import type { ChartChange } from '../../api/bundled-crds.ts'
+import type { ChartChange } from '../../api/releases/bundled-crds.ts'
 import {
   afterReleases,
   CHART_NAMESPACE,
   crdHazardOf,
   type InstalledChart,
-} from '../../api/crd-hazard.ts'
-import { recordedChanges, type RecordedStepBack } from '../../api/crd-inventory.ts'
-import { type CrdReport, crdReport } from '../../api/crd-report.ts'
-import type { Version } from '../../api/version.ts'
+} from '../../api/releases/crd-hazard.ts'
+import { recordedChanges, type RecordedStepBack } from '../../api/releases/crd-inventory.ts'
+import { type CrdReport, crdReport } from '../../api/releases/crd-report.ts'
+import type { Version } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import { readInstalledChart } from '../../controller/gather/bundled-crds.ts'
 import { readCrdInventory } from '../../controller/gather/crd-inventory.ts'

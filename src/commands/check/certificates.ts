@@ -1,6 +1,6 @@
 /** Reports expiring certificates. Events can be forged, so none of this is ever an error. */
-import { isAtLeast } from '../../api/bundled-crds.ts'
-import type { FirstReleases } from '../../api/known-crds.ts'
+import { isAtLeast } from '../../api/releases/bundled-crds.ts'
+import type { FirstReleases } from '../../api/releases/known-crds.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../../kube/client/client.ts'

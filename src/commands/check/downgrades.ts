@@ -1,7 +1,7 @@
 /** Checks whether the upgrade image would refuse a downgrade that the policy allows. */
-import { entrypointArgs, isOwnImage } from '../../api/classify.ts'
-import type { ContainerSpec } from '../../api/plan.ts'
-import { compareVersions, parseVersion, type Version } from '../../api/version.ts'
+import { entrypointArgs, isOwnImage } from '../../api/plan/classify.ts'
+import type { ContainerSpec } from '../../api/plan/plan.ts'
+import { compareVersions, parseVersion, type Version } from '../../api/releases/version.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { goesBack } from '../../rollout/reconcile/rollout.ts'

@@ -1,7 +1,7 @@
 /** Finds what would block a drain, and what a drain would destroy. Pods are read page by page. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { minorsBetween, parseCore } from '../../api/version.ts'
+import { minorsBetween, parseCore } from '../../api/releases/version.ts'
 import { getOrSet, groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
 import { drainPod } from '../../controller/gather/drain-pod.ts'

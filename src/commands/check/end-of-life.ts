@@ -1,6 +1,6 @@
 /** Warns of minor versions that Kubernetes no longer maintains. */
-import { END_OF_LIFE, type EndOfLife } from '../../api/end-of-life.ts'
-import { parseCore } from '../../api/version.ts'
+import { END_OF_LIFE, type EndOfLife } from '../../api/releases/end-of-life.ts'
+import { parseCore } from '../../api/releases/version.ts'
 import { upToFive } from '../../base/text.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import type { CheckedUpgrade } from './upgrade.ts'

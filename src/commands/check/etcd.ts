@@ -1,7 +1,7 @@
 /** Checks etcd: its quorum, its version and its snapshots. */
-import { etcdProblem, etcdRemedy, prepares, skippedEtcd } from '../../api/etcd-version.ts'
-import { ETCD_3_6, hasReached } from '../../api/known-risks.ts'
-import { parseVersion } from '../../api/version.ts'
+import { etcdProblem, etcdRemedy, prepares, skippedEtcd } from '../../api/releases/etcd-version.ts'
+import { ETCD_3_6, hasReached } from '../../api/releases/known-risks.ts'
+import { parseVersion } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
 import { listSnapshots } from '../../controller/gather/etcd-snapshots.ts'

@@ -1,7 +1,7 @@
 /** Evaluates a chart's `kubeVersion`, by translating Masterminds/semver's syntax into npm's. */
 import satisfies from 'semver/functions/satisfies.js'
 import validRange from 'semver/ranges/valid.js'
-import type { CoreVersion } from '../../api/version.ts'
+import type { CoreVersion } from '../../api/releases/version.ts'
 
 const MAX_LENGTH = 200
 

@@ -1,6 +1,6 @@
 /** Finds Helm releases whose chart does not support the target version. */
 import type { Secret } from 'kubernetes-types/core/v1.d.ts'
-import type { Version } from '../../api/version.ts'
+import type { Version } from '../../api/releases/version.ts'
 import type { Clock } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
 import { isBundledChart } from '../../controller/gather/bundled.ts'

@@ -2,7 +2,7 @@
  * Finds requests for APIs that the target version no longer serves, in the stable metric
  * `apiserver_requested_deprecated_apis` (k8s.io/apiserver, pkg/endpoints/metrics/metrics.go).
  */
-import { minorsBetween, type Version } from '../../api/version.ts'
+import { minorsBetween, type Version } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { attempt } from '../cluster/attempt.ts'

@@ -1,7 +1,7 @@
 /** Reports the known risks of the target version. Those of etcd that block are in etcd.ts. */
-import { publicRevision } from '../../api/known-releases.ts'
-import { CGROUP_V1, crosses } from '../../api/known-risks.ts'
-import { parseCore } from '../../api/version.ts'
+import { publicRevision } from '../../api/releases/known-releases.ts'
+import { CGROUP_V1, crosses } from '../../api/releases/known-risks.ts'
+import { parseCore } from '../../api/releases/version.ts'
 import { plural } from '../../base/text.ts'
 import {
   type OptionSeverity,

@@ -9,7 +9,7 @@ import {
   rollbackOfPlan,
   SUPERVISED_ROLLBACK,
   SUPERVISION_OFF,
-} from '../../api/rollback.ts'
+} from '../../api/messages/rollback.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { upToFive } from '../../base/text.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'

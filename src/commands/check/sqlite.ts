@@ -1,6 +1,6 @@
 /** Checks the backup of a cluster that runs no etcd. */
-import { runsOwnPayload, skipsBackup } from '../../api/supervision.ts'
-import { parseVersion } from '../../api/version.ts'
+import { runsOwnPayload, skipsBackup } from '../../api/policy/supervision.ts'
+import { parseVersion } from '../../api/releases/version.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { expectsSupervision } from '../../rollout/supervision/obstacles.ts'

@@ -1,6 +1,6 @@
 /** Checks an upgrade of several steps one by one, each as the cluster will be when it begins. */
-import { goesBackInTime } from '../../api/known-releases.ts'
-import { compareToTarget, type Version } from '../../api/version.ts'
+import { goesBackInTime } from '../../api/releases/known-releases.ts'
+import { compareToTarget, type Version } from '../../api/releases/version.ts'
 import type { ClusterState, NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import { isLongOffline } from '../../rollout/reconcile/offline.ts'

@@ -1,5 +1,5 @@
 /** Parses the version that is given with `--to`. */
-import { parseVersion, type Version } from '../../api/version.ts'
+import { parseVersion, type Version } from '../../api/releases/version.ts'
 import { DroverError } from '../../base/errors.ts'
 
 /**

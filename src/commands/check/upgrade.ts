@@ -2,16 +2,16 @@
  * The upgrade that is checked, in the form that the controller's guards take. Checks ask the
  * guards, so that they cannot disagree with the controller.
  */
-import { classify } from '../../api/classify.ts'
-import type { DrainSpec, Plan } from '../../api/plan.ts'
-import type { PathRelease } from '../../api/upgrade-path.ts'
+import { classify } from '../../api/plan/classify.ts'
+import type { DrainSpec, Plan } from '../../api/plan/plan.ts'
+import type { PathRelease } from '../../api/state/upgrade-path.ts'
 import {
   compareVersions,
   parseVersion,
   runsExactly,
   toTagForm,
   type Version,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { planView } from '../../controller/watch/views.ts'
 import { joinedAhead } from '../../rollout/guards/versions.ts'
 import { isVerifiedByKubelet } from '../../rollout/plans/target-version.ts'

@@ -1,5 +1,5 @@
 /** Checks the path to the target version, and the version skew before and during the upgrade. */
-import { hasWithdrawn, isBlocked } from '../../api/release.ts'
+import { hasWithdrawn, isBlocked } from '../../api/policy/release.ts'
 import {
   type CoreVersion,
   DISTRIBUTION_NAMES,
@@ -8,7 +8,7 @@ import {
   parseCore,
   parseVersion,
   type Version,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { plural } from '../../base/text.ts'
 import { isApiServerTooOld, isKubeletTooOld } from '../../rollout/guards/skew.ts'
 import { requireVersionAllowed } from '../../rollout/guards/versions.ts'

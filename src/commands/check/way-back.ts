@@ -5,8 +5,8 @@ import {
   type Reversibility,
   reversibilityOf,
   whyOnlyRestore,
-} from '../../api/reversibility.ts'
-import { compareVersions, type Version } from '../../api/version.ts'
+} from '../../api/releases/reversibility.ts'
+import { compareVersions, type Version } from '../../api/releases/version.ts'
 import { isLabeledServer, isTrustedEtcdMember } from '../../rollout/reconcile/node.ts'
 import type { WayBack } from './result.ts'
 import { type CheckedUpgrade, versionsOf } from './upgrade.ts'

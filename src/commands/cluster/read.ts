@@ -3,9 +3,9 @@
  * role and `drover-viewer` lack `get`.
  */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { decodePolicy } from '../../api/decode-policy.ts'
+import { decodePolicy } from '../../api/policy/decode-policy.ts'
 import { plansPath, policiesPath } from '../../api/names.ts'
-import type { PolicyView } from '../../api/policy.ts'
+import type { PolicyView } from '../../api/policy/policy.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { nodeView, planView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'

@@ -1,6 +1,6 @@
 /** Lets a simulated cluster run the pods of `drover install`, and those that its controller creates. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import { UNPACK_CONTAINER } from '../../api/bundle.ts'
+import { UNPACK_CONTAINER } from '../../api/pods/bundle.ts'
 import type { Log } from '../../base/log.ts'
 import type { Outside } from '../../base/process.ts'
 import { runController } from '../../controller/run.ts'

@@ -1,6 +1,6 @@
 /** What the demo upgrades: the Plans of the RKE2 documentation, workloads, and shortened times. */
-import { END_OF_LIFE } from '../../api/end-of-life.ts'
-import { formatPlanState } from '../../api/memory.ts'
+import { END_OF_LIFE } from '../../api/releases/end-of-life.ts'
+import { formatPlanState } from '../../api/state/memory.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { SETTINGS_CONFIG_MAP } from '../install/manifest.ts'
 import { withFirstSettings } from '../install/objects.ts'

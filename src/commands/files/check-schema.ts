@@ -2,8 +2,8 @@
  * Checks a value against an OpenAPI schema, as the API server does with strict field validation.
  * CEL rules are left to the decoders in src/api/, which have the same rules.
  */
-import type { Schema } from '../../api/crd-parts.ts'
-import type { FieldPath } from '../../api/fault.ts'
+import type { Schema } from '../../api/schema/crd-parts.ts'
+import type { FieldPath } from '../../api/schema/fault.ts'
 import { isObject, type Json, type JsonObject } from '../../base/json.ts'
 import { type FileProblem, quotedPathText } from './manifest.ts'
 import { nearestName } from './nearest-name.ts'

@@ -1,5 +1,5 @@
 /** Reads a release's list of images, such as k3s-images.txt. */
-import { isPinnedImage } from '../../api/image-list.ts'
+import { isPinnedImage } from '../../api/state/image-list.ts'
 import { decodeText } from '../../base/decode-text.ts'
 import { bounded } from '../../base/plain-text.ts'
 

@@ -1,5 +1,5 @@
 /** The kinds that Drover reads from files, and how to tell a typo from an unrelated object. */
-import { planCRD } from '../../api/crd.ts'
+import { planCRD } from '../../api/plan/crd.ts'
 import {
   trueOrFalse,
   integer,
@@ -8,8 +8,8 @@ import {
   type Schema,
   text,
   textMap,
-} from '../../api/crd-parts.ts'
-import { policyCRD } from '../../api/crd-policy.ts'
+} from '../../api/schema/crd-parts.ts'
+import { policyCRD } from '../../api/policy/crd-policy.ts'
 import { isObject, type JsonObject } from '../../base/json.ts'
 import type { Manifest } from './manifest.ts'
 import { nearestName } from './nearest-name.ts'

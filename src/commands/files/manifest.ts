@@ -1,5 +1,5 @@
 /** What reading manifests returns, and its limits. */
-import type { FieldPath } from '../../api/fault.ts'
+import type { FieldPath } from '../../api/schema/fault.ts'
 import type { JsonObject } from '../../base/json.ts'
 
 /** Of all input together. Aliases may add as much again. */

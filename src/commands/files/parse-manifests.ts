@@ -1,5 +1,5 @@
 /** Turns files into the objects that `kubectl apply` would send, and checks them. */
-import type { FieldPath } from '../../api/fault.ts'
+import type { FieldPath } from '../../api/schema/fault.ts'
 import { decodeText } from '../../base/decode-text.ts'
 import { isObject, type Json, type JsonObject } from '../../base/json.ts'
 import { checkObject } from './check-object.ts'

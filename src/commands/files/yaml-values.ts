@@ -3,7 +3,7 @@
  * sigs.k8s.io/yaml, and remembers the line of every field.
  */
 import { EVENT_ID, type Event, getScalarValue, SCALAR_STYLE, type ScalarEvent } from 'js-yaml'
-import type { FieldPath } from '../../api/fault.ts'
+import type { FieldPath } from '../../api/schema/fault.ts'
 import { isObject, type Json } from '../../base/json.ts'
 import { MAX_DEPTH, MAX_INPUT_TEXT, quote } from './manifest.ts'
 import { type Chunk, lineCounter } from './split-documents.ts'

@@ -1,6 +1,6 @@
 /** Responds to the requests for a ring's release channel, from what it last read of the ring. */
-import { isBlocked, isVersionName } from '../../api/release.ts'
-import { minorName, parseVersion, toReleaseForm } from '../../api/version.ts'
+import { isBlocked, isVersionName } from '../../api/policy/release.ts'
+import { minorName, parseVersion, toReleaseForm } from '../../api/releases/version.ts'
 import type { Reply } from '../../base/http-server.ts'
 import type { Log } from '../../base/log.ts'
 import { WITHDRAWN_HEADER } from '../../suc/channel.ts'

@@ -1,13 +1,13 @@
 /** What a cluster's Plans say about releases. A member may be faulty, so each name is checked. */
-import { classify } from '../../api/classify.ts'
-import type { Plan } from '../../api/plan.ts'
-import { isBlocked, isVersionName } from '../../api/release.ts'
+import { classify } from '../../api/plan/classify.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { isBlocked, isVersionName } from '../../api/policy/release.ts'
 import {
   compareVersionTexts,
   isKubernetesVersion,
   parseCore,
   toReleaseForm,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { isComplete } from '../../rollout/reconcile/rollout.ts'

@@ -2,7 +2,7 @@
  * Decides what a ring of clusters offers as a release channel. All evidence is in the Plans, so a
  * restart changes nothing, and replicas agree.
  */
-import { minorName, parseVersion } from '../../api/version.ts'
+import { minorName, parseVersion } from '../../api/releases/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
 import type { Plans, Reading } from './members.ts'

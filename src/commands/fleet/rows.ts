@@ -3,9 +3,9 @@
  * and states are released names. No nodes are read, so that hundreds of clusters take seconds.
  */
 import * as z from 'zod'
-import type { Prefixes } from '../../api/advice.ts'
-import { isVersionName } from '../../api/release.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
+import { isVersionName } from '../../api/policy/release.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { bounded } from '../../base/plain-text.ts'

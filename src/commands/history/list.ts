@@ -1,5 +1,9 @@
 /** The recorded rollouts, as `drover history -o json` prints them. All keys are released names. */
-import { type RecordedFailure, type ServerRecord, storedHistoryOf } from '../../api/history.ts'
+import {
+  type RecordedFailure,
+  type ServerRecord,
+  storedHistoryOf,
+} from '../../api/state/history.ts'
 import { ANNOTATION_HISTORY } from '../../api/names.ts'
 import { notFound } from '../../base/errors.ts'
 import { upToFive } from '../../base/text.ts'

@@ -2,7 +2,7 @@
  * Makes the changes of an installation in an order that can be interrupted anywhere. SUC is stopped
  * last, and the pods of Drover, which stand by until then, take over without this command.
  */
-import { bundleIn } from '../../api/bundle.ts'
+import { bundleIn } from '../../api/pods/bundle.ts'
 import { DroverError, messageOf } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'

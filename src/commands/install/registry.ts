@@ -1,6 +1,6 @@
 /** Chooses where a first installation pulls Node.js from. */
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
-import { PRIME_REGISTRY } from '../../api/registries.ts'
+import { PRIME_REGISTRY } from '../../api/releases/registries.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'

@@ -2,9 +2,9 @@
  * What `drover pause`, `resume`, `approve`, `retry` and `abort` change on a Plan, and `hold` and
  * `release` on a node. Each sets or removes annotations.
  */
-import { abortPatch, isAborted } from '../../api/abort.ts'
-import { toReleaseForm } from '../../api/version.ts'
-import { parseMemory } from '../../api/memory.ts'
+import { abortPatch, isAborted } from '../../api/state/abort.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
+import { parseMemory } from '../../api/state/memory.ts'
 import {
   ANNOTATION_ABORT,
   ANNOTATION_APPROVE,
@@ -15,7 +15,7 @@ import {
   ANNOTATION_RETRY,
   ANNOTATION_START,
 } from '../../api/names.ts'
-import type { PlanStatus } from '../../api/plan.ts'
+import type { PlanStatus } from '../../api/plan/plan.ts'
 import { DroverError } from '../../base/errors.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import { shellCommand } from '../../base/shell.ts'

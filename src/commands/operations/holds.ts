@@ -1,7 +1,7 @@
 /** Lists what operators have stopped: nodes, Plans, or a whole namespace. */
-import { isAborted } from '../../api/abort.ts'
+import { isAborted } from '../../api/state/abort.ts'
 import { ANNOTATION_PAUSED } from '../../api/names.ts'
-import type { PolicyView } from '../../api/policy.ts'
+import type { PolicyView } from '../../api/policy/policy.ts'
 import { namespaceView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'

@@ -10,7 +10,7 @@ import {
   LABEL_PLAN,
   LABEL_ROLE,
 } from '../../api/names.ts'
-import type { FailureRecord, Work } from '../../api/record.ts'
+import type { FailureRecord, Work } from '../../api/state/record.ts'
 import { notFound } from '../../base/errors.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
 import type { Client } from '../../kube/client/client.ts'

@@ -2,7 +2,7 @@
  * A report as Markdown. Text from the cluster goes into code spans and blocks, because backslashes
  * would not stop a ticket system from turning it into links and mentions.
  */
-import type { Rollback } from '../../api/rollback.ts'
+import type { Rollback } from '../../api/messages/rollback.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import type { ListedRollout } from '../history/list.ts'

@@ -3,8 +3,8 @@
  * All keys are released names. A value that is not recorded is undefined, and never estimated.
  */
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
-import type { NodeUpgrade } from '../../api/plan.ts'
-import { isAtListedStep } from '../../api/upgrade-path.ts'
+import type { NodeUpgrade } from '../../api/plan/plan.ts'
+import { isAtListedStep } from '../../api/state/upgrade-path.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Settings } from '../../base/settings.ts'
 import { withoutPassword } from '../../base/url.ts'

@@ -1,7 +1,7 @@
 /** What `drover start` changes: it sets or removes the annotation drover.io/start on Plans. */
 import { ANNOTATION_START, plansPath } from '../../api/names.ts'
-import { formatStartRequest, isSameVersion, type StartRequest } from '../../api/release.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import { formatStartRequest, isSameVersion, type StartRequest } from '../../api/policy/release.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
 import { getOrSet } from '../../base/cached.ts'
 import { CommandError, notFound } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'

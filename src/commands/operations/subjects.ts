@@ -1,7 +1,7 @@
 /** Reads the Plans or nodes of an action, with what the action has to know about them. */
 import { plansPath } from '../../api/names.ts'
-import type { PlanStatus } from '../../api/plan.ts'
-import type { PolicyView } from '../../api/policy.ts'
+import type { PlanStatus } from '../../api/plan/plan.ts'
+import type { PolicyView } from '../../api/policy/policy.ts'
 import { CommandError, flagHint, notFound } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Settings } from '../../base/settings.ts'

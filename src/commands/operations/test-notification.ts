@@ -1,7 +1,7 @@
 /** Asks the controller to send a test notification, and waits for the result. */
 import { ANNOTATION_TEST_NOTIFICATION, policiesPath } from '../../api/names.ts'
-import type { WebhookResult } from '../../api/notify.ts'
-import type { PolicyView } from '../../api/policy.ts'
+import type { WebhookResult } from '../../api/policy/notify.ts'
+import type { PolicyView } from '../../api/policy/policy.ts'
 import { CommandError, DroverError } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import { isAdmissionDenied, isForbidden } from '../../kube/client/api-error.ts'

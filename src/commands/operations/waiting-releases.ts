@@ -1,7 +1,12 @@
 /** Finds the releases that Plans wait for, and what else would delay one that is started. */
-import type { Blocker, BlockerReason } from '../../api/reasons.ts'
-import { hasWithdrawn, isBlocked, isSameVersion, type StartRequest } from '../../api/release.ts'
-import { toReleaseForm, toTagForm } from '../../api/version.ts'
+import type { Blocker, BlockerReason } from '../../api/reasons/reasons.ts'
+import {
+  hasWithdrawn,
+  isBlocked,
+  isSameVersion,
+  type StartRequest,
+} from '../../api/policy/release.ts'
+import { toReleaseForm, toTagForm } from '../../api/releases/version.ts'
 import { plural } from '../../base/text.ts'
 import { earlierPlans } from '../../rollout/guards/earlier-plans.ts'
 import { checkNode, checkPlan } from '../../rollout/guards/guard.ts'

@@ -2,7 +2,7 @@
  * Speeds up the rehearsal of many nodes. Nodes that would use a slot one after another are modeled
  * as one upgrade that takes as long as all of them. Blockers still come from `decide`.
  */
-import type { PlanKey, Work } from '../../api/record.ts'
+import type { PlanKey, Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { requireFailuresWithinLimits } from '../../rollout/guards/drain-timeouts.ts'
 import { drainTimeoutOf } from '../../rollout/guards/failures.ts'

@@ -3,9 +3,9 @@
  * and virtual time passes. It only knows how long things take; all rules are those of `decide`.
  */
 import { ANNOTATION_HISTORY } from '../../api/names.ts'
-import { CHART_WITHOUT_CRDS } from '../../api/crd-hazard.ts'
+import { CHART_WITHOUT_CRDS } from '../../api/releases/crd-hazard.ts'
 import { FIELD_MANAGER, LABEL_IN_FLIGHT } from '../../api/names.ts'
-import { formatRecord, parseRecord } from '../../api/record.ts'
+import { formatRecord, parseRecord } from '../../api/state/record.ts'
 import { createLeaderCache } from '../../controller/gather/leader-cache.ts'
 import { jobView, podView } from '../../controller/watch/views.ts'
 import type { Action } from '../../rollout/reconcile/decision.ts'

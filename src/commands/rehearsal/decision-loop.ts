@@ -1,6 +1,6 @@
 /** Runs the controller's own `decide` in a loop, against a model of the cluster on virtual time. */
 import { ANNOTATION_APPROVE, planLabel } from '../../api/names.ts'
-import type { PlanKey } from '../../api/record.ts'
+import type { PlanKey } from '../../api/state/record.ts'
 import { updateLeaderCache } from '../../controller/gather/leader-cache.ts'
 import { decide } from '../../rollout/decide.ts'
 import type { Decision } from '../../rollout/reconcile/decision.ts'

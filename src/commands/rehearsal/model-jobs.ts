@@ -1,7 +1,7 @@
 /** Runs the Jobs and image pulls of the cluster model, and applies their effects to the nodes. */
-import { IMAGE_CHECK_ROLE } from '../../api/image-list.ts'
+import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
 import { AHEAD_ROLE, LABEL_NODE, LABEL_ROLE } from '../../api/names.ts'
-import type { Work } from '../../api/record.ts'
+import type { Work } from '../../api/state/record.ts'
 import { COMPONENTS } from '../../kube/objects/node-config.ts'
 import type {
   ClusterState,
@@ -14,7 +14,7 @@ import { type Durations, reboots } from './durations.ts'
 import type { ModelObjects } from './model-objects.ts'
 import { type createBatcher, postponed } from './batching.ts'
 import type { RehearsalClock } from './virtual-clock.ts'
-import { PROBE_CHECKS, PROBE_ROLE } from '../../api/probe.ts'
+import { PROBE_CHECKS, PROBE_ROLE } from '../../api/pods/probe.ts'
 
 export interface JobContext {
   readonly objects: ModelObjects

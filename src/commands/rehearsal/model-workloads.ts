@@ -4,7 +4,7 @@
  * on the node with the fewest pods of the same owner, then with the fewest pods overall.
  */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { LABEL_DETACHED, LABEL_TEMPLATE_HASH } from '../../api/workloads.ts'
+import { LABEL_DETACHED, LABEL_TEMPLATE_HASH } from '../../api/policy/workloads.ts'
 import { getOrSet } from '../../base/cached.ts'
 import { databaseOf } from '../../kube/objects/cloudnative-pg.ts'
 import { budgetsFor, ignoresBudgets } from '../../kube/objects/pod-disruption-budget.ts'

@@ -1,7 +1,7 @@
 /** Records the upgrades and waits of a rehearsal. */
-import type { Blocker } from '../../api/reasons.ts'
-import type { PlanKey, Work } from '../../api/record.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import type { Blocker } from '../../api/reasons/reasons.ts'
+import type { PlanKey, Work } from '../../api/state/record.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
 import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
 import type { Action, Decision } from '../../rollout/reconcile/decision.ts'
 import { recordOf } from '../../rollout/reconcile/node.ts'

@@ -1,6 +1,6 @@
 /** Predicts the rollouts of a cluster: their order, their duration, and what will block them. */
-import { type Blocker, isRoutine } from '../../api/reasons.ts'
-import type { PlanKey } from '../../api/record.ts'
+import { type Blocker, isRoutine } from '../../api/reasons/reasons.ts'
+import type { PlanKey } from '../../api/state/record.ts'
 import type { RehearsedRelease } from './releases.ts'
 import { failedChannels, type Snapshot } from './snapshot.ts'
 import { type Durations, durationsFor, isMeasured } from './durations.ts'

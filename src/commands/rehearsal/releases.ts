@@ -1,7 +1,7 @@
 /** Records what becomes of the Plans' releases during a rehearsal. */
-import type { UpcomingRelease } from '../../api/plan.ts'
-import type { PlanKey } from '../../api/record.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import type { UpcomingRelease } from '../../api/plan/plan.ts'
+import type { PlanKey } from '../../api/state/record.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
 import type { ClusterState, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { wallOf } from '../../rollout/reconcile/stamps.ts'
 import type { Halt, RehearsedUpgrade } from './recorder.ts'

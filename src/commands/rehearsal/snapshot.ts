@@ -3,7 +3,7 @@
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { minorName, parseCore, parseVersion } from '../../api/version.ts'
+import { minorName, parseCore, parseVersion } from '../../api/releases/version.ts'
 import { CommandError, messageOf } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'

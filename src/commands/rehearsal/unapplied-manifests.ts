@@ -1,5 +1,5 @@
 /** Substitutes Plans, RolloutPolicies and Secrets that are not applied yet for the cluster's. */
-import { decodePolicy } from '../../api/decode-policy.ts'
+import { decodePolicy } from '../../api/policy/decode-policy.ts'
 import { ANNOTATION_MEMORY } from '../../api/names.ts'
 import { CommandError } from '../../base/errors.ts'
 import { isObject, type JsonObject } from '../../base/json.ts'

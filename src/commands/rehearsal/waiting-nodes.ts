@@ -2,7 +2,7 @@
  * A Plan's queue, with the blocker that would make the Plan skip each node. Shared by the
  * rehearsal, the view and `drover explain`.
  */
-import type { Blocker } from '../../api/reasons.ts'
+import type { Blocker } from '../../api/reasons/reasons.ts'
 import { requireDrainRetryDue } from '../../rollout/guards/drain-timeouts.ts'
 import type { NodeGuard } from '../../rollout/guards/guard.ts'
 import {

@@ -1,7 +1,7 @@
 /** What a restart takes over from the Plans that upgrade its nodes. */
 import { isDeepStrictEqual } from 'node:util'
-import type { ContainerSpec, Plan, PlanSpec } from '../../api/plan.ts'
-import { RESTART_PLAN } from '../../api/restart.ts'
+import type { ContainerSpec, Plan, PlanSpec } from '../../api/plan/plan.ts'
+import { RESTART_PLAN } from '../../api/state/restart.ts'
 import type { Settings } from '../../base/settings.ts'
 import { upToFive } from '../../base/text.ts'
 import { selectNodes } from '../../rollout/plans/node-selector.ts'

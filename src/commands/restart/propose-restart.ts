@@ -1,14 +1,14 @@
 /** Decides what the Plan of a restart is. It performs no I/O. */
-import type { Prefixes } from '../../api/advice.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
 import { ANNOTATION_RESTART, PLAN_API_VERSION, planLabel } from '../../api/names.ts'
-import type { Plan, PlanSpec } from '../../api/plan.ts'
+import type { Plan, PlanSpec } from '../../api/plan/plan.ts'
 import {
   RESTART_IMAGE,
   RESTART_PLAN,
   type RestartRequest,
   restartMarkOf,
-} from '../../api/restart.ts'
-import { parseVersion } from '../../api/version.ts'
+} from '../../api/state/restart.ts'
+import { parseVersion } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Settings } from '../../base/settings.ts'

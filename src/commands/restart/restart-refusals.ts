@@ -1,7 +1,7 @@
 /** Reasons not to begin a restart. Each function throws `CannotRestart`. */
-import type { Prefixes } from '../../api/advice.ts'
-import type { Plan } from '../../api/plan.ts'
-import { isRestartPlan, RESTART_PLAN } from '../../api/restart.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { isRestartPlan, RESTART_PLAN } from '../../api/state/restart.ts'
 import type { Settings } from '../../base/settings.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { upToFive } from '../../base/text.ts'

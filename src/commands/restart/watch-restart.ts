@@ -1,5 +1,5 @@
 /** Watches a restart until it has ended, or cannot continue without manual action. */
-import type { Plan } from '../../api/plan.ts'
+import type { Plan } from '../../api/plan/plan.ts'
 import type { Process } from '../../base/process.ts'
 import { plural } from '../../base/text.ts'
 import { createClient } from '../../kube/client/client.ts'

@@ -2,7 +2,7 @@
  * The images in a release's lists that only an optional part uses. Sources: K3s' manifests/ and
  * scripts/airgap/image-list.txt; RKE2's scripts/build-images and pkg/cli/cmds/server.go.
  */
-import type { Distribution } from '../../api/version.ts'
+import type { Distribution } from '../../api/releases/version.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import { isSwitchedOn, itemsOf, type ServerConfig } from './server-config.ts'
 

@@ -1,6 +1,6 @@
 /** Lists the releases that a cluster can upgrade to next. */
-import { isBlocked } from '../../api/release.ts'
-import { revisionWithImage } from '../../api/revisions.ts'
+import { isBlocked } from '../../api/policy/release.ts'
+import { revisionWithImage } from '../../api/releases/revisions.ts'
 import {
   compareToTarget,
   type Distribution,
@@ -8,7 +8,7 @@ import {
   type Order,
   parseVersion,
   type Version,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { withDeadline } from '../../base/abort.ts'
 import type { Process } from '../../base/process.ts'
 import { shellCommand } from '../../base/shell.ts'

@@ -1,5 +1,5 @@
 /** Decides whether a rehearsal is a reason not to start. */
-import type { BlockerReason } from '../../api/reasons.ts'
+import type { BlockerReason } from '../../api/reasons/reasons.ts'
 import { isIncomplete, type Rehearsal } from '../rehearsal/rehearse.ts'
 import { isIntended } from '../view/outcome.ts'
 

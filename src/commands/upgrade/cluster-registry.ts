@@ -1,5 +1,5 @@
 /** Finds the registry from which the cluster pulls the images of its release. */
-import { PRIME_REGISTRY } from '../../api/registries.ts'
+import { PRIME_REGISTRY } from '../../api/releases/registries.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { bounded } from '../../base/plain-text.ts'
 import { upToFive } from '../../base/text.ts'

@@ -1,8 +1,8 @@
 /** What `drover upgrade` says about its steps, and about revisions without an image. */
-import { prepares, skippedEtcd } from '../../api/etcd-version.ts'
+import { prepares, skippedEtcd } from '../../api/releases/etcd-version.ts'
 import { ANNOTATION_PATH } from '../../api/names.ts'
-import type { PathRelease } from '../../api/upgrade-path.ts'
-import { compareVersions, toReleaseForm } from '../../api/version.ts'
+import type { PathRelease } from '../../api/state/upgrade-path.ts'
+import { compareVersions, toReleaseForm } from '../../api/releases/version.ts'
 import { serverVersions } from '../../rollout/plans/revision-facts.ts'
 import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'

@@ -1,8 +1,8 @@
 /** The text that `drover rollback` shows before it asks. */
-import type { Prefixes } from '../../api/advice.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
 import { ANNOTATION_PAUSED, ANNOTATION_ROLLBACK } from '../../api/names.ts'
-import type { RollbackStep } from '../../api/rollback-request.ts'
-import { compareVersionTexts } from '../../api/version.ts'
+import type { RollbackStep } from '../../api/state/rollback-request.ts'
+import { compareVersionTexts } from '../../api/releases/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { plural, upToFive } from '../../base/text.ts'
 import { isServer } from '../../rollout/reconcile/node.ts'

@@ -1,15 +1,15 @@
 /** The text that `drover upgrade` shows before it asks. */
-import type { Prefixes } from '../../api/advice.ts'
-import { isOwnImage } from '../../api/classify.ts'
-import { isAborted } from '../../api/abort.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
+import { isOwnImage } from '../../api/plan/classify.ts'
+import { isAborted } from '../../api/state/abort.ts'
 import { ANNOTATION_PAUSED } from '../../api/names.ts'
-import type { Plan } from '../../api/plan.ts'
+import type { Plan } from '../../api/plan/plan.ts'
 import {
   compareVersionTexts,
   isKubernetesVersion,
   toReleaseForm,
   toTagForm,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { plural, upToFive } from '../../base/text.ts'
 import { formatMs } from '../../kube/objects/duration.ts'

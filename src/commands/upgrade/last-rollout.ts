@@ -1,14 +1,14 @@
 /** Reads from the record which release `drover rollback` undoes, and which one it returns to. */
-import { OTHER_VERSIONS } from '../../api/history.ts'
-import type { Plan } from '../../api/plan.ts'
-import { isSameVersion } from '../../api/release.ts'
+import { OTHER_VERSIONS } from '../../api/state/history.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
 import {
   parseRelease,
   type RollbackRequest,
   type RollbackStep,
   rollbackRequestOf,
-} from '../../api/rollback-request.ts'
-import { compareVersions, runsExactly, type Version } from '../../api/version.ts'
+} from '../../api/state/rollback-request.ts'
+import { compareVersions, runsExactly, type Version } from '../../api/releases/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { upToFive } from '../../base/text.ts'
 import { isCurrentServer } from '../../rollout/history/before.ts'

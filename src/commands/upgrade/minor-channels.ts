@@ -1,6 +1,6 @@
 /** Asks for the newest release of each minor version on the way to a target. */
-import { MAX_NAMED_STEPS } from '../../api/upgrade-path.ts'
-import { minorName, minorsBetween, type Version } from '../../api/version.ts'
+import { MAX_NAMED_STEPS } from '../../api/state/upgrade-path.ts'
+import { minorName, minorsBetween, type Version } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import { channelOf } from '../../rollout/plans/ask-channel.ts'

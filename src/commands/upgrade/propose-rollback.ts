@@ -1,15 +1,15 @@
 /** Decides which Plans `drover rollback` changes, and how. It performs no I/O. */
-import type { Plan } from '../../api/plan.ts'
-import { releasesLeftBy } from '../../api/record.ts'
-import { isBlocked, isSameVersion } from '../../api/release.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { releasesLeftBy } from '../../api/state/record.ts'
+import { isBlocked, isSameVersion } from '../../api/policy/release.ts'
 import {
   createRollbackRequest,
   isSameStep,
   type RollbackOptions,
   type RollbackRequest,
   type RollbackStep,
-} from '../../api/rollback-request.ts'
-import { compareVersions, compareVersionTexts, type Version } from '../../api/version.ts'
+} from '../../api/state/rollback-request.ts'
+import { compareVersions, compareVersionTexts, type Version } from '../../api/releases/version.ts'
 import { notFound } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
 import { shellCommand } from '../../base/shell.ts'

@@ -1,16 +1,16 @@
 /** Reasons not to write a proposal. Each function throws `CannotUpgrade`. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { Prefixes } from '../../api/advice.ts'
-import { classify } from '../../api/classify.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
+import { classify } from '../../api/plan/classify.ts'
 import { ANNOTATION_ROLLBACK, LABEL_CONTROLLER } from '../../api/names.ts'
-import { isBlocked } from '../../api/release.ts'
+import { isBlocked } from '../../api/policy/release.ts'
 import {
   DISTRIBUTION_NAMES,
   isKnownMismatch,
   parseVersion,
   toReleaseForm,
   toTagForm,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Settings } from '../../base/settings.ts'

@@ -1,8 +1,8 @@
 /** Turns the lists of `--images` into the images that this cluster's nodes will pull. */
-import type { Prefixes } from '../../api/advice.ts'
-import { MAX_IMAGES } from '../../api/image-list.ts'
-import { isSameVersion } from '../../api/release.ts'
-import { DISTRIBUTION_NAMES, type Version } from '../../api/version.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
+import { MAX_IMAGES } from '../../api/state/image-list.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
+import { DISTRIBUTION_NAMES, type Version } from '../../api/releases/version.ts'
 import type { Settings } from '../../base/settings.ts'
 import { readLeaderDefaults } from '../../controller/setup/published-settings.ts'
 import type { Client } from '../../kube/client/client.ts'

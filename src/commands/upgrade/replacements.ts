@@ -1,11 +1,11 @@
 /** Reads from the Plans which revisions the controller has replaced, because they had no image. */
-import { parseMemory } from '../../api/memory.ts'
+import { parseMemory } from '../../api/state/memory.ts'
 import { ANNOTATION_MEMORY } from '../../api/names.ts'
-import type { Plan } from '../../api/plan.ts'
-import { isSameVersion } from '../../api/release.ts'
-import { lowerRevisions, revisionWithImage } from '../../api/revisions.ts'
-import { pathOf } from '../../api/upgrade-path.ts'
-import type { Version } from '../../api/version.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
+import { lowerRevisions, revisionWithImage } from '../../api/releases/revisions.ts'
+import { pathOf } from '../../api/state/upgrade-path.ts'
+import type { Version } from '../../api/releases/version.ts'
 import type { Target } from './target.ts'
 
 /** The lower revision that the Plan installs in place of its version. */

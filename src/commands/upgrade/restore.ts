@@ -1,8 +1,8 @@
 /** Works out the restore of this cluster: from which backup, and each machine's part in it. */
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
-import { releasesLeftBy } from '../../api/record.ts'
-import { parseRelease } from '../../api/rollback-request.ts'
-import { compareToTarget, toReleaseForm, type Version } from '../../api/version.ts'
+import { releasesLeftBy } from '../../api/state/record.ts'
+import { parseRelease } from '../../api/state/rollback-request.ts'
+import { compareToTarget, toReleaseForm, type Version } from '../../api/releases/version.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { SNAPSHOTS_PATH, snapshotView } from '../../controller/gather/etcd-snapshots.ts'
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'

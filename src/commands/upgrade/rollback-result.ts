@@ -1,8 +1,8 @@
 /** What `drover rollback` says about the nodes when its watch ends. */
-import type { NodeCounts, Plan } from '../../api/plan.ts'
-import { releasesLeftBy } from '../../api/record.ts'
-import { releaseUndoneBy, type RollbackStep } from '../../api/rollback-request.ts'
-import { runsExactly } from '../../api/version.ts'
+import type { NodeCounts, Plan } from '../../api/plan/plan.ts'
+import { releasesLeftBy } from '../../api/state/record.ts'
+import { releaseUndoneBy, type RollbackStep } from '../../api/state/rollback-request.ts'
+import { runsExactly } from '../../api/releases/version.ts'
 import { upToFive } from '../../base/text.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { recordOf } from '../../rollout/reconcile/node.ts'

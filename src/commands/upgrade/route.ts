@@ -1,19 +1,19 @@
 /** Finds the path that `drover upgrade` writes on the Plans. */
-import { isBlocked, isSameVersion } from '../../api/release.ts'
+import { isBlocked, isSameVersion } from '../../api/policy/release.ts'
 import {
   canFollow,
   isAtListedStep,
   pathOf,
   type PathRelease,
   type UpgradePath,
-} from '../../api/upgrade-path.ts'
+} from '../../api/state/upgrade-path.ts'
 import {
   compareVersions,
   minorName,
   minorsBetween,
   toTagForm,
   type Version,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import type { Process } from '../../base/process.ts'
 import { isKubeletTooOld } from '../../rollout/guards/skew.ts'
 import { isAllowedStep } from '../../rollout/guards/versions.ts'

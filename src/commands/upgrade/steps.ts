@@ -1,10 +1,15 @@
 /** Chooses the releases between the servers' version and the target. It performs no I/O. */
-import { type EtcdRisk, prepares, preparingReleases, skippedEtcd } from '../../api/etcd-version.ts'
-import { concurrentPatch, firstRelease } from '../../api/known-releases.ts'
-import { isBlocked } from '../../api/release.ts'
-import { lowerRevisions } from '../../api/revisions.ts'
-import type { PathRelease } from '../../api/upgrade-path.ts'
-import { compareVersions, type Version } from '../../api/version.ts'
+import {
+  type EtcdRisk,
+  prepares,
+  preparingReleases,
+  skippedEtcd,
+} from '../../api/releases/etcd-version.ts'
+import { concurrentPatch, firstRelease } from '../../api/releases/known-releases.ts'
+import { isBlocked } from '../../api/policy/release.ts'
+import { lowerRevisions } from '../../api/releases/revisions.ts'
+import type { PathRelease } from '../../api/state/upgrade-path.ts'
+import { compareVersions, type Version } from '../../api/releases/version.ts'
 import { isOnlyMemberEver } from '../../rollout/guards/versions.ts'
 import { serverVersions } from '../../rollout/plans/revision-facts.ts'
 import { isTrustedEtcdMember } from '../../rollout/reconcile/node.ts'

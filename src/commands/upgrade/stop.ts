@@ -1,9 +1,9 @@
 /** Stops a rollout and waits for its Jobs, so that the steps of a restore stay true. */
-import { abortPatch, isAborted } from '../../api/abort.ts'
+import { abortPatch, isAborted } from '../../api/state/abort.ts'
 import { ANNOTATION_PAUSED, plansPath } from '../../api/names.ts'
-import type { Plan } from '../../api/plan.ts'
-import { isSameVersion } from '../../api/release.ts'
-import { compareVersionTexts } from '../../api/version.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
+import { compareVersionTexts } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'

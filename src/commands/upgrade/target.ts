@@ -1,5 +1,5 @@
 /** Finds the cluster's distribution, and the version that `--to` or `--channel` stands for. */
-import { formatImageList } from '../../api/image-list.ts'
+import { formatImageList } from '../../api/state/image-list.ts'
 import {
   ANNOTATION_ABORT,
   ANNOTATION_ALLOW_VERSION,
@@ -9,9 +9,9 @@ import {
   ANNOTATION_ROLLBACK,
   ANNOTATION_ROLLBACK_ALL,
 } from '../../api/names.ts'
-import type { Plan, PlanSpec } from '../../api/plan.ts'
-import { type RollbackRequest, rollbackRequestOf } from '../../api/rollback-request.ts'
-import { formatPath, pathOf, type UpgradePath } from '../../api/upgrade-path.ts'
+import type { Plan, PlanSpec } from '../../api/plan/plan.ts'
+import { type RollbackRequest, rollbackRequestOf } from '../../api/state/rollback-request.ts'
+import { formatPath, pathOf, type UpgradePath } from '../../api/state/upgrade-path.ts'
 import {
   compareToTarget,
   compareVersionTexts,
@@ -21,7 +21,7 @@ import {
   parseVersion,
   toTagForm,
   type Version,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Outside } from '../../base/process.ts'

@@ -1,6 +1,11 @@
 /** What `--to` can name, and the release that it stands for now. */
-import { firstRelease } from '../../api/known-releases.ts'
-import { type Distribution, minorName, releaseWith, type Version } from '../../api/version.ts'
+import { firstRelease } from '../../api/releases/known-releases.ts'
+import {
+  type Distribution,
+  minorName,
+  releaseWith,
+  type Version,
+} from '../../api/releases/version.ts'
 import type { Process } from '../../base/process.ts'
 import { parseTarget } from '../check/target.ts'
 import { serverVersions } from '../../rollout/plans/revision-facts.ts'

@@ -1,17 +1,17 @@
 /** Watches the rollout until it has ended, or cannot continue without manual action. */
-import { type PlanState, parseMemory } from '../../api/memory.ts'
+import { type PlanState, parseMemory } from '../../api/state/memory.ts'
 import { ANNOTATION_MEMORY, plansPath } from '../../api/names.ts'
-import type { ComponentHealth, MissingWorkload, Plan } from '../../api/plan.ts'
-import type { BlockerReason } from '../../api/reasons.ts'
-import { isSameVersion } from '../../api/release.ts'
-import type { Operation, RollbackRequest } from '../../api/rollback-request.ts'
-import { isAtListedStep } from '../../api/upgrade-path.ts'
+import type { ComponentHealth, MissingWorkload, Plan } from '../../api/plan/plan.ts'
+import type { BlockerReason } from '../../api/reasons/reasons.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
+import type { Operation, RollbackRequest } from '../../api/state/rollback-request.ts'
+import { isAtListedStep } from '../../api/state/upgrade-path.ts'
 import {
   compareToTarget,
   compareVersionTexts,
   toReleaseForm,
   type Version,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { linkedController } from '../../base/abort.ts'
 import { CommandError, messageOf, TransportError } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'

@@ -1,22 +1,22 @@
 /** Says how to write a value that was typed in another form than its field takes. */
-import { planCRD } from '../../api/crd.ts'
-import type { Schema } from '../../api/crd-parts.ts'
-import { policyCRD } from '../../api/crd-policy.ts'
-import { type FieldPath, useValue } from '../../api/fault.ts'
-import { DURATION, GO_DURATION } from '../../api/policy-fields.ts'
+import { planCRD } from '../../api/plan/crd.ts'
+import type { Schema } from '../../api/schema/crd-parts.ts'
+import { policyCRD } from '../../api/policy/crd-policy.ts'
+import { type FieldPath, useValue } from '../../api/schema/fault.ts'
+import { DURATION, GO_DURATION } from '../../api/policy/policy-fields.ts'
 import {
   durationFix,
   durationMsOf,
   suggestChoice,
   suggestPercent,
   suggestVersionChange,
-} from '../../api/suggest.ts'
+} from '../../api/schema/suggest.ts'
 import {
   suggestCron,
   suggestDays,
   suggestInstant,
   suggestZone,
-} from '../../api/suggest-schedule.ts'
+} from '../../api/schema/suggest-schedule.ts'
 import { isObject, type Json, stringifyJson } from '../../base/json.ts'
 import {
   type Manifest,

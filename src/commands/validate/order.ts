@@ -1,8 +1,8 @@
 /** Checks the order in which Plans wait for each other. */
-import { classify, isOwnImage } from '../../api/classify.ts'
-import { type FieldPath, faultAt } from '../../api/fault.ts'
-import type { Plan } from '../../api/plan.ts'
-import { compareVersionTexts, minorsBetween, parseCore } from '../../api/version.ts'
+import { classify, isOwnImage } from '../../api/plan/classify.ts'
+import { type FieldPath, faultAt } from '../../api/schema/fault.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { compareVersionTexts, minorsBetween, parseCore } from '../../api/releases/version.ts'
 import { withoutPassword } from '../../base/url.ts'
 import {
   earlierPlans,

@@ -1,9 +1,9 @@
 /** Finds what is legal but probably wrong in a set of Plans and RolloutPolicies. */
-import { classify } from '../../api/classify.ts'
-import { faultAt } from '../../api/fault.ts'
-import type { Plan } from '../../api/plan.ts'
-import type { PolicyView, RolloutPolicy } from '../../api/policy.ts'
-import { toTagForm } from '../../api/version.ts'
+import { classify } from '../../api/plan/classify.ts'
+import { faultAt } from '../../api/schema/fault.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import type { PolicyView, RolloutPolicy } from '../../api/policy/policy.ts'
+import { toTagForm } from '../../api/releases/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { requireConcurrency } from '../../rollout/guards/plan-eligibility.ts'
 import {

@@ -1,15 +1,15 @@
 /** Checks that a Plan's version, channel and images fit together. */
-import { classify, isKnownImage } from '../../api/classify.ts'
-import { faultAt, useValue } from '../../api/fault.ts'
-import type { Plan } from '../../api/plan.ts'
-import type { RolloutPolicy } from '../../api/policy.ts'
-import { suggestVersion, suggestVersionChange } from '../../api/suggest.ts'
+import { classify, isKnownImage } from '../../api/plan/classify.ts'
+import { faultAt, useValue } from '../../api/schema/fault.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import type { RolloutPolicy } from '../../api/policy/policy.ts'
+import { suggestVersion, suggestVersionChange } from '../../api/schema/suggest.ts'
 import {
   DISTRIBUTION_NAMES,
   type Distribution,
   parseVersion,
   toTagForm,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { imageBasename, parseImage } from '../../kube/objects/image.ts'
 import { requireImageMatchesVersion } from '../../rollout/guards/plan-eligibility.ts'
 import { isPlaceholder, type ValidationFinding, unchecked, withCode } from './finding.ts'

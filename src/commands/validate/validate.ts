@@ -1,7 +1,7 @@
 /** Checks Plans and RolloutPolicies as they are written in files, without a cluster. */
-import { decodePolicy } from '../../api/decode-policy.ts'
-import type { FieldPath } from '../../api/fault.ts'
-import { scriptsIn } from '../../api/secret-scripts.ts'
+import { decodePolicy } from '../../api/policy/decode-policy.ts'
+import type { FieldPath } from '../../api/schema/fault.ts'
+import { scriptsIn } from '../../api/plan/secret-scripts.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { isObject } from '../../base/json.ts'
 import {

@@ -1,7 +1,7 @@
 /** Finds maintenance windows that do not open when their author probably expects. */
-import { faultAt } from '../../api/fault.ts'
-import type { Plan, TimeWindowSpec } from '../../api/plan.ts'
-import type { RolloutPolicy } from '../../api/policy.ts'
+import { faultAt } from '../../api/schema/fault.ts'
+import type { Plan, TimeWindowSpec } from '../../api/plan/plan.ts'
+import type { RolloutPolicy } from '../../api/policy/policy.ts'
 import { formatTime } from '../../base/clock.ts'
 import { nextOccurrence } from '../../kube/objects/cron.ts'
 import { cronName, WEEKDAYS } from '../../kube/objects/cron-names.ts'

@@ -2,11 +2,11 @@
  * Builds the view from the Plans and Nodes of a cluster. Blockers come from the Plans' status;
  * health.ts adds outages.
  */
-import { pluginPrefixes } from '../../api/advice.ts'
-import type { NodeCounts } from '../../api/plan.ts'
-import { BLOCKER_REASONS, isRoutine } from '../../api/reasons.ts'
-import { compareToTarget, compareVersionTexts, parseCore } from '../../api/version.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import { pluginPrefixes } from '../../api/reasons/advice.ts'
+import type { NodeCounts } from '../../api/plan/plan.ts'
+import { BLOCKER_REASONS, isRoutine } from '../../api/reasons/reasons.ts'
+import { compareToTarget, compareVersionTexts, parseCore } from '../../api/releases/version.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import { upToFive } from '../../base/text.ts'
 import { workOn } from '../../rollout/reconcile/node.ts'

@@ -1,6 +1,6 @@
 /** Finds the recorded rollout that a Plan's status is about, and the times that belong to it. */
-import type { NodeUpgrade, Plan } from '../../api/plan.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import type { NodeUpgrade, Plan } from '../../api/plan/plan.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
 import { type ClusterRollout, clusterRolloutsOf } from '../../rollout/history/cluster-rollouts.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { isComplete } from '../../rollout/reconcile/rollout.ts'

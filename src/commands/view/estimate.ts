@@ -4,8 +4,8 @@
  * are assumed to take as long as earlier ones.
  */
 import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_RETRY } from '../../api/names.ts'
-import type { PlanKey } from '../../api/record.ts'
-import { isRoutine } from '../../api/reasons.ts'
+import type { PlanKey } from '../../api/state/record.ts'
+import { isRoutine } from '../../api/reasons/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'

@@ -3,7 +3,7 @@
  * released names.
  */
 import { planLabel } from '../../api/names.ts'
-import type { Blocker } from '../../api/reasons.ts'
+import type { Blocker } from '../../api/reasons/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { isFoundByReconcile, waitingNodes } from '../rehearsal/waiting-nodes.ts'
 import { allBlockers, reconcileWithPlans } from '../../rollout/recheck.ts'

@@ -4,8 +4,8 @@
  * thousands of nodes.
  */
 import { setMaxListeners } from 'node:events'
-import type { Prefixes } from '../../api/advice.ts'
-import { decodePolicy } from '../../api/decode-policy.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
+import { decodePolicy } from '../../api/policy/decode-policy.ts'
 import { policiesPath, plansPath } from '../../api/names.ts'
 import { linkedController } from '../../base/abort.ts'
 import { CommandError, notFound } from '../../base/errors.ts'

@@ -1,5 +1,5 @@
 /** The headline of a notice, such as "Needs manual action". page.html has the same words. */
-import { parseCore } from '../../api/version.ts'
+import { parseCore } from '../../api/releases/version.ts'
 import type { Style } from './terminal-format.ts'
 import type { Notice, Situation, Topic, View } from './view.ts'
 

@@ -3,13 +3,13 @@
  * static pods itself, because the controller reports only the nodes that it works on, and may be
  * down together with the server.
  */
-import { pluginPrefixes, type Prefixes } from '../../api/advice.ts'
-import type { NodeStatus } from '../../api/plan.ts'
-import type { PolicyView } from '../../api/policy.ts'
-import { isRoutine } from '../../api/reasons.ts'
-import type { PlanKey, Work } from '../../api/record.ts'
-import { compareToTarget } from '../../api/version.ts'
-import { OPERATION_WORDS, type Operation } from '../../api/rollback-request.ts'
+import { pluginPrefixes, type Prefixes } from '../../api/reasons/advice.ts'
+import type { NodeStatus } from '../../api/plan/plan.ts'
+import type { PolicyView } from '../../api/policy/policy.ts'
+import { isRoutine } from '../../api/reasons/reasons.ts'
+import type { PlanKey, Work } from '../../api/state/record.ts'
+import { compareToTarget } from '../../api/releases/version.ts'
+import { OPERATION_WORDS, type Operation } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
 import { shortenLine } from '../../base/log-excerpt.ts'
 import type { Settings } from '../../base/settings.ts'

@@ -3,9 +3,9 @@
  * ones in the order of the queue.
  */
 import { planLabel } from '../../api/names.ts'
-import type { NodeStatus, NodeUpgrade, Plan } from '../../api/plan.ts'
-import { isRoutine } from '../../api/reasons.ts'
-import type { Work } from '../../api/record.ts'
+import type { NodeStatus, NodeUpgrade, Plan } from '../../api/plan/plan.ts'
+import { isRoutine } from '../../api/reasons/reasons.ts'
+import type { Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
 import type { Phase } from '../../rollout/reconcile/decision.ts'

@@ -1,18 +1,23 @@
 /** Turns the blockers in a Plan's status into notices. Messages are shown, but never parsed. */
-import { adviceFor, type Prefixes } from '../../api/advice.ts'
-import { clusterLabel, failureCause, failureLine, inCluster } from '../../api/failure-line.ts'
+import { adviceFor, type Prefixes } from '../../api/reasons/advice.ts'
+import {
+  clusterLabel,
+  failureCause,
+  failureLine,
+  inCluster,
+} from '../../api/messages/failure-line.ts'
 import { ANNOTATION_PAUSED } from '../../api/names.ts'
-import type { Plan } from '../../api/plan.ts'
+import type { Plan } from '../../api/plan/plan.ts'
 import {
   BLOCKER_REASONS,
   type BlockerReason,
   defaultEndedBy,
   type EndedBy,
   isRoutine,
-} from '../../api/reasons.ts'
-import type { FailureRecord } from '../../api/record.ts'
-import { canUndo, operationOf } from '../../api/rollback-request.ts'
-import { toReleaseForm } from '../../api/version.ts'
+} from '../../api/reasons/reasons.ts'
+import type { FailureRecord } from '../../api/state/record.ts'
+import { canUndo, operationOf } from '../../api/state/rollback-request.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { reasonGiven } from '../../rollout/guards/guard.ts'
 import { wasHarmedByRelease, isServer, recordOf } from '../../rollout/reconcile/node.ts'

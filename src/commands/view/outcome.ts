@@ -1,5 +1,5 @@
 /** Sums up a view in one word, for exit codes. docs/reference/cli.md lists the states that count. */
-import type { BlockerReason } from '../../api/reasons.ts'
+import type { BlockerReason } from '../../api/reasons/reasons.ts'
 import { mainRolloutNotice } from './headline.ts'
 import type { Notice, PlanRow, View } from './view.ts'
 

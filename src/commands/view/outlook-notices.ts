@@ -1,8 +1,8 @@
 /** Turns the outlooks of Plans into notices. Plans that say the same share one. */
-import { undoAdvice } from '../../api/advice.ts'
-import type { ComponentHealth } from '../../api/plan.ts'
-import { canUndo } from '../../api/rollback-request.ts'
-import { SUPERVISED } from '../../api/supervision.ts'
+import { undoAdvice } from '../../api/reasons/advice.ts'
+import type { ComponentHealth } from '../../api/plan/plan.ts'
+import { canUndo } from '../../api/state/rollback-request.ts'
+import { SUPERVISED } from '../../api/policy/supervision.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { componentsSummary } from '../../rollout/health/cluster-health.ts'

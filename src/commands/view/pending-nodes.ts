@@ -2,15 +2,15 @@
  * What each pending node waits for. The Plan's status names 20 nodes at most, and none while the
  * Plan itself is blocked, so the guards that need only Plans, Nodes and RolloutPolicies run here.
  */
-import type { NodeStatus } from '../../api/plan.ts'
+import type { NodeStatus } from '../../api/plan/plan.ts'
 import {
   blocker,
   type Blocker,
   type BlockerReason,
   defaultEndedBy,
   type EndedBy,
-} from '../../api/reasons.ts'
-import { SUPERVISED } from '../../api/supervision.ts'
+} from '../../api/reasons/reasons.ts'
+import { SUPERVISED } from '../../api/policy/supervision.ts'
 import { clusterStateOf } from '../cluster/state.ts'
 import {
   checkWaiting,

@@ -1,5 +1,5 @@
 /** Collects the notices of several Plans. */
-import type { Prefixes } from '../../api/advice.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
 import { waveToApprove } from '../../rollout/guards/waves.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'

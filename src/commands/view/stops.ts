@@ -2,7 +2,7 @@
  * Pauses and aborts, read from the Plan and its policy. The status reports them only while a
  * controller runs, and only one blocker of the Plan.
  */
-import type { Blocker } from '../../api/reasons.ts'
+import type { Blocker } from '../../api/reasons/reasons.ts'
 import { checkPlan } from '../../rollout/guards/guard.ts'
 import { requireNotAborted, requireNotPaused } from '../../rollout/guards/plan-eligibility.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'

@@ -2,7 +2,7 @@
  * Runs the steps of a decision. Every write has a precondition. A failed step is retried after a
  * backoff and does not affect other steps. The requests themselves are in `write-*.ts`.
  */
-import { blocker } from '../../api/reasons.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
 import { messageOf } from '../../base/errors.ts'
 import { type ApiError, isAdmissionDenied, isForbidden } from '../../kube/client/api-error.ts'
 import type { Action, Step } from '../../rollout/reconcile/decision.ts'

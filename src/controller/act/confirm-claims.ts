@@ -3,9 +3,9 @@
  * an upgrade starts.
  */
 import { ANNOTATION_RETRY, LABEL_IN_FLIGHT, PLAN_PATH_PREFIX, plansPath } from '../../api/names.ts'
-import type { PlanCondition } from '../../api/plan.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { PlanKey } from '../../api/record.ts'
+import type { PlanCondition } from '../../api/plan/plan.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { PlanKey } from '../../api/state/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { hasRoleLabel, isServer } from '../../rollout/reconcile/node.ts'

@@ -3,7 +3,7 @@
  * retried until it is accepted, rejected, too old, or no longer needed.
  */
 import pLimit from 'p-limit'
-import type { Destination } from '../../api/notify.ts'
+import type { Destination } from '../../api/policy/notify.ts'
 import { type Backoff, createBackoff } from '../../kube/client/backoff.ts'
 import type { EventRecorder } from '../../kube/client/events.ts'
 import type { Metrics } from '../../observability/metrics.ts'

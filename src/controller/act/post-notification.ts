@@ -2,8 +2,8 @@
  * One attempt to send a notification to a webhook. URLs and responses are never shown: the URL may
  * be a secret, and an error may quote it.
  */
-import { bodyOf } from '../../api/notify-formats.ts'
-import { type Destination, isWebURL } from '../../api/notify.ts'
+import { bodyOf } from '../../api/messages/notify-formats.ts'
+import { type Destination, isWebURL } from '../../api/policy/notify.ts'
 import { codeOf, TransportError } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import { ApiError } from '../../kube/client/api-error.ts'

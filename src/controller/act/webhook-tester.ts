@@ -3,7 +3,7 @@
  * ahead of the notifications that are queued for it.
  */
 import pLimit from 'p-limit'
-import type { WebhookResult } from '../../api/notify.ts'
+import type { WebhookResult } from '../../api/policy/notify.ts'
 import type { Notification, WebhookTarget } from '../../rollout/reconcile/decision.ts'
 import type { Notifier } from './notifier.ts'
 import { postNotification, type PostResult, type Sender } from './post-notification.ts'

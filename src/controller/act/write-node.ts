@@ -1,6 +1,6 @@
 /** Patches a Node: its labels, its node record and `spec.unschedulable`, in one request. */
 import { ANNOTATION_HOOK, ANNOTATION_RECORD, LABEL_IN_FLIGHT } from '../../api/names.ts'
-import { formatRecord } from '../../api/record.ts'
+import { formatRecord } from '../../api/state/record.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { isConflict } from '../../kube/client/api-error.ts'

@@ -7,7 +7,7 @@ import {
   dropsVersion,
   exposedCrds,
   splitCrdName,
-} from '../../api/bundled-crds.ts'
+} from '../../api/releases/bundled-crds.ts'
 import {
   ANNOTATION_RESOURCE_POLICY,
   ANNOTATION_UNMANAGED,
@@ -18,8 +18,8 @@ import {
   hasObjects,
   type InstalledChart,
   type InstalledCrd,
-} from '../../api/crd-hazard.ts'
-import { BUILT_IN_OBJECTS } from '../../api/known-crds.ts'
+} from '../../api/releases/crd-hazard.ts'
+import { BUILT_IN_OBJECTS } from '../../api/releases/known-crds.ts'
 import { messageOf } from '../../base/errors.ts'
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'

@@ -2,7 +2,7 @@
 import type { CustomResourceDefinition } from 'kubernetes-types/apiextensions/v1.d.ts'
 import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import pLimit from 'p-limit'
-import type { CrdInventory, SimilarCrds } from '../../api/crd-inventory.ts'
+import type { CrdInventory, SimilarCrds } from '../../api/releases/crd-inventory.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'

@@ -4,7 +4,7 @@
  */
 import type { Pod, Volume } from 'kubernetes-types/core/v1.d.ts'
 import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
-import { ANNOTATION_REPLACE_FIRST } from '../../api/workloads.ts'
+import { ANNOTATION_REPLACE_FIRST } from '../../api/policy/workloads.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
 import type { DrainPod } from '../../rollout/reconcile/questions.ts'
 import { ANNOTATION_MIRROR_POD } from '../../rollout/stages/drain/filters.ts'

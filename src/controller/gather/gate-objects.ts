@@ -1,5 +1,5 @@
 /** Checks whether objects meet the expectations of a gate, and describes the first difference. */
-import type { Expectation, ObjectCheck } from '../../api/gates-and-hooks.ts'
+import type { Expectation, ObjectCheck } from '../../api/policy/gates-and-hooks.ts'
 import type { Json, JsonObject } from '../../base/json.ts'
 import { valuesAt } from '../../kube/objects/json-path.ts'
 import { amountOf } from '../../kube/objects/quantity.ts'

@@ -1,5 +1,5 @@
 /** Reads responses of Prometheus' HTTP API (`/api/v1/query`) for a gate. */
-import type { PrometheusCheck } from '../../api/gates-and-hooks.ts'
+import type { PrometheusCheck } from '../../api/policy/gates-and-hooks.ts'
 import type { OutsideResponse } from '../../base/process.ts'
 import type { GateSeen } from '../../rollout/reconcile/questions.ts'
 import { compares, describeComparison } from './gate-objects.ts'

@@ -9,7 +9,7 @@ import type {
   PodsAbsentCheck,
   PrometheusCheck,
   SecretKey,
-} from '../../api/gates-and-hooks.ts'
+} from '../../api/policy/gates-and-hooks.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'

@@ -2,8 +2,8 @@
  * The state that a leader keeps in memory between reconciles. A new leader starts without it, so
  * correctness must not depend on it.
  */
-import type { WebhookResult } from '../../api/notify.ts'
-import type { Blocker } from '../../api/reasons.ts'
+import type { WebhookResult } from '../../api/policy/notify.ts'
+import type { Blocker } from '../../api/reasons/reasons.ts'
 import type { Decision } from '../../rollout/reconcile/decision.ts'
 import { recordOf, slotName } from '../../rollout/reconcile/node.ts'
 import type { DrainView } from '../../rollout/reconcile/questions.ts'

@@ -1,7 +1,7 @@
 /** Reads one workload and its pods. Nothing is watched, so the cost follows what the drains move. */
 import type { Deployment, StatefulSet } from 'kubernetes-types/apps/v1.d.ts'
 import type { Pod, Probe } from 'kubernetes-types/core/v1.d.ts'
-import { LABEL_DETACHED } from '../../api/workloads.ts'
+import { LABEL_DETACHED } from '../../api/policy/workloads.ts'
 import { getOrSet } from '../../base/cached.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'

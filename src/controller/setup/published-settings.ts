@@ -2,8 +2,8 @@
  * The leader writes its defaults for `supervise` and `workloads` on its Lease, so that commands can
  * tell what a Plan would do before the Plan exists.
  */
-import { SUPERVISE_MODES } from '../../api/supervision.ts'
-import { WORKLOAD_MODES } from '../../api/workloads.ts'
+import { SUPERVISE_MODES } from '../../api/policy/supervision.ts'
+import { WORKLOAD_MODES } from '../../api/policy/workloads.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Settings } from '../../base/settings.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'

@@ -1,7 +1,7 @@
 import { parseDuration } from '../../kube/objects/duration.ts'
-import { DEFAULT_KURED_DAEMONSET } from '../../api/kured-lock.ts'
-import { RPM_MODES, SUPERVISE_MODES } from '../../api/supervision.ts'
-import { WORKLOAD_MODES } from '../../api/workloads.ts'
+import { DEFAULT_KURED_DAEMONSET } from '../../api/state/kured-lock.ts'
+import { RPM_MODES, SUPERVISE_MODES } from '../../api/policy/supervision.ts'
+import { WORKLOAD_MODES } from '../../api/policy/workloads.ts'
 import {
   bool,
   duration,

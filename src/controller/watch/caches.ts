@@ -3,7 +3,7 @@
  * Jobs of all Plans. For Secrets, only the metadata is watched, and only once a Plan refers to one.
  */
 import { setMaxListeners } from 'node:events'
-import { decodePolicy } from '../../api/decode-policy.ts'
+import { decodePolicy } from '../../api/policy/decode-policy.ts'
 import {
   LABEL_CONTROLLER,
   LABEL_PLAN,
@@ -11,7 +11,7 @@ import {
   PLAN_PATH_PREFIX,
   POLICY_PATH_PREFIX,
 } from '../../api/names.ts'
-import type { PolicyView } from '../../api/policy.ts'
+import type { PolicyView } from '../../api/policy/policy.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'

@@ -1,7 +1,7 @@
 /** Finds the images in a pod that contain Drover's payload. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import { bundleIn } from '../../api/bundle.ts'
-import { isOwnImage } from '../../api/classify.ts'
+import { bundleIn } from '../../api/pods/bundle.ts'
+import { isOwnImage } from '../../api/plan/classify.ts'
 import { ANNOTATION_SUPERVISED } from '../../api/names.ts'
 import type { PayloadImage } from '../../rollout/reconcile/cluster-state.ts'
 

@@ -4,9 +4,9 @@
  */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { ContainerStatus, Namespace, Node, Pod } from 'kubernetes-types/core/v1.d.ts'
-import { decodePlan } from '../../api/decode-plan.ts'
-import { RISK_BY_OPTION } from '../../api/known-risks.ts'
-import { parseMemory } from '../../api/memory.ts'
+import { decodePlan } from '../../api/plan/decode-plan.ts'
+import { RISK_BY_OPTION } from '../../api/releases/known-risks.ts'
+import { parseMemory } from '../../api/state/memory.ts'
 import {
   ANNOTATION_ATTEMPT,
   ANNOTATION_CLAIM,
@@ -20,10 +20,10 @@ import {
   planLabel,
   COPY_CONTAINER,
 } from '../../api/names.ts'
-import { parsePayloadResult } from '../../api/payload-result.ts'
-import type { PlanCondition } from '../../api/plan.ts'
-import { decodeQueued } from '../../api/queued.ts'
-import { parseRecord } from '../../api/record.ts'
+import { parsePayloadResult } from '../../api/pods/payload-result.ts'
+import type { PlanCondition } from '../../api/plan/plan.ts'
+import { decodeQueued } from '../../api/plan/queued.ts'
+import { parseRecord } from '../../api/state/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { lastErrorOf } from '../../base/log-excerpt.ts'
 import { bounded } from '../../base/plain-text.ts'
@@ -43,7 +43,7 @@ import { nodeOptions, optionKey } from '../../kube/objects/node-options.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/reconcile/cluster-state.ts'
 import { controllerImageIn, payloadImageIn } from './pod-images.ts'
-import { parseProbeResult, PROBE_ROLE } from '../../api/probe.ts'
+import { parseProbeResult, PROBE_ROLE } from '../../api/pods/probe.ts'
 import { isPullError } from '../../rollout/stages/jobs/check-verdict.ts'
 
 const milliseconds = (time: string | undefined): number | undefined =>

@@ -1,4 +1,4 @@
-import { BACKUP_OVERRIDE } from '../../api/supervision.ts'
+import { BACKUP_OVERRIDE } from '../../api/policy/supervision.ts'
 import { Refusal } from '../refusal.ts'
 
 export const backupRefusal = (

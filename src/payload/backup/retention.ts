@@ -1,5 +1,5 @@
 /** Decides which of the payload's own snapshots and backups are removed. */
-import type { OneWayReason } from '../../api/reversibility.ts'
+import type { OneWayReason } from '../../api/releases/reversibility.ts'
 import { oneWayReasons } from '../rollback/one-way.ts'
 import type { SavedBackup } from './backup-list.ts'
 

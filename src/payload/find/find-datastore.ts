@@ -1,7 +1,7 @@
 /** Finds out where a server keeps the cluster's data. */
 import { posix } from 'node:path'
 import * as z from 'zod'
-import type { Distribution } from '../../api/version.ts'
+import type { Distribution } from '../../api/releases/version.ts'
 import type { ServiceRole } from './find-service.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import type { MachineProcess } from '../machine/processes.ts'

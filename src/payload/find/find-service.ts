@@ -3,7 +3,7 @@
  * groups.
  */
 import { posix } from 'node:path'
-import type { Distribution } from '../../api/version.ts'
+import type { Distribution } from '../../api/releases/version.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import {
   type ServiceCommandLine,

@@ -2,7 +2,7 @@
  * Reads the release in the upgrade image: the new binary with its recorded checksum, and optionally
  * image tarballs.
  */
-import type { Distribution } from '../../api/version.ts'
+import type { Distribution } from '../../api/releases/version.ts'
 import { architectureOf } from './elf.ts'
 import type { Host } from '../machine/host.ts'
 import { Refusal } from '../refusal.ts'

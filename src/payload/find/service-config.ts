@@ -3,8 +3,8 @@
  * directory.
  */
 import { posix } from 'node:path'
-import { PRIME_REGISTRY } from '../../api/registries.ts'
-import type { Distribution } from '../../api/version.ts'
+import { PRIME_REGISTRY } from '../../api/releases/registries.ts'
+import type { Distribution } from '../../api/releases/version.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { readYamlEntries } from '../machine/yaml-file.ts'
 

@@ -3,7 +3,7 @@
  * the service. The new kubelet replaces them only after it has reported its version, and much later
  * when it has to pull their images.
  */
-import type { Distribution } from '../../api/version.ts'
+import type { Distribution } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import { severityOf, shortenLine } from '../../base/log-excerpt.ts'
 import type { ServiceRole } from './find-service.ts'

@@ -2,7 +2,7 @@
  * Before a step that may need a restore, finds each image of RKE2's new control plane. Elsewhere a
  * failed pull is left to RKE2, because the payload can roll back.
  */
-import { PRIME_REGISTRY } from '../../api/registries.ts'
+import { PRIME_REGISTRY } from '../../api/releases/registries.ts'
 import { shortenLine } from '../../base/log-excerpt.ts'
 import { findDatastore } from '../find/find-datastore.ts'
 import type { Service } from '../find/find-service.ts'

@@ -1,6 +1,6 @@
 /** Reads which attempt this pod is for, from the pod info that is mounted in every upgrade pod. */
 import { ANNOTATION_ATTEMPT } from '../../api/names.ts'
-import { parseAttemptMark } from '../../api/attempt.ts'
+import { parseAttemptMark } from '../../api/state/attempt.ts'
 import type { Host, ReadFiles } from './host.ts'
 
 export interface PodAttempt {

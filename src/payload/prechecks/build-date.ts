@@ -3,7 +3,7 @@
  * installed one has. Its upgrade script refuses a release from an earlier month
  * (`compare_build_dates` in k3s-upgrade's scripts/upgrade.sh).
  */
-import { minorsBetween, type Version } from '../../api/version.ts'
+import { minorsBetween, type Version } from '../../api/releases/version.ts'
 import { checkOwners } from './file-permissions.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'

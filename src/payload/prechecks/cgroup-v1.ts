@@ -3,8 +3,8 @@
  * (Kubernetes, pkg/kubelet/apis/config/validation/validation_linux.go). RKE2 and K3s keep that
  * default. By then, a server may have touched its datastore, which rules out a rollback.
  */
-import { CGROUP_V1, crosses } from '../../api/known-risks.ts'
-import type { Version } from '../../api/version.ts'
+import { CGROUP_V1, crosses } from '../../api/releases/known-risks.ts'
+import type { Version } from '../../api/releases/version.ts'
 import type { Service } from '../find/find-service.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { Refusal } from '../refusal.ts'

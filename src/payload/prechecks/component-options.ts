@@ -1,6 +1,6 @@
 /** Finds an option in `kubelet-arg` or a similar setting on which the component would exit. */
-import { affects, isNewerThanKnown, RISK_BY_OPTION } from '../../api/known-risks.ts'
-import { compareVersions, type Version } from '../../api/version.ts'
+import { affects, isNewerThanKnown, RISK_BY_OPTION } from '../../api/releases/known-risks.ts'
+import { compareVersions, type Version } from '../../api/releases/version.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { readYamlEntries } from '../machine/yaml-file.ts'
 import {

@@ -1,5 +1,5 @@
 /** Checks that run before anything on the machine is changed. */
-import type { Version } from '../../api/version.ts'
+import type { Version } from '../../api/releases/version.ts'
 import { architectureOf } from '../find/elf.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'

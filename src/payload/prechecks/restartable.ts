@@ -2,7 +2,7 @@
  * Checks that the installed release could start again. A mistake in its configuration stays
  * unnoticed until the next restart, and then stops the new release and the rollback alike.
  */
-import type { Version } from '../../api/version.ts'
+import type { Version } from '../../api/releases/version.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
 import type { PayloadOptions } from '../options.ts'

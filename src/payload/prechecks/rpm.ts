@@ -2,7 +2,7 @@
  * Detects binaries that belong to RPM packages. The package manager must replace them, or the
  * package database, units and SELinux rules become outdated.
  */
-import type { Version } from '../../api/version.ts'
+import type { Version } from '../../api/releases/version.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import type { Run, Success } from '../options.ts'

@@ -3,7 +3,7 @@
  * arguments as at a start, and exits before it acts on them (K3s, pkg/configfilearg, and
  * `Command.Run` in urfave/cli).
  */
-import { DISTRIBUTION_NAMES } from '../../api/version.ts'
+import { DISTRIBUTION_NAMES } from '../../api/releases/version.ts'
 import type { YamlProblem } from '../machine/yaml-file.ts'
 import {
   placeOfSetting,

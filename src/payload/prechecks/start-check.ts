@@ -1,5 +1,5 @@
 /** What the checks of restartable.ts share. Each returns a problem in words, without any value. */
-import type { Version } from '../../api/version.ts'
+import type { Version } from '../../api/releases/version.ts'
 import type { Host, RunResult } from '../machine/host.ts'
 import { Refusal } from '../refusal.ts'
 import { checkOwners } from './file-permissions.ts'

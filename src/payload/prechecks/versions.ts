@@ -7,7 +7,7 @@ import {
   parseVersion,
   runsExactly,
   type Version,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import type { ServiceRole } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
 import { checkOwners } from './file-permissions.ts'

@@ -1,6 +1,6 @@
 /** Checks that a server's datastore still works with the older release of a requested rollback. */
-import { includesEtcd36 } from '../../api/etcd-version.ts'
-import { compareVersions, minorsBetween, type Version } from '../../api/version.ts'
+import { includesEtcd36 } from '../../api/releases/etcd-version.ts'
+import { compareVersions, minorsBetween, type Version } from '../../api/releases/version.ts'
 import { canEtcdGoBack } from '../etcd/etcd-cluster-version.ts'
 import { findDatastore } from '../find/find-datastore.ts'
 import type { Service } from '../find/find-service.ts'

@@ -4,7 +4,7 @@
  * `NonBlockingRunWithContext` in apiserver/pkg/server/genericapiserver.go). A probe cannot tell,
  * because an API server may write without ever becoming ready.
  */
-import { minorName, parseVersion } from '../../api/version.ts'
+import { minorName, parseVersion } from '../../api/releases/version.ts'
 import {
   hasManifest,
   hasPodLogs,

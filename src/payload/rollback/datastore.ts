@@ -4,7 +4,7 @@
  * of a later minor version has served on this machine.
  */
 import { createHash } from 'node:crypto'
-import type { OneWayReason } from '../../api/reversibility.ts'
+import type { OneWayReason } from '../../api/releases/reversibility.ts'
 import { canEtcdGoBack } from '../etcd/etcd-cluster-version.ts'
 import { type Datastore, findDatastore } from '../find/find-datastore.ts'
 import type { MachineFiles } from '../machine/host.ts'

@@ -1,6 +1,6 @@
 /** The steps of rollback.txt that repair one server and lose no data, the gentlest first. */
-import { ANNOTATION_UNMANAGED } from '../../api/crd-hazard.ts'
-import type { OneWayReason } from '../../api/reversibility.ts'
+import { ANNOTATION_UNMANAGED } from '../../api/releases/crd-hazard.ts'
+import type { OneWayReason } from '../../api/releases/reversibility.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Datastore } from '../find/find-datastore.ts'
 import { type Journal, LOCK } from '../journal/journal.ts'

@@ -1,6 +1,6 @@
 /** Asks whether a step can be undone, with the facts that one machine knows. */
-import { type OneWayReason, reversibilityOf } from '../../api/reversibility.ts'
-import { compareVersions, parseVersion } from '../../api/version.ts'
+import { type OneWayReason, reversibilityOf } from '../../api/releases/reversibility.ts'
+import { compareVersions, parseVersion } from '../../api/releases/version.ts'
 import type { Datastore } from '../find/find-datastore.ts'
 
 export interface VersionChange {

@@ -1,5 +1,5 @@
 /** Chooses the backup that this server's restore names. */
-import { isSameVersion } from '../../api/release.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
 import { formatTime } from '../../base/clock.ts'
 import { type SavedBackup, savedBackups } from '../backup/backup-list.ts'
 import type { Datastore } from '../find/find-datastore.ts'

@@ -3,7 +3,7 @@
  * but only a machine knows its service. The payload's script has what the payload saw before the
  * upgrade. The portable script is for every other server, and reads the service when it runs.
  */
-import type { Distribution } from '../../api/version.ts'
+import type { Distribution } from '../../api/releases/version.ts'
 import { shellQuote } from '../../base/shell.ts'
 import type { Datastore } from '../find/find-datastore.ts'
 import { type Journal, STATE_FOLDER } from '../journal/journal.ts'

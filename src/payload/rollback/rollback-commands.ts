@@ -1,5 +1,5 @@
 /** The lines of shell that put the old release back on one machine, and need no script. */
-import type { Distribution } from '../../api/version.ts'
+import type { Distribution } from '../../api/releases/version.ts'
 import { shellQuote } from '../../base/shell.ts'
 import type { Journal } from '../journal/journal.ts'
 import { previousOf } from '../swap/replace.ts'

@@ -1,7 +1,7 @@
 /**
  * One observation of a service that is starting: how far it has come, and what is still missing.
  */
-import { runsExactly } from '../../api/version.ts'
+import { runsExactly } from '../../api/releases/version.ts'
 import type { Baseline } from './baseline.ts'
 import { findServiceOf, type Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'

@@ -2,7 +2,7 @@
  * Waits until the restarted service is healthy and stable, or until it is clear that it will not
  * be.
  */
-import { runsExactly } from '../../api/version.ts'
+import { runsExactly } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Host } from '../machine/host.ts'
 import { crashLoopDetector } from './crash-loops.ts'

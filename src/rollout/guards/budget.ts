@@ -2,8 +2,8 @@
  * Limits how many nodes may be unavailable at once, for any reason: in the cluster, under a policy,
  * in a wave, and in a topology domain.
  */
-import type { PlanState } from '../../api/memory.ts'
-import { blocker, type Blocker } from '../../api/reasons.ts'
+import type { PlanState } from '../../api/state/memory.ts'
+import { blocker, type Blocker } from '../../api/reasons/reasons.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { type IntOrPercent, limitOf, parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { isAvailable, isClaimed, recordOf } from '../reconcile/node.ts'

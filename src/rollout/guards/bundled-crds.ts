@@ -2,22 +2,27 @@
  * Keeps a server from a release whose charts would make Helm delete the user's objects. Nothing is
  * read unless the step crosses a row of the known CRDs, or returns to recorded ones.
  */
-import { type ChartChange, chartChanges, exposedCrds, exposesCrds } from '../../api/bundled-crds.ts'
-import { crdHazardOf } from '../../api/crd-hazard.ts'
-import { recordedChanges, type RecordedStepBack } from '../../api/crd-inventory.ts'
-import { type CrdReport, crdReport, unreadableCrdsReport } from '../../api/crd-report.ts'
+import {
+  type ChartChange,
+  chartChanges,
+  exposedCrds,
+  exposesCrds,
+} from '../../api/releases/bundled-crds.ts'
+import { crdHazardOf } from '../../api/releases/crd-hazard.ts'
+import { recordedChanges, type RecordedStepBack } from '../../api/releases/crd-inventory.ts'
+import { type CrdReport, crdReport, unreadableCrdsReport } from '../../api/releases/crd-report.ts'
 import { ANNOTATION_ALLOW_CRD_LOSS } from '../../api/names.ts'
-import type { Plan } from '../../api/plan.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import { isSameVersion } from '../../api/release.ts'
-import { parseRelease, rollbackRequestOf } from '../../api/rollback-request.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
+import { parseRelease, rollbackRequestOf } from '../../api/state/rollback-request.ts'
 import {
   compareVersions,
   compareVersionTexts,
   parseVersion,
   runsExactly,
   type Version,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { recordedCrds, releasesTriedOnServers } from '../history/crds.ts'
 import type { Fresh, NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent } from '../reconcile/events.ts'

@@ -3,8 +3,8 @@
  * such a node and retries it after all others. With `Quarantine`, the node stays cordoned until an
  * operator sets drover.io/retry.
  */
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { DrainTimeoutRecord } from '../../api/record.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { DrainTimeoutRecord } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { limitOf } from '../../kube/objects/int-or-percent.ts'
 import { nodeCount, upToThree } from '../reconcile/events.ts'

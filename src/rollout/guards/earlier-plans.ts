@@ -1,7 +1,7 @@
 /** Blocks a Plan until the Plans that it waits for are complete. */
-import { entrypointArgs, isOwnImage } from '../../api/classify.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import { compareToTarget, compareVersionTexts, parseCore } from '../../api/version.ts'
+import { entrypointArgs, isOwnImage } from '../../api/plan/classify.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { compareToTarget, compareVersionTexts, parseCore } from '../../api/releases/version.ts'
 import { isTrustedApiServer } from '../reconcile/node.ts'
 import { isLongOffline } from '../reconcile/offline.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -2,11 +2,11 @@
  * Enforces the policy's `etcdSnapshot`: a recent etcd snapshot must exist before a server is
  * claimed. Snapshots are listed only when a policy asks for it.
  */
-import type { Plan } from '../../api/plan.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import { runsOwnPayload, skipsBackup } from '../../api/supervision.ts'
-import { runsExactly } from '../../api/version.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { runsOwnPayload, skipsBackup } from '../../api/policy/supervision.ts'
+import { runsExactly } from '../../api/releases/version.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

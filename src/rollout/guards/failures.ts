@@ -3,9 +3,9 @@
  * out (`drain.onTimeout`; their guards are in drain-timeouts.ts).
  */
 import { ANNOTATION_RETRY } from '../../api/names.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { DrainTimeoutRecord, FailureRecord, PlanKey } from '../../api/record.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { DrainTimeoutRecord, FailureRecord, PlanKey } from '../../api/state/record.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { nodeCount } from '../reconcile/events.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'

@@ -3,9 +3,9 @@
  * before a rollout continues. Checks cost API requests, so they run only when nothing else blocks.
  * A gate blocks when it cannot be evaluated or its last result is too old.
  */
-import type { GateCheck, GatePosition, GateSpec } from '../../api/gates-and-hooks.ts'
-import { type EndedBy, type Blocker, blocker } from '../../api/reasons.ts'
-import type { PlanKey } from '../../api/record.ts'
+import type { GateCheck, GatePosition, GateSpec } from '../../api/policy/gates-and-hooks.ts'
+import { type EndedBy, type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { PlanKey } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { planEvent } from '../reconcile/events.ts'

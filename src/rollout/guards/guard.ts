@@ -2,7 +2,7 @@
  * A guard returns the reason why a Plan or a node may not continue, or undefined when it may.
  * `all-guards.ts` lists all guards.
  */
-import type { Blocker } from '../../api/reasons.ts'
+import type { Blocker } from '../../api/reasons/reasons.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

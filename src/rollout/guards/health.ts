@@ -1,6 +1,6 @@
 /** The cluster's health as each Plan sees it, and the guards that depend on it. */
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import { parseCore, runsExactly } from '../../api/version.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { parseCore, runsExactly } from '../../api/releases/version.ts'
 import { nodesAway } from '../health/add-on-faults.ts'
 import { apiServerVersions } from '../health/charts.ts'
 import {

@@ -8,10 +8,10 @@ import {
   type KnownRisk,
   NEWEST_KNOWN,
   RISK_BY_OPTION,
-} from '../../api/known-risks.ts'
-import { blocker } from '../../api/reasons.ts'
-import { parseRelease } from '../../api/rollback-request.ts'
-import { type CoreVersion, minorName, parseCore, type Version } from '../../api/version.ts'
+} from '../../api/releases/known-risks.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
+import { parseRelease } from '../../api/state/rollback-request.ts'
+import { type CoreVersion, minorName, parseCore, type Version } from '../../api/releases/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { optionKey, optionText, type KubernetesProgram } from '../../kube/objects/node-options.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

@@ -10,8 +10,8 @@ import {
   KURED_TTL_MS,
   ownLockID,
   parseLockEntries,
-} from '../../api/kured-lock.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
+} from '../../api/state/kured-lock.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { isClaimed, recordOf } from '../reconcile/node.ts'
 import { isOrphaned } from '../reconcile/orphan.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

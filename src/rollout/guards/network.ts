@@ -2,10 +2,10 @@
  * The CNI and DNS change with the charts, after the servers were verified. So the first server is
  * probed again before the agents start, against its result from before the rollout.
  */
-import { knownProbeChecks, type PlanProbe } from '../../api/probe.ts'
-import { blocker } from '../../api/reasons.ts'
-import { isSameVersion } from '../../api/release.ts'
-import { runsExactly } from '../../api/version.ts'
+import { knownProbeChecks, type PlanProbe } from '../../api/pods/probe.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
+import { runsExactly } from '../../api/releases/version.ts'
 import type { PlanGuard } from './guard.ts'
 import { requireClusterHealthy } from './health.ts'
 import { isLabeledServer, isServer, recordOf } from '../reconcile/node.ts'

@@ -4,8 +4,8 @@
  */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_NODE } from '../../api/names.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { PlanKey } from '../../api/record.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { PlanKey } from '../../api/state/record.ts'
 import { type TaintOutlook, taintOutlook, untoleratedTaints } from '../../kube/objects/taints.ts'
 import { applyJobName, nodePart } from '../../suc/names.ts'
 import { tolerationsOf } from '../../suc/pod.ts'

@@ -3,7 +3,7 @@
  * or an operator who cordoned it.
  */
 import { LABEL_NODE } from '../../api/names.ts'
-import { blocker } from '../../api/reasons.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
 import { isActive, isOver } from '../reconcile/job.ts'
 import { isListedForAdoption, isServer, recordOf } from '../reconcile/node.ts'
 import { orphanWait } from '../reconcile/orphan.ts'

@@ -2,18 +2,18 @@
  * Guards for a whole Plan, run once per reconcile. A blocked Plan claims no nodes, but upgrades
  * that have started continue.
  */
-import { isAborted } from '../../api/abort.ts'
-import { faultText } from '../../api/fault.ts'
+import { isAborted } from '../../api/state/abort.ts'
+import { faultText } from '../../api/schema/fault.ts'
 import {
   LABEL_RANCHER_DISABLE,
   ANNOTATION_ABORT,
   ANNOTATION_PAUSED,
   ANNOTATION_POLICY,
 } from '../../api/names.ts'
-import { isSystemAgentPlan } from '../../api/rancher.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import { durationFix } from '../../api/suggest.ts'
-import { isKnownMismatch } from '../../api/version.ts'
+import { isSystemAgentPlan } from '../../api/plan/rancher.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { durationFix } from '../../api/schema/suggest.ts'
+import { isKnownMismatch } from '../../api/releases/version.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { drainTimeoutMs } from '../../suc/drain.ts'
 import { specFaults } from '../../suc/validate.ts'

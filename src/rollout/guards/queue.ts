@@ -11,8 +11,8 @@
  * for its turn or for a claim that precedes it, or when it has been blocked for five minutes. So
  * waits cannot form a cycle.
  */
-import type { Blocker, BlockerReason } from '../../api/reasons.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import type { Blocker, BlockerReason } from '../../api/reasons/reasons.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
 import { hasKnownDamage } from '../health/known-damage.ts'
 import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../reconcile/node.ts'

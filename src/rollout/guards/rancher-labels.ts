@@ -1,6 +1,6 @@
 /** Limits the wait for the label by which Rancher adds a node to its upgrade Plans. */
 import { LABEL_RANCHER_UPGRADE } from '../../api/names.ts'
-import { blocker } from '../../api/reasons.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
 import { upToFive } from '../../base/text.ts'
 import { unfinishedOf } from '../reconcile/rollout.ts'
 import { nodesAwaitingLabel } from '../plans/rancher-labels.ts'

@@ -1,5 +1,5 @@
 /** Finds out early whether the version guards will refuse a release when its time comes. */
-import type { Blocker, BlockerReason } from '../../api/reasons.ts'
+import type { Blocker, BlockerReason } from '../../api/reasons/reasons.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

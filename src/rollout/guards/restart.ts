@@ -1,9 +1,9 @@
 /** The order of a restart, and its end at the first failure. */
 import { isDeepStrictEqual } from 'node:util'
-import { isAborted } from '../../api/abort.ts'
-import type { PlanState } from '../../api/memory.ts'
-import { blocker } from '../../api/reasons.ts'
-import { isRestartPlan, RESTART_PLAN } from '../../api/restart.ts'
+import { isAborted } from '../../api/state/abort.ts'
+import type { PlanState } from '../../api/state/memory.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
+import { isRestartPlan, RESTART_PLAN } from '../../api/state/restart.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, recordOf, workOn } from '../reconcile/node.ts'

@@ -3,14 +3,14 @@
  * cluster, whichever Plan they belong to. Only upgrades that widen a gap are blocked, so a cluster
  * that already violates the policy can be repaired.
  */
-import { type Blocker, blocker } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import {
   type CoreVersion,
   compareReleases,
   minorsBetween,
   parseCore,
   toReleaseForm,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { getOrSet } from '../../base/cached.ts'
 import { upToFive } from '../../base/text.ts'
 import { planEvent } from '../reconcile/events.ts'

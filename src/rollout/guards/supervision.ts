@@ -1,5 +1,5 @@
 /** Leaves a node alone whose upgrade must be supervised, and cannot be. */
-import { blocker } from '../../api/reasons.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
 import { workOn } from '../reconcile/node.ts'
 import {
   cannotSupervise,

@@ -2,7 +2,7 @@
  * Guards for versions: no downgrade, no skipped minor, supported skew, servers before agents, and
  * etcd 3.5.26 before etcd 3.6.
  */
-import { type Blocker, blocker } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import {
   compareToTarget,
   minorsBetween,
@@ -10,8 +10,8 @@ import {
   parseCore,
   parseVersion,
   toReleaseForm,
-} from '../../api/version.ts'
-import { etcdProblem, etcdRemedy, skippedEtcd } from '../../api/etcd-version.ts'
+} from '../../api/releases/version.ts'
+import { etcdProblem, etcdRemedy, skippedEtcd } from '../../api/releases/etcd-version.ts'
 import { plural } from '../../base/text.ts'
 import { isLabeledServer, isServer, recordOf, runsRole } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -4,11 +4,11 @@
  * required, is approved. Nodes in no wave come last. In a wave with a size, other nodes replace
  * members that are gone.
  */
-import { bytesOfNames, type PlanState, bytesAvailableForNames } from '../../api/memory.ts'
+import { bytesOfNames, type PlanState, bytesAvailableForNames } from '../../api/state/memory.ts'
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
-import type { WaveSpec } from '../../api/policy.ts'
-import { blocker, type Blocker } from '../../api/reasons.ts'
-import { compareToTarget } from '../../api/version.ts'
+import type { WaveSpec } from '../../api/policy/policy.ts'
+import { blocker, type Blocker } from '../../api/reasons/reasons.ts'
+import { compareToTarget } from '../../api/releases/version.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { firstIf, inOrder } from '../../base/order.ts'

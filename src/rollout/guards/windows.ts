@@ -1,5 +1,5 @@
 /** Nodes are claimed only while a maintenance window is open and enough of it is left (`lead`). */
-import { blocker } from '../../api/reasons.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'

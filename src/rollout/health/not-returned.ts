@@ -2,8 +2,8 @@
  * The workloads of any namespace that lack more pods than before the rollout. Tenants control
  * them, so they are no components and revoke no version.
  */
-import type { HealthRecord } from '../../api/memory.ts'
-import type { MissingWorkload } from '../../api/plan.ts'
+import type { HealthRecord } from '../../api/state/memory.ts'
+import type { MissingWorkload } from '../../api/plan/plan.ts'
 import { firstIf } from '../../base/order.ts'
 import type { AddOnFault, AddOnReport } from '../reconcile/add-ons.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -8,7 +8,7 @@ import {
   HEALTH_RECORD_KEYS,
   type HealthRecord,
   type HealthState,
-} from '../../api/memory.ts'
+} from '../../api/state/memory.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { shortened } from './ids.ts'
 import { unwatchedAndDown } from './unwatched.ts'

@@ -1,5 +1,5 @@
 /** Finds the static pods of RKE2 that are down, on all nodes. */
-import { parseVersion } from '../../api/version.ts'
+import { parseVersion } from '../../api/releases/version.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import type { NodeView, StaticPodView } from '../reconcile/cluster-state.ts'
 import { componentsOf, podDown } from '../reconcile/control-plane.ts'

@@ -1,5 +1,5 @@
 /** What the cluster's health means for one Plan: Healthy, Degraded or Unknown, and what it accepts. */
-import type { HealthState } from '../../api/memory.ts'
+import type { HealthState } from '../../api/state/memory.ts'
 import { upToFive } from '../../base/text.ts'
 import { type HealthResult, componentsSummary } from './cluster-health.ts'
 import { aliasOf, excusesFor } from './excuses.ts'

@@ -4,12 +4,12 @@ import {
   type RolloutRecord,
   type ServerRecord,
   storedHistoryOf,
-} from '../../api/history.ts'
+} from '../../api/state/history.ts'
 import { COMMAND_FIELD_MANAGER } from '../../api/names.ts'
-import { releasesLeftBy } from '../../api/record.ts'
-import { isSameVersion } from '../../api/release.ts'
-import { compareVersionTexts, toReleaseForm } from '../../api/version.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import { releasesLeftBy } from '../../api/state/record.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
+import { compareVersionTexts, toReleaseForm } from '../../api/releases/version.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'

@@ -7,9 +7,14 @@ import type {
   RecordedFailure,
   RolloutRecord,
   ServerRecord,
-} from '../../api/history.ts'
-import { type FailureRecord, machineStateOf, releasesLeftBy, type Work } from '../../api/record.ts'
-import { runsOwnPayload } from '../../api/supervision.ts'
+} from '../../api/state/history.ts'
+import {
+  type FailureRecord,
+  machineStateOf,
+  releasesLeftBy,
+  type Work,
+} from '../../api/state/record.ts'
+import { runsOwnPayload } from '../../api/policy/supervision.ts'
 import { formatTime } from '../../base/clock.ts'
 import { shortenLine } from '../../base/log-excerpt.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

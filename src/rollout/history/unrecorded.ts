@@ -7,12 +7,12 @@ import {
   type RolloutRecord,
   type ServerRecord,
   storedHistoryOf,
-} from '../../api/history.ts'
-import type { NodeUpgrade, Plan } from '../../api/plan.ts'
-import { machineStateOf } from '../../api/record.ts'
-import { parseRelease } from '../../api/rollback-request.ts'
-import { runsOwnPayload, SUPERVISED } from '../../api/supervision.ts'
-import { compareVersionTexts, toReleaseForm } from '../../api/version.ts'
+} from '../../api/state/history.ts'
+import type { NodeUpgrade, Plan } from '../../api/plan/plan.ts'
+import { machineStateOf } from '../../api/state/record.ts'
+import { parseRelease } from '../../api/state/rollback-request.ts'
+import { runsOwnPayload, SUPERVISED } from '../../api/policy/supervision.ts'
+import { compareVersionTexts, toReleaseForm } from '../../api/releases/version.ts'
 import { selectNodes } from '../plans/node-selector.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'

@@ -1,5 +1,5 @@
 /** Checks all nodes for the images of a release. */
-import type { PassedImageCheck } from '../../api/image-list.ts'
+import type { PassedImageCheck } from '../../api/state/image-list.ts'
 import { LABEL_IMAGE_LIST } from '../../api/names.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isNodeOnHold } from '../reconcile/node.ts'

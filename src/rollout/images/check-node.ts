@@ -1,5 +1,5 @@
 /** Checks one node for the images of a release, and repeats that until it has them. */
-import { IMAGE_CHECK_ROLE } from '../../api/image-list.ts'
+import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { planObstacle } from '../supervision/obstacles.ts'

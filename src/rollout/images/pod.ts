@@ -1,8 +1,8 @@
 /** The pod that asks a node's containerd for the images of a release. */
 import { createHash } from 'node:crypto'
 import type { Container, Pod, PodSpec } from 'kubernetes-types/core/v1.d.ts'
-import { UNPRIVILEGED, withBundle } from '../../api/bundle.ts'
-import { IMAGE_CHECK_ROLE } from '../../api/image-list.ts'
+import { UNPRIVILEGED, withBundle } from '../../api/pods/bundle.ts'
+import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
 import {
   LABEL_CONTROLLER,
   LABEL_IMAGE_ATTEMPT,
@@ -10,7 +10,7 @@ import {
   LABEL_OUR_PLAN,
   LABEL_ROLE,
 } from '../../api/names.ts'
-import { isSameVersion } from '../../api/release.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
 import type { Settings } from '../../base/settings.ts'
 import { imageBasename, withDefaultTag } from '../../kube/objects/image.ts'
 import { safeName } from '../../suc/names.ts'

@@ -1,6 +1,6 @@
 /** Asks a Plan's release channel, and the channels of single minor versions on the same server. */
-import type { Track } from '../../api/memory.ts'
-import type { Plan } from '../../api/plan.ts'
+import type { Track } from '../../api/state/memory.ts'
+import type { Plan } from '../../api/plan/plan.ts'
 import {
   type Distribution,
   minorName,
@@ -8,7 +8,7 @@ import {
   parseVersion,
   toReleaseForm,
   type Version,
-} from '../../api/version.ts'
+} from '../../api/releases/version.ts'
 import { upToFive } from '../../base/text.ts'
 import { withoutPassword } from '../../base/url.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

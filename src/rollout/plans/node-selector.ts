@@ -1,8 +1,8 @@
 /** Finds the nodes that a Plan's `nodeSelector` matches. */
-import { isKnownImage } from '../../api/classify.ts'
+import { isKnownImage } from '../../api/plan/classify.ts'
 import { planLabel } from '../../api/names.ts'
-import type { Plan } from '../../api/plan.ts'
-import { isRestartPlan, restartMarkOf, restartRequestOf } from '../../api/restart.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { isRestartPlan, restartMarkOf, restartRequestOf } from '../../api/state/restart.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

@@ -1,6 +1,6 @@
 /** Finds the nodes that one of Rancher's upgrade Plans will select, but does not select yet. */
 import { LABEL_RANCHER_UPGRADE } from '../../api/names.ts'
-import { compareToTarget } from '../../api/version.ts'
+import { compareToTarget } from '../../api/releases/version.ts'
 import { selectNodes } from './node-selector.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'

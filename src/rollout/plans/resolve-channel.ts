@@ -3,9 +3,9 @@
  * state, and chooses one of them.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { asStored, type ChannelState, type PlanState, type Track } from '../../api/memory.ts'
-import type { Plan } from '../../api/plan.ts'
-import { minorName, parseCore, parseVersion, toReleaseForm } from '../../api/version.ts'
+import { asStored, type ChannelState, type PlanState, type Track } from '../../api/state/memory.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { minorName, parseCore, parseVersion, toReleaseForm } from '../../api/releases/version.ts'
 import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -1,6 +1,6 @@
 /** What the Plans of a namespace share about releases without an image. */
-import type { RevisionFacts } from '../../api/revisions.ts'
-import { parseVersion, type Version } from '../../api/version.ts'
+import type { RevisionFacts } from '../../api/releases/revisions.ts'
+import { parseVersion, type Version } from '../../api/releases/version.ts'
 import type { NodeView, PlanView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -3,15 +3,15 @@
  * once: when its rollout is over, the persisted state records the request as served.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { PlanState } from '../../api/memory.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import { ANNOTATION_START } from '../../api/names.ts'
-import type { Plan } from '../../api/plan.ts'
+import type { Plan } from '../../api/plan/plan.ts'
 import {
   hasWithdrawn,
   isSameVersion,
   parseStartRequest,
   type StartRequest,
-} from '../../api/release.ts'
+} from '../../api/policy/release.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasCompleteCondition } from '../reconcile/rollout.ts'
 import { isReached, stampNow, correctedStamp } from '../reconcile/stamps.ts'

@@ -5,9 +5,9 @@
  * continue. A step stays in the persisted state until all nodes of the Plan have reached it. Nodes
  * that have been offline for long are left behind. guards/skew.ts applies to each step.
  */
-import type { PlanState } from '../../api/memory.ts'
-import type { Plan } from '../../api/plan.ts'
-import { revisionWithImage } from '../../api/revisions.ts'
+import type { PlanState } from '../../api/state/memory.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { revisionWithImage } from '../../api/releases/revisions.ts'
 import {
   compareToTarget,
   compareVersions,
@@ -17,9 +17,9 @@ import {
   parseCore,
   parseVersion,
   type Version,
-} from '../../api/version.ts'
-import { prepares, preparingReleases, skippedEtcd } from '../../api/etcd-version.ts'
-import { isBlocked, type ReleaseSpec } from '../../api/release.ts'
+} from '../../api/releases/version.ts'
+import { prepares, preparingReleases, skippedEtcd } from '../../api/releases/etcd-version.ts'
+import { isBlocked, type ReleaseSpec } from '../../api/policy/release.ts'
 import { isLabeledServer, isTrustedApiServer } from '../reconcile/node.ts'
 import { isLongOffline } from '../reconcile/offline.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

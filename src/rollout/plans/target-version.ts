@@ -2,10 +2,15 @@
  * Finds the version that a Plan upgrades to now: `spec.version`, the channel's version, or a step
  * toward it.
  */
-import { classify } from '../../api/classify.ts'
-import type { Plan } from '../../api/plan.ts'
-import { pathOf } from '../../api/upgrade-path.ts'
-import { compareToTarget, isKubernetesVersion, toTagForm, type Version } from '../../api/version.ts'
+import { classify } from '../../api/plan/classify.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { pathOf } from '../../api/state/upgrade-path.ts'
+import {
+  compareToTarget,
+  isKubernetesVersion,
+  toTagForm,
+  type Version,
+} from '../../api/releases/version.ts'
 import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

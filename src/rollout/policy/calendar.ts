@@ -2,9 +2,9 @@
  * When a policy allows upgrades to start: windows that cron expressions open, and exclusions that
  * override them.
  */
-import { type Fault, faultAt, faultText, useValue } from '../../api/fault.ts'
-import type { ExclusionSpec, WindowSpec } from '../../api/policy.ts'
-import { suggestCron, suggestZone } from '../../api/suggest-schedule.ts'
+import { type Fault, faultAt, faultText, useValue } from '../../api/schema/fault.ts'
+import type { ExclusionSpec, WindowSpec } from '../../api/policy/policy.ts'
+import { suggestCron, suggestZone } from '../../api/schema/suggest-schedule.ts'
 import { type Cron, lastOccurrence, nextOccurrence, parseCron } from '../../kube/objects/cron.ts'
 import { withStandardNames } from '../../kube/objects/cron-names.ts'
 import { loadZone, type Zone } from '../../kube/objects/zone.ts'

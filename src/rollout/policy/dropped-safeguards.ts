@@ -2,10 +2,10 @@
  * A named policy replaces `default` and inherits nothing. This finds the safeguards that it loses
  * by omission. A field that it sets is a choice, even if the value is `[]` or `Off`.
  */
-import { classify } from '../../api/classify.ts'
-import type { Plan } from '../../api/plan.ts'
-import type { PolicySpec, PolicyView, RolloutPolicy } from '../../api/policy.ts'
-import { runsStockScript } from '../../api/supervision.ts'
+import { classify } from '../../api/plan/classify.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import type { PolicySpec, PolicyView, RolloutPolicy } from '../../api/policy/policy.ts'
+import { runsStockScript } from '../../api/policy/supervision.ts'
 import type { Settings } from '../../base/settings.ts'
 import { canMatch, defaultPolicyIn } from './select.ts'
 

@@ -1,7 +1,7 @@
 /** The policy and the rules of a restart. */
-import type { Plan } from '../../api/plan.ts'
-import { POLICY_SPEC, type PolicySpec, type PolicyView } from '../../api/policy.ts'
-import { restartRequestOf } from '../../api/restart.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { POLICY_SPEC, type PolicySpec, type PolicyView } from '../../api/policy/policy.ts'
+import { restartRequestOf } from '../../api/state/restart.ts'
 import { metadataOf, type Selected, selectPolicy, unreadable } from './select.ts'
 
 export const namesPlan = (view: PolicyView, name: string): boolean =>

@@ -1,6 +1,6 @@
 /** The rules of a rollback in progress. */
-import type { GatePosition } from '../../api/gates-and-hooks.ts'
-import type { RollbackOptions } from '../../api/rollback-request.ts'
+import type { GatePosition } from '../../api/policy/gates-and-hooks.ts'
+import type { RollbackOptions } from '../../api/state/rollback-request.ts'
 import type { Rules } from './rules.ts'
 
 /**

@@ -2,9 +2,14 @@
  * Selects the RolloutPolicy for a Plan: first one that names it, then one whose selector matches
  * it, then the one called `default`.
  */
-import type { Plan } from '../../api/plan.ts'
-import type { PolicyMetadata, PolicySpec, PolicyView, RolloutPolicy } from '../../api/policy.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import type {
+  PolicyMetadata,
+  PolicySpec,
+  PolicyView,
+  RolloutPolicy,
+} from '../../api/policy/policy.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { cachedByObject, groupedBy } from '../../base/cached.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 

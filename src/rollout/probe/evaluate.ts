@@ -6,8 +6,8 @@ import {
   PROBE_CHECKS,
   type ProbeCheck,
   type ProbeResult,
-} from '../../api/probe.ts'
-import { isSameVersion } from '../../api/release.ts'
+} from '../../api/pods/probe.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'

@@ -1,6 +1,6 @@
 /** Keeps a failed node out of service for as long as its pod network is broken. */
-import { knownProbeChecks } from '../../api/probe.ts'
-import type { FailureRecord, PlanKey } from '../../api/record.ts'
+import { knownProbeChecks } from '../../api/pods/probe.ts'
+import type { FailureRecord, PlanKey } from '../../api/state/record.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

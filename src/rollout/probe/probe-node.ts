@@ -2,7 +2,7 @@
  * Tries the checks of one node once. If all DNS pods are on that node, its own pod has no peer.
  * Pods on other nodes, the witnesses, then send the query in the other direction.
  */
-import type { ProbeResult } from '../../api/probe.ts'
+import type { ProbeResult } from '../../api/pods/probe.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, isLinuxMachine, isNodeOnHold } from '../reconcile/node.ts'

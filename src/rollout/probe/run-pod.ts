@@ -1,6 +1,6 @@
 /** Runs one probe pod. The pod holds the result, and is deleted once no reconcile asks for it. */
 import { createHash } from 'node:crypto'
-import { PROBE_ROLE, type ProbeResult } from '../../api/probe.ts'
+import { PROBE_ROLE, type ProbeResult } from '../../api/pods/probe.ts'
 import { safeName } from '../../suc/names.ts'
 import type { PodView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

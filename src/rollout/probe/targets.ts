@@ -1,5 +1,5 @@
 /** Chooses what a new probe pod can try. */
-import type { ProbeCheck, ProbeRequest } from '../../api/probe.ts'
+import type { ProbeCheck, ProbeRequest } from '../../api/pods/probe.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

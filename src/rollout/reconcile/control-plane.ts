@@ -4,8 +4,8 @@
  * are missing, and starts them again; meanwhile the Node stays Ready. K3s runs everything in one
  * process, which reports the new version when etcd and the API server are back.
  */
-import type { Work } from '../../api/record.ts'
-import { compareVersionTexts, parseVersion } from '../../api/version.ts'
+import type { Work } from '../../api/state/record.ts'
+import { compareVersionTexts, parseVersion } from '../../api/releases/version.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { isLabeledServer, runsRole } from './node.ts'
 import type { Reconcile } from './reconcile.ts'

@@ -3,7 +3,7 @@
  * a pod on a dead node, because Kubernetes 1.33 and later delete the other objects of a namespace
  * only after its pods. No controller empties `status.applying` of such a Plan.
  */
-import type { PlanKey } from '../../api/record.ts'
+import type { PlanKey } from '../../api/state/record.ts'
 import { type Answer, questionKey, type Question } from './questions.ts'
 import type { PlanView, ClusterState } from './cluster-state.ts'
 

@@ -1,5 +1,5 @@
 /** A node whose disk is beyond the kubelet's eviction threshold. */
-import type { Plan } from '../../api/plan.ts'
+import type { Plan } from '../../api/plan/plan.ts'
 import type { NodeView } from './cluster-state.ts'
 
 /** Kubernetes keeps this taint in step with the node's condition. */

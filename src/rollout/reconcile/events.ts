@@ -2,7 +2,7 @@
  * Builds events for steps. The message of an event on a node starts with the Plan; on a Plan, with
  * the node that it is about.
  */
-import type { PlanKey } from '../../api/record.ts'
+import type { PlanKey } from '../../api/state/record.ts'
 import { plural } from '../../base/text.ts'
 import type { Action } from './decision.ts'
 import type { Rollout } from './rollout.ts'

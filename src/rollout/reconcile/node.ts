@@ -1,6 +1,6 @@
 /** Helpers to read a node and its record, and to patch both in one request. */
 import { FIELD_MANAGER } from '../../api/names.ts'
-import type { NodeRecord, PlanKey, Work } from '../../api/record.ts'
+import type { NodeRecord, PlanKey, Work } from '../../api/state/record.ts'
 import type { NodeRoles, Role } from '../../kube/objects/node.ts'
 import type { Action } from './decision.ts'
 import type { Rollout } from './rollout.ts'

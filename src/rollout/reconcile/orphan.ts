@@ -1,5 +1,5 @@
 /** Upgrades whose Plan is deleted or unreadable, so that no controller drives them for it. */
-import type { Work } from '../../api/record.ts'
+import type { Work } from '../../api/state/record.ts'
 import { deletionQuestion } from './deleted-plans.ts'
 import { livePod } from './job.ts'
 import type { Reconcile } from './reconcile.ts'

@@ -2,10 +2,10 @@
  * The state of one reconcile: the indexed cluster state, the slots, and the decisions so far. It
  * exists only while `decide` or `recheck` runs.
  */
-import type { PlanState } from '../../api/memory.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
-import type { Blocker } from '../../api/reasons.ts'
-import type { PlanKey } from '../../api/record.ts'
+import type { Blocker } from '../../api/reasons/reasons.ts'
+import type { PlanKey } from '../../api/state/record.ts'
 import { cachedByObject, getOrSet, groupedBy } from '../../base/cached.ts'
 import type { ControlPlaneComponent } from '../../kube/objects/node-config.ts'
 import { defaultRules, type Rules, rulesFor } from '../policy/rules.ts'
@@ -40,7 +40,7 @@ import type {
   StaticPodView,
   ClusterState,
 } from './cluster-state.ts'
-import type { PlanProbe } from '../../api/probe.ts'
+import type { PlanProbe } from '../../api/pods/probe.ts'
 
 /** The functions of a reconcile read everything from here, and change nothing else. */
 export interface Reconcile extends SlotLedger {

@@ -1,17 +1,17 @@
 /** A Plan as read in one reconcile, with everything derived from it. */
-import type { Classification } from '../../api/classify.ts'
-import type { PlanState } from '../../api/memory.ts'
+import type { Classification } from '../../api/plan/classify.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
-import type { Plan, PlanCondition } from '../../api/plan.ts'
-import { type FailureRecord, type PlanKey, releasesLeftBy } from '../../api/record.ts'
-import { isSameVersion } from '../../api/release.ts'
+import type { Plan, PlanCondition } from '../../api/plan/plan.ts'
+import { type FailureRecord, type PlanKey, releasesLeftBy } from '../../api/state/record.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
 import {
   releaseUndoneBy,
   type RollbackRequest,
   type RollbackStep,
-} from '../../api/rollback-request.ts'
-import { hasListedSteps } from '../../api/upgrade-path.ts'
-import { runsExactly, type Version } from '../../api/version.ts'
+} from '../../api/state/rollback-request.ts'
+import { hasListedSteps } from '../../api/state/upgrade-path.ts'
+import { runsExactly, type Version } from '../../api/releases/version.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import type { Rules } from '../policy/rules.ts'

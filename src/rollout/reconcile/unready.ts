@@ -4,7 +4,7 @@
  * pkg/kubelet/kubelet.go), and Drover's Jobs and pull pods use that network.
  */
 import type { Toleration } from 'kubernetes-types/core/v1.d.ts'
-import type { Plan } from '../../api/plan.ts'
+import type { Plan } from '../../api/plan/plan.ts'
 import type { NodeView } from './cluster-state.ts'
 import { awaitsRollback, type Rollout } from './rollout.ts'
 

@@ -3,9 +3,9 @@
  * took over.
  */
 import { LABEL_CONTROLLER, LABEL_NODE, LABEL_VERSION } from '../../api/names.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { NodeRecord, Work } from '../../api/record.ts'
-import { compareToTarget } from '../../api/version.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { NodeRecord, Work } from '../../api/state/record.ts'
+import { compareToTarget } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { NODE_GUARDS, PLAN_GUARDS } from '../guards/all-guards.ts'
 import { planOfPrepare } from '../guards/earlier-plans.ts'

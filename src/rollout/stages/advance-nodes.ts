@@ -2,8 +2,8 @@
  * Advances every node that occupies a slot of a Plan, or is in progress for it, by one stage. The
  * two lists below are the stages in order.
  */
-import { blocker } from '../../api/reasons.ts'
-import type { FailureRecord, Work } from '../../api/record.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
+import type { FailureRecord, Work } from '../../api/state/record.ts'
 import { applyJobName } from '../../suc/names.ts'
 import { requireDrainRetryDue } from '../guards/drain-timeouts.ts'
 import { checkPlan } from '../guards/guard.ts'

@@ -1,7 +1,7 @@
 /** Nodes that need no upgrade, and are labeled as done without a Job. */
 import { ANNOTATION_DIGEST } from '../../api/names.ts'
-import { type FailureRecord, isMachineIntact } from '../../api/record.ts'
-import { runsExactly } from '../../api/version.ts'
+import { type FailureRecord, isMachineIntact } from '../../api/state/record.ts'
+import { runsExactly } from '../../api/releases/version.ts'
 import { doneLabels } from '../../suc/labels.ts'
 import { joinedAhead } from '../guards/versions.ts'
 import { componentNotRecovered } from '../reconcile/control-plane.ts'

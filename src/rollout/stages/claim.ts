@@ -1,7 +1,7 @@
 /** Writes a claim to the node record, once the status write that claimed the node is confirmed. */
 import { createHash } from 'node:crypto'
-import type { Work } from '../../api/record.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import type { Work } from '../../api/state/record.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import { parseDuration } from '../../kube/objects/duration.ts'
 import { reliesOnOwnSnapshot } from '../guards/etcd-snapshot.ts'

@@ -3,7 +3,7 @@
  * `prepare` (preflight.ts). It is uncordoned when its soak starts (soaking.ts), or when it is
  * finished, failed or released (outcomes.ts).
  */
-import type { NodeRecord, Work } from '../../api/record.ts'
+import type { NodeRecord, Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Action, NodeReport } from '../reconcile/decision.ts'

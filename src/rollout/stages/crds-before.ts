@@ -1,5 +1,5 @@
 /** Gives the reading of the bundled CRDs a moment to end, because a later one is not recorded. */
-import { blocker } from '../../api/reasons.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
 import { isReadingCrdsBefore } from '../history/crds.ts'
 import { claimOf } from '../reconcile/node.ts'
 import { type ClaimedNode, inPhase, type Stage } from './stage.ts'

@@ -3,8 +3,8 @@
  * deleted too or is in another namespace. The node stays in progress until no pod can run and the
  * machine has had time to restart. Then it is verified as usual, released, or failed.
  */
-import { blocker } from '../../api/reasons.ts'
-import type { Work } from '../../api/record.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
+import type { Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { nodeEvent } from '../reconcile/events.ts'
 import { livePod } from '../reconcile/job.ts'

@@ -1,8 +1,8 @@
 /** Failed: the node is retried, turns out to be upgraded after all, or needs manual action. */
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { FailureRecord } from '../../api/record.ts'
-import { compareToTarget } from '../../api/version.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { FailureRecord } from '../../api/state/record.ts'
+import { compareToTarget } from '../../api/releases/version.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import { doneLabels } from '../../suc/labels.ts'
 import { requireEarlierPlansDone } from '../guards/earlier-plans.ts'

@@ -3,9 +3,9 @@
  * node annotation with a token that is unique to the attempt. A hook acknowledges it by writing the
  * same token to its own annotation.
  */
-import type { HookSpec } from '../../api/gates-and-hooks.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { Work } from '../../api/record.ts'
+import type { HookSpec } from '../../api/policy/gates-and-hooks.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { requireUsablePolicy } from '../guards/plan-eligibility.ts'

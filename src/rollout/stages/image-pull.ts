@@ -2,9 +2,9 @@
  * Checks before the claim: the upgrade image is on the node, and the API server accepts the upgrade
  * pod.
  */
-import { firstAttempt } from '../../api/attempt.ts'
+import { firstAttempt } from '../../api/state/attempt.ts'
 import { LABEL_OUR_NODE, LABEL_PULLS, LABEL_ROLE } from '../../api/names.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { withDefaultTag } from '../../kube/objects/image.ts'
 import { safeName } from '../../suc/names.ts'
 import { isWindowsNode } from '../../suc/pod.ts'

@@ -1,5 +1,5 @@
 /** The time for which the payload has watched an upgraded node counts toward its Ready time. */
-import type { StableRun } from '../../api/payload-result.ts'
+import type { StableRun } from '../../api/pods/payload-result.ts'
 import { COMPONENTS } from '../../kube/objects/node-config.ts'
 import { componentDown } from '../reconcile/control-plane.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

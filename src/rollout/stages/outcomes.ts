@@ -1,7 +1,7 @@
 /** Finishes, fails or releases a claimed node. Each outcome is a single PATCH of the node. */
-import { MAX_CAUSE_LENGTH } from '../../api/failure-line.ts'
+import { MAX_CAUSE_LENGTH } from '../../api/messages/failure-line.ts'
 import { planLabel } from '../../api/names.ts'
-import type { FailureReason } from '../../api/reasons.ts'
+import type { FailureReason } from '../../api/reasons/reasons.ts'
 import {
   type DrainTimeoutRecord,
   type FailureRecord,
@@ -9,8 +9,8 @@ import {
   type MachineState,
   releasesLeftBy,
   type Work,
-} from '../../api/record.ts'
-import { operationOf } from '../../api/rollback-request.ts'
+} from '../../api/state/record.ts'
+import { operationOf } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
 import { excerptOf, shortenLine } from '../../base/log-excerpt.ts'
 import { doneLabels } from '../../suc/labels.ts'

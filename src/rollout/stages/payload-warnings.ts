@@ -1,5 +1,5 @@
 /** What an operator should know although a node continues. The condition Supervised repeats it. */
-import { PAYLOAD_WARNINGS, type WarningReason } from '../../api/supervision.ts'
+import { PAYLOAD_WARNINGS, type WarningReason } from '../../api/policy/supervision.ts'
 import type { PodView } from '../reconcile/cluster-state.ts'
 import { warnings } from '../reconcile/events.ts'
 import { claimOf, patchWork } from '../reconcile/node.ts'

@@ -2,8 +2,8 @@
  * Pending: selects the nodes to claim next. A candidate must pass the guards and then the claim
  * checks. All selected nodes are claimed in one status write.
  */
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { NODE_GUARDS } from '../guards/all-guards.ts'
 import { requireFailuresWithinLimits, failureLimitBlockers } from '../guards/drain-timeouts.ts'
 import { drainTimeoutOf } from '../guards/failures.ts'

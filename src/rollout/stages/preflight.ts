@@ -2,8 +2,8 @@
  * Preflight: the stages between the claim and the drain. The node is released unchanged when the
  * Plan no longer wants it or a guard blocks it.
  */
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { Work } from '../../api/record.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { prepareJobName } from '../../suc/names.ts'
 import {

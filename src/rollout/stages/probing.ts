@@ -1,9 +1,9 @@
 /** The probes before and after a node's upgrade. Each starts during a wait that exists anyway. */
 import { ANNOTATION_SKIP_PROBE } from '../../api/names.ts'
-import { knownProbeChecks, type NodeProbe, PROBE_CHECKS } from '../../api/probe.ts'
-import { blocker } from '../../api/reasons.ts'
-import { isMachineIntact } from '../../api/record.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import { knownProbeChecks, type NodeProbe, PROBE_CHECKS } from '../../api/pods/probe.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
+import { isMachineIntact } from '../../api/state/record.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
 import { claimOf, isLinuxMachine, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { recordWork } from './claim.ts'

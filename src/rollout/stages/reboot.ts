@@ -3,8 +3,8 @@
  * reads Ready for a while even then. Until the machine has booted or that time is over, the node
  * keeps its cordon and its slot.
  */
-import { REBOOT_SECONDS } from '../../api/classify.ts'
-import type { Work } from '../../api/record.ts'
+import { REBOOT_SECONDS } from '../../api/plan/classify.ts'
+import type { Work } from '../../api/state/record.ts'
 import { isServer } from '../reconcile/node.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

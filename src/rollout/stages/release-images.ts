@@ -3,7 +3,7 @@
  * A node that could not be checked then is checked before its own claim.
  */
 import { ANNOTATION_IMAGES } from '../../api/names.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { upToFive } from '../../base/text.ts'
 import { canRunPayload, checkImagesInCluster, type ClusterImages } from '../images/check-cluster.ts'
 import { type CheckRun, checkImagesOn } from '../images/check-node.ts'

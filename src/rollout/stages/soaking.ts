@@ -2,8 +2,8 @@
  * Soaking: the node is back in service, and is monitored for the policy's soak or the Plan's
  * `postCompleteDelay`.
  */
-import { blocker } from '../../api/reasons.ts'
-import { compareToTarget } from '../../api/version.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
+import { compareToTarget } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { componentDown } from '../reconcile/control-plane.ts'
 import { recordOf } from '../reconcile/node.ts'

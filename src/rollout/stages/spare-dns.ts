@@ -3,8 +3,8 @@
  * applies another image stops that pod before the new one starts. A detached pod is out of the
  * update's reach, and answers until the node's workloads have returned.
  */
-import { blocker } from '../../api/reasons.ts'
-import { parseVersion, runsExactly } from '../../api/version.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
+import { parseVersion, runsExactly } from '../../api/releases/version.ts'
 import { claimOf, isTrustedApiServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { WorkloadPod } from '../reconcile/workload.ts'

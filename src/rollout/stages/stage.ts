@@ -1,9 +1,9 @@
 /** The inputs and the result of a stage. */
-import { attemptMark } from '../../api/attempt.ts'
+import { attemptMark } from '../../api/state/attempt.ts'
 import { LABEL_NODE } from '../../api/names.ts'
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { Work } from '../../api/record.ts'
-import { isSameVersion } from '../../api/release.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { Work } from '../../api/state/record.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
 import type { Retries } from '../guards/queue.ts'
 import type { NodeReport, Phase } from '../reconcile/decision.ts'
 import { isOfClaim } from '../reconcile/node.ts'

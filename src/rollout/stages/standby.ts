@@ -3,7 +3,7 @@
  * roll a Ready node back. The Job's next pod reports the verdict. If no such pod can run, only time
  * shows that the standby has accepted the release.
  */
-import { DEFAULT_TIMEOUT_MS } from '../../api/supervision.ts'
+import { DEFAULT_TIMEOUT_MS } from '../../api/policy/supervision.ts'
 import { parseDuration } from '../../kube/objects/duration.ts'
 import type { StartedUpgrade } from './stage.ts'
 import { changedVersion } from './verification-rules.ts'

@@ -3,8 +3,8 @@
  * recorded on the node, and then the Job runs.
  */
 import { LABEL_NODE } from '../../api/names.ts'
-import { blocker, type Blocker } from '../../api/reasons.ts'
-import type { Work } from '../../api/record.ts'
+import { blocker, type Blocker } from '../../api/reasons/reasons.ts'
+import type { Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
 import { applyJobName } from '../../suc/names.ts'

@@ -1,7 +1,7 @@
 /** Upgrading: the upgrade Job is running, and the node is not at the target yet. */
-import { type Blocker, blocker } from '../../api/reasons.ts'
-import { OPERATION_WORDS, operationOf } from '../../api/rollback-request.ts'
-import { compareToTarget } from '../../api/version.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { OPERATION_WORDS, operationOf } from '../../api/state/rollback-request.ts'
+import { compareToTarget } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { isActive, jobRef, resultText } from '../reconcile/job.ts'
 import { patchWork, withoutStart } from '../reconcile/node.ts'

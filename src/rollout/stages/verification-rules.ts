@@ -1,7 +1,7 @@
 /** Decides when a node counts as upgraded, and when Drover stops waiting and fails it. */
-import { type FailureReason, blocker } from '../../api/reasons.ts'
-import type { Work } from '../../api/record.ts'
-import { compareToTarget } from '../../api/version.ts'
+import { type FailureReason, blocker } from '../../api/reasons/reasons.ts'
+import type { Work } from '../../api/state/record.ts'
+import { compareToTarget } from '../../api/releases/version.ts'
 import { componentNotRecovered } from '../reconcile/control-plane.ts'
 import { isActive } from '../reconcile/job.ts'
 import { isServer } from '../reconcile/node.ts'

@@ -3,7 +3,7 @@
  * Job. Measured on real machines: the first pod of a good upgrade dies with containerd; a complete
  * Job can hide an old kubelet; a bad release leaves a silent node whose pod shows Running forever.
  */
-import { type Blocker, blocker } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { evaluateNodeEndGates } from '../guards/gates.ts'
 import { hasEnded, isActive, jobRef } from '../reconcile/job.ts'
 import type { NodeReport } from '../reconcile/decision.ts'

@@ -4,7 +4,7 @@
  * every reconcile, and the persisted state lists those that were made.
  */
 import { formatTime } from '../../base/clock.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
 import { withoutPassword } from '../../base/url.ts'
 import { warningTexts } from '../guards/known-risks.ts'
 import { REFUSALS } from '../guards/refusal.ts'

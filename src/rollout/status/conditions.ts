@@ -10,9 +10,9 @@ import {
   type NodeStatus,
   type PlanCondition,
   type PlanStatus,
-} from '../../api/plan.ts'
-import { isSystemAgentPlan } from '../../api/rancher.ts'
-import { type Blocker, type BlockerReason, isRoutine } from '../../api/reasons.ts'
+} from '../../api/plan/plan.ts'
+import { isSystemAgentPlan } from '../../api/plan/rancher.ts'
+import { type Blocker, type BlockerReason, isRoutine } from '../../api/reasons/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { ascending, inOrder } from '../../base/order.ts'
 import { plural, upToFive } from '../../base/text.ts'

@@ -1,5 +1,5 @@
 /** Records how long upgrades took, for `lead` and for estimates. */
-import type { PlanState } from '../../api/memory.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 

@@ -1,6 +1,6 @@
 /** Keeps a Plan's watch over the cluster's health, for the persisted state and `status.health`. */
-import type { PlanState } from '../../api/memory.ts'
-import type { ClusterHealth, ComponentHealth, PlanStatus } from '../../api/plan.ts'
+import type { PlanState } from '../../api/state/memory.ts'
+import type { ClusterHealth, ComponentHealth, PlanStatus } from '../../api/plan/plan.ts'
 import { formatTime } from '../../base/clock.ts'
 import { clusterHealth, healthFor } from '../guards/health.ts'
 import { beginWatch } from '../health/begin-watch.ts'

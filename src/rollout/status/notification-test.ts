@@ -2,10 +2,10 @@
  * A test notification, which an operator requests with an annotation on a RolloutPolicy. Each value
  * of the annotation is one request, and the policy's status has the result of the last one.
  */
-import { slackText } from '../../api/notify-formats.ts'
-import { summaryOf } from '../../api/notify-summary.ts'
-import { type NotificationTest, TEST_EVENT } from '../../api/notify.ts'
-import type { PolicyView, RolloutPolicy } from '../../api/policy.ts'
+import { slackText } from '../../api/messages/notify-formats.ts'
+import { summaryOf } from '../../api/messages/notify-summary.ts'
+import { type NotificationTest, TEST_EVENT } from '../../api/policy/notify.ts'
+import type { PolicyView, RolloutPolicy } from '../../api/policy/policy.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Notification } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -3,20 +3,20 @@
  * persisted state lists those that were delivered, so that a new leader does not send them again.
  * The rollout does not wait for them.
  */
-import { adviceFor } from '../../api/advice.ts'
+import { adviceFor } from '../../api/reasons/advice.ts'
 import {
   clusterLabel,
   failureCause,
   type FailureFacts,
   failureLine,
-} from '../../api/failure-line.ts'
-import type { PlanState } from '../../api/memory.ts'
-import { slackText } from '../../api/notify-formats.ts'
-import { MAX_TEXT, summaryOf } from '../../api/notify-summary.ts'
-import type { NotifyEvent, NotifyMessage } from '../../api/notify.ts'
-import type { Blocker } from '../../api/reasons.ts'
-import { canUndo, operationOf } from '../../api/rollback-request.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+} from '../../api/messages/failure-line.ts'
+import type { PlanState } from '../../api/state/memory.ts'
+import { slackText } from '../../api/messages/notify-formats.ts'
+import { MAX_TEXT, summaryOf } from '../../api/messages/notify-summary.ts'
+import type { NotifyEvent, NotifyMessage } from '../../api/policy/notify.ts'
+import type { Blocker } from '../../api/reasons/reasons.ts'
+import { canUndo, operationOf } from '../../api/state/rollback-request.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { createTextMask } from '../../base/mask-text.ts'
 import { formatTime } from '../../base/clock.ts'
 import { wavesDone, waveToApprove } from '../guards/waves.ts'

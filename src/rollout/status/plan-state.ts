@@ -1,5 +1,5 @@
 /** Writes a Plan's persisted state (annotation drover.io/rollout) when it has changed. */
-import { fitPlanState, type PlanState } from '../../api/memory.ts'
+import { fitPlanState, type PlanState } from '../../api/state/memory.ts'
 import { LABEL_CONTROLLER, LABEL_NODE } from '../../api/names.ts'
 import { rememberOffline } from '../guards/budget.ts'
 import { isForeignAndActive } from '../guards/node-in-use.ts'

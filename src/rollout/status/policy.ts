@@ -2,8 +2,13 @@
  * The status of a RolloutPolicy: which Plans it applies to, and whether it can be used. No rollout
  * depends on it.
  */
-import type { Plan } from '../../api/plan.ts'
-import type { PolicyCondition, PolicyStatus, PolicyView, RolloutPolicy } from '../../api/policy.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import type {
+  PolicyCondition,
+  PolicyStatus,
+  PolicyView,
+  RolloutPolicy,
+} from '../../api/policy/policy.ts'
 import { formatTime } from '../../base/clock.ts'
 import { policyEvent } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -1,6 +1,6 @@
 /** Counts the nodes of a Plan, and finds what it waits for and whether it is stalled. */
-import type { NodeCounts, UpcomingRelease } from '../../api/plan.ts'
-import { type Blocker, blocker, isRoutine } from '../../api/reasons.ts'
+import type { NodeCounts, UpcomingRelease } from '../../api/plan/plan.ts'
+import { type Blocker, blocker, isRoutine } from '../../api/reasons/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { planOfPrepare } from '../guards/earlier-plans.ts'
 import { checkNode, checkPlan } from '../guards/guard.ts'

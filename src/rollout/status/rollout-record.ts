@@ -1,11 +1,11 @@
 /** Keeps a Plan's history (annotation drover.io/history) up to date. No rollout waits for it. */
-import type { ReleaseCrds } from '../../api/crd-inventory.ts'
+import type { ReleaseCrds } from '../../api/releases/crd-inventory.ts'
 import {
   formatHistory,
   type RolloutRecord,
   storedHistoryOf,
   withReleaseCrds,
-} from '../../api/history.ts'
+} from '../../api/state/history.ts'
 import { ANNOTATION_HISTORY } from '../../api/names.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

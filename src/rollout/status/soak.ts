@@ -2,8 +2,8 @@
  * The soak of a version under the policy's `release.soak`: its clock, and why a complete Plan is not
  * Ready. `health/states.ts` has its states.
  */
-import type { HealthState, PlanState } from '../../api/memory.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import type { HealthState, PlanState } from '../../api/state/memory.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { HealthResult } from '../health/cluster-health.ts'
 import { isPending } from '../health/read-add-ons.ts'

@@ -1,6 +1,6 @@
 /** Writes the status of Plans that cannot be reconciled, with the reason. */
-import { blocker, type Blocker } from '../../api/reasons.ts'
-import type { PlanKey } from '../../api/record.ts'
+import { blocker, type Blocker } from '../../api/reasons/reasons.ts'
+import type { PlanKey } from '../../api/state/record.ts'
 import { clusterUnreadable } from '../guards/plan-eligibility.ts'
 import type { Step } from '../reconcile/decision.ts'
 import { planEvent } from '../reconcile/events.ts'

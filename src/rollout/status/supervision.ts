@@ -2,14 +2,14 @@
  * The condition Supervised. A node's record is removed when the node is done, so the Plan's
  * persisted state keeps what there is to say about it.
  */
-import type { PlanState, SupervisionNote } from '../../api/memory.ts'
-import type { PlanCondition } from '../../api/plan.ts'
-import type { Supervision } from '../../api/record.ts'
-import { reversibilityOf } from '../../api/reversibility.ts'
-import { disabledIn, limitedPromise } from '../../api/rollback.ts'
-import { parseRelease } from '../../api/rollback-request.ts'
-import { PAYLOAD_WARNINGS, SUPERVISED } from '../../api/supervision.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import type { PlanState, SupervisionNote } from '../../api/state/memory.ts'
+import type { PlanCondition } from '../../api/plan/plan.ts'
+import type { Supervision } from '../../api/state/record.ts'
+import { reversibilityOf } from '../../api/releases/reversibility.ts'
+import { disabledIn, limitedPromise } from '../../api/messages/rollback.ts'
+import { parseRelease } from '../../api/state/rollback-request.ts'
+import { PAYLOAD_WARNINGS, SUPERVISED } from '../../api/policy/supervision.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { isTrustedEtcdMember, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { isDone, type Rollout } from '../reconcile/rollout.ts'

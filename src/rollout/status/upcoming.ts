@@ -1,8 +1,8 @@
 /** `status.upcoming`: the releases that wait under a policy's `release`, and when each starts. */
-import type { UpcomingRelease } from '../../api/plan.ts'
-import type { Blocker } from '../../api/reasons.ts'
-import { hasReleaseRules } from '../../api/release.ts'
-import { toReleaseForm } from '../../api/version.ts'
+import type { UpcomingRelease } from '../../api/plan/plan.ts'
+import type { Blocker } from '../../api/reasons/reasons.ts'
+import { hasReleaseRules } from '../../api/policy/release.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { REFUSALS, refusalOf } from '../guards/refusal.ts'

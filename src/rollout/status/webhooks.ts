@@ -1,5 +1,5 @@
 /** What notifications about Plans and test notifications have in common. */
-import type { NotifySpec } from '../../api/notify.ts'
+import type { NotifySpec } from '../../api/policy/notify.ts'
 import type { WebhookTarget } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 

@@ -1,6 +1,6 @@
 /** Decides whether an upgrade is to be supervised, and whether it may do without. */
-import { type SupervisionObstacle, runsStockScript } from '../../api/supervision.ts'
-import { isRestartPlan } from '../../api/restart.ts'
+import { type SupervisionObstacle, runsStockScript } from '../../api/policy/supervision.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -6,7 +6,7 @@ import {
   LABEL_DETACHED,
   LABEL_TEMPLATE_HASH,
   WORKLOAD_ID,
-} from '../../api/workloads.ts'
+} from '../../api/policy/workloads.ts'
 import type { ReplicaSetOfPod, WorkloadID } from '../reconcile/workload.ts'
 
 export const isDetachedPod = ({ metadata }: Pod): boolean =>

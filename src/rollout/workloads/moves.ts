@@ -2,7 +2,7 @@
  * The workloads that the nodes in progress have moved, across all Plans. Each drain writes them into
  * its node's record before it evicts, so a new leader knows how many pods to expect.
  */
-import type { Work } from '../../api/record.ts'
+import type { Work } from '../../api/state/record.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { ascending, inOrder } from '../../base/order.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

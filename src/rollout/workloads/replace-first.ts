@@ -2,7 +2,7 @@
 import type { DeploymentSpec } from 'kubernetes-types/apps/v1.d.ts'
 import type { Pod, Service, Volume } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { ANNOTATION_REPLACE_FIRST, LABEL_TEMPLATE_HASH } from '../../api/workloads.ts'
+import { ANNOTATION_REPLACE_FIRST, LABEL_TEMPLATE_HASH } from '../../api/policy/workloads.ts'
 import { budgetsFor, syncFailure } from '../../kube/objects/pod-disruption-budget.ts'
 import { replicaSetOf } from './identity.ts'
 

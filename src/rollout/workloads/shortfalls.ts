@@ -2,7 +2,7 @@
  * A node's record forgets its moves when the node fails or is released. So the Plan stores what is
  * still missing, or the next drain would take that damage for the normal state and add to it.
  */
-import type { PlanState } from '../../api/memory.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import { wasRecentlyActive } from '../health/watch.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -1,6 +1,6 @@
 /** Starts a sandbox from a snapshot, with the current CRDs unless it has its own. */
-import { planCRD } from '../../../src/api/crd.ts'
-import { policyCRD } from '../../../src/api/crd-policy.ts'
+import { planCRD } from '../../../src/api/plan/crd.ts'
+import { policyCRD } from '../../../src/api/policy/crd-policy.ts'
 import type { ApiObject } from '../../../src/sandbox/server/types.ts'
 import { createWorld, type World } from '../../support/controller/harness.ts'
 import { INSTALLED_RESOURCES, type Snapshot } from './snapshot.ts'

@@ -2,7 +2,7 @@
  * The upgrade image, channel server and webhook receiver that a rollout uses, both when it is
  * recorded and when it is taken over.
  */
-import type { NotifyMessage } from '../../../src/api/notify.ts'
+import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import type { Sandbox } from '../../../src/sandbox/cluster.ts'
 import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'

@@ -1,6 +1,6 @@
 /** SUC's selection of nodes as one function, to compare Drover's with. */
 import { LABEL_HOSTNAME, planLabel } from '../../../src/api/names.ts'
-import type { Plan } from '../../../src/api/plan.ts'
+import type { Plan } from '../../../src/api/plan/plan.ts'
 import {
   type Selector,
   addRequirements,

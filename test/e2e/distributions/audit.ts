@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs'
 import { basename } from 'node:path'
 import { expect } from '@jest/globals'
-import type { RolloutDetails, RolloutRecord, ServerRecord } from '../../../src/api/history.ts'
+import type { RolloutDetails, RolloutRecord, ServerRecord } from '../../../src/api/state/history.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import type { SavedBackup } from '../../../src/payload/backup/backup-list.ts'
 import type { RealCluster } from './cluster.ts'

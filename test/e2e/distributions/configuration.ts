@@ -1,6 +1,6 @@
 /** The configuration files of RKE2 and K3s on a test machine. */
 import { stringify } from 'yaml'
-import type { Distribution } from '../../../src/api/version.ts'
+import type { Distribution } from '../../../src/api/releases/version.ts'
 import { BRIDGE_ADDRESS, REGISTRY_PORT } from '../nodes/layout.ts'
 import { addressOf } from '../nodes/network.ts'
 

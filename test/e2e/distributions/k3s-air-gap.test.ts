@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
-import { toTagForm } from '../../../src/api/version.ts'
+import { toTagForm } from '../../../src/api/releases/version.ts'
 import { FOLDER_VARIABLE, layout } from '../nodes/layout.ts'
 import { isReady, SCENARIO_MS, withCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded } from './expectations.ts'

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { Distribution } from '../../../src/api/version.ts'
+import type { Distribution } from '../../../src/api/releases/version.ts'
 import { boot, type BootedMachine } from '../nodes/boot.ts'
 import type { Layout } from '../nodes/layout.ts'
 import { addressOf, writePodNetwork } from '../nodes/network.ts'

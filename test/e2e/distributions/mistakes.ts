@@ -1,7 +1,7 @@
 /** The scenario for mistakes that are made in a server's configuration while it runs. */
 import { setTimeout } from 'node:timers/promises'
 import { expect } from '@jest/globals'
-import type { Plan } from '../../../src/api/plan.ts'
+import type { Plan } from '../../../src/api/plan/plan.ts'
 import type { RealCluster } from './cluster.ts'
 import { writeDocumentedPlans } from './plans.ts'
 import type { RealRelease } from './releases.ts'

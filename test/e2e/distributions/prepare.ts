@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { toTagForm } from '../../../src/api/version.ts'
+import { toTagForm } from '../../../src/api/releases/version.ts'
 import { CONTROLLER_COMMAND, CONTROLLER_ENV } from '../../../src/commands/install/runtime.ts'
 import { buildRelease } from '../../compatibility/build-release.ts'
 import { installFromGit, runIn } from '../install/install.ts'

@@ -1,6 +1,6 @@
 /** What `npm run test:distributions` prepares in addition to the layout of test/e2e/nodes. */
 import { join } from 'node:path'
-import type { Distribution } from '../../../src/api/version.ts'
+import type { Distribution } from '../../../src/api/releases/version.ts'
 import type { Layout } from '../nodes/layout.ts'
 import type { RealRelease } from './releases.ts'
 

@@ -6,7 +6,7 @@ import {
   type Distribution,
   parseVersion,
   type Version,
-} from '../../../src/api/version.ts'
+} from '../../../src/api/releases/version.ts'
 import { ARCHITECTURE } from '../nodes/image.ts'
 
 export const RELEASES_VARIABLE = 'DROVER_TEST_RELEASES'

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { REJECTED_OPTIONS } from '../../../src/api/rejected-options.ts'
-import { parseCore } from '../../../src/api/version.ts'
+import { REJECTED_OPTIONS } from '../../../src/api/releases/rejected-options.ts'
+import { parseCore } from '../../../src/api/releases/version.ts'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { upgradeTo } from './operator.ts'
 import { findReleases } from './releases.ts'

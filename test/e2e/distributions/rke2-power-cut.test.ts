@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { toTagForm } from '../../../src/api/version.ts'
+import { toTagForm } from '../../../src/api/releases/version.ts'
 import { type RealCluster, withCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded } from './expectations.ts'
 import { crashIn } from './faults.ts'

@@ -1,6 +1,6 @@
 /** Stands in for SUC: an idle Deployment, and the status and Jobs with which SUC begins a rollout. */
-import { decodePlan } from '../../../src/api/decode-plan.ts'
-import { toTagForm } from '../../../src/api/version.ts'
+import { decodePlan } from '../../../src/api/plan/decode-plan.ts'
+import { toTagForm } from '../../../src/api/releases/version.ts'
 import { latestHash } from '../../../src/suc/hash.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
 import { sucJob } from '../../support/suc-job.ts'

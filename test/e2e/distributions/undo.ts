@@ -1,6 +1,6 @@
 /** The scenario of a patch release that starts, but has a broken chart. */
 import { expect } from '@jest/globals'
-import { toTagForm } from '../../../src/api/version.ts'
+import { toTagForm } from '../../../src/api/releases/version.ts'
 import { followChannel } from './automatic.ts'
 import { bundleCharts, CHART_JOB, installedChart } from './charts.ts'
 import type { RealCluster } from './cluster.ts'

@@ -4,9 +4,9 @@
  */
 import { json } from 'node:stream/consumers'
 import { expect } from '@jest/globals'
-import type { NotifyMessage } from '../../../src/api/notify.ts'
-import type { PlanStatus } from '../../../src/api/plan.ts'
-import { toTagForm } from '../../../src/api/version.ts'
+import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
+import type { PlanStatus } from '../../../src/api/plan/plan.ts'
+import { toTagForm } from '../../../src/api/releases/version.ts'
 import { systemClock } from '../../../src/base/clock.ts'
 import { serve } from '../../support/kube/servers.ts'
 import { NAMESPACE, startCluster } from './cluster.ts'

@@ -2,7 +2,7 @@
  * RolloutPolicies on the real API server, with the permissions in `manifests/` and the real CRD.
  */
 import { expect } from '@jest/globals'
-import type { NotifyMessage } from '../../../src/api/notify.ts'
+import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import type { ApiError } from '../../../src/kube/client/api-error.ts'
 import { json, serve } from '../../support/kube/servers.ts'
 import { manifestsOf } from '../../support/manifests/objects.ts'

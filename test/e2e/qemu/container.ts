@@ -1,5 +1,5 @@
 /** The payload in a container of runc, with the privileges and mounts of an upgrade pod. */
-import { type PayloadResult, parsePayloadResult } from '../../../src/api/payload-result.ts'
+import { type PayloadResult, parsePayloadResult } from '../../../src/api/pods/payload-result.ts'
 import type { RELEASES } from './disk.ts'
 import type { Guest } from './guest.ts'
 

@@ -1,6 +1,6 @@
 /** `drover test-notify` as its own process. The test answers in place of the controller. */
 import { expect, test } from '@jest/globals'
-import { policyCRD } from '../../../src/api/crd-policy.ts'
+import { policyCRD } from '../../../src/api/policy/crd-policy.ts'
 import { ANNOTATION_TEST_NOTIFICATION, policiesPath } from '../../../src/api/names.ts'
 import { until } from '../../support/kube/servers.ts'
 import { NAMESPACE, staticCluster, TIMEOUT_MS } from '../../support/cli/static-cluster.ts'

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import { planCRD } from '../../../src/api/crd.ts'
+import { planCRD } from '../../../src/api/plan/crd.ts'
 import { plansPath } from '../../../src/api/names.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { createSandbox, type Sandbox } from '../../../src/sandbox/cluster.ts'

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { delimiter, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from '@jest/globals'
-import { planCRD } from '../../../src/api/crd.ts'
+import { planCRD } from '../../../src/api/plan/crd.ts'
 import { plansPath } from '../../../src/api/names.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { knownContexts } from '../../../src/kube/client/kubeconfig-contexts.ts'

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals'
-import { parsePayloadResult } from '../../../src/api/payload-result.ts'
+import { parsePayloadResult } from '../../../src/api/pods/payload-result.ts'
 import { podOf } from '../../support/rollout/supervised-pod.ts'
 
 describe('the script that copies the release', () => {

@@ -3,9 +3,9 @@
  * event.
  */
 import { expect, test } from '@jest/globals'
-import { decodePolicy } from '../../../src/api/decode-policy.ts'
-import { NOTIFY_EVENTS } from '../../../src/api/notify.ts'
-import type { FailureRecord } from '../../../src/api/record.ts'
+import { decodePolicy } from '../../../src/api/policy/decode-policy.ts'
+import { NOTIFY_EVENTS } from '../../../src/api/policy/notify.ts'
+import type { FailureRecord } from '../../../src/api/state/record.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import { aNode, aPlan, aRecord, aServer, aWorld, hashOf } from '../../support/rollout/build.ts'
 import { read, snippets } from '../../support/docs/snippets.ts'

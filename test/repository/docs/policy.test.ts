@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import type { Field, PolicyFields } from '../../../src/api/policy-fields.ts'
-import { POLICY_SPEC } from '../../../src/api/policy.ts'
+import type { Field, PolicyFields } from '../../../src/api/policy/policy-fields.ts'
+import { POLICY_SPEC } from '../../../src/api/policy/policy.ts'
 import type { JsonObject } from '../../../src/base/json.ts'
 import { expectDocumentedTable } from '../../support/docs/generated.ts'
 import { pages, policiesIn } from '../../support/docs/snippets.ts'

@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { PAYLOAD_WARNINGS } from '../../../src/api/supervision.ts'
-import { adviceFor } from '../../../src/api/advice.ts'
+import { PAYLOAD_WARNINGS } from '../../../src/api/policy/supervision.ts'
+import { adviceFor } from '../../../src/api/reasons/advice.ts'
 import {
   BLOCKER_REASONS,
   type BlockerReason,
   FAILURE_REASONS,
   isFailureReason,
-} from '../../../src/api/reasons.ts'
+} from '../../../src/api/reasons/reasons.ts'
 import { anchorsOf } from '../../support/docs/snippets.ts'
 
 const runbook = readFileSync(new URL('../../../docs/runbook.md', import.meta.url), 'utf8')

@@ -533,7 +533,7 @@
     - "rancher/system-upgrade-controller#379"
     - "rancher/system-upgrade-controller#378"
   tests:
-    - file: test/unit/api/decode-plan.test.ts
+    - file: test/unit/api/plan/decode-plan.test.ts
       titles:
         - "decoding a Plan > accepts a drain timeout of 60000000000"
         - "decoding a Plan > accepts a drain timeout of 2147483648"

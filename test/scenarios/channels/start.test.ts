@@ -1,7 +1,7 @@
 /** `drover start` with a controller that follows a channel. */
 import { expect } from '@jest/globals'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
-import type { PlanStatus } from '../../../src/api/plan.ts'
+import type { PlanStatus } from '../../../src/api/plan/plan.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import type { ActionName } from '../../../src/commands/operations/actions.ts'
 import { planStart, type StartOptions } from '../../../src/commands/operations/start.ts'

@@ -7,9 +7,9 @@
  */
 import { expect } from '@jest/globals'
 import { ANNOTATION_MEMORY } from '../../../src/api/names.ts'
-import type { NotifyMessage } from '../../../src/api/notify.ts'
-import type { PlanStatus } from '../../../src/api/plan.ts'
-import { toReleaseForm, toTagForm } from '../../../src/api/version.ts'
+import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
+import type { PlanStatus } from '../../../src/api/plan/plan.ts'
+import { toReleaseForm, toTagForm } from '../../../src/api/releases/version.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import { objectsIn, read } from '../../support/docs/snippets.ts'
 import { HOUR, MINUTE, story, type Story } from '../../support/controller/story.ts'

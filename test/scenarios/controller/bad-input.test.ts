@@ -3,7 +3,7 @@
  * other Plans continue. There is no crash, cordon or hot loop.
  */
 import { describe, expect } from '@jest/globals'
-import { planCRD } from '../../../src/api/crd.ts'
+import { planCRD } from '../../../src/api/plan/crd.ts'
 import { sucPlan } from '../../support/controller/suc.ts'
 import { agents, HOUR, MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
 

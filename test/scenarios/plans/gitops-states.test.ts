@@ -3,7 +3,7 @@
  * and the documentation's table of it. `npm run test:kubernetes` asks the tools' own libraries.
  */
 import { expect, test } from '@jest/globals'
-import { BLOCKER_REASONS } from '../../../src/api/reasons.ts'
+import { BLOCKER_REASONS } from '../../../src/api/reasons/reasons.ts'
 import { read } from '../../support/docs/snippets.ts'
 import { expectDocumentedTable } from '../../support/docs/generated.ts'
 import { fleetOf, kstatusOf, type Waited } from '../../support/rollout/kstatus.ts'

@@ -1,7 +1,7 @@
 /** Webhooks of a policy: the messages that they receive, and that no rollout waits for them. */
 import { expect } from '@jest/globals'
 import { TransportError } from '../../../src/base/errors.ts'
-import type { NotifyMessage } from '../../../src/api/notify.ts'
+import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { OutsideResponse } from '../../../src/base/process.ts'
 import type { Clock } from '../../../src/base/clock.ts'

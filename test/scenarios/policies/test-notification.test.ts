@@ -1,6 +1,6 @@
 /** A test notification, from the operator's request through the controller to the result. */
 import { expect } from '@jest/globals'
-import { policyCRD } from '../../../src/api/crd-policy.ts'
+import { policyCRD } from '../../../src/api/policy/crd-policy.ts'
 import { ANNOTATION_TEST_NOTIFICATION, policiesPath } from '../../../src/api/names.ts'
 import { TransportError } from '../../../src/base/errors.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'

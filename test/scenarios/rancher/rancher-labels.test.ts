@@ -1,7 +1,7 @@
 /** Rancher writes its Plans first, and labels the nodes that they select one by one. */
 import { expect } from '@jest/globals'
-import type { NotifyMessage } from '../../../src/api/notify.ts'
-import type { PlanStatus } from '../../../src/api/plan.ts'
+import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
+import type { PlanStatus } from '../../../src/api/plan/plan.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { headlineOf } from '../../../src/commands/view/headline.ts'
 import { outcomeOf } from '../../../src/commands/view/outcome.ts'

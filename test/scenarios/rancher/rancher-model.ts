@@ -8,7 +8,7 @@
  * Rancher could see.
  */
 import { plansPath } from '../../../src/api/names.ts'
-import { compareVersionTexts } from '../../../src/api/version.ts'
+import { compareVersionTexts } from '../../../src/api/releases/version.ts'
 import { objectsIn, read } from '../../support/docs/snippets.ts'
 import type { Story } from '../../support/controller/story.ts'
 

@@ -1,6 +1,6 @@
 /** Rancher writes two Plans for its system agent, and then disables them itself. */
 import { expect } from '@jest/globals'
-import type { NotifyMessage } from '../../../src/api/notify.ts'
+import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { prometheusMetrics } from '../../../src/observability/prometheus.ts'
 import { checkCluster } from '../../../src/commands/check/check.ts'

@@ -1,6 +1,6 @@
 /** A rollout that does not go on is reported, whatever could end its wait. */
 import { expect } from '@jest/globals'
-import type { NotifyMessage } from '../../../src/api/notify.ts'
+import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import {

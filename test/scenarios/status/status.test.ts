@@ -5,7 +5,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, expect } from '@jest/globals'
-import type { Plan } from '../../../src/api/plan.ts'
+import type { Plan } from '../../../src/api/plan/plan.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'

@@ -3,7 +3,7 @@
  * Checked at every moment of rollouts that get stuck in different ways.
  */
 import { describe, expect } from '@jest/globals'
-import { BLOCKER_REASONS } from '../../../src/api/reasons.ts'
+import { BLOCKER_REASONS } from '../../../src/api/reasons/reasons.ts'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
 import {
   agents,

@@ -2,9 +2,9 @@
  * What the controller reads before a step that changes bundled CRDs. Few steps do, and those report
  * a missing permission themselves, so the self-check leaves these out.
  */
-import { splitCrdName } from '../../../src/api/bundled-crds.ts'
-import { CHART_NAMESPACE } from '../../../src/api/crd-hazard.ts'
-import { CRD_CHARTS, type CrdChart } from '../../../src/api/known-crds.ts'
+import { splitCrdName } from '../../../src/api/releases/bundled-crds.ts'
+import { CHART_NAMESPACE } from '../../../src/api/releases/crd-hazard.ts'
+import { CRD_CHARTS, type CrdChart } from '../../../src/api/releases/known-crds.ts'
 import type { Permission } from '../../../src/controller/setup/permissions.ts'
 
 const why = 'needed to check that a bundled chart deletes no objects'

@@ -1,5 +1,5 @@
 /** Plans as controllers leave them, and fleets of clusters that only serve such Plans. */
-import { toTagForm } from '../../../src/api/version.ts'
+import { toTagForm } from '../../../src/api/releases/version.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { TransportError } from '../../../src/base/errors.ts'
 import { silentLog } from '../../../src/base/log.ts'

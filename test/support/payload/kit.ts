@@ -1,5 +1,5 @@
-import type { PayloadCommand, PayloadResult } from '../../../src/api/payload-result.ts'
-import { parsePayloadResult } from '../../../src/api/payload-result.ts'
+import type { PayloadCommand, PayloadResult } from '../../../src/api/pods/payload-result.ts'
+import { parsePayloadResult } from '../../../src/api/pods/payload-result.ts'
 import { payloadOptions } from '../../../src/cli/payload.ts'
 import { lineOf } from '../cli/line.ts'
 import { DEFAULTS, type PayloadOptions } from '../../../src/payload/options.ts'

@@ -1,5 +1,5 @@
 /** The kubelet's credentials on the machine in memory, and an API server that knows its node. */
-import type { Distribution } from '../../../src/api/version.ts'
+import type { Distribution } from '../../../src/api/releases/version.ts'
 import { selfSigned } from '../kube/certificate.ts'
 import { runningVersion } from './kit.ts'
 import type { Machine } from './machine.ts'

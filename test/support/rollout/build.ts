@@ -4,16 +4,16 @@
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { decodePolicy } from '../../../src/api/decode-policy.ts'
-import { parseMemory, type PlanState } from '../../../src/api/memory.ts'
-import type { Plan, PlanSpec, PlanStatus } from '../../../src/api/plan.ts'
-import type { PolicyView } from '../../../src/api/policy.ts'
+import { decodePolicy } from '../../../src/api/policy/decode-policy.ts'
+import { parseMemory, type PlanState } from '../../../src/api/state/memory.ts'
+import type { Plan, PlanSpec, PlanStatus } from '../../../src/api/plan/plan.ts'
+import type { PolicyView } from '../../../src/api/policy/policy.ts'
 import type {
   DrainTimeoutRecord,
   NodeRecord,
   FailureRecord,
   Work,
-} from '../../../src/api/record.ts'
+} from '../../../src/api/state/record.ts'
 import { parseSettings } from '../../../src/controller/setup/settings.ts'
 import { latestHash } from '../../../src/suc/hash.ts'
 import { pullPodName } from '../../../src/rollout/stages/jobs/pull-pod.ts'

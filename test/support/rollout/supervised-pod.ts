@@ -1,5 +1,5 @@
-import { firstAttempt } from '../../../src/api/attempt.ts'
-import type { PlanSpec } from '../../../src/api/plan.ts'
+import { firstAttempt } from '../../../src/api/state/attempt.ts'
+import type { PlanSpec } from '../../../src/api/plan/plan.ts'
 import { applyJob } from '../../../src/rollout/stages/jobs/apply-job.ts'
 import { aNode, aPlan, settings } from './build.ts'
 

@@ -3,7 +3,7 @@
  * view can have.
  */
 import { readFileSync } from 'node:fs'
-import type { NodeCounts } from '../../../src/api/plan.ts'
+import type { NodeCounts } from '../../../src/api/plan/plan.ts'
 import type { Phase } from '../../../src/rollout/reconcile/decision.ts'
 import type { NodeRow, PlanRow, View } from '../../../src/commands/view/view.ts'
 

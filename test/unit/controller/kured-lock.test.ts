@@ -1,6 +1,6 @@
 /** Reads kured's lock and concurrency from its DaemonSet. */
 import { expect, test } from '@jest/globals'
-import { DEFAULT_KURED_DAEMONSET } from '../../../src/api/kured-lock.ts'
+import { DEFAULT_KURED_DAEMONSET } from '../../../src/api/state/kured-lock.ts'
 import type { Client } from '../../../src/kube/client/client.ts'
 import { readKured } from '../../../src/controller/gather/kured.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import { DEFAULT_KURED_DAEMONSET } from '../../../src/api/kured-lock.ts'
+import { DEFAULT_KURED_DAEMONSET } from '../../../src/api/state/kured-lock.ts'
 import type { JsonObject } from '../../../src/base/json.ts'
 import { releaseAllNodes, type ReleaseAllOptions } from '../../../src/controller/release-all.ts'
 import { ApiError } from '../../../src/kube/client/api-error.ts'

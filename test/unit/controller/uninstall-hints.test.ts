@@ -1,5 +1,5 @@
 import { expect } from '@jest/globals'
-import { planCRD } from '../../../src/api/crd.ts'
+import { planCRD } from '../../../src/api/plan/crd.ts'
 import { TransportError } from '../../../src/base/errors.ts'
 import type { Request, Response } from '../../../src/base/process.ts'
 import { formatError } from '../../../src/cli/errors.ts'

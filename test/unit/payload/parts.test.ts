@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from '@jest/globals'
-import { parsePayloadResult } from '../../../src/api/payload-result.ts'
+import { parsePayloadResult } from '../../../src/api/pods/payload-result.ts'
 import { payloadOptions } from '../../../src/cli/payload.ts'
 import { lineOf } from '../../support/cli/line.ts'
 import { architectureOf } from '../../../src/payload/find/elf.ts'

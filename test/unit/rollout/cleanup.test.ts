@@ -1,6 +1,6 @@
 /** What is cleaned up when nothing needs it any more, and what has to stay. */
 import { describe, expect, test } from '@jest/globals'
-import type { NodeRecord } from '../../../src/api/record.ts'
+import type { NodeRecord } from '../../../src/api/state/record.ts'
 import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import type {
   JobView,

@@ -3,7 +3,7 @@
  * not select the node.
  */
 import { expect, test } from '@jest/globals'
-import { parseRecord, type Work } from '../../../src/api/record.ts'
+import { parseRecord, type Work } from '../../../src/api/state/record.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import {
   actions,

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from '@jest/globals'
-import { parseProbeResult, PROBE_CHECKS } from '../../../src/api/probe.ts'
+import { parseProbeResult, PROBE_CHECKS } from '../../../src/api/pods/probe.ts'
 import { probePod } from '../../../src/rollout/probe/pod.ts'
 
 const HEADER_BYTES = 12

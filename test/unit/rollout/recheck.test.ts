@@ -3,7 +3,7 @@
  * and all holds of a node, as `explain` prints them.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { PolicyView } from '../../../src/api/policy.ts'
+import type { PolicyView } from '../../../src/api/policy/policy.ts'
 import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { allBlockers, reconcileWithPlans, recheck } from '../../../src/rollout/recheck.ts'
 import {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../../support/fast-check.ts'
 import type { OutsideResponse } from '../../../src/base/process.ts'
-import type { Track } from '../../../src/api/memory.ts'
+import type { Track } from '../../../src/api/state/memory.ts'
 import { considerSighting, trimmed } from '../../../src/rollout/plans/sightings.ts'
 import { channelHeaders, checkChannelURL, interpretAnswer } from '../../../src/suc/channel.ts'
 

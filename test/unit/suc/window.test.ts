@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../../support/fast-check.ts'
 import { DateTime, IANAZone } from 'luxon'
-import type { TimeWindowSpec } from '../../../src/api/plan.ts'
+import type { TimeWindowSpec } from '../../../src/api/plan/plan.ts'
 import { isInside, nextOpening, parseWindow, type Window } from '../../../src/suc/window.ts'
 import { dayStarts, instantOf, loadZone, offsetAt } from '../../../src/kube/objects/zone.ts'
 

@@ -4,7 +4,7 @@
  * puts the old binary back before the service starts.
  */
 import { posix } from 'node:path'
-import { runsExactly } from '../../../api/version.ts'
+import { runsExactly } from '../../../api/releases/version.ts'
 import { codeOf, messageOf } from '../../../base/errors.ts'
 import { type Journal, STATE_FOLDER, writeAtomically } from '../../journal/journal.ts'
 import { awaitsVerdict, currentJournal } from '../../journal/current-journal.ts'

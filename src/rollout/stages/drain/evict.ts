@@ -2,8 +2,8 @@
  * Evicts the pods of a node. Each reconcile checks the remaining pods, by UID, and evicts those
  * that are next in order.
  */
-import { type Blocker, blocker } from '../../../api/reasons.ts'
-import type { Work } from '../../../api/record.ts'
+import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
+import type { Work } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { plural, upToFive } from '../../../base/text.ts'
 import { evictionGraceSeconds } from '../../../suc/drain.ts'

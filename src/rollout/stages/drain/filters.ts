@@ -3,7 +3,7 @@
  * defaults.
  */
 import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
-import type { DrainSpec } from '../../../api/plan.ts'
+import type { DrainSpec } from '../../../api/plan/plan.ts'
 import { upToFive } from '../../../base/text.ts'
 import { matchesSelector, type Selector } from '../../../kube/objects/selector.ts'
 import { deletesLocalData, drainSelector } from '../../../suc/drain.ts'

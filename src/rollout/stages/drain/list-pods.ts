@@ -4,8 +4,8 @@
  */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import type { DrainSpec } from '../../../api/plan.ts'
-import { type Blocker, blocker } from '../../../api/reasons.ts'
+import type { DrainSpec } from '../../../api/plan/plan.ts'
+import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import { CORDON_TAINT, untoleratedTaints } from '../../../kube/objects/taints.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'

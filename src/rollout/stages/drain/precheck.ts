@@ -2,7 +2,7 @@
  * Checks before the cordon whether the node can be drained at all, and which pods could not be
  * evicted now (the policy's `drain.forecast`).
  */
-import { type Blocker, blocker } from '../../../api/reasons.ts'
+import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import { evictionGraceSeconds } from '../../../suc/drain.ts'
 import { planWarning } from '../../reconcile/events.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'

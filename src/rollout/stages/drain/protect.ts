@@ -1,6 +1,6 @@
 /** Under `workloads: Protect`, chooses which of the pods that are due for eviction may go now. */
-import { type Blocker, blocker } from '../../../api/reasons.ts'
-import type { Work } from '../../../api/record.ts'
+import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
+import type { Work } from '../../../api/state/record.ts'
 import { groupedBy } from '../../../base/cached.ts'
 import { podReady } from '../../../kube/objects/pod-disruption-budget.ts'
 import { warnings } from '../../reconcile/events.ts'

@@ -1,5 +1,5 @@
 /** Under `workloads: Protect`, concurrent drains leave one node that their pods can move to. */
-import { type Blocker, blocker } from '../../../api/reasons.ts'
+import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { isAvailable, recordOf } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'

@@ -2,7 +2,7 @@
  * The policy's `drain.rules`, applied to kubectl's choice of pods: which are skipped, which may run
  * to completion, and which go first.
  */
-import type { DrainRule } from '../../../api/policy.ts'
+import type { DrainRule } from '../../../api/policy/policy.ts'
 import { matchesSelector } from '../../../kube/objects/selector.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 import { compiledSelector } from '../../policy/select.ts'

@@ -1,6 +1,6 @@
 /** Explains why the terminating pods of a drained node are still there, and what ends the wait. */
-import type { DrainSpec } from '../../../api/plan.ts'
-import { type Blocker, blocker } from '../../../api/reasons.ts'
+import type { DrainSpec } from '../../../api/plan/plan.ts'
+import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { upToThree } from '../../reconcile/events.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'

@@ -3,7 +3,7 @@
  * pods cannot start elsewhere, so the policy can wait for the volumes
  * (`drain.volumeDetachTimeout`).
  */
-import { type Blocker, blocker } from '../../../api/reasons.ts'
+import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { upToFive } from '../../../base/text.ts'
 import { warnings } from '../../reconcile/events.ts'

@@ -1,5 +1,5 @@
 /** Reads the pods of a check Job: whether only the payload is unable to run on the node. */
-import type { SupervisionObstacle } from '../../../api/supervision.ts'
+import type { SupervisionObstacle } from '../../../api/policy/supervision.ts'
 import { shortenLine } from '../../../base/log-excerpt.ts'
 import type { PodView } from '../../reconcile/cluster-state.ts'
 import { finalRefusal } from './payload-result.ts'

@@ -1,6 +1,6 @@
 /** Reports the failed pods of a Job that is still retrying, which may take until its deadline. */
-import { pluginPrefixes } from '../../../api/advice.ts'
-import { type Blocker, blocker } from '../../../api/reasons.ts'
+import { pluginPrefixes } from '../../../api/reasons/advice.ts'
+import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import { lastErrorOf, shortenLine } from '../../../base/log-excerpt.ts'
 import type { NodeView, PodView } from '../../reconcile/cluster-state.ts'
 import { diskPressureNote } from '../../reconcile/disk-pressure.ts'

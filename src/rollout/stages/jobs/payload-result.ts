@@ -2,7 +2,7 @@
  * The result that Drover's own payload reports, so that a refusal or a rollback is known before the
  * Job has used up its attempts.
  */
-import type { PayloadResult } from '../../../api/payload-result.ts'
+import type { PayloadResult } from '../../../api/pods/payload-result.ts'
 import type { PodView } from '../../reconcile/cluster-state.ts'
 
 const SUCCESSES = ['Upgraded', 'AlreadyThere', 'Prepared', 'Restarted']

@@ -2,8 +2,8 @@
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Container } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_CONTROLLER } from '../../../api/names.ts'
-import type { HostPathVolume } from '../../../api/plan.ts'
-import { isRestartPlan } from '../../../api/restart.ts'
+import type { HostPathVolume } from '../../../api/plan/plan.ts'
+import { isRestartPlan } from '../../../api/state/restart.ts'
 import {
   jobDeadlineSeconds,
   jobTtlSeconds,

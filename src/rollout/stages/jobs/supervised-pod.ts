@@ -4,10 +4,10 @@
  */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Container, EnvVar, PodSpec, VolumeMount } from 'kubernetes-types/core/v1.d.ts'
-import { UNPRIVILEGED, withBundle } from '../../../api/bundle.ts'
+import { UNPRIVILEGED, withBundle } from '../../../api/pods/bundle.ts'
 import { ANNOTATION_SUPERVISED, COPY_CONTAINER } from '../../../api/names.ts'
-import type { PayloadCommand, PayloadResult } from '../../../api/payload-result.ts'
-import type { RpmMode } from '../../../api/supervision.ts'
+import type { PayloadCommand, PayloadResult } from '../../../api/pods/payload-result.ts'
+import type { RpmMode } from '../../../api/policy/supervision.ts'
 import { imageBasename } from '../../../kube/objects/image.ts'
 import type { PayloadImage } from '../../reconcile/cluster-state.ts'
 

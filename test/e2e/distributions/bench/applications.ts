@@ -1,6 +1,6 @@
 /** Compares what applications notice of an upgrade. Each run has a new cluster of the same shape. */
 import { exceeded, type Figure, line, median } from '../../../../bench/figure.ts'
-import type { Distribution } from '../../../../src/api/version.ts'
+import type { Distribution } from '../../../../src/api/releases/version.ts'
 import { type RealCluster, untilNodesRun } from '../cluster.ts'
 import type { PatchReleases, RealRelease } from '../releases.ts'
 import { deleteBlockingBudget } from '../traffic/applications.ts'

@@ -2,7 +2,7 @@
 import { readdirSync, statSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
-import { toTagForm } from '../../../../src/api/version.ts'
+import { toTagForm } from '../../../../src/api/releases/version.ts'
 import { isReady, type RealCluster } from '../cluster.ts'
 import type { RealMachine } from '../machine.ts'
 import type { RealRelease } from '../releases.ts'

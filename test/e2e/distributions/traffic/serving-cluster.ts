@@ -1,5 +1,5 @@
 /** A cluster with its add-ons, the applications and their clients, but without Drover. */
-import type { Distribution } from '../../../../src/api/version.ts'
+import type { Distribution } from '../../../../src/api/releases/version.ts'
 import { type ClusterSpec, type RealCluster, withCluster } from '../cluster.ts'
 import type { Part } from '../configuration.ts'
 import { NODE_IMAGE } from '../prepared.ts'

@@ -1,7 +1,7 @@
 /** Runs `drover install` and `uninstall` on virtual time. The installed pods run the controller. */
 import { afterEach } from '@jest/globals'
 import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import { bundleIn, UNPACK_CONTAINER } from '../../../../src/api/bundle.ts'
+import { bundleIn, UNPACK_CONTAINER } from '../../../../src/api/pods/bundle.ts'
 import { whenAborted } from '../../../../src/base/abort.ts'
 import type { Transport } from '../../../../src/base/process.ts'
 import { formatError } from '../../../../src/cli/errors.ts'

@@ -11,7 +11,7 @@ import {
   settingsFor,
   type World,
 } from '../../../support/controller/harness.ts'
-import { planCRD } from '../../../../src/api/crd.ts'
+import { planCRD } from '../../../../src/api/plan/crd.ts'
 
 let world: World | undefined
 afterEach(() => world?.stop())

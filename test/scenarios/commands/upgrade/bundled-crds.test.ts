@@ -1,6 +1,6 @@
 /** Steps after which Helm would uninstall CRDs of which the user has objects. */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanHistory } from '../../../../src/api/history.ts'
+import type { PlanHistory } from '../../../../src/api/state/history.ts'
 import { ANNOTATION_RECORD } from '../../../../src/api/names.ts'
 import type { Transport } from '../../../../src/base/process.ts'
 import { runController } from '../../../../src/controller/run.ts'

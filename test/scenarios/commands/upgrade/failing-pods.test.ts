@@ -1,6 +1,6 @@
 /** What an operator sees while the pods of a Job fail, and how to get out. */
 import { expect, test } from '@jest/globals'
-import type { PlanStatus } from '../../../../src/api/plan.ts'
+import type { PlanStatus } from '../../../../src/api/plan/plan.ts'
 import { decideOnce } from '../../../../src/controller/decide-once.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
 import { readHoldSources } from '../../../../src/commands/operations/holds.ts'

@@ -1,6 +1,6 @@
 /** What an operator reads after a failure: on screen, in notifications and in events. */
 import { expect, test } from '@jest/globals'
-import type { NotifyMessage } from '../../../../src/api/notify.ts'
+import type { NotifyMessage } from '../../../../src/api/policy/notify.ts'
 import { check, found } from '../../../support/check/kit.ts'
 import { NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { AUTO } from '../../../support/controller/supervision-kit.ts'

@@ -1,5 +1,5 @@
 /** What the tests of `drover restart` do to a cluster, and read from its machines. */
-import { storedHistoryOf } from '../../../../src/api/history.ts'
+import { storedHistoryOf } from '../../../../src/api/state/history.ts'
 import { planView } from '../../../../src/controller/watch/views.ts'
 import { type Cluster, flat, PLANS } from './harness.ts'
 import { MINUTE, stored, supervisedCluster } from './rollback-kit.ts'

@@ -1,6 +1,6 @@
 /** `check`, the confirmation, `status` and `report` say whether nodes can roll back. */
 import { expect, test } from '@jest/globals'
-import type { PlanSpec } from '../../../../src/api/plan.ts'
+import type { PlanSpec } from '../../../../src/api/plan/plan.ts'
 import { planView } from '../../../../src/controller/watch/views.ts'
 import { reportOf } from '../../../../src/commands/operations/report.ts'
 import { reportMarkdown } from '../../../../src/commands/operations/report-markdown.ts'

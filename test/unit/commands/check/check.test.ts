@@ -1,6 +1,6 @@
 /** `drover check` on a simulated cluster, compared with what the controller then does. */
 import { expect } from '@jest/globals'
-import { planCRD } from '../../../../src/api/crd.ts'
+import { planCRD } from '../../../../src/api/plan/crd.ts'
 import { checkText } from '../../../../src/commands/check/text.ts'
 import { agentPlan, NEW, serverPlan } from '../../../support/controller/harness.ts'
 import { story } from '../../../support/controller/story.ts'

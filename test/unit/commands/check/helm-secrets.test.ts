@@ -1,7 +1,7 @@
 /** Helm Secrets that are large, deep or many. bench/helm-secrets.ts measures their memory. */
 import { gzipSync } from 'node:zlib'
 import { expect, test } from '@jest/globals'
-import { parseVersion } from '../../../../src/api/version.ts'
+import { parseVersion } from '../../../../src/api/releases/version.ts'
 import { systemClock } from '../../../../src/base/clock.ts'
 import { checkHelmReleases } from '../../../../src/commands/check/helm-releases.ts'
 import { chartConstraintsIn } from '../../../../src/commands/check/helm-secret.ts'

@@ -1,6 +1,6 @@
 /** The warnings that depend on the Plan's upgrade image. */
 import { expect, test } from '@jest/globals'
-import type { PlanSpec } from '../../../../src/api/plan.ts'
+import type { PlanSpec } from '../../../../src/api/plan/plan.ts'
 import { checkSqliteBackup, hasDatastoreEndpoint } from '../../../../src/commands/check/sqlite.ts'
 import { parseTarget } from '../../../../src/commands/check/target.ts'
 import { plannedUpgrade, type CheckedUpgrade } from '../../../../src/commands/check/upgrade.ts'

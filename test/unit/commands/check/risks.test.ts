@@ -1,6 +1,6 @@
 /** The table of known risks, and Helm releases that exclude the target. */
 import { describe, expect, test } from '@jest/globals'
-import { NEWEST_KNOWN_MINOR } from '../../../../src/api/rejected-options.ts'
+import { NEWEST_KNOWN_MINOR } from '../../../../src/api/releases/rejected-options.ts'
 import { allowsVersion } from '../../../../src/commands/check/helm-constraint.ts'
 import { checkOf, helmRelease, node, policy, server } from './fixed-cluster.ts'
 import { found } from '../../../support/check/kit.ts'

@@ -1,6 +1,6 @@
 /** Gates for storage: the mistake that `validate` warns of, and the gates of the manual. */
 import { expect, test } from '@jest/globals'
-import { decodePolicy } from '../../../../src/api/decode-policy.ts'
+import { decodePolicy } from '../../../../src/api/policy/decode-policy.ts'
 import { evaluateObjects } from '../../../../src/controller/gather/gate-objects.ts'
 import { objectsIn, policiesIn, read } from '../../../support/docs/snippets.ts'
 import { plan, policy, validateObjects } from '../../../support/validate/kit.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { decodePlan } from '../../../../src/api/decode-plan.ts'
+import { decodePlan } from '../../../../src/api/plan/decode-plan.ts'
 import type { JsonObject } from '../../../../src/base/json.ts'
 import { withStandardNames } from '../../../../src/kube/objects/cron-names.ts'
 import { requireValid } from '../../../../src/rollout/guards/plan-eligibility.ts'

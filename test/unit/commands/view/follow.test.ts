@@ -1,6 +1,6 @@
 /** What follows a cluster for `drover status --watch` and `drover view`. */
 import { expect, test } from '@jest/globals'
-import { planCRD } from '../../../../src/api/crd.ts'
+import { planCRD } from '../../../../src/api/plan/crd.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
 import { apply } from '../../../../src/sandbox/standard-cluster.ts'

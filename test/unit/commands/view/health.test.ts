@@ -3,8 +3,8 @@
  * test/scenarios/status/status-outages.test.ts covers whole rollouts.
  */
 import { expect, test } from '@jest/globals'
-import type { PolicyView } from '../../../../src/api/policy.ts'
-import type { Work } from '../../../../src/api/record.ts'
+import type { PolicyView } from '../../../../src/api/policy/policy.ts'
+import type { Work } from '../../../../src/api/state/record.ts'
 import { formatTime } from '../../../../src/base/clock.ts'
 import { healthNotices } from '../../../../src/commands/view/health.ts'
 import type { ObservedNode } from '../../../../src/commands/view/observed.ts'

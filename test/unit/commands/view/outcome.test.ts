@@ -1,7 +1,7 @@
 /** The outcome of a view, and what its text says in the same state. */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanStatus } from '../../../../src/api/plan.ts'
-import { BLOCKER_REASONS, type BlockerReason } from '../../../../src/api/reasons.ts'
+import type { PlanStatus } from '../../../../src/api/plan/plan.ts'
+import { BLOCKER_REASONS, type BlockerReason } from '../../../../src/api/reasons/reasons.ts'
 import type { NodeView, PlanView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { type ViewInput, viewOf } from '../../../../src/commands/view/build-view.ts'
 import { outcomeOf } from '../../../../src/commands/view/outcome.ts'

@@ -1,6 +1,6 @@
 /** What the view says about releases and the cluster's health, from hand-made Plans. */
 import { expect, test } from '@jest/globals'
-import type { PlanStatus } from '../../../../src/api/plan.ts'
+import type { PlanStatus } from '../../../../src/api/plan/plan.ts'
 import { reportOf } from '../../../../src/commands/operations/report.ts'
 import { reportMarkdown } from '../../../../src/commands/operations/report-markdown.ts'
 import { viewOf } from '../../../../src/commands/view/build-view.ts'

@@ -3,7 +3,7 @@
  * `drover explain node`.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanStatus } from '../../../../src/api/plan.ts'
+import type { PlanStatus } from '../../../../src/api/plan/plan.ts'
 import { reasonInWords } from '../../../../src/commands/view/headline.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'

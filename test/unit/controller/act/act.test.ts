@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals'
 import type { JsonObject } from '../../../../src/base/json.ts'
-import { blocker } from '../../../../src/api/reasons.ts'
+import { blocker } from '../../../../src/api/reasons/reasons.ts'
 import { type ActOptions, createAct } from '../../../../src/controller/act/act.ts'
 import type { Confirm } from '../../../../src/controller/act/confirm-claims.ts'
 import { createLeaderCache } from '../../../../src/controller/gather/leader-cache.ts'

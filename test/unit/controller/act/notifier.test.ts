@@ -1,7 +1,7 @@
 /** Messages to webhooks that misbehave: real servers on loopback, with waits on virtual time. */
 import { afterEach, describe, expect, test } from '@jest/globals'
 import type http from 'node:http'
-import type { NotifyMessage } from '../../../../src/api/notify.ts'
+import type { NotifyMessage } from '../../../../src/api/policy/notify.ts'
 import { createNotifier } from '../../../../src/controller/act/notifier.ts'
 import type { Outside } from '../../../../src/base/process.ts'
 import { ApiError } from '../../../../src/kube/client/api-error.ts'

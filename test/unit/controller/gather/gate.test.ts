@@ -3,8 +3,8 @@
  */
 import { afterEach, beforeAll, afterAll, describe, expect, test } from '@jest/globals'
 import net from 'node:net'
-import type { GateCheck } from '../../../../src/api/gates-and-hooks.ts'
-import { decodePolicy } from '../../../../src/api/decode-policy.ts'
+import type { GateCheck } from '../../../../src/api/policy/gates-and-hooks.ts'
+import { decodePolicy } from '../../../../src/api/policy/decode-policy.ts'
 import { systemClock } from '../../../../src/base/clock.ts'
 import { createEvaluateGate } from '../../../../src/controller/gather/gate.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'

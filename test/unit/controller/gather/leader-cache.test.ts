@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import { blocker } from '../../../../src/api/reasons.ts'
+import { blocker } from '../../../../src/api/reasons/reasons.ts'
 import {
   createLeaderCache,
   updateLeaderCache,

@@ -1,5 +1,5 @@
 /** The sandbox's model of the payload, on a machine of the sandbox. */
-import { parsePayloadResult } from '../../../../src/api/payload-result.ts'
+import { parsePayloadResult } from '../../../../src/api/pods/payload-result.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
 import { diskOf } from '../../../../src/sandbox/programs/payload/disk.ts'
 import { payloadProgram } from '../../../../src/sandbox/programs/payload.ts'

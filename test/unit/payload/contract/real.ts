@@ -1,6 +1,6 @@
 /** The real payload, on the machine in memory. */
-import { includesEtcd36 } from '../../../../src/api/etcd-version.ts'
-import { parseVersion } from '../../../../src/api/version.ts'
+import { includesEtcd36 } from '../../../../src/api/releases/etcd-version.ts'
+import { parseVersion } from '../../../../src/api/releases/version.ts'
 import { payloadOptions } from '../../../../src/cli/payload.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { boot } from '../../../support/payload/boot.ts'

@@ -1,5 +1,5 @@
 /** What the contract needs of the real payload and of the sandbox's model. */
-import type { PayloadResult } from '../../../../src/api/payload-result.ts'
+import type { PayloadResult } from '../../../../src/api/pods/payload-result.ts'
 
 export interface Setup {
   /** `sole server`: the only etcd member. `server`: the other members keep the first release. */

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { parsePayloadResult } from '../../../../src/api/payload-result.ts'
+import { parsePayloadResult } from '../../../../src/api/pods/payload-result.ts'
 import { DEFAULTS } from '../../../../src/payload/options.ts'
 import { runImageCheck } from '../../../../src/payload/run.ts'
 import { rke2Machine } from '../../../support/payload/kit.ts'

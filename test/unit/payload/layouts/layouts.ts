@@ -1,5 +1,5 @@
 /** What popular installers and operating systems leave on a machine, each with its source. */
-import type { Distribution } from '../../../../src/api/version.ts'
+import type { Distribution } from '../../../../src/api/releases/version.ts'
 import type { Reason } from '../../../../src/payload/refusal.ts'
 
 export const VERSIONS = {

@@ -3,7 +3,7 @@
  * a wave, and in a domain.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/memory.ts'
+import type { PlanState } from '../../../../src/api/state/memory.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { recordOf } from '../../../../src/rollout/reconcile/node.ts'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'

@@ -3,7 +3,7 @@
  * still at night.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/memory.ts'
+import type { PlanState } from '../../../../src/api/state/memory.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { NodeView, ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { candidateOrder } from '../../../../src/suc/order.ts'

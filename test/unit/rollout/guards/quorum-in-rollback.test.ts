@@ -1,7 +1,7 @@
 /** A bad release can leave servers NotReady while etcd is healthy. When do they count for quorum? */
 import { describe, expect, test } from '@jest/globals'
-import type { Work } from '../../../../src/api/record.ts'
-import { parseRollbackRequest } from '../../../../src/api/rollback-request.ts'
+import type { Work } from '../../../../src/api/state/record.ts'
+import { parseRollbackRequest } from '../../../../src/api/state/rollback-request.ts'
 import { requireEtcdQuorum } from '../../../../src/rollout/guards/quorum.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
 import type { NodeView, StaticPodView } from '../../../../src/rollout/reconcile/cluster-state.ts'

@@ -1,5 +1,5 @@
-import type { PlanState } from '../../../../src/api/memory.ts'
-import type { PlanStatus } from '../../../../src/api/plan.ts'
+import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanStatus } from '../../../../src/api/plan/plan.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { Moment, NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import type { AddOnFault, AddOnReport } from '../../../../src/rollout/reconcile/add-ons.ts'

@@ -1,7 +1,7 @@
 /** What a rollout's record takes from the nodes. */
 import { expect, test } from '@jest/globals'
-import type { RolloutRecord } from '../../../../src/api/history.ts'
-import type { Work } from '../../../../src/api/record.ts'
+import type { RolloutRecord } from '../../../../src/api/state/history.ts'
+import type { Work } from '../../../../src/api/state/record.ts'
 import { formatTime } from '../../../../src/base/clock.ts'
 import { beginRecord, hasBegun } from '../../../../src/rollout/history/begin.ts'
 import { withNodesObserved } from '../../../../src/rollout/history/observe.ts'

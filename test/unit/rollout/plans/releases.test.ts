@@ -1,6 +1,6 @@
 /** Releases of a channel, given a persisted state that a scenario would take long to reach. */
 import { describe, expect, test } from '@jest/globals'
-import { parseMemory, type PlanState, type Track } from '../../../../src/api/memory.ts'
+import { parseMemory, type PlanState, type Track } from '../../../../src/api/state/memory.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'

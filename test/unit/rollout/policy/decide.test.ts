@@ -1,7 +1,7 @@
 /** How each field of a RolloutPolicy affects the decision. Each test is named after its field. */
 import { describe, expect, jest, test } from '@jest/globals'
-import { CHART_WITHOUT_CRDS } from '../../../../src/api/crd-hazard.ts'
-import { CRD_CHARTS } from '../../../../src/api/known-crds.ts'
+import { CHART_WITHOUT_CRDS } from '../../../../src/api/releases/crd-hazard.ts'
+import { CRD_CHARTS } from '../../../../src/api/releases/known-crds.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { recheck } from '../../../../src/rollout/recheck.ts'
 import type { NodeView, ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals'
-import type { ObjectCheck } from '../../../../src/api/gates-and-hooks.ts'
-import { decodePolicy } from '../../../../src/api/decode-policy.ts'
+import type { ObjectCheck } from '../../../../src/api/policy/gates-and-hooks.ts'
+import { decodePolicy } from '../../../../src/api/policy/decode-policy.ts'
 import type { JsonObject } from '../../../../src/base/json.ts'
 import { evaluateObjects } from '../../../../src/controller/gather/gate-objects.ts'
 

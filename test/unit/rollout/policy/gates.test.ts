@@ -3,7 +3,7 @@
  * they can hold.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { NodeRecord } from '../../../../src/api/record.ts'
+import type { NodeRecord } from '../../../../src/api/state/record.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
 import { questionKey, type GateSeen } from '../../../../src/rollout/reconcile/questions.ts'

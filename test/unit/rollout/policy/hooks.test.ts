@@ -2,7 +2,7 @@
  * Hooks: what is requested on a node, which acknowledgements count, and that no annotation is left.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { NodeRecord, Work } from '../../../../src/api/record.ts'
+import type { NodeRecord, Work } from '../../../../src/api/state/record.ts'
 import { nodeView, sameNode } from '../../../../src/controller/watch/views.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { applyJobName } from '../../../../src/suc/names.ts'

@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../../../support/fast-check.ts'
-import type { PlanState } from '../../../../src/api/memory.ts'
-import type { TimeWindowSpec } from '../../../../src/api/plan.ts'
+import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { TimeWindowSpec } from '../../../../src/api/plan/plan.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { type Calendar, opening, readCalendar } from '../../../../src/rollout/policy/calendar.ts'
 import { fitsNoWindow } from '../../../../src/rollout/policy/openings.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/memory.ts'
+import type { PlanState } from '../../../../src/api/state/memory.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/memory.ts'
-import { NOTIFY_EVENTS } from '../../../../src/api/notify.ts'
-import type { PolicyView } from '../../../../src/api/policy.ts'
+import type { PlanState } from '../../../../src/api/state/memory.ts'
+import { NOTIFY_EVENTS } from '../../../../src/api/policy/notify.ts'
+import type { PolicyView } from '../../../../src/api/policy/policy.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
 import type {

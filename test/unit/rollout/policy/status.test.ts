@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { decodePolicy } from '../../../../src/api/decode-policy.ts'
-import type { PolicyStatus } from '../../../../src/api/policy.ts'
+import { decodePolicy } from '../../../../src/api/policy/decode-policy.ts'
+import type { PolicyStatus } from '../../../../src/api/policy/policy.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { actions, aNode, aPlan, aWorld } from '../../../support/rollout/build.ts'
 

@@ -1,10 +1,10 @@
 /** `versionPath.stepThroughMinors`, and the etcd versions in RKE2 and K3s. */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/memory.ts'
+import type { PlanState } from '../../../../src/api/state/memory.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import { includesEtcd36, skippedEtcd } from '../../../../src/api/etcd-version.ts'
+import { includesEtcd36, skippedEtcd } from '../../../../src/api/releases/etcd-version.ts'
 import { channelOf } from '../../../../src/rollout/plans/ask-channel.ts'
-import { compareVersionTexts, parseVersion } from '../../../../src/api/version.ts'
+import { compareVersionTexts, parseVersion } from '../../../../src/api/releases/version.ts'
 import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {

@@ -17,7 +17,7 @@ import {
   settings,
 } from '../../../support/rollout/build.ts'
 import { type Case, type Cases, ready } from './run.ts'
-import { RESTART_IMAGE, restartMarkOf } from '../../../../src/api/restart.ts'
+import { RESTART_IMAGE, restartMarkOf } from '../../../../src/api/state/restart.ts'
 
 const PLAN = 'system-upgrade/p'
 const a = aNode('a')

@@ -5,7 +5,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from '@jest/globals'
-import { BLOCKER_REASONS, type BlockerReason } from '../../../../src/api/reasons.ts'
+import { BLOCKER_REASONS, type BlockerReason } from '../../../../src/api/reasons/reasons.ts'
 import { formatTime } from '../../../../src/base/clock.ts'
 import { OF_NODES } from './of-nodes.ts'
 import { OF_PLANS } from './of-plans.ts'
@@ -26,7 +26,7 @@ const FOUND_WHEN_CARRIED_OUT: Readonly<
 
 test('every reason has a test case', () => {
   const missing = Object.keys(BLOCKER_REASONS).filter((reason) => !(reason in CASES))
-  const advice = `add a case to test/unit/rollout/reasons/of-plans.ts, of-nodes.ts or of-claimed-nodes.ts for each: a small world in which the decision gives this reason, the node it is about, and what the status must say. A reason that no world can give has no place in src/api/reasons.ts.`
+  const advice = `add a case to test/unit/rollout/reasons/of-plans.ts, of-nodes.ts or of-claimed-nodes.ts for each: a small world in which the decision gives this reason, the node it is about, and what the status must say. A reason that no world can give has no place in src/api/reasons/reasons.ts.`
   expect(missing.length === 0 ? '' : `${missing.join(', ')}: ${advice}`).toBe('')
 })
 

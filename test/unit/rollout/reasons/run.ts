@@ -2,9 +2,9 @@
  * Runs a few passes on a small world that has one hold reason, writes the status as the controller
  * does, and returns what it reports.
  */
-import type { PlanState } from '../../../../src/api/memory.ts'
-import type { PlanStatus } from '../../../../src/api/plan.ts'
-import type { EndedBy, BlockerReason } from '../../../../src/api/reasons.ts'
+import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanStatus } from '../../../../src/api/plan/plan.ts'
+import type { EndedBy, BlockerReason } from '../../../../src/api/reasons/reasons.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { questionKey, type GateSeen } from '../../../../src/rollout/reconcile/questions.ts'
 import type {

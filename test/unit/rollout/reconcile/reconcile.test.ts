@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import { blocker } from '../../../../src/api/reasons.ts'
+import { blocker } from '../../../../src/api/reasons/reasons.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { isOrphaned } from '../../../../src/rollout/reconcile/orphan.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'

@@ -1,6 +1,6 @@
 /** Which static pods an upgrade must bring back, and when each counts as back. */
 import { describe, expect, test } from '@jest/globals'
-import type { StaticPodsBefore } from '../../../../src/api/record.ts'
+import type { StaticPodsBefore } from '../../../../src/api/state/record.ts'
 import { staticPodView } from '../../../../src/controller/watch/static-pods.ts'
 import {
   type ControlPlaneComponent,

@@ -3,7 +3,7 @@
  * other nodes.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { FailureRecord } from '../../../../src/api/record.ts'
+import type { FailureRecord } from '../../../../src/api/state/record.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'

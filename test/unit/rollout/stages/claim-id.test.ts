@@ -3,7 +3,7 @@
  * have no ID.
  */
 import { expect, test } from '@jest/globals'
-import type { NodeRecord } from '../../../../src/api/record.ts'
+import type { NodeRecord } from '../../../../src/api/state/record.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { JobView, NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { applyJobName } from '../../../../src/suc/names.ts'

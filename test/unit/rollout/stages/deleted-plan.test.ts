@@ -1,6 +1,6 @@
 /** An upgrade whose Plan is deleted, and whose Job is not in the watch. */
 import { expect, test } from '@jest/globals'
-import type { Work } from '../../../../src/api/record.ts'
+import type { Work } from '../../../../src/api/state/record.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type { Answer } from '../../../../src/rollout/reconcile/questions.ts'
 import type { NodeView, PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'

@@ -1,6 +1,6 @@
 /** When a failed node counts as upgraded after all. */
 import { expect, test } from '@jest/globals'
-import type { FailureReason } from '../../../../src/api/reasons.ts'
+import type { FailureReason } from '../../../../src/api/reasons/reasons.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import { handleFailedNode } from '../../../../src/rollout/stages/failed.ts'

@@ -1,6 +1,6 @@
 /** When Drover stops waiting, before the timeout, for a node that is at its target but not Ready. */
 import { describe, expect, test } from '@jest/globals'
-import { parseRollbackRequest } from '../../../../src/api/rollback-request.ts'
+import { parseRollbackRequest } from '../../../../src/api/state/rollback-request.ts'
 import type { PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { requireVerified } from '../../../../src/rollout/stages/verifying.ts'
 import { actions, NEW, OLD } from '../../../support/rollout/build.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import type { StableRun } from '../../../../src/api/payload-result.ts'
+import type { StableRun } from '../../../../src/api/pods/payload-result.ts'
 import type { StaticPodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import {

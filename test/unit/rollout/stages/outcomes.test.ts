@@ -1,6 +1,6 @@
 /** How work on a node ends: what its record, its labels and its cordon are then. */
 import { describe, expect, test } from '@jest/globals'
-import type { Work } from '../../../../src/api/record.ts'
+import type { Work } from '../../../../src/api/state/record.ts'
 import { createReconcile, type Reconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type { Rollout } from '../../../../src/rollout/reconcile/rollout.ts'
 import type { JobView, NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'

@@ -3,7 +3,7 @@
  * prepare Job.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { Work } from '../../../../src/api/record.ts'
+import type { Work } from '../../../../src/api/state/record.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type {
   JobView,

@@ -1,5 +1,5 @@
 /** Runs one stage on node `a`, whose upgrade by Plan `p` has started. */
-import type { Work } from '../../../../src/api/record.ts'
+import type { Work } from '../../../../src/api/state/record.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
 import type { JobView, NodeView, PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'

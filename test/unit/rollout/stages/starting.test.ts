@@ -1,7 +1,7 @@
 /** The point of no return: what is done with the apply Job, and when it may run. */
 import { describe, expect, test } from '@jest/globals'
-import { blocker } from '../../../../src/api/reasons.ts'
-import type { Work } from '../../../../src/api/record.ts'
+import { blocker } from '../../../../src/api/reasons/reasons.ts'
+import type { Work } from '../../../../src/api/state/record.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type { JobView, NodeView, PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import { FIELD_MANAGER } from '../../../../src/api/names.ts'
-import type { Work } from '../../../../src/api/record.ts'
+import type { Work } from '../../../../src/api/state/record.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
 import type { JobView, NodeView, PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {

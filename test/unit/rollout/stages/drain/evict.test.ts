@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { adviceFor } from '../../../../../src/api/advice.ts'
+import { adviceFor } from '../../../../../src/api/reasons/advice.ts'
 import { formatTime } from '../../../../../src/base/clock.ts'
 import { createReconcile } from '../../../../../src/rollout/reconcile/reconcile.ts'
 import type {

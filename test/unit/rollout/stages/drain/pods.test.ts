@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals'
 import { fc } from '../../../../support/fast-check.ts'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import type { DrainSpec } from '../../../../../src/api/plan.ts'
+import type { DrainSpec } from '../../../../../src/api/plan/plan.ts'
 import { findEvictionObstacles } from '../../../../../src/rollout/stages/drain/obstacles.ts'
 import {
   type DrainVerdict,

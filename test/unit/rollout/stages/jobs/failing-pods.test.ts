@@ -1,6 +1,6 @@
 /** Which pods of a Job count as failed, and what is said about them. */
 import { expect, test } from '@jest/globals'
-import { blocker } from '../../../../../src/api/reasons.ts'
+import { blocker } from '../../../../../src/api/reasons/reasons.ts'
 import { podView } from '../../../../../src/controller/watch/views.ts'
 import type { NodeView, PodView } from '../../../../../src/rollout/reconcile/cluster-state.ts'
 import { createReconcile } from '../../../../../src/rollout/reconcile/reconcile.ts'

@@ -1,0 +1,67 @@
+/** The first line about a failed node, which is the same on screen and in notifications. */
+import { lastErrorOf, shortenLine } from '../../base/log-excerpt.ts'
+import { stripControlCharacters } from '../../base/plain-text.ts'
+import type { FailureRecord } from '../state/record.ts'
+import type { Operation } from '../state/rollback-request.ts'
+import { runsExactly } from '../releases/version.ts'
+
+export const MAX_CAUSE_LENGTH = 512
+
+export interface FailureFacts {
+  /** As it is now, which may be long after the failure. */
+  readonly node: {
+    readonly name: string
+    readonly ready: 'True' | 'False' | 'Unknown'
+    readonly kubeletVersion: string
+  }
+  readonly failure: FailureRecord
+  readonly operation: Operation
+  /** When the next automatic attempt is due. */
+  readonly retryAt?: string | undefined
+}
+
+/** The cause follows the node's state, because it may be long. `inCluster` completes the line. */
+export function failureLine(facts: FailureFacts): string {
+  const { node, failure, operation, retryAt } = facts
+  const retry = retryAt === undefined ? '' : `; waiting until ${retryAt} to retry`
+  const result = `The ${operation} of ${node.name} failed, and the node ${presentState(facts)}`
+  return `${result}: ${failureCause(failure)}${retry}`
+}
+
+function presentState({ node: { ready, kubeletVersion }, failure }: FailureFacts): string {
+  if (ready === 'Unknown') return 'is not responding'
+  if (!failure.kubernetes) return ready === 'True' ? 'is Ready' : 'is not Ready'
+  if (ready === 'False') return `is not Ready on ${kubeletVersion}`
+  if (failure.machine !== 'RolledBack') return `runs ${kubeletVersion}`
+  // The payload's result can arrive before the restored kubelet has posted its version.
+  return runsExactly(kubeletVersion, failure.target)
+    ? `has rolled back, but last reported ${kubeletVersion}`
+    : `is back on ${kubeletVersion}`
+}
+
+/** One line of limited length, although a kubelet can write any text in the record. */
+export function failureCause(failure: FailureRecord): string {
+  const cause = failure.cause ?? causeInLog(failure) ?? failure.message
+  return shortenLine(stripControlCharacters(cause), MAX_CAUSE_LENGTH)
+}
+
+/** Older releases stored no cause. With the payload, the message has it, and the log may not. */
+function causeInLog({ reason, log = '', supervision, machine }: FailureRecord): string | undefined {
+  const isFromPayload = supervision !== undefined || machine === 'RolledBack'
+  if (reason !== 'JobFailed' || isFromPayload) return undefined
+  const error = lastErrorOf(log)
+  return error === '' ? undefined : `its log ends with: ${error}`
+}
+
+/** Identifies a cluster without a name by its first server. */
+export function clusterLabel(
+  name: string | undefined,
+  servers: readonly { readonly name: string }[],
+): string | undefined {
+  if (name !== undefined) return name
+  const [first] = servers.map((server) => server.name).toSorted()
+  return first === undefined ? undefined : `cluster of ${first}`
+}
+
+export const inCluster = (label: string | undefined, line: string): string =>
+  label === undefined ? line : `[${label}] ${line}`
