@@ -2,9 +2,9 @@
  * `npm run demo`: runs `drover demo`, and also checks the promises of the README against the API
  * server's history.
  */
-import type { Command } from '../src/cli/definitions/command.ts'
+import type { Command } from '../src/cli/command.ts'
 import { PRACTICE } from '../src/cli/definitions/practice.ts'
-import { run } from '../src/cli/demo.ts'
+import { run } from '../src/commands/demo/run.ts'
 import { dispatch } from '../src/cli/dispatch.ts'
 import { checkPromises } from './promises.ts'
 

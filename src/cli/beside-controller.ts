@@ -1,6 +1,6 @@
 /** Limits the `drover` that `kubectl exec` starts in the controller's pod, which is bin/drover. */
 import { DroverError } from '../base/errors.ts'
-import type { Commands } from './definitions/command.ts'
+import type { Commands } from './command.ts'
 
 const REFUSED: Readonly<Record<string, readonly [reason: string, hint: string]>> = {
   controller: ['a controller already runs there', 'To see its progress, run: drover status'],

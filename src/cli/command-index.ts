@@ -1,5 +1,5 @@
 /** Finds the command on a command line that may start with flags. */
-import { type Command, findFlag } from './definitions/command.ts'
+import { type Command, findFlag } from './command.ts'
 
 export const isHelpFlag = (argument: string): boolean => argument === '--help' || argument === '-h'
 

@@ -1,6 +1,6 @@
 /** A parsed command line, and the errors about it, which cause exit code 2. */
 import { DroverError, flagHint } from '../base/errors.ts'
-import { nearestName } from '../commands/files/nearest-name.ts'
+import { nearestName } from './nearest-name.ts'
 
 export class UsageError extends DroverError {
   constructor(message: string, hint?: string, { unknownFlag = false } = {}) {

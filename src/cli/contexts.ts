@@ -2,7 +2,7 @@
 import { delimiter } from 'node:path'
 import { DroverError } from '../base/errors.ts'
 import { upToFive } from '../base/text.ts'
-import { writeLines } from '../commands/view/write-lines.ts'
+import { writeLines } from './terminal/write-lines.ts'
 import { type KnownContext, knownContexts } from '../kube/client/kubeconfig-contexts.ts'
 import { currentContextIn } from '../kube/client/kubeconfig-file.ts'
 import { isFolder } from '../kube/client/kubeconfig-folder.ts'

@@ -2,8 +2,8 @@
 import { DroverError, TransportError } from '../base/errors.ts'
 import { commandIndex, isHelpFlag } from './command-index.ts'
 import { type CommandLine, unexpectedArgument, unknownCommand } from './command-line.ts'
-import { commandsOf } from './commands.ts'
-import { type Command, type Commands, listedCommands } from './definitions/command.ts'
+import { commandsOf } from '../commands/all-commands.ts'
+import { type Command, type Commands, listedCommands } from './command.ts'
 import { formatError } from './errors.ts'
 import { helpText, overview } from './help.ts'
 import { nameIn } from './references.ts'
@@ -54,7 +54,7 @@ async function execute(
 ): Promise<number> {
   const commands = commandsOf(program.groups)
   if (argv[0] === '__complete') {
-    const { answer } = await import('./completion/answer.ts')
+    const { answer } = await import('../commands/completion/answer.ts')
     program.out(await answer(argv.slice(1), commands, signal))
     return 0
   }

@@ -1,5 +1,5 @@
 /** The output of `--help`. */
-import { type Command, type Commands, type Flag, listedCommands } from './definitions/command.ts'
+import { type Command, type Commands, type Flag, listedCommands } from './command.ts'
 
 const WIDTH = 80
 

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Output } from '../commands/view/write-lines.ts'
+import type { Output } from './terminal/write-lines.ts'
 
 /** Not the end of a URL or of a longer path. A color code may precede it. */
 const PAGE = /(?<![/.-])docs\/[\w/-]+\.md/g

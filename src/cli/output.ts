@@ -1,6 +1,6 @@
 /** Prints a command's result as text, JSON or YAML. */
 import { escapeControlCharacters } from '../base/plain-text.ts'
-import { writeStyledLines } from '../commands/view/write-lines.ts'
+import { writeStyledLines } from './terminal/write-lines.ts'
 import { type CommandLine, invalidValue } from './command-line.ts'
 
 export type OutputFormat = 'text' | 'json' | 'yaml'

@@ -1,7 +1,7 @@
 /** Parses a command's arguments, and accepts the same forms as kubectl. */
 import { CommanderError, Option, Command as Parser } from 'commander'
 import { type CommandLine, choicesHint, UsageError } from './command-line.ts'
-import { type Flag, findFlag } from './definitions/command.ts'
+import { type Flag, findFlag } from './command.ts'
 
 /** @throws UsageError for an invalid argument */
 export function readCommandLine(argv: readonly string[], known: readonly Flag[]): CommandLine {

@@ -4,8 +4,8 @@
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { rollback } from '../../src/cli/rollback.ts'
-import type { readRollbackFlags } from '../../src/cli/upgrade-flags.ts'
+import type { rollback } from '../../src/commands/rollback/run.ts'
+import type { readRollbackFlags } from '../../src/commands/upgrade/flags.ts'
 import type { runController } from '../../src/controller/run.ts'
 import type { DEFAULTS } from '../../src/payload/options.ts'
 import type { runPayload } from '../../src/payload/run.ts'
@@ -41,7 +41,7 @@ export { runController } from './src/controller/run.ts'
 export { settingsFor } from '${HARNESSES.find((file) => existsSync(join(release, file)))}'
 export { runPayload } from './src/payload/run.ts'
 export { DEFAULTS as payloadDefaults } from './src/payload/options.ts'
-${existsSync(join(release, 'src/cli/rollback.ts')) ? ROLLBACK_COMMAND : ''}
+${existsSync(join(release, 'src/commands/rollback/run.ts')) ? ROLLBACK_COMMAND : ''}
 `
 
 /** @param release a folder from `buildRelease` */

@@ -4,7 +4,12 @@ import { join } from 'node:path'
 import { root } from './bundle.ts'
 
 /** The mutants of `src/FOLDER` are tried on `test/unit/FOLDER` and `test/scenarios/FOLDER`. */
-export const FOLDERS: readonly string[] = ['rollout', 'payload', 'commands/fleet']
+export const FOLDERS: readonly string[] = [
+  'rollout',
+  'payload',
+  'commands/shared/fleet',
+  'commands/channel',
+]
 
 /**
  * Beginnings of paths. These need a browser, real processes or real time. A mutant of the Linux
@@ -12,10 +17,10 @@ export const FOLDERS: readonly string[] = ['rollout', 'payload', 'commands/fleet
  * it.
  */
 const EXCLUDED_PATHS: readonly string[] = [
-  'src/commands/fleet/page/',
+  'src/commands/shared/fleet/page/',
   'src/payload/machine/linux-',
   'src/payload/rollback/boot/boot-script.ts',
-  'test/unit/commands/fleet/hostile-member.test.ts',
+  'test/unit/commands/shared/fleet/hostile-member.test.ts',
   'test/unit/payload/images/air-gap.test.ts',
   'test/unit/payload/dockerfile.test.ts',
   'test/unit/payload/layouts/layouts.test.ts',

@@ -265,12 +265,12 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   // Virtual time advances when nothing is left to run, which only the event loop can tell.
   'src/sandbox/clock.ts': ['setImmediate'],
   // These files create the Process that the others use.
-  'src/cli/controller.ts': ['Math.random', 'randomUUID'],
+  'src/commands/controller/run.ts': ['Math.random', 'randomUUID'],
   'src/cli/connect.ts': ['Math.random'],
   // Writes the kubeconfig for the address on which it listens.
   'src/sandbox/listen.ts': ['node:fs/promises'],
   // Reads page.html, which it serves.
-  'src/commands/view/page-server.ts': ['node:fs'],
+  'src/commands/shared/view/page-server.ts': ['node:fs'],
   // The only files through which the payload accesses its machine.
   'src/payload/machine/linux-detach.ts': ['node:child_process', 'node:events', 'node:fs'],
   'src/payload/machine/linux-exec.ts': ['node:child_process'],

@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals'
 import { build } from 'esbuild'
 
-const ENTRIES = ['src/main.ts', 'src/cli/controller.ts']
+const ENTRIES = ['src/main.ts', 'src/commands/controller/run.ts']
 
 test('a controller in a pod loads neither a YAML parser nor the official client', async () => {
   const { metafile } = await build({

@@ -1,11 +1,11 @@
 /** Plays the demo from start to end, on virtual time. */
 import { checkPromises } from '../../demo/promises.ts'
 import { noOutsideAccess } from '../../src/base/no-outside-access.ts'
-import { readPayloadOptions } from '../../src/cli/demo.ts'
+import { readPayloadOptions } from '../../src/commands/demo/run.ts'
 import { HEARTBEAT_MS, SEED } from '../../src/commands/demo/scenario.ts'
 import { buildCluster, type DemoOptions, demoUpgrade } from '../../src/commands/demo/upgrade.ts'
-import { openScreen } from '../../src/commands/view/screen.ts'
-import type { View } from '../../src/commands/view/view.ts'
+import { openScreen } from '../../src/commands/shared/view/screen.ts'
+import type { View } from '../../src/commands/shared/view/view.ts'
 import { createSandbox, type Sandbox, type SandboxOptions } from '../../src/sandbox/cluster.ts'
 
 interface DemoVariant extends SandboxOptions, Partial<Pick<DemoOptions, 'readPayloadOptions'>> {

@@ -1,7 +1,7 @@
 /** Commands that stop and continue rollouts. */
-import type { ActionName } from '../../commands/operations/actions.ts'
-import { type CommandModule, type Commands, flag } from './command.ts'
-import { COMMON_FLAGS, FLEET_FLAGS, RELEASE_ALL_FLAGS } from './shared-flags.ts'
+import type { ActionName } from '../../commands/shared/actions/actions.ts'
+import { type CommandModule, type Commands, flag } from '../command.ts'
+import { COMMON_FLAGS, FLEET_FLAGS, RELEASE_ALL_FLAGS } from '../shared-flags.ts'
 
 const REASON = flag('--reason TEXT', 'Reason for this action, to be shown by "drover status".')
 const DRY_RUN = flag(
@@ -15,7 +15,7 @@ const SELECTOR = flag(
 )
 
 const action = (name: ActionName) => async (): Promise<CommandModule> =>
-  (await import('../operator-actions.ts')).actionCommand(name)
+  (await import('../../commands/shared/actions/operator-actions.ts')).actionCommand(name)
 
 export const CONTROL = {
   pause: {
@@ -72,7 +72,7 @@ export const CONTROL = {
       ...COMMON_FLAGS,
     ],
     arguments: 'plan',
-    load: () => import('../start.ts'),
+    load: () => import('../../commands/start/run.ts'),
   },
   approve: {
     about: 'Approve a wave (a group of nodes), so that the next one starts',
@@ -140,6 +140,6 @@ export const CONTROL = {
     ],
     flags: COMMON_FLAGS,
     arguments: 'none',
-    load: () => import('../holds.ts'),
+    load: () => import('../../commands/holds/run.ts'),
   },
 } as const satisfies Commands

@@ -1,6 +1,6 @@
 /** Commands that show rollouts. */
-import { type Commands, flag } from './command.ts'
-import { COMMON_FLAGS, FLEET_FLAGS, EXIT_CODE } from './shared-flags.ts'
+import { type Commands, flag } from '../command.ts'
+import { COMMON_FLAGS, FLEET_FLAGS, EXIT_CODE } from '../shared-flags.ts'
 
 export const OBSERVE = {
   status: {
@@ -19,7 +19,7 @@ export const OBSERVE = {
       ...FLEET_FLAGS,
     ],
     arguments: 'plan',
-    load: () => import('../status.ts'),
+    load: () => import('../../commands/status/run.ts'),
   },
   view: {
     about: 'Serve the status as a web page on localhost',
@@ -29,7 +29,7 @@ export const OBSERVE = {
     ],
     flags: [flag('--port N', 'Port to listen on. Defaults to any free port.'), ...FLEET_FLAGS],
     arguments: 'plan',
-    load: () => import('../view.ts'),
+    load: () => import('../../commands/view/run.ts'),
   },
   explain: {
     about: 'Show why a node or a Plan is waiting, or which controller leads',
@@ -38,7 +38,7 @@ export const OBSERVE = {
       'Lists everything that blocks a node or a Plan. You can also write node/NAME or plan/NAME, or only the name of a node. "explain controller" shows which controller replica is the leader. It fails if there is no leader, or if you lack permission to read the resources that the controller reads.',
     ],
     flags: COMMON_FLAGS,
-    load: () => import('../explain.ts'),
+    load: () => import('../../commands/explain/run.ts'),
   },
   logs: {
     about: "Print the logs of a node's running or failed upgrade Job",
@@ -62,7 +62,7 @@ export const OBSERVE = {
       ...COMMON_FLAGS,
     ],
     arguments: 'node',
-    load: () => import('../logs.ts'),
+    load: () => import('../../commands/logs/run.ts'),
   },
   history: {
     about: 'List past upgrades, rollbacks and restarts',
@@ -72,7 +72,7 @@ export const OBSERVE = {
     ],
     flags: FLEET_FLAGS,
     arguments: 'plan',
-    load: () => import('../history.ts'),
+    load: () => import('../../commands/history/run.ts'),
   },
   report: {
     about: 'Report a rollout, for a change ticket or a bug report',
@@ -89,6 +89,6 @@ export const OBSERVE = {
       ...FLEET_FLAGS,
     ],
     arguments: 'plan',
-    load: () => import('../report.ts'),
+    load: () => import('../../commands/report/run.ts'),
   },
 } as const satisfies Commands

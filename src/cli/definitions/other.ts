@@ -1,8 +1,8 @@
 /** Commands that run, test or remove Drover itself. */
-import { type Commands, flag } from './command.ts'
-import { PAYLOAD } from './payload.ts'
-import { COMMON_FLAGS, FLEET_FLAGS } from './shared-flags.ts'
-import { SIMULATE } from './simulate.ts'
+import { type Commands, flag } from '../command.ts'
+import { PAYLOAD } from '../../commands/payload/definition.ts'
+import { COMMON_FLAGS, FLEET_FLAGS } from '../shared-flags.ts'
+import { SIMULATE } from '../../commands/simulate/definition.ts'
 
 export const OTHER = {
   'test-notify': {
@@ -15,7 +15,7 @@ export const OTHER = {
       flag('--timeout TIME', 'How long to wait for the results. Defaults to 30s.'),
       ...COMMON_FLAGS,
     ],
-    load: () => import('../test-notify.ts'),
+    load: () => import('../../commands/test-notify/run.ts'),
   },
   uninstall: {
     about: 'Stop the controller, clean up, and optionally delete Drover',
@@ -43,7 +43,7 @@ export const OTHER = {
       ...COMMON_FLAGS,
     ],
     arguments: 'none',
-    load: () => import('../uninstall.ts'),
+    load: () => import('../../commands/uninstall/run.ts'),
   },
   controller: {
     about: 'Run the controller',
@@ -53,7 +53,7 @@ export const OTHER = {
     ],
     flags: [],
     arguments: 'unparsed',
-    load: () => import('../controller.ts'),
+    load: () => import('../../commands/controller/run.ts'),
   },
   channel: {
     about: 'Serve a ring of clusters as a release channel for the next ring',
@@ -74,10 +74,10 @@ export const OTHER = {
       ...FLEET_FLAGS.filter(({ name }) => name !== 'output' && name !== 'yes'),
     ],
     arguments: 'plan',
-    load: () => import('../channel.ts'),
+    load: () => import('../../commands/channel/run.ts'),
   },
-  payload: { ...PAYLOAD, isHidden: true, load: () => import('../payload.ts') },
-  simulate: { ...SIMULATE, isHidden: true, load: () => import('../simulate.ts') },
+  payload: { ...PAYLOAD, isHidden: true, load: () => import('../../commands/payload/run.ts') },
+  simulate: { ...SIMULATE, isHidden: true, load: () => import('../../commands/simulate/run.ts') },
   completion: {
     about: 'Print the completion script for bash, zsh or fish',
     usage: ['completion bash|zsh|fish'],
@@ -85,7 +85,7 @@ export const OTHER = {
       'Prints a script that completes commands, flags, contexts, and the names of namespaces, nodes and Plans. The comment at its top says how to load it.',
     ],
     flags: [],
-    load: () => import('../completion.ts'),
+    load: () => import('../../commands/completion/run.ts'),
   },
   version: {
     about: 'Print the versions of this command and of the controller',
@@ -98,6 +98,6 @@ export const OTHER = {
       flag('--short', 'Print only the first line, and do not contact the cluster.'),
       ...COMMON_FLAGS,
     ],
-    load: () => import('../version.ts'),
+    load: () => import('../../commands/version/run.ts'),
   },
 } as const satisfies Commands

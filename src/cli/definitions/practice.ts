@@ -1,5 +1,5 @@
 /** Commands that run a simulated cluster. */
-import { type Commands, flag } from './command.ts'
+import { type Commands, flag } from '../command.ts'
 
 export const PRACTICE = {
   demo: {
@@ -17,7 +17,7 @@ export const PRACTICE = {
       ),
     ],
     arguments: 'none',
-    load: () => import('../demo.ts'),
+    load: () => import('../../commands/demo/run.ts'),
   },
   sandbox: {
     about: 'Run a simulated cluster on localhost, for use with kubectl',
@@ -40,6 +40,6 @@ export const PRACTICE = {
       ),
     ],
     arguments: 'none',
-    load: () => import('../sandbox.ts'),
+    load: () => import('../../commands/sandbox/run.ts'),
   },
 } as const satisfies Commands

@@ -1,6 +1,6 @@
 /** Commands that prepare and start an upgrade. */
-import { type Commands, flag } from './command.ts'
-import { COMMON_FLAGS, FLEET_FLAGS, EXIT_CODE, FILE, RECURSIVE } from './shared-flags.ts'
+import { type Commands, flag } from '../command.ts'
+import { COMMON_FLAGS, FLEET_FLAGS, EXIT_CODE, FILE, RECURSIVE } from '../shared-flags.ts'
 
 const TO = flag(
   '--to VERSION',
@@ -60,7 +60,7 @@ export const PREPARE = {
       ...COMMON_FLAGS,
     ],
     arguments: 'none',
-    load: () => import('../install.ts'),
+    load: () => import('../../commands/install/run.ts'),
   },
   check: {
     about: 'Check whether the cluster is ready for an upgrade',
@@ -78,7 +78,7 @@ export const PREPARE = {
     ],
     arguments: 'none',
     flagFor: flagForVersion,
-    load: () => import('../check.ts'),
+    load: () => import('../../commands/check/run.ts'),
   },
   validate: {
     about: 'Check files of Plans and RolloutPolicies, without a cluster',
@@ -94,7 +94,7 @@ export const PREPARE = {
     ],
     arguments: 'none',
     flagFor: () => '-f',
-    load: () => import('../validate.ts'),
+    load: () => import('../../commands/validate/run.ts'),
   },
   rehearse: {
     about: 'Simulate rollouts without changing the cluster',
@@ -104,7 +104,7 @@ export const PREPARE = {
     ],
     flags: [FILE, RECURSIVE, EXIT_CODE, ...COMMON_FLAGS],
     arguments: 'plan',
-    load: () => import('../rehearse.ts'),
+    load: () => import('../../commands/rehearse/run.ts'),
   },
   upgrade: {
     about: 'Upgrade the cluster: check, rehearse, confirm and watch',
@@ -144,7 +144,7 @@ export const PREPARE = {
     ],
     arguments: 'none',
     flagFor: flagForTarget,
-    load: () => import('../upgrade.ts'),
+    load: () => import('../../commands/upgrade/run.ts'),
   },
   rollback: {
     about: 'Undo the last upgrade, or print the steps of a restore',
@@ -168,7 +168,7 @@ export const PREPARE = {
       ...COMMON_FLAGS,
     ],
     arguments: 'plan',
-    load: () => import('../rollback.ts'),
+    load: () => import('../../commands/rollback/run.ts'),
   },
   restart: {
     about: 'Restart RKE2 or K3s node by node, to apply a configuration change',
@@ -186,6 +186,6 @@ export const PREPARE = {
       ...COMMON_FLAGS,
     ],
     arguments: 'none',
-    load: () => import('../restart.ts'),
+    load: () => import('../../commands/restart/run.ts'),
   },
 } as const satisfies Commands

@@ -8,8 +8,8 @@ import { ADD_ON_NAMESPACE as NAMESPACE } from '../../controller/gather/workloads
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { JobView } from '../../rollout/reconcile/cluster-state.ts'
-import { attempt, failureOf, valuesOf } from '../cluster/attempt.ts'
-import { formatSpan } from '../view/time-format.ts'
+import { attempt, failureOf, valuesOf } from '../shared/cluster/attempt.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
 import { type CheckOutcome, type CheckProblem } from './result.ts'
 
 /** RKE2 embeds each chart's archive in its HelmChart. */

@@ -6,7 +6,7 @@ import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../../kube/client/client.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isServer } from '../../rollout/reconcile/node.ts'
-import { attempt } from '../cluster/attempt.ts'
+import { attempt } from '../shared/cluster/attempt.ts'
 import {
   type CertificateEvent,
   listCertificateEvents,

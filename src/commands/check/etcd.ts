@@ -16,8 +16,8 @@ import {
 import { requireEtcdQuorum, requireOtherControlPlanesReady } from '../../rollout/guards/quorum.ts'
 import { requireEtcdUpgradePath } from '../../rollout/guards/versions.ts'
 import { componentDown } from '../../rollout/reconcile/control-plane.ts'
-import { attempt, type Read } from '../cluster/attempt.ts'
-import { formatSpan } from '../view/time-format.ts'
+import { attempt, type Read } from '../shared/cluster/attempt.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
 import { type CheckOutcome, type CheckProblem } from './result.ts'
 import { nodeRef, type CheckedUpgrade, versionsOf } from './upgrade.ts'
 

@@ -12,7 +12,7 @@ import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
 import { componentDown } from '../../rollout/reconcile/control-plane.ts'
 import { createReconcile } from '../../rollout/reconcile/reconcile.ts'
 import { staticPodsDown } from '../../rollout/health/static-pods-down.ts'
-import { attempt, failureOf } from '../cluster/attempt.ts'
+import { attempt, failureOf } from '../shared/cluster/attempt.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 
 export async function checkHealth(client: Client, cluster: ClusterState): Promise<CheckOutcome> {

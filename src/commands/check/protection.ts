@@ -7,7 +7,7 @@ import {
   type ProtectionAccess,
   type ProtectionFacts,
   readProtectionFacts,
-} from '../cluster/protection-facts.ts'
+} from '../shared/cluster/protection-facts.ts'
 import type { CheckOutcome, CheckProblem, ProtectionStatement } from './result.ts'
 import type { CheckedUpgrade } from './upgrade.ts'
 

@@ -18,7 +18,7 @@ import { leasePath } from '../../kube/client/lease.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isServer } from '../../rollout/reconcile/node.ts'
 import { knownObstacle, wantsSupervision } from '../../rollout/supervision/obstacles.ts'
-import { isInstalled } from '../view/leader.ts'
+import { isInstalled } from '../shared/view/leader.ts'
 import type { CheckOutcome, CheckProblem, WayBack } from './result.ts'
 import type { CheckedUpgrade } from './upgrade.ts'
 

@@ -1,8 +1,8 @@
 /** Formats the result of a check for a terminal. The verdict is the last line. */
 import { groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
-import { capitalize } from '../view/notices.ts'
-import { endSentence, wrap } from '../view/terminal-format.ts'
+import { capitalize } from '../shared/view/notices.ts'
+import { endSentence, wrap } from '../../cli/terminal/format.ts'
 import { type CheckResult, type Finding, type Note } from './result.ts'
 
 const WIDTH = 80

@@ -1,5 +1,5 @@
 /** The summary at the end of the demo. */
-import { formatSpan } from '../view/time-format.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
 
 export interface DemoVerdict {
   readonly what: string

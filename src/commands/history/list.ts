@@ -9,8 +9,8 @@ import { notFound } from '../../base/errors.ts'
 import { upToFive } from '../../base/text.ts'
 import type { ClusterRollout, RolloutPart } from '../../rollout/history/cluster-rollouts.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
-import { involvesAny, recordedRollouts, summarizeRollout } from '../view/current-rollout.ts'
-import type { RolloutSummary } from '../view/view.ts'
+import { involvesAny, recordedRollouts, summarizeRollout } from '../shared/view/current-rollout.ts'
+import type { RolloutSummary } from '../shared/view/view.ts'
 
 export interface RolloutList {
   /** Oldest first. */

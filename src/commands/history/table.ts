@@ -1,7 +1,7 @@
 /** The text of `drover history`. */
 import { plural } from '../../base/text.ts'
-import { columns, cut, wrap } from '../view/terminal-format.ts'
-import { formatSpan } from '../view/time-format.ts'
+import { columns, cut, wrap } from '../../cli/terminal/format.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
 import type { ListedRollout, RolloutList } from './list.ts'
 
 const WIDTH = 80

@@ -10,7 +10,7 @@ import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import { type Owner, ownerOf } from '../upgrade/owner.ts'
-import { RANCHER_NAMESPACE } from '../view/find-namespace.ts'
+import { RANCHER_NAMESPACE } from '../../cli/find-namespace.ts'
 import { DEPLOYMENT, SUC_NAME } from './manifest.ts'
 
 export interface Controller {

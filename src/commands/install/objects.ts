@@ -1,6 +1,6 @@
 /** The objects of manifests/, for a namespace and a choice of optional parts. */
 import { isObject } from '../../base/json.ts'
-import { DEFAULT_NAMESPACE } from '../view/find-namespace.ts'
+import { DEFAULT_NAMESPACE } from '../../cli/find-namespace.ts'
 import { isNamed, type InstallObject, SETTINGS_CONFIG_MAP } from './manifest.ts'
 import type { Description, Part } from './shipped.ts'
 

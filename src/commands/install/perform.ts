@@ -8,8 +8,8 @@ import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
 import { findStillRunning } from '../../controller/setup/replaced-controllers.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { listReplicasCommand } from '../view/leader.ts'
-import { formatSpan } from '../view/time-format.ts'
+import { listReplicasCommand } from '../shared/view/leader.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
 import {
   bundlesOfJobs,
   bundlesOfReplicas,

@@ -6,7 +6,7 @@ import { upToFive } from '../../base/text.ts'
 import { neededPermissions } from '../../controller/setup/permissions.ts'
 import { missingPermissions } from '../../controller/setup/self-check.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { formatSpan } from '../view/time-format.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
 import { DEPLOYMENT } from './manifest.ts'
 import {
   type StartObstacle,

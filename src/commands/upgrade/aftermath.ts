@@ -6,7 +6,7 @@ import { FAILING_WORKLOADS, WORKLOADS_FAILING_MS } from '../../api/policy/worklo
 import { componentsSummary } from '../../rollout/health/cluster-health.ts'
 import { ADD_ON_POLL_MS } from '../../rollout/health/read-add-ons.ts'
 import { workloadText } from '../../rollout/workloads/identity.ts'
-import { missingApplications, uncheckedNetwork } from '../view/outlook.ts'
+import { missingApplications, uncheckedNetwork } from '../shared/view/outlook.ts'
 
 /** By then the status shows a read of the workloads from after the last node. */
 const OBSERVE_MS = ADD_ON_POLL_MS.rollout + 5_000

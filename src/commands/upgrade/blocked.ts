@@ -1,7 +1,7 @@
 /** Decides whether a rehearsal is a reason not to start. */
 import type { BlockerReason } from '../../api/reasons/reasons.ts'
-import { isIncomplete, type Rehearsal } from '../rehearsal/rehearse.ts'
-import { isIntended } from '../view/outcome.ts'
+import { isIncomplete, type Rehearsal } from '../shared/rehearsal/rehearse.ts'
+import { isIntended } from '../shared/view/outcome.ts'
 
 const BEHIND_OTHERS: ReadonlySet<string> = new Set<BlockerReason>([
   'AheadOfServers',

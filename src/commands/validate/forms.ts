@@ -24,7 +24,7 @@ import {
   type FileProblem,
   quotedPathText,
   printable,
-} from '../files/manifest.ts'
+} from '../shared/files/manifest.ts'
 import { windowFix } from '../../suc/validate.ts'
 
 /** Names the form to use in a problem that the reader found, if it can be guessed. */

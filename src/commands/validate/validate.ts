@@ -9,7 +9,7 @@ import {
   type Manifests,
   type FileProblem,
   quotedPathText,
-} from '../files/manifest.ts'
+} from '../shared/files/manifest.ts'
 import { errorsIn, planIn } from './errors.ts'
 import {
   type Code,

@@ -106,7 +106,8 @@ async function startRollback(
   s: Story,
   { rollbackCommand, settingsFor }: ReleaseCode,
 ): Promise<void> {
-  if (rollbackCommand === undefined) throw new Error('the release has no src/cli/rollback.ts')
+  if (rollbackCommand === undefined)
+    throw new Error('the release has no src/commands/rollback/run.ts')
   const { lineOf, readRollbackFlags, rollback } = rollbackCommand
   await s.apply(serverPlan(ON_CHANNEL))
   await untilAllRun(s, NEW)

@@ -6,7 +6,7 @@
 import { expect } from '@jest/globals'
 import type { PlanStatus } from '../../../src/api/plan/plan.ts'
 import { systemClock } from '../../../src/base/clock.ts'
-import { MEMBER_POLL_MS } from '../../../src/commands/fleet/members.ts'
+import { MEMBER_POLL_MS } from '../../../src/commands/shared/fleet/members.ts'
 import { startChannel } from '../../support/fleet/channel-process.ts'
 import { startChannelServer } from '../../support/fleet/channel-server.ts'
 import { type Cluster, NAMESPACE, startCluster } from './cluster.ts'

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { beforeEach, expect, jest, test } from '@jest/globals'
 import type { RolloutRecord } from '../../../src/api/state/history.ts'
 import { plansPath } from '../../../src/api/names.ts'
-import { columns } from '../../../src/commands/view/terminal-format.ts'
+import { columns } from '../../../src/cli/terminal/format.ts'
 import { NAMESPACE, staticCluster, TIMEOUT_MS } from '../../support/cli/static-cluster.ts'
 
 jest.setTimeout(TIMEOUT_MS)

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { transformSync } from 'esbuild'
 
-const { code: watchdog } = transformSync(readFileSync('src/cli/watchdog.ts', 'utf8'), {
+const { code: watchdog } = transformSync(readFileSync('src/commands/status/watchdog.ts', 'utf8'), {
   loader: 'ts',
   format: 'cjs',
 })

@@ -9,7 +9,7 @@ import { createClient } from '../../../src/kube/client/client.ts'
 import {
   type TestOptions,
   testNotification,
-} from '../../../src/commands/operations/test-notification.ts'
+} from '../../../src/commands/test-notify/test-notification.ts'
 import { MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
 
 const namespace = 'system-upgrade'

@@ -1,9 +1,9 @@
 /** Reads Plans and `drover status` in Rancher's namespace. */
 import type { JsonObject } from '../../../src/base/json.ts'
 import { planView } from '../../../src/controller/watch/views.ts'
-import { viewOf } from '../../../src/commands/view/build-view.ts'
-import { observedNode } from '../../../src/commands/view/observed.ts'
-import type { View } from '../../../src/commands/view/view.ts'
+import { viewOf } from '../../../src/commands/shared/view/build-view.ts'
+import { observedNode } from '../../../src/commands/shared/view/observed.ts'
+import type { View } from '../../../src/commands/shared/view/view.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
 import { RANCHER_NAMESPACE } from './rancher-model.ts'
 import type { Story } from '../../support/controller/story.ts'

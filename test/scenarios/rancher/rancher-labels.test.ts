@@ -3,8 +3,8 @@ import { expect } from '@jest/globals'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import type { PlanStatus } from '../../../src/api/plan/plan.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
-import { headlineOf } from '../../../src/commands/view/headline.ts'
-import { outcomeOf } from '../../../src/commands/view/outcome.ts'
+import { headlineOf } from '../../../src/commands/shared/view/headline.ts'
+import { outcomeOf } from '../../../src/commands/shared/view/outcome.ts'
 import { conditionOf, ENV, statusView } from './rancher-kit.ts'
 import {
   labelByRancher,

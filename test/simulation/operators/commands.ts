@@ -1,11 +1,14 @@
 /** Runs Drover's real commands in this process, on the cluster's virtual time. */
 import { DroverError } from '../../../src/base/errors.ts'
 import { formatError } from '../../../src/cli/errors.ts'
-import { actionOperation, performInSession } from '../../../src/cli/operator-actions.ts'
-import { rollback } from '../../../src/cli/rollback.ts'
-import type { Terminal } from '../../../src/cli/terminal.ts'
-import { upgradeCluster } from '../../../src/cli/upgrade.ts'
-import { readRollbackFlags, readUpgradeFlags } from '../../../src/cli/upgrade-flags.ts'
+import {
+  actionOperation,
+  performInSession,
+} from '../../../src/commands/shared/actions/operator-actions.ts'
+import { rollback } from '../../../src/commands/rollback/run.ts'
+import type { Terminal } from '../../../src/cli/terminal/terminal.ts'
+import { upgradeCluster } from '../../../src/commands/upgrade/run.ts'
+import { readRollbackFlags, readUpgradeFlags } from '../../../src/commands/upgrade/flags.ts'
 import { lineOf } from '../../support/cli/line.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
 import type { OperatedCluster } from './cluster.ts'

@@ -6,7 +6,7 @@ import type { ClusterState } from '../../../src/rollout/reconcile/cluster-state.
 import { checkCluster } from '../../../src/commands/check/check.ts'
 import type { CheckResult } from '../../../src/commands/check/result.ts'
 import { parseTarget } from '../../../src/commands/check/target.ts'
-import { withManifests } from '../../../src/commands/rehearsal/unapplied-manifests.ts'
+import { withManifests } from '../../../src/commands/shared/rehearsal/unapplied-manifests.ts'
 import { serverPlan, settingsFor, type World } from '../controller/harness.ts'
 
 export interface Options {

@@ -1,3 +1,3 @@
-import { commandsOf, GROUPS } from '../../../src/cli/commands.ts'
+import { commandsOf, GROUPS } from '../../../src/commands/all-commands.ts'
 
 export const COMMANDS = commandsOf(GROUPS)

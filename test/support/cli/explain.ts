@@ -1,6 +1,6 @@
 /** The lines that `drover explain` prints. Undefined if the node or Plan does not exist. */
-import { nodeText, planText } from '../../../src/cli/explain.ts'
-import { nodeExplanation, planExplanation } from '../../../src/commands/view/explanation.ts'
+import { nodeText, planText } from '../../../src/commands/explain/run.ts'
+import { nodeExplanation, planExplanation } from '../../../src/commands/explain/explanation.ts'
 import type { ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
 

@@ -1,6 +1,6 @@
 import { createClient } from '../../../src/kube/client/client.ts'
-import type { ActionName } from '../../../src/commands/operations/actions.ts'
-import { planChanges } from '../../../src/commands/operations/apply-changes.ts'
+import type { ActionName } from '../../../src/commands/shared/actions/actions.ts'
+import { planChanges } from '../../../src/commands/shared/actions/apply-changes.ts'
 import { settingsFor } from '../controller/harness.ts'
 import type { Story } from '../controller/story-kit.ts'
 

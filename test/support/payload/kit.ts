@@ -1,6 +1,6 @@
 import type { PayloadCommand, PayloadResult } from '../../../src/api/pods/payload-result.ts'
 import { parsePayloadResult } from '../../../src/api/pods/payload-result.ts'
-import { payloadOptions } from '../../../src/cli/payload.ts'
+import { payloadOptions } from '../../../src/commands/payload/run.ts'
 import { lineOf } from '../cli/line.ts'
 import { DEFAULTS, type PayloadOptions } from '../../../src/payload/options.ts'
 import { runPayload } from '../../../src/payload/run.ts'

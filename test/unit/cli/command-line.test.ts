@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { GROUPS } from '../../../src/cli/commands.ts'
+import { GROUPS } from '../../../src/commands/all-commands.ts'
 import { formatError } from '../../../src/cli/errors.ts'
 import { helpText, overview } from '../../../src/cli/help.ts'
 import { COMMANDS } from '../../support/cli/commands.ts'

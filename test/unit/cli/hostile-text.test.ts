@@ -10,9 +10,9 @@ import { withoutPassword } from '../../../src/base/url.ts'
 import { formatError } from '../../../src/cli/errors.ts'
 import { serialize } from '../../../src/cli/output.ts'
 import { checkChannelURL } from '../../../src/suc/channel.ts'
-import { servePage } from '../../../src/commands/view/page-server.ts'
-import { breakCommand } from '../../../src/commands/view/wrap-command.ts'
-import { writeLines, writeStyledLines } from '../../../src/commands/view/write-lines.ts'
+import { servePage } from '../../../src/commands/shared/view/page-server.ts'
+import { breakCommand } from '../../../src/cli/terminal/wrap-command.ts'
+import { writeLines, writeStyledLines } from '../../../src/cli/terminal/write-lines.ts'
 import { expectPlain, hostileTexts, PASSWORD, splitBy } from '../../support/hostile-text.ts'
 
 const texts = (seed: number, count: number) => Array.from({ length: count }, hostileTexts(seed))

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { print } from '../../../src/cli/terminal.ts'
+import { print } from '../../../src/cli/terminal/terminal.ts'
 
 const SENTENCE = '  The Kubernetes API server is unavailable for a while'
 const COMMAND = 'Follow it with: drover --context production status --watch'

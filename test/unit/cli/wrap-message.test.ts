@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { formatError } from '../../../src/cli/errors.ts'
-import { widthOf, wrapMessage } from '../../../src/cli/wrap-message.ts'
+import { widthOf, wrapMessage } from '../../../src/cli/terminal/wrap-message.ts'
 
 test.each([
   [true, 'error: the first server is\n  unavailable\n'],

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from '@jest/globals'
 import { parsePayloadResult } from '../../../src/api/pods/payload-result.ts'
-import { payloadOptions } from '../../../src/cli/payload.ts'
+import { payloadOptions } from '../../../src/commands/payload/run.ts'
 import { lineOf } from '../../support/cli/line.ts'
 import { architectureOf } from '../../../src/payload/find/elf.ts'
 import { DEFAULTS } from '../../../src/payload/options.ts'

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import { readPayloadOptions } from '../../../../src/cli/demo.ts'
+import { readPayloadOptions } from '../../../../src/commands/demo/run.ts'
 import {
   BAD_RELEASE,
   FROM,
@@ -10,7 +10,7 @@ import {
   TARGET,
   TIME_LAPSE_MS,
 } from '../../../../src/commands/demo/scenario.ts'
-import { drawStatus } from '../../../../src/commands/view/status-text.ts'
+import { drawStatus } from '../../../../src/commands/shared/view/status-text.ts'
 import { playDemo } from '../../../support/demo.ts'
 import { terminalSvg } from './terminal-svg.ts'
 

@@ -1,7 +1,7 @@
 /** The file of `drover report --bundle`, from a cluster with secrets in every place. */
 import { expect, test } from '@jest/globals'
 import type { Transport } from '../../../../src/base/process.ts'
-import { collectBugReport } from '../../../../src/commands/bug-report/collect.ts'
+import { collectBugReport } from '../../../../src/commands/report/bundle/collect.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
 import { agents } from '../../../support/controller/story.ts'
 import { type Cluster, createCluster, policy, withMetadata } from '../upgrade/harness.ts'

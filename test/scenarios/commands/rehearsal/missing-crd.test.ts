@@ -3,7 +3,7 @@
  * migrating tries them.
  */
 import { expect } from '@jest/globals'
-import { readSnapshot } from '../../../../src/commands/rehearsal/snapshot.ts'
+import { readSnapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
 import { SECOND, story } from '../../../support/controller/story.ts'
 

@@ -1,13 +1,13 @@
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { describe, expect, test } from '@jest/globals'
-import { rehearsalText } from '../../../../src/cli/rehearsal-text.ts'
-import type { Snapshot } from '../../../../src/commands/rehearsal/snapshot.ts'
+import { rehearsalText } from '../../../../src/commands/shared/rehearsal/text.ts'
+import type { Snapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
 import {
   isIncomplete,
   type Rehearsal,
   rehearse,
-} from '../../../../src/commands/rehearsal/rehearse.ts'
+} from '../../../../src/commands/shared/rehearsal/rehearse.ts'
 import type { ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {
   aBudget,

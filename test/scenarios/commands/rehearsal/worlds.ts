@@ -3,8 +3,8 @@
  * then takes place.
  */
 import { runController } from '../../../../src/controller/run.ts'
-import { type Rehearsal, rehearse } from '../../../../src/commands/rehearsal/rehearse.ts'
-import { readSnapshot } from '../../../../src/commands/rehearsal/snapshot.ts'
+import { type Rehearsal, rehearse } from '../../../../src/commands/shared/rehearsal/rehearse.ts'
+import { readSnapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
 import { createSandbox, type Sandbox } from '../../../../src/sandbox/cluster.ts'
 import { apply } from '../../../../src/sandbox/standard-cluster.ts'
 import { CONTROLLER, settingsFor } from '../../../support/controller/harness.ts'

@@ -1,6 +1,6 @@
 /** When `drover upgrade` refuses, it names the cause and the remedy, and has written nothing. */
 import { expect, test } from '@jest/globals'
-import { readUpgradeFlags } from '../../../../src/cli/upgrade-flags.ts'
+import { readUpgradeFlags } from '../../../../src/commands/upgrade/flags.ts'
 import type { MachineSpec } from '../../../../src/sandbox/machines/model.ts'
 import { ownerOf } from '../../../../src/commands/upgrade/owner.ts'
 import { lineOf } from '../../../support/cli/line.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { listImages } from '../../../../src/cli/list-images.ts'
+import { listImages } from '../../../../src/commands/check/list-images.ts'
 import { parseWanted } from '../../../../src/commands/upgrade/wanted.ts'
 import { NEW, settingsFor } from '../../../support/controller/harness.ts'
 import { type Cluster, createCluster, flat, USER } from './harness.ts'

@@ -1,7 +1,7 @@
 /** `drover restart` against a controller, on virtual time. The machines are the evidence. */
 import { describe, expect, test } from '@jest/globals'
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import { readRestartFlags } from '../../../../src/cli/restart.ts'
+import { readRestartFlags } from '../../../../src/commands/restart/run.ts'
 import { compileLabelSelector, matchesSelector } from '../../../../src/kube/objects/selector.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { NEW, OLD } from '../../../support/controller/harness.ts'

@@ -1,7 +1,7 @@
 /** Short forms of `--to`, the list of next versions, and the size of the confirmation. */
 import { expect, test } from '@jest/globals'
 import type { Outside } from '../../../../src/base/process.ts'
-import { check } from '../../../../src/cli/check.ts'
+import { check } from '../../../../src/commands/check/run.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
 import { type Cluster, channels, createCluster, flat, USER } from './harness.ts'

@@ -1,6 +1,6 @@
 /** The manifests of this checkout with a small bundle, and clusters that hold some objects. */
 import { createHash } from 'node:crypto'
-import { readInstallFlags } from '../../../../src/cli/install-flags.ts'
+import { readInstallFlags } from '../../../../src/commands/install/flags.ts'
 import type { Controller } from '../../../../src/commands/install/controllers.ts'
 import { type InstallObject, installObjectPath } from '../../../../src/commands/install/manifest.ts'
 import { exportedObjects } from '../../../../src/commands/install/propose.ts'

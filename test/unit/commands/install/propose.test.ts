@@ -10,7 +10,7 @@ import {
   requireNoDowngrade,
   requireNoOtherOwner,
 } from '../../../../src/commands/install/refusals.ts'
-import { proposeRemoval } from '../../../../src/commands/install/remove.ts'
+import { proposeRemoval } from '../../../../src/commands/uninstall/remove.ts'
 import { PARTS } from '../../../../src/commands/install/shipped.ts'
 import type { Controller } from '../../../../src/commands/install/controllers.ts'
 import { manifestsOf } from '../../../support/manifests/objects.ts'

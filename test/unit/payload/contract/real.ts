@@ -1,7 +1,7 @@
 /** The real payload, on the machine in memory. */
 import { includesEtcd36 } from '../../../../src/api/releases/etcd-version.ts'
 import { parseVersion } from '../../../../src/api/releases/version.ts'
-import { payloadOptions } from '../../../../src/cli/payload.ts'
+import { payloadOptions } from '../../../../src/commands/payload/run.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { boot } from '../../../support/payload/boot.ts'
 import { carry, rke2Machine, run, runAndKill } from '../../../support/payload/kit.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import { payloadOptions } from '../../../../src/cli/payload.ts'
+import { payloadOptions } from '../../../../src/commands/payload/run.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { ETCD_TLS, type MemberState, serveEtcd } from './etcd.ts'
 import {

@@ -1,6 +1,6 @@
 /** The payload is killed and no other pod follows, as on a server whose API server is down. */
 import { describe, expect, test } from '@jest/globals'
-import { payloadOptions } from '../../../../src/cli/payload.ts'
+import { payloadOptions } from '../../../../src/commands/payload/run.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import type { Host } from '../../../../src/payload/machine/host.ts'
 import { readJournal } from '../../../../src/payload/journal/journal.ts'

@@ -1,0 +1,94 @@
+/** `drover check`: prints whether the cluster is ready for an upgrade. It only reads. */
+import type { Version } from '../../api/releases/version.ts'
+import { createClient } from '../../kube/client/client.ts'
+import { checkCluster } from './check.ts'
+import type { CheckResult } from './result.ts'
+import { checkText } from './text.ts'
+import { readReleaseSource, type ReleaseSource } from '../upgrade/release-source.ts'
+import { availableText } from '../upgrade/available.ts'
+import { parseWanted, resolveWanted, type Wanted } from '../upgrade/wanted.ts'
+import { type CommandLine, UsageError } from '../../cli/command-line.ts'
+import { isFleet, openSession, type Session } from '../../cli/connect.ts'
+import { EXIT_TROUBLE, serialize } from '../../cli/output.ts'
+import { readDescription } from '../install/read-shipped.ts'
+import { ownTerminal, print, type Terminal } from '../../cli/terminal/terminal.ts'
+
+const EXIT_CODES = { Ready: 0, Unknown: 1, NotReady: EXIT_TROUBLE } as const
+
+export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+  const given = line.values['to']
+  const wanted = given === undefined ? undefined : parseWanted(given)
+  if (line.flags['list-images']) return runListImages(line, wanted, signal)
+  if (await isFleet(line)) {
+    const { checkFleet } = await import('../shared/fleet/results.ts')
+    return checkFleet(line, (session) => checkFor(wanted, session, signal), signal)
+  }
+  const session = await openSession(line, signal)
+  try {
+    return await check(session, wanted, ownTerminal(), signal)
+  } finally {
+    session.close()
+  }
+}
+
+async function runListImages(
+  line: CommandLine,
+  wanted: Wanted | undefined,
+  signal: AbortSignal,
+): Promise<number> {
+  if (wanted === undefined) throw new UsageError('flag --list-images needs --to')
+  if (await isFleet(line)) throw new UsageError('flag --list-images works on one cluster at a time')
+  const { listImages } = await import('./list-images.ts')
+  // A pod has no description of an installation, but then Drover is installed.
+  const nodeImage = readDescription()?.baseImage ?? 'node'
+  const session = await openSession(line, signal)
+  try {
+    return await listImages(session, { wanted, nodeImage }, ownTerminal(), signal)
+  } finally {
+    session.close()
+  }
+}
+
+export async function check(
+  session: Session,
+  wanted: Wanted | undefined,
+  { stdout, isInteractive }: Terminal,
+  signal: AbortSignal,
+): Promise<number> {
+  const { output } = session
+  const listsVersions = wanted === undefined && output === 'text' && isInteractive
+  const [result, versions] = await Promise.all([
+    checkFor(wanted, session, signal),
+    listsVersions ? nextVersions(session, signal) : [],
+  ])
+  if (output !== 'text') stdout.write(await serialize(output, result))
+  else print(stdout, checkText(result, versions))
+  return EXIT_CODES[result.verdict]
+}
+
+const sourceOf = ({ process, settings }: Session, signal: AbortSignal): Promise<ReleaseSource> =>
+  readReleaseSource(createClient(process, { signal }), settings)
+
+async function versionFor(wanted: Wanted, session: Session, signal: AbortSignal): Promise<Version> {
+  if (wanted.is === 'Release') return wanted.version
+  const source = await sourceOf(session, signal)
+  return (await resolveWanted(wanted, source, session.process, signal)).version
+}
+
+async function checkFor(
+  wanted: Wanted | undefined,
+  session: Session,
+  signal: AbortSignal,
+): Promise<CheckResult> {
+  const { process, settings, kubectl } = session
+  const to = wanted && (await versionFor(wanted, session, signal))
+  return checkCluster(process, settings, { to, kubectl }, signal)
+}
+
+async function nextVersions(session: Session, signal: AbortSignal): Promise<readonly string[]> {
+  // The check itself reports nodes that cannot be read.
+  const source = await sourceOf(session, signal).catch(() => undefined)
+  if (source === undefined) return []
+  const listing = { command: `${session.command} check`, takesSteps: false }
+  return availableText(source, listing, session.process, signal)
+}

@@ -1,0 +1,82 @@
+/** Watches a restart until it has ended, or cannot continue without manual action. */
+import type { Plan } from '../../api/plan/plan.ts'
+import type { Process } from '../../base/process.ts'
+import { plural } from '../../base/text.ts'
+import { createClient } from '../../kube/client/client.ts'
+import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
+import { aftermathOf } from '../upgrade/aftermath.ts'
+import {
+  type Ending,
+  isUnseen,
+  NO_CONTROLLER_MS,
+  readWatchedPlans,
+  type RolloutObserver,
+  startFollowing,
+  troubleOf,
+  type Verdict,
+  type WatchOptions,
+  watchRollout,
+} from '../upgrade/watch.ts'
+import type { ClusterFollower } from '../shared/view/follow.ts'
+import type { RestartProposal } from './propose.ts'
+
+interface RestartWatch extends Omit<WatchOptions, 'target'> {
+  readonly proposal: RestartProposal
+}
+
+const REPLACED: Verdict = {
+  outcome: 'Superseded',
+  message: 'The Plan of this restart was deleted or replaced',
+  afterMs: 0,
+}
+
+const UNREAD: Verdict = {
+  outcome: 'Stalled',
+  message: `The controller did not read the Plan within ${NO_CONTROLLER_MS / 60_000} minutes`,
+  afterMs: NO_CONTROLLER_MS,
+}
+
+/** The outcome `Upgraded` means that the restart is complete. */
+export const watchRestart = (
+  process: Process,
+  options: RestartWatch,
+  signal: AbortSignal,
+): Promise<Ending> =>
+  watchRollout(process, options, (until) => observeRestart(process, options, until), signal)
+
+function observeRestart(
+  process: Process,
+  options: RestartWatch,
+  signal: AbortSignal,
+): RolloutObserver {
+  const { settings, plans, proposal, onProgress } = options
+  const client = createClient(process, { signal })
+  let follower: ClusterFollower | undefined
+  async function look(): Promise<Verdict | undefined> {
+    const [plan] = await readWatchedPlans(client, settings, plans)
+    if (plan === undefined || plan.spec.version !== proposal.plan.spec.version) return REPLACED
+    if (isUnseen(plan)) {
+      onProgress(undefined, ['Waiting for the controller to read the Plan'])
+      return UNREAD
+    }
+    follower ??= await startFollowing(process, options, signal)
+    const view = follower.view()
+    onProgress(view, [])
+    const isComplete =
+      hasCompleteCondition(plan.status.conditions) && view.plans.every(({ complete }) => complete)
+    return isComplete ? completion(plan, proposal) : troubleOf([plan], view, 'restart')
+  }
+  return { look, follower: () => follower }
+}
+
+/** A complete Plan says nothing about the nodes that it no longer selects. */
+function completion(plan: Plan, { nodes }: RestartProposal): Verdict {
+  const done = plan.status.nodeCounts?.done ?? 0
+  if (done < nodes.length) {
+    const message = `Only ${done} of ${plural(nodes.length, 'node')} are known to have restarted. The others were deleted, replaced or excluded, or an older controller has taken over`
+    return { outcome: 'Incomplete', message, afterMs: 0 }
+  }
+  const { notes: _notes, sentences, ...aftermath } = aftermathOf([plan])
+  const message = [`Restarted and verified ${plural(done, 'node')}`, ...sentences].join('. ')
+  return { outcome: 'Upgraded', message, ...aftermath }
+}

@@ -1,0 +1,179 @@
+/** The text that `drover rollback` shows before it asks. */
+import type { Prefixes } from '../../api/reasons/advice.ts'
+import { ANNOTATION_PAUSED, ANNOTATION_ROLLBACK } from '../../api/names.ts'
+import type { RollbackStep } from '../../api/state/rollback-request.ts'
+import { compareVersionTexts } from '../../api/releases/version.ts'
+import { shellCommand } from '../../base/shell.ts'
+import { plural, upToFive } from '../../base/text.ts'
+import { isServer } from '../../rollout/reconcile/node.ts'
+import { keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
+import { keepsMinorVersion, runsOrInstallsBadRelease } from '../../rollout/stages/drain/skip.ts'
+import { disruptionText, isPaused, settingsText, unreadText } from '../upgrade/describe.ts'
+import type { Inventory } from '../upgrade/inventory.ts'
+import { type PlanChange, nodesInProgress, writesOf } from '../upgrade/propose.ts'
+import type { RollbackProposal } from './propose.ts'
+import { spreadingPlans } from './stop.ts'
+import { missingAnnotations, type SkippedWorker } from '../upgrade/target.ts'
+
+const nodesGoingBack = (
+  { plan, nodes }: PlanChange,
+  { target }: RollbackProposal,
+): PlanChange['nodes'] =>
+  nodes.filter((node) => releaseToUndo(node, keyOfPlan(plan), target.rollback))
+
+/** The controller decides this for each node when it claims it (`skipsDrain`). */
+function drainsOnlyIfSafe(change: PlanChange, proposal: RollbackProposal): boolean {
+  const { plan, rules } = change
+  const { changes, leftOut, target } = proposal
+  if ((plan.status.workloads ?? rules.workloads) !== 'Protect') return false
+  if (plan.spec.drain === undefined || rules.reboot === 'Required') return false
+  const bad = [...changes.flatMap(({ nodes }) => nodes), ...leftOut].filter((node) =>
+    runsOrInstallsBadRelease(node, target.rollback),
+  )
+  return nodesGoingBack(change, proposal).some(
+    (node) => keepsMinorVersion(node, target.rollback) && bad.some((other) => other !== node),
+  )
+}
+
+/** Two lines for each Plan. */
+export function rollbackChangesText(proposal: RollbackProposal): string[] {
+  const { from, to } = proposal.target.rollback
+  return proposal.changes.flatMap((change) => {
+    const { action, plan, nodes } = change
+    const count = `${nodesGoingBack(change, proposal).length} of ${plural(nodes.length, 'node')}`
+    const versions = `${plan.spec.version || from.text} -> ${to.text}`
+    const settings = settingsText(change).map((setting) =>
+      setting === 'drain' && drainsOnlyIfSafe(change, proposal) ? 'drain only if safe' : setting,
+    )
+    return [
+      action === 'none'
+        ? `  Keep Plan ${plan.metadata.name}: ${to.text}`
+        : `  Update Plan ${plan.metadata.name}: ${versions}`,
+      `    ${[count, ...settings].join(', ')}`,
+    ]
+  })
+}
+
+/** What the user may not expect, as sentences. */
+export function rollbackConsequences(
+  proposal: RollbackProposal,
+  inventory: Inventory,
+  { command }: Prefixes,
+): string[] {
+  const { changes, target, leftOut } = proposal
+  const { from, to, includesOlder, inWindow, skipsGates } = target.rollback
+  const changing = changes.map((change) => ({ ...change, nodes: nodesGoingBack(change, proposal) }))
+  const nodes = changing.flatMap((change) => change.nodes)
+  const followers = changes.filter(({ plan }) => !plan.spec.version)
+  const next = followers
+    .flatMap(({ plan: { status } }) => (status.upcoming ?? []).map(({ version }) => version))
+    .findLast((version) => compareVersionTexts(version, from.text) === 1)
+  const busy = nodesInProgress(changes).map(({ name }) => name)
+  const idle = nodes.filter(({ name }) => !busy.includes(name))
+  const down = idle.filter(({ ready }) => ready === 'Unknown').map(({ name }) => name)
+  const unready = nodes.filter(({ ready }) => ready === 'False').map(({ name }) => name)
+  const { skipped = [], isUnrecorded } = target
+  const behind = changes
+    .flatMap((change) => change.nodes)
+    .flatMap(({ name, kubeletVersion }) =>
+      compareVersionTexts(kubeletVersion, to.text) === -1 ? name : [],
+    )
+  const continuing = spreadingPlans(proposal)
+    .filter((plan) => !changes.some((change) => change.plan === plan))
+    .map(({ metadata }) => metadata.name)
+  const hasWindows = changes.some(({ plan, rules }) => plan.spec.window || rules.windows.length > 0)
+  const hasPolicy = changes.some(({ rules }) => rules.policy !== undefined)
+  const sentences: readonly (readonly [applies: boolean, text: string])[] = [
+    [
+      nodes.length > 0,
+      'RKE2 and K3s do not promise that a downgrade works. The older charts are installed again. They undo no migration of data, and Helm deletes what only the newer ones contain.',
+    ],
+    [
+      nodes.length + behind.length + busy.length + skipped.length + leftOut.length === 0,
+      `No node runs ${from.text}, so only the Plans are set back.`,
+    ],
+    [
+      changes.some((change) => drainsOnlyIfSafe(change, proposal)),
+      `While another node has ${from.text}, a node is only cordoned, so that no pod moves onto that release. Its pods keep running.`,
+    ],
+    [
+      includesOlder === true,
+      `Nodes with a release between ${to.text} and ${from.text} go back too.`,
+    ],
+    [
+      behind.length > 0,
+      `These nodes lag behind, and are upgraded to ${to.text}: ${upToFive(behind)}.`,
+    ],
+    [
+      continuing.length > 0,
+      `The other Plans can still upgrade nodes. Stop them with: ${shellCommand(command, ['pause', ...continuing])}`,
+    ],
+    [isUnrecorded === true, `No record shows that this cluster has run ${to.text}.`],
+    [
+      unready.length > 0,
+      `These nodes are not Ready, but their kubelets report: ${upToFive(unready)}. They go first in their Plans, and are not drained unless they change their minor version or must reboot.`,
+    ],
+    [down.length > 0, `${manualRollbackText(down, target.rollback)}.`],
+    [skipped.length > 0, `${skippedText(skipped)}.`],
+    [busy.length > 0, `An upgrade Job is still running on ${upToFive(busy)}. It finishes first.`],
+    [
+      followers.length > 0,
+      `The Plans keep following their channel. They skip ${from.text}, and install ${next ?? 'the next release'} as usual.`,
+    ],
+    [
+      nodes.length > 0 && hasWindows,
+      inWindow
+        ? 'It waits for a maintenance window.'
+        : 'It ignores maintenance windows for 24 hours, but not exclusions. To wait for a window, add --in-window.',
+    ],
+    [
+      nodes.length > 0 && hasPolicy,
+      skipsGates
+        ? 'It does not wait for degraded health, soaks, approvals or gates.'
+        : 'It does not wait for degraded health, soaks or approvals. Gates around each node apply, unless you add --skip-gates.',
+    ],
+    [
+      leftOut.length > 0,
+      `These nodes keep ${from.text}, because none of these Plans selects them: ${upToFive(leftOut.map(({ name }) => name))}.`,
+    ],
+  ]
+  return [
+    ...sentences.flatMap(([applies, text]) => (applies ? text : [])),
+    ...(nodes.length === 0 ? [] : disruptionText(changing, inventory, nodes.some(isServer))),
+    ...changes.flatMap(({ plan }) =>
+      isPaused(plan) && missingAnnotations(plan, target)[ANNOTATION_PAUSED] !== null
+        ? `Plan ${plan.metadata.name} stays paused until you run: ${shellCommand(command, ['resume', plan.metadata.name])}`
+        : [],
+    ),
+    ...unreadText(inventory),
+  ]
+}
+
+/** A sentence without its final period, for nodes that cannot run a Job. */
+export const manualRollbackText = (nodes: readonly string[], { from, to }: RollbackStep): string =>
+  `The binary of ${from.text} may be on ${upToFive(nodes)}, where no Job can run. ` +
+  `Log in, and follow /var/lib/drover/rollback.txt. If that file is missing or is about another upgrade, replace the ${to.distribution} binary with that of ${to.text} and restart the service, as docs/reference/manual-rollback.md shows`
+
+export const skippedText = (skipped: readonly SkippedWorker[]): string =>
+  `These nodes are skipped: ${upToFive(skipped.map(({ name, why }) => `${name} ${why}`))}`
+
+/** The change to commit, for Plans that a tool applies. */
+export function sourceChangeText(proposal: RollbackProposal): string[] {
+  const { target } = proposal
+  return writesOf(proposal).flatMap(({ plan, owner }) => {
+    const annotations = {
+      [ANNOTATION_ROLLBACK]: target.rollback.value,
+      ...missingAnnotations(plan, target),
+    }
+    return [
+      '',
+      `# Plan ${plan.metadata.name}, ${owner === undefined ? 'with kubectl' : `${owner.where} (${owner.tool})`}`,
+      'metadata:',
+      '  annotations:',
+      ...Object.entries(annotations).flatMap(([key, value]) =>
+        value === null ? [] : `    ${key}: "${value}"`,
+      ),
+      ...(plan.spec.version ? ['spec:', `  version: ${target.version.text}`] : []),
+    ]
+  })
+}

@@ -1,0 +1,98 @@
+/**
+ * A Plan's queue, with the blocker that would make the Plan skip each node. Shared by the
+ * rehearsal, the view and `drover explain`.
+ */
+import type { Blocker } from '../../../api/reasons/reasons.ts'
+import { requireDrainRetryDue } from '../../../rollout/guards/drain-timeouts.ts'
+import type { NodeGuard } from '../../../rollout/guards/guard.ts'
+import {
+  requireHostname,
+  requireNodeNotOnHold,
+  requireNotDeleting,
+  requireReady,
+  requireReadableRecord,
+  requireTaintsTolerated,
+} from '../../../rollout/guards/node-eligibility.ts'
+import {
+  requireNotBusy,
+  requireNotCordonedByOthers,
+  requireNotManagedElsewhere,
+} from '../../../rollout/guards/node-in-use.ts'
+import { queueOf, type Retries } from '../../../rollout/guards/queue.ts'
+import { requireEtcdUpgradePath, requireVersionAllowed } from '../../../rollout/guards/versions.ts'
+import type { Reconcile } from '../../../rollout/reconcile/reconcile.ts'
+import type { Rollout } from '../../../rollout/reconcile/rollout.ts'
+import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
+import { skipAlreadyDone } from '../../../rollout/stages/already-done.ts'
+
+/** The guards that are about the node itself, and do not depend on the RolloutPolicy. */
+const WITHOUT_POLICY: readonly NodeGuard[] = [
+  requireReadableRecord,
+  requireNodeNotOnHold,
+  requireNotDeleting,
+  requireHostname,
+  requireNotBusy,
+  requireReady,
+  requireTaintsTolerated,
+]
+
+const WITH_POLICY: readonly NodeGuard[] = [
+  ...WITHOUT_POLICY,
+  requireDrainRetryDue,
+  requireNotManagedElsewhere,
+  requireVersionAllowed,
+  requireEtcdUpgradePath,
+  requireNotCordonedByOthers,
+]
+
+/**
+ * Blockers of a single node that only a full reconcile finds, because they depend on pods or Jobs.
+ */
+const FOUND_BY_RECONCILE: ReadonlySet<string> = new Set([
+  'ImageUnavailable',
+  'DrainForecastBlocked',
+  'DrainImpossible',
+  'JobNameConflict',
+])
+
+export const isFoundByReconcile = ({ reason }: { readonly reason: string }): boolean =>
+  FOUND_BY_RECONCILE.has(reason)
+
+export interface Waiting {
+  readonly node: NodeView
+  /**
+   * Why the Plan skips the node. Of several blockers, one that needs manual action is preferred.
+   */
+  readonly blocker: Blocker | undefined
+  /**
+   * Set for an agent that is waiting for the servers. This delays the node, but does not skip it.
+   */
+  readonly servers: Blocker | undefined
+}
+
+const NO_RETRIES: Retries = { again: [], retry: [] }
+
+/**
+ * The nodes that the Plan still has to upgrade, the next one first. Nodes that only need their
+ * label are left out.
+ */
+export const waitingNodes = (
+  rollout: Rollout,
+  reconcile: Reconcile,
+  retries = NO_RETRIES,
+): Waiting[] =>
+  skipAlreadyDone(rollout, queueOf(rollout, retries, reconcile), reconcile).map((node) =>
+    checkWaiting(rollout, node, reconcile),
+  )
+
+export function checkWaiting(rollout: Rollout, node: NodeView, reconcile: Reconcile): Waiting {
+  let blocker: Blocker | undefined
+  let servers: Blocker | undefined
+  for (const guard of rollout.rules.problem === undefined ? WITH_POLICY : WITHOUT_POLICY) {
+    const found = guard(rollout, node, reconcile)
+    if (found?.endedBy === 'person') return { node, blocker: found, servers }
+    if (found?.reason === 'AheadOfServers') servers = found
+    else blocker ??= found
+  }
+  return { node, blocker, servers }
+}

@@ -1,0 +1,127 @@
+/** The headline of a notice, such as "Needs manual action". page.html has the same words. */
+import { parseCore } from '../../../api/releases/version.ts'
+import type { Style } from '../../../cli/terminal/format.ts'
+import type { Notice, Situation, Topic, View } from './view.ts'
+
+export interface Headline {
+  readonly words: string
+  readonly sign: string
+  readonly style: Style | undefined
+}
+
+export const HEADLINES = {
+  failed: { words: 'Failed, needs manual action', sign: '✗', style: 'red' },
+  person: { words: 'Needs manual action', sign: '!', style: 'yellow' },
+  stalled: { words: 'Stalled', sign: '!', style: 'yellow' },
+  failing: { words: 'Pods failing', sign: '!', style: 'red' },
+  // For the first minute, the controller reports even a budget that can never allow an eviction as
+  // a wait for the cluster, so this headline promises nothing.
+  drain: { words: 'Drain blocked', sign: '…', style: undefined },
+  cluster: { words: 'Waiting for the cluster', sign: '…', style: undefined },
+  time: { words: 'Scheduled wait', sign: '…', style: undefined },
+  progressing: { words: 'Progressing', sign: '>', style: 'cyan' },
+  done: { words: 'Done', sign: '✓', style: 'green' },
+  idle: { words: 'Nothing to do', sign: '·', style: undefined },
+} as const satisfies Record<string, Headline>
+
+const SITUATIONS: Readonly<Record<Situation, Headline>> = {
+  Unreachable: { words: 'Status unknown', sign: '!', style: 'red' },
+  NoController: HEADLINES.person,
+  NoLeader: { words: 'No leader', sign: '!', style: 'yellow' },
+  ServerDown: { words: 'Server down', sign: '!', style: 'red' },
+  NodeDown: { words: 'Node down', sign: '!', style: 'red' },
+  NotUpgraded: { words: 'Not upgraded', sign: '!', style: 'yellow' },
+  Overdue: { words: 'Overdue', sign: '!', style: 'yellow' },
+  ServerUpgrading: { words: 'Upgrading a server', sign: '…', style: undefined },
+}
+
+const TOPICS: Readonly<Record<Topic, Headline>> = {
+  Degraded: { words: 'Cluster degraded', sign: '!', style: 'red' },
+  Settling: { words: 'Cluster settling', sign: '…', style: 'yellow' },
+  HealthUnknown: { words: 'Health unknown', sign: '·', style: undefined },
+  NotReturned: { words: 'Workloads not back', sign: '!', style: 'yellow' },
+  Protected: { words: 'Workloads protected', sign: '·', style: undefined },
+  RunsWithdrawn: { words: 'Release withdrawn', sign: '!', style: 'yellow' },
+  RunsBlocked: { words: 'Release blocked', sign: '!', style: 'yellow' },
+  ChannelSilent: { words: 'Channel not responding', sign: '!', style: 'yellow' },
+  NotStarting: { words: 'Release not starting', sign: '!', style: 'yellow' },
+  Skipped: { words: 'Release skipped', sign: '·', style: undefined },
+  Upcoming: { words: 'Upcoming release', sign: '…', style: undefined },
+  Soaking: { words: 'Soaking', sign: '…', style: undefined },
+  Qualified: { words: 'Qualified', sign: '✓', style: 'green' },
+  Rollback: { words: 'Automatic rollback', sign: '·', style: undefined },
+  NoRollback: { words: 'No automatic rollback', sign: '·', style: undefined },
+}
+
+/** A reason as it stands in a node's row: `NodeNotReady` becomes "Node not ready". */
+export const reasonInWords = (reason: string): string =>
+  reason === 'NodeHeld'
+    ? 'On hold'
+    : reason.replace(/(?<=[a-z])[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)
+
+/** The most important notice about the rollouts themselves. */
+export const mainRolloutNotice = (say: View['say']): Notice =>
+  say.find(({ topic }) => topic === undefined) ?? say[0]
+
+/** Something is wrong, and its end cannot be estimated. */
+export const isHealthProblem = ({ situation, reason }: Notice): boolean =>
+  reason === 'PodsFailing' || (situation !== undefined && situation !== 'ServerUpgrading')
+
+export function headlineOf(
+  { situation, topic, failed, stalled, reason, endedBy }: Notice,
+  view: View,
+): Headline {
+  if (situation !== undefined) return SITUATIONS[situation]
+  if (topic !== undefined) return TOPICS[topic]
+  if (failed === true && (endedBy ?? 'person') === 'person') return HEADLINES.failed
+  if (stalled === true) return HEADLINES.stalled
+  if (reason === 'PodsFailing') return HEADLINES.failing
+  if (endedBy === 'cluster' && (reason === 'DrainBlocked' || reason === 'DrainForecastBlocked'))
+    return HEADLINES.drain
+  if (endedBy !== undefined) return HEADLINES[endedBy]
+  if (view.nodeCounts.selected === 0) return HEADLINES.idle
+  // All nodes are also done between two minor versions, and right after a change to a Plan.
+  return view.plans.every(({ complete }) => complete === true)
+    ? HEADLINES.done
+    : HEADLINES.progressing
+}
+
+const ROLLBACK_WORDS: ReadonlyMap<Headline, string> = new Map([
+  [SITUATIONS.ServerUpgrading, 'Rolling back a server'],
+  [SITUATIONS.NotUpgraded, 'Not rolled back'],
+  [HEADLINES.progressing, 'Rolling back'],
+  [HEADLINES.done, 'Rolled back'],
+])
+
+const RESTART_WORDS: ReadonlyMap<Headline, string> = new Map([
+  [SITUATIONS.ServerUpgrading, 'Restarting a server'],
+])
+
+const isGoingBack = ({ kind, stillUpgrading }: View): boolean =>
+  kind === 'Rollback' && stillUpgrading !== true
+
+export function headlineWords(notice: Notice, view: View): string {
+  const headline = headlineOf(notice, view)
+  if (view.kind === 'Restart') return RESTART_WORDS.get(headline) ?? headline.words
+  return (isGoingBack(view) && ROLLBACK_WORDS.get(headline)) || headline.words
+}
+
+export function phaseInWords(phase: string, view: View): string {
+  if (phase !== 'Upgrading') return phase
+  if (view.kind === 'Restart') return 'Restarting'
+  return isGoingBack(view) ? 'Rolling back' : phase
+}
+
+/** The nodes that a notice is about. Empty when it is about a whole Plan. */
+export const nodesOf = ({ node, alsoNodes = [] }: Notice): readonly string[] =>
+  node === undefined ? alsoNodes : [node, ...alsoNodes]
+
+/** A Plan's version such as `v1` or `v0.15.0-suc` has nothing to do with that of the kubelets. */
+export const versionsShown = ({ from, to }: View): readonly string[] =>
+  to !== undefined && parseCore(to) === undefined
+    ? []
+    : [...new Set([from, to])].filter((version) => version !== undefined)
+
+/** Such as `v1.33.3 → v1.33.4` or `rollback to v1.33.3`. */
+export const changeInWords = (view: View, arrow: string): string =>
+  view.kind === 'Rollback' ? `rollback to ${view.to}` : versionsShown(view).join(` ${arrow} `)

@@ -1,0 +1,56 @@
+/**
+ * What a Plan records beside its rollout: the releases that are coming or were withdrawn, and how the
+ * cluster has fared. `status`, `explain` and `report` print it as JSON, so its keys are released names.
+ */
+import type { MissingWorkload, Plan, PlanStatus, QualifiedVersion } from '../../../api/plan/plan.ts'
+import { NETWORK_CHECKED } from '../../../api/pods/probe.ts'
+import { type Rollback, rollbackOfPlan } from '../../../api/messages/rollback.ts'
+import { formatTime } from '../../../base/clock.ts'
+import { type WithdrawnRelease, withdrawnReleases } from '../rehearsal/withdrawn-releases.ts'
+import type { PlanView } from '../../../rollout/reconcile/cluster-state.ts'
+
+export interface Outlook
+  extends Pick<PlanStatus, 'upcoming' | 'health' | 'workloads' | 'workloadsNotReturned'> {
+  readonly withdrawn?: readonly WithdrawnRelease[]
+  /** Since when each request to the channel has failed. */
+  readonly silentSince?: string
+  readonly lastQualified?: QualifiedVersion
+  readonly rollback?: Rollback
+}
+
+export function outlookOf(view: Extract<PlanView, { plan: Plan }>): Outlook {
+  const {
+    upcoming = [],
+    health,
+    qualified = [],
+    workloads,
+    workloadsNotReturned,
+  } = view.plan.status
+  const withdrawn = withdrawnReleases(view)
+  const silentSince = view.state.ok ? view.state.memory?.silentSince : undefined
+  const lastQualified = qualified.at(-1)
+  const rollback = rollbackOfPlan(view.plan)
+  return {
+    ...(upcoming.length === 0 ? {} : { upcoming }),
+    ...(withdrawn.length === 0 ? {} : { withdrawn }),
+    ...(silentSince === undefined ? {} : { silentSince: formatTime(silentSince) }),
+    ...(health === undefined ? {} : { health }),
+    ...(workloads === undefined ? {} : { workloads }),
+    ...(workloadsNotReturned === undefined ? {} : { workloadsNotReturned }),
+    ...(lastQualified === undefined ? {} : { lastQualified }),
+    ...(rollback === undefined ? {} : { rollback }),
+  }
+}
+
+/** The workloads that did not return, except those that the cluster's health already names. */
+export function missingApplications({
+  health,
+  workloadsNotReturned = [],
+}: Outlook): readonly MissingWorkload[] {
+  const components = new Set(health?.components?.map(({ name }) => name))
+  return workloadsNotReturned.filter(({ name }) => !components.has(name))
+}
+
+/** What the network probe could not try. */
+export const uncheckedNetwork = ({ conditions }: PlanStatus): string | undefined =>
+  conditions.find(({ type }) => type === NETWORK_CHECKED)?.message

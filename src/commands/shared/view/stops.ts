@@ -1,0 +1,34 @@
+/**
+ * Pauses and aborts, read from the Plan and its policy. The status reports them only while a
+ * controller runs, and only one blocker of the Plan.
+ */
+import type { Blocker } from '../../../api/reasons/reasons.ts'
+import { checkPlan } from '../../../rollout/guards/guard.ts'
+import { requireNotAborted, requireNotPaused } from '../../../rollout/guards/plan-eligibility.ts'
+import type { Reconcile } from '../../../rollout/reconcile/reconcile.ts'
+import type { Rollout } from '../../../rollout/reconcile/rollout.ts'
+
+export interface Stops {
+  readonly current: readonly Blocker[]
+  /** Whether the status reports a pause or an abort that has been undone. */
+  hasEnded(reported: { readonly reason?: string; readonly blockedBy?: string }): boolean
+}
+
+export const isStop = (reason: string | undefined): boolean =>
+  reason === 'Paused' || reason === 'Aborted'
+
+/** @param rollout undefined for a Plan that is being deleted */
+export function stopsOf(rollout: Rollout | undefined, reconcile: Reconcile): Stops {
+  const current =
+    rollout === undefined
+      ? []
+      : checkPlan([requireNotPaused, requireNotAborted], rollout, reconcile)
+  const policiesKnown = reconcile.cluster.policies !== undefined
+  return {
+    current,
+    hasEnded: ({ reason, blockedBy }) =>
+      isStop(reason) &&
+      (policiesKnown || blockedBy === undefined) &&
+      !current.some((stop) => stop.reason === reason),
+  }
+}

@@ -1,0 +1,12 @@
+import type { Command } from '../../cli/command.ts'
+
+export const SIMULATE = {
+  about: 'Test the controller with faults in simulated clusters (needs the source code)',
+  usage: ['simulate [flags]'],
+  description: [
+    'Runs "npm run simulate" in a checkout of the source code. See docs/development/testing.md for its flags.',
+  ],
+  flags: [],
+  arguments: 'unparsed',
+  printsHelp: true,
+} as const satisfies Omit<Command, 'load'>

@@ -1,0 +1,69 @@
+/** Turns the flags of `drover upgrade` into a target, and the path to it. */
+import type { Inventory } from './inventory.ts'
+import { proposeUpgrade } from './propose.ts'
+import { releaseImagesFor } from './release-images.ts'
+import { type ReleaseSource, releaseSourceOf } from './release-source.ts'
+import { findRoute, type UpgradeRoute } from './route.ts'
+import { chosenRelease, exactStep } from './steps.ts'
+import { distributionOf, resolveTarget, type Target, targetBehind } from './target.ts'
+import { resolveStep, resolveWanted } from './wanted.ts'
+import type { Session } from '../../cli/connect.ts'
+import type { UpgradeRequest } from './flags.ts'
+
+interface TargetRequest extends UpgradeRequest {
+  readonly wanted: NonNullable<UpgradeRequest['wanted']>
+  /** The contents of the image lists. */
+  readonly listed: readonly string[] | undefined
+}
+
+/** @throws DroverError `CannotUpgrade` */
+export async function findUpgradeTarget(
+  session: Session,
+  request: TargetRequest,
+  inventory: Inventory,
+  signal: AbortSignal,
+): Promise<{ readonly target: Target; readonly route: UpgradeRoute }> {
+  const { process, settings, flags, output } = session
+  const { wanted, listed } = request
+  const source = releaseSourceOf(inventory, settings, request.image)
+  const named = await namedTarget(session, wanted, source, signal)
+  // The first Plan is the servers', which the others cannot pass.
+  const [first] = proposeUpgrade(inventory, named, request, settings).changes
+  const behind = first?.rules.release.minorsBehind ?? 0
+  const release = await targetBehind(named, behind, inventory.nodes, process.outside, signal)
+  const images = listed && releaseImagesFor(listed, release.version, inventory.servers)
+  const target = { ...release, images }
+
+  // An image list belongs to one revision.
+  const isChosen = (wanted.is === 'Newest' || wanted.is === 'Patch') && images === undefined
+  // A script may apply the Plans that are printed.
+  const isUnconfirmed = flags['yes'] === true || (flags['dry-run'] === true && output !== 'text')
+  const route = await findRoute(
+    {
+      proposal: proposeUpgrade(inventory, target, request, settings),
+      source,
+      revision: isChosen ? chosenRelease(target.version).revision : 'Exact',
+      via: request.via.map((step) => exactStep(resolveStep(step, source))),
+      allowsSeveralMinors: !isUnconfirmed || flags['step-through-minors'] === true,
+    },
+    process,
+    signal,
+  )
+  if (route.is !== 'Path') return { target, route }
+  const choices = [...route.choices, ...(target.choices ?? [])]
+  return { target: { ...target, path: route.path, choices }, route }
+}
+
+async function namedTarget(
+  { process }: Session,
+  wanted: TargetRequest['wanted'],
+  source: ReleaseSource,
+  signal: AbortSignal,
+): Promise<Target> {
+  const distribution = distributionOf(source.nodes)
+  if (wanted.is === 'Channel')
+    return resolveTarget(wanted.channel, distribution, process.outside, signal)
+  const choice = await resolveWanted(wanted, source, process, signal)
+  const target = await resolveTarget(choice.version, distribution, process.outside, signal)
+  return { ...target, choices: [choice] }
+}

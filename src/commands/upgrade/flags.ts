@@ -1,0 +1,128 @@
+/** Validates the command line of `drover upgrade` and `drover rollback`. */
+import { isKnownImage } from '../../api/plan/classify.ts'
+import type { RollbackOptions } from '../../api/state/rollback-request.ts'
+import { MAX_NAMED_STEPS } from '../../api/state/upgrade-path.ts'
+import { durationToMs, parseDurationWithDays } from '../../kube/objects/duration.ts'
+import { parseImage } from '../../kube/objects/image.ts'
+import { checkChannelURL } from '../../suc/channel.ts'
+import type { NewPlanOptions } from './new-plans.ts'
+import { type NamedRelease, parseWanted, type Wanted } from './wanted.ts'
+import { type CommandLine, invalidValue, seeHelp, UsageError } from '../../cli/command-line.ts'
+
+export interface UpgradeRequest extends NewPlanOptions {
+  /** Undefined if neither flag is given. */
+  readonly wanted: Wanted | { readonly is: 'Channel'; readonly channel: string } | undefined
+  readonly via: readonly NamedRelease[]
+  readonly timeoutMs: number | undefined
+  /** The files of `--images`. */
+  readonly imageLists: readonly string[]
+}
+
+/** Timers cannot be set for much longer. */
+const MAX_TIMEOUT_HOURS = 500
+
+/**
+ * @param canList the user can be shown versions to choose from
+ * @throws UsageError
+ */
+export function readUpgradeFlags(line: CommandLine, canList = false): UpgradeRequest {
+  const { values, lists, flags } = line
+  const { to, channel, image, 'agent-concurrency': concurrency } = values
+  const [wanted, another] = new Set([...(lists['to'] ?? []), ...(lists['channel'] ?? [])])
+  if (
+    (wanted === undefined && (!canList || values['via'] !== undefined)) ||
+    another !== undefined ||
+    (to !== undefined && channel !== undefined)
+  )
+    throw new UsageError('exactly one of --to and --channel is required', seeHelp('upgrade'))
+  if (concurrency !== undefined && !/^[1-9]\d{0,3}$/.test(concurrency))
+    throw invalidValue('agent-concurrency', concurrency, 'a number from 1 to 9999')
+  return {
+    wanted: wantedIn(to, channel),
+    via: viaIn(lists['via'] ?? []),
+    timeoutMs: timeoutIn(line),
+    agentConcurrency: concurrency === undefined ? undefined : Number(concurrency),
+    imageLists: lists['images'] ?? [],
+    noDrain: flags['no-drain'],
+    image: image === undefined ? undefined : imageIn(image),
+  }
+}
+
+export interface RollbackFlags extends RollbackOptions {
+  readonly wanted: Wanted | undefined
+  readonly plans: readonly string[]
+  readonly showsRestore: boolean
+  readonly timeoutMs: number | undefined
+}
+
+/** @throws UsageError */
+export function readRollbackFlags(line: CommandLine): RollbackFlags {
+  const { values, lists, flags, positionals } = line
+  const { to } = values
+  if (new Set(lists['to']).size > 1) throw new UsageError('flag --to can be given only once')
+  const wanted = to === undefined ? undefined : parseWanted(to)
+  if (wanted?.is === 'Newest')
+    throw invalidValue('to', to ?? '', 'a release such as v1.35.5+rke2r1 or v1.35.5')
+  return {
+    wanted,
+    plans: positionals,
+    inWindow: flags['in-window'] === true,
+    skipsGates: flags['skip-gates'] === true,
+    showsRestore: flags['restore'] === true,
+    timeoutMs: timeoutIn(line),
+  }
+}
+
+function wantedIn(to: string | undefined, channel: string | undefined): UpgradeRequest['wanted'] {
+  if (to !== undefined) return parseWanted(to)
+  return channel === undefined ? undefined : { is: 'Channel', channel: channelIn(channel) }
+}
+
+function viaIn(values: readonly string[]): NamedRelease[] {
+  const texts = values.flatMap((value) => value.split(','))
+  if (texts.length > MAX_NAMED_STEPS)
+    throw new UsageError(`flag --via can name at most ${MAX_NAMED_STEPS} releases`)
+  return texts.map((text) => {
+    const release = namedRelease(text)
+    if (release !== undefined) return release
+    throw invalidValue('via', text, 'a release such as v1.34.9+rke2r1 or v1.34.9')
+  })
+}
+
+function namedRelease(text: string): NamedRelease | undefined {
+  try {
+    const wanted = parseWanted(text)
+    return wanted.is === 'Newest' ? undefined : wanted
+  } catch {
+    return undefined
+  }
+}
+
+function channelIn(text: string): string {
+  if (/^v?\d+\.\d+$/.test(text)) return text.replace(/^v?/, 'v')
+  if (/^[a-z]+$/.test(text)) return text
+  if (/^https?:\/\//.test(text) && checkChannelURL(text) === undefined) return text
+  throw invalidValue('channel', text, 'stable, latest, a minor version such as v1.34, or a URL')
+}
+
+export function timeoutIn({ values, flags }: CommandLine): number | undefined {
+  const text = values['timeout']
+  if (text === undefined) return undefined
+  if (flags['no-wait']) throw new UsageError('flag --timeout cannot be used with --no-wait')
+  const parsed = parseDurationWithDays(text)
+  const ms = parsed.ok ? durationToMs(parsed.ns) : 0
+  if (ms > 0 && ms <= MAX_TIMEOUT_HOURS * 3_600_000) return ms
+  throw invalidValue('timeout', text, `a positive duration up to ${MAX_TIMEOUT_HOURS}h, such as 4h`)
+}
+
+/** With another name, the controller would not check versions or verify the nodes. */
+function imageIn(text: string): string {
+  const image = parseImage(text)
+  if (image && image.tag === undefined && image.digest === undefined && isKnownImage(text))
+    return text
+  throw invalidValue(
+    'image',
+    text,
+    'an image named [drover-]rke2-upgrade or [drover-]k3s-upgrade, without a tag or digest',
+  )
+}

@@ -1,0 +1,155 @@
+/** Checks and rehearses the Plans that `drover upgrade` or `drover rollback` would write. */
+import type { PathRelease } from '../../api/state/upgrade-path.ts'
+import { messageOf } from '../../base/errors.ts'
+import { checkCluster } from '../check/check.ts'
+import type { CheckResult } from '../check/result.ts'
+import {
+  checkText,
+  concernsText,
+  protectionSentences,
+  rollbackSentences,
+  verdictText,
+} from '../check/text.ts'
+import { type Rehearsal, rehearse } from '../shared/rehearsal/rehearse.ts'
+import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
+import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
+import { REFUSALS } from '../../rollout/guards/refusal.ts'
+import type { ClusterState, PlanView } from '../../rollout/reconcile/cluster-state.ts'
+import { cannotStart, needsManualAction } from './blocked.ts'
+import { stepsText } from './describe.ts'
+import { refusalFor } from './error.ts'
+import { manifestOf } from './manifests.ts'
+import { nodesInProgress, type UpgradeProposal } from './propose.ts'
+import { missingAnnotations, type Target } from './target.ts'
+import type { Session } from '../../cli/connect.ts'
+import { withDefaultSignals } from '../../cli/default-signals.ts'
+import { rehearsalSummary, rehearsalText } from '../shared/rehearsal/text.ts'
+import { bullets } from '../../cli/terminal/terminal.ts'
+
+export interface Preview {
+  /** The whole check and rehearsal, for a dry run or a refusal. */
+  readonly details: readonly string[]
+  /** The end of the confirmation. The check's verdict comes last, where it stays on the screen. */
+  readonly summary: readonly string[]
+  /** Why the upgrade must not start. */
+  readonly refusal: string | undefined
+}
+
+/** --ignore-check-errors does not lift it, because an older controller would carry the step out. */
+const refusalToLoseObjects = ({ findings }: CheckResult): string | undefined =>
+  findings.some(({ code, severity }) => code === 'CrdsAtRisk' && severity === 'error')
+    ? 'Helm could delete your objects, so nothing was changed. Apply the fix for CrdsAtRisk, and run this command again.'
+    : undefined
+
+/** Does not offer --ignore-check-errors, with which the rollout would only stall. */
+function refusalOfController(
+  { findings }: CheckResult,
+  steps: readonly PathRelease[],
+): string | undefined {
+  const isRefused = findings.some(
+    ({ code, severity }) =>
+      severity === 'error' && (REFUSALS.has(code) || code === 'ReleaseBlocked'),
+  )
+  if (!isRefused) return undefined
+  const other = steps.length > 0 ? ' To take other steps, add --via.' : ''
+  return `The check did not pass, so nothing was changed. Fix that, and run this command again.${other}`
+}
+
+/** Applying a manifest keeps the annotations that it omits, but a rollback removes some. */
+function withoutLifted(
+  view: PlanView,
+  changes: UpgradeProposal['changes'],
+  target: Target,
+): PlanView {
+  const change = changes.find(({ plan }) => plan.metadata.uid === view.uid)
+  if (view.plan === undefined || change === undefined) return view
+  const { metadata } = view.plan
+  const edits = missingAnnotations(change.plan, target)
+  const kept = Object.entries(metadata.annotations).filter(([key]) => edits[key] !== null)
+  return {
+    ...view,
+    plan: { ...view.plan, metadata: { ...metadata, annotations: Object.fromEntries(kept) } },
+  }
+}
+
+export async function previewUpgrade(
+  { process, settings, flags, kubectl }: Session,
+  { changes, target }: UpgradeProposal,
+  signal: AbortSignal,
+  steps: readonly PathRelease[] = [],
+): Promise<Preview> {
+  const isForced = flags['ignore-check-errors'] === true
+  const isDryRun = flags['dry-run'] === true
+  const isRollback = target.rollback !== undefined
+  const [what, verb] = isRollback ? ['rollback', 'roll back'] : ['upgrade', 'upgrade']
+  const refuse = (problem: string): string | undefined =>
+    isForced
+      ? undefined
+      : `${problem}, so nothing was changed. Fix that, or add --ignore-check-errors to ${verb} anyway.`
+  const manifests = changes.map((change) => manifestOf(change, target))
+  const skipped = new Set(target.skipped?.map(({ name }) => name))
+  const amend = (cluster: ClusterState): ClusterState => {
+    const nodes = cluster.nodes.filter(({ name }) => !skipped.has(name))
+    const plans = cluster.plans.map((view) => withoutLifted(view, changes, target))
+    return withManifests({ ...cluster, nodes, plans }, manifests)
+  }
+  const checked = await checkCluster(
+    process,
+    settings,
+    { to: target.version, steps, amend, isRollback, kubectl },
+    signal,
+  )
+  const failure =
+    refusalToLoseObjects(checked) ??
+    (isForced ? undefined : refusalOfController(checked, steps)) ??
+    (checked.verdict === 'Ready' ? undefined : refuse('The check did not pass'))
+  // A rollback may skip its drains. How to turn protection on is in the details.
+  const isProtected = checked.protection?.mode === 'Protect' && !isRollback
+  const previewWith = (
+    whole: readonly string[],
+    brief: readonly string[],
+    rehearsal?: Rehearsal,
+  ): Preview => ({
+    details: [...checkText(checked, [], what), '', ...(whole.length === 0 ? [] : [...whole, ''])],
+    summary: [
+      ...bullets([
+        ...(steps.length > 0 ? [] : stepsText(changes, rehearsal)),
+        ...(isProtected ? protectionSentences(checked) : []),
+        ...rollbackSentences(checked),
+      ]),
+      '',
+      ...brief,
+      '',
+      ...concernsText(checked),
+      checked.verdict === 'Ready' && rehearsal !== undefined && cannotStart(rehearsal)
+        ? `The check found no errors, but the ${what} cannot start while it is blocked.`
+        : verdictText(checked, what),
+    ],
+    refusal: failure,
+  })
+  if (failure !== undefined && !isDryRun) return previewWith([], [])
+  const snapshot = await readSnapshot(process, settings, amend, signal).catch((error: unknown) => {
+    signal.throwIfAborted()
+    return `cannot rehearse the ${what}: ${messageOf(error)}`
+  })
+  if (typeof snapshot === 'string') {
+    if (isForced || failure !== undefined)
+      return previewWith([`Warning: ${snapshot}`], [`Warning: ${snapshot}`])
+    throw refusalFor(target)(
+      snapshot,
+      `Nothing was changed. Fix that, or add --ignore-check-errors to ${verb} without a rehearsal`,
+    )
+  }
+  const keys = changes.map(({ plan }) => `${settings.namespace}/${plan.metadata.name}`)
+  const rehearsal = await withDefaultSignals(() => rehearse(snapshot, keys))
+  // A rehearsal assumes that a running Job succeeds, and the request must stop the next ones anyway.
+  const isUncertain = isRollback && nodesInProgress(changes).length > 0
+  const blocked =
+    needsManualAction(rehearsal) && !isUncertain
+      ? refuse('The rehearsal leaves nodes blocked')
+      : undefined
+  return {
+    ...previewWith(rehearsalText(rehearsal), rehearsalSummary(rehearsal), rehearsal),
+    refusal: failure ?? blocked,
+  }
+}

@@ -1,0 +1,214 @@
+/** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. See src/commands/upgrade. */
+import { DroverError } from '../../base/errors.ts'
+import { upgradePathText, revisionsText, stepsAhead } from './describe-path.ts'
+import { releaseSourceOf } from './release-source.ts'
+import type { UpgradeRoute } from './route.ts'
+import { createClient } from '../../kube/client/client.ts'
+import { availableText } from './available.ts'
+import { changesText, consequences, omissions } from './describe.ts'
+import { readInventory } from './inventory.ts'
+import { isUpToDate, proposeUpgrade, writesOf } from './propose.ts'
+import {
+  requireController,
+  requireEditable,
+  requireNotBlocked,
+  requireNoOtherManager,
+  requireStepsSupported,
+  requireUsablePlans,
+} from './refusals.ts'
+import { requireImageCheckSupported } from './release-images.ts'
+import { distributionOf, specHasTarget, targetText } from './target.ts'
+import { dryRunWrites } from './write.ts'
+import { capitalize } from '../shared/view/notices.ts'
+import { endSentence } from '../../cli/terminal/format.ts'
+import {
+  type UpgradeContext,
+  printText,
+  printPlans,
+  type UpgradeResult,
+  report,
+  writeAndWatch,
+} from './carry-out.ts'
+import type { CommandLine } from '../../cli/command-line.ts'
+import { openSession, type Session } from '../../cli/connect.ts'
+import { readImageLists } from './image-lists.ts'
+import { outputFormat } from '../../cli/output.ts'
+import {
+  bullets,
+  clusterName,
+  ownTerminal,
+  print as printTo,
+  type Terminal,
+} from '../../cli/terminal/terminal.ts'
+import { readUpgradeFlags, type UpgradeRequest } from './flags.ts'
+import { previewUpgrade } from './preview.ts'
+import { findUpgradeTarget } from './choose-target.ts'
+
+const EXIT_USAGE = 2
+
+export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+  const terminal = ownTerminal()
+  const canList = terminal.isInteractive && !line.flags['yes'] && outputFormat(line) === 'text'
+  const request = readUpgradeFlags(line, canList)
+  const session = await openSession(line, signal)
+  try {
+    return await upgradeCluster(session, request, terminal, signal)
+  } finally {
+    session.close()
+  }
+}
+
+export async function upgradeCluster(
+  session: Session,
+  request: UpgradeRequest,
+  terminal: Terminal,
+  signal: AbortSignal,
+): Promise<number> {
+  const { process, settings, output, flags } = session
+  const listed = await readImageLists(request.imageLists, signal)
+  const inventory = await readInventory(createClient(process, { signal }), settings.namespace)
+  const { wanted } = request
+  if (wanted === undefined) {
+    // Refuses a cluster that runs neither RKE2 nor K3s.
+    distributionOf(inventory.nodes)
+    const lines = await availableText(
+      releaseSourceOf(inventory, settings, request.image),
+      { command: `${session.command} upgrade`, takesSteps: true },
+      process,
+      signal,
+    )
+    printTo(terminal.stdout, [...lines, 'Choose a version with --to.'])
+    return EXIT_USAGE
+  }
+  const { target, route } = await findUpgradeTarget(
+    session,
+    { ...request, wanted, listed },
+    inventory,
+    signal,
+  )
+  const proposal = proposeUpgrade(inventory, target, request, settings)
+  const context: UpgradeContext = {
+    session,
+    terminal,
+    signal,
+    inventory,
+    proposal,
+    timeoutMs: request.timeoutMs,
+    proposeAgain: (current) => proposeUpgrade(current, target, request, settings),
+    requireWritable(wanted, current) {
+      requireNoOtherManager(wanted, current)
+      requireEditable(wanted, session)
+      requireUsablePlans(wanted, request, session)
+      requireNotBlocked(wanted, session)
+    },
+  }
+  if (!flags['dry-run'] || output === 'text') return report(context, await carryOut(context, route))
+  requireNoOtherManager(proposal, inventory)
+  requireUsablePlans(proposal, request, session)
+  if (route.is === 'Refused')
+    printText(context, bullets([`The controller will refuse these Plans. ${route.why}`]))
+  return printPlans(context, output)
+}
+
+async function carryOut(context: UpgradeContext, route: UpgradeRoute): Promise<UpgradeResult> {
+  const { session, proposal, inventory, signal } = context
+  const { process, settings, flags } = session
+  const { target } = proposal
+  if (isUpToDate(proposal, inventory)) return upToDate(context)
+  context.requireWritable(proposal, inventory)
+  const client = createClient(process, { signal })
+  const dryRun = flags['dry-run'] === true
+  const hasWrites = writesOf(proposal).length > 0
+  const controller = await ensureController(context)
+  if (controller === 'Declined') return { outcome: 'Declined', message: 'No upgrade was started.' }
+  if (controller === 'Installed') {
+    const current = await readInventory(client, settings.namespace)
+    return carryOut(
+      {
+        ...context,
+        inventory: current,
+        proposal: context.proposeAgain(current),
+      },
+      route,
+    )
+  }
+  if (controller === 'Running' && target.images !== undefined)
+    await requireImageCheckSupported(client, settings, session)
+  const steps = stepsAhead(proposal, inventory)
+  if (controller === 'Running' && steps.length > 0)
+    await requireStepsSupported(client, settings, session)
+  if (hasWrites && !dryRun) await dryRunWrites(client, proposal)
+  if (hasWrites || dryRun) printText(context, ['Checking the cluster and rehearsing the upgrade.'])
+  // Without writes the rollout has begun, and the check would report the nodes that it restarts.
+  const preview =
+    hasWrites || dryRun ? await previewUpgrade(session, proposal, signal, steps) : undefined
+  const failure: UpgradeResult | undefined =
+    preview?.refusal === undefined
+      ? undefined
+      : {
+          outcome: 'CheckFailed',
+          message: route.is === 'Refused' ? `Nothing was changed. ${route.why}` : preview.refusal,
+        }
+  if (preview !== undefined && (dryRun || failure !== undefined))
+    printText(context, ['', ...preview.details])
+  if (failure !== undefined && !dryRun) {
+    printText(context, upgradePathText(proposal, inventory))
+    return failure
+  }
+  printText(context, [
+    `Upgrade of ${clusterName(session)} to ${target.version.text}, in namespace ${settings.namespace}:`,
+    ...changesText(proposal),
+    ...upgradePathText(proposal, inventory),
+    '',
+    ...bullets(consequences(proposal, inventory, session)),
+    ...(preview?.summary ?? []),
+  ])
+  if (dryRun) return failure ?? { outcome: 'Started', message: 'Dry run. Nothing was changed.' }
+  return writeAndWatch(context)
+}
+
+/** Offers the installation only to a user who will be asked. */
+async function ensureController(
+  context: UpgradeContext,
+): Promise<'Running' | 'Missing' | 'Installed' | 'Declined'> {
+  const { session, inventory, terminal, signal } = context
+  const { process, settings, flags } = session
+  const client = createClient(process, { signal })
+  try {
+    await requireController(client, process.clock, settings, inventory, session, signal)
+    return 'Running'
+  } catch (error) {
+    if (!(error instanceof DroverError) || error.code !== 'CannotUpgrade') throw error
+    if (flags['dry-run']) {
+      printText(context, [
+        ...bullets([`Before you can upgrade: ${error.message}.`]),
+        `  ${error.hint}`,
+        '',
+      ])
+      return 'Missing'
+    }
+    if (!terminal.isInteractive || flags['yes']) throw error
+    printText(context, [endSentence(capitalize(error.message)), ''])
+  }
+  const { offerInstallation } = await import('../install/run.ts')
+  if (!(await offerInstallation(session, terminal, signal))) return 'Declined'
+  printText(context, [''])
+  return 'Installed'
+}
+
+/** New Plans or a new version would restart nodes for nothing, so none are written. */
+function upToDate(context: UpgradeContext): UpgradeResult {
+  const { proposal, inventory } = context
+  const others = writesOf(proposal).flatMap(({ action, plan: { metadata, spec } }) =>
+    action === 'update' && !specHasTarget(spec, proposal.target)
+      ? `Plan ${metadata.name} still targets ${targetText(spec)}, and may change the nodes.`
+      : [],
+  )
+  printText(
+    context,
+    bullets([...revisionsText(proposal, inventory), ...others, ...omissions(proposal, inventory)]),
+  )
+  const nodes = inventory.nodes.some(({ windows }) => windows) ? 'Linux nodes' : 'nodes'
+  const message = `All ${nodes} already run ${proposal.target.version.text}. Nothing was changed.`
+  return { outcome: 'UpToDate', message }
+}
