@@ -1,11 +1,10 @@
 /** Finds the controller's namespace for a command that names none. */
-import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
-import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import { ANNOTATION_MEMORY, FIELD_MANAGER, plansPath } from '../api/names.ts'
 import { isForbidden, isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
 import { listReduced } from '../kube/client/list-reduced.ts'
+import type { Lease, ObjectMeta } from '../kube/objects/types.ts'
 
 export const DEFAULT_NAMESPACE = 'system-upgrade'
 

@@ -1,5 +1,4 @@
 /** The patches that take a pod out of its ReplicaSet and put it back. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import {
   ANNOTATION_DETACHED_FROM,
   ANNOTATION_RETIRED,
@@ -8,6 +7,7 @@ import {
 } from '../api/policy/workloads.ts'
 import type { Client } from '../kube/client/client.ts'
 import { listReduced } from '../kube/client/list-reduced.ts'
+import type { Pod } from '../kube/objects/types.ts'
 import type { Ref } from '../rollout/reconcile/cluster-state.ts'
 import type { WorkloadPod } from '../rollout/reconcile/workload.ts'
 import { isLastResort } from '../rollout/workloads/detach.ts'

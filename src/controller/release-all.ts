@@ -3,7 +3,6 @@
  * and removes what it has written. Upgrades that have started are never interrupted: without `now`,
  * their nodes are left as they are and reported.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import {
   ANNOTATION_HOOK,
   ANNOTATION_HISTORY,
@@ -28,6 +27,7 @@ import type { Settings } from '../base/settings.ts'
 import { plural } from '../base/text.ts'
 import { isConflict, isForbidden, isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
+import type { Pod } from '../kube/objects/types.ts'
 import { safeName } from '../suc/names.ts'
 import { ADDED_STATUS_FIELDS, ADDED_CONDITIONS } from '../api/plan/plan.ts'
 import { cordonIsOurs, recordOf, slotName } from '../rollout/reconcile/node.ts'

@@ -1,5 +1,4 @@
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { Condition, ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
+import type { Condition, ObjectMeta, Pod } from '../kube/objects/types.ts'
 
 /** Where the API serves the objects of a kind. */
 export interface ServedKind {

@@ -1,7 +1,5 @@
-import type { DeploymentStrategy } from 'kubernetes-types/apps/v1.d.ts'
-import type { PodSpec } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { Json } from '../base/json.ts'
+import type { DeploymentStrategy, PodDisruptionBudget, PodSpec } from '../kube/objects/types.ts'
 import { messageIn } from './client.ts'
 import type { Sandbox } from './cluster.ts'
 import { LOCAL_STORAGE_CLASS } from './controllers/local-volumes.ts'

@@ -2,11 +2,11 @@
  * Computes SUC's latestHash, which identifies what a Plan would do. A node that is done has it as
  * the value of the Plan's label.
  */
-import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import { createHash } from 'node:crypto'
 import { ANNOTATION_DIGEST } from '../api/names.ts'
 import type { Plan } from '../api/plan/plan.ts'
 import type { Json, JsonObject } from '../base/json.ts'
+import type { Secret } from '../kube/objects/types.ts'
 import { compareUtf8 } from '../kube/objects/utf8-order.ts'
 
 /**

@@ -2,8 +2,6 @@
  * Builds the Job that SUC v0.20 creates for a node, without its init containers and ownership marks
  * (ownership.ts).
  */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Container, PodSpec, SecurityContext } from 'kubernetes-types/core/v1.d.ts'
 import {
   ANNOTATION_TTL,
   LABEL_CONTROLLER,
@@ -17,6 +15,7 @@ import type { Plan } from '../api/plan/plan.ts'
 import type { JobSettings } from '../base/settings.ts'
 import { parseDuration } from '../kube/objects/duration.ts'
 import { withDefaultTag } from '../kube/objects/image.ts'
+import type { Container, Job, PodSpec, SecurityContext } from '../kube/objects/types.ts'
 import { copiedAnnotations, copiedLabels } from './labels.ts'
 import { jobName } from './names.ts'
 import {

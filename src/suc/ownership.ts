@@ -5,10 +5,10 @@
  * differ easily: after a change of the kubectl image or pull policy in SUC's settings, or of any
  * annotation of the Plan.
  */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { createHash } from 'node:crypto'
 import { LABEL_OBJECTSET, OBJECTSET, PLAN_API_VERSION } from '../api/names.ts'
 import type { Plan } from '../api/plan/plan.ts'
+import type { Job } from '../kube/objects/types.ts'
 
 const OWNER_GVK = `${PLAN_API_VERSION}, Kind=Plan`
 

@@ -2,6 +2,11 @@
  * Builds the parts that all pods of a Plan consist of, like SUC v0.20. Empty values are left out,
  * as in Go's JSON.
  */
+import { posix } from 'node:path'
+import { LABEL_EXCLUSIVE, LABEL_HOSTNAME, LABEL_OS, LABEL_PLAN } from '../api/names.ts'
+import type { ContainerSpec, HostPathVolume, Plan, SecretSpec } from '../api/plan/plan.ts'
+import type { JobSettings } from '../base/settings.ts'
+import { CORDON_TAINT } from '../kube/objects/taints.ts'
 import type {
   Affinity,
   Container,
@@ -10,12 +15,7 @@ import type {
   Toleration,
   Volume,
   VolumeMount,
-} from 'kubernetes-types/core/v1.d.ts'
-import { posix } from 'node:path'
-import { LABEL_EXCLUSIVE, LABEL_HOSTNAME, LABEL_OS, LABEL_PLAN } from '../api/names.ts'
-import type { ContainerSpec, HostPathVolume, Plan, SecretSpec } from '../api/plan/plan.ts'
-import type { JobSettings } from '../base/settings.ts'
-import { CORDON_TAINT } from '../kube/objects/taints.ts'
+} from '../kube/objects/types.ts'
 import { secretVolumeName } from './names.ts'
 
 /**

@@ -1,10 +1,10 @@
 /** The current command updates and removes what a release's `drover install` has written. */
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals'
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { planCRD } from '../../src/api/plan/crd.ts'
 import { policyCRD } from '../../src/api/policy/crd-policy.ts'
 import { runController } from '../../src/controller/run.ts'
+import type { Deployment } from '../../src/kube/objects/types.ts'
 import { settingsFor } from '../support/controller/harness.ts'
 import { NEW, type Story, storyOf } from '../support/controller/story.ts'
 import { createdJobs } from '../support/controller/supervision-kit.ts'

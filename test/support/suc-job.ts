@@ -2,10 +2,9 @@
  * The Job that SUC v0.20 creates for a node: like ours, but with kubectl as an init container, and
  * owned by the Plan.
  */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Container } from 'kubernetes-types/core/v1.d.ts'
 import type { Plan } from '../../src/api/plan/plan.ts'
 import { type JsonObject, stringifyJson } from '../../src/base/json.ts'
+import type { Container, Job } from '../../src/kube/objects/types.ts'
 import type { JobInput } from '../../src/suc/pod.ts'
 import { withMarks } from '../../src/suc/ownership.ts'
 import { jobOf, prepareContainer } from '../../src/suc/job.ts'

@@ -2,15 +2,15 @@
  * SUC's Plan (`upgrade.cattle.io/v1`) after decoding (decode-plan.ts), with all fields of v0.20
  * under their original names.
  */
+import type { JsonObject } from '../../base/json.ts'
 import type {
   EnvFromSource,
   EnvVar,
+  LabelSelector,
   LocalObjectReference,
   SecurityContext,
   Toleration,
-} from 'kubernetes-types/core/v1.d.ts'
-import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
-import type { JsonObject } from '../../base/json.ts'
+} from '../../kube/objects/types.ts'
 
 export interface Plan {
   readonly metadata: PlanMetadata

@@ -1,6 +1,6 @@
 /** Reads the values of a Plan's Secret that may be scripts. */
-import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import { cachedByObject } from '../../base/cached.ts'
+import type { Secret } from '../../kube/objects/types.ts'
 
 /** 96 KiB after decoding. A larger value is unlikely to be a script. */
 const MAX_SCRIPT_BASE64 = 131_072

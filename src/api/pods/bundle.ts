@@ -7,7 +7,7 @@ import type {
   PodSpec,
   ResourceRequirements,
   VolumeMount,
-} from 'kubernetes-types/core/v1.d.ts'
+} from '../../kube/objects/types.ts'
 
 export interface Bundle {
   /** The SHA-256 of all parts in order, in hexadecimal. */

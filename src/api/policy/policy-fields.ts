@@ -4,11 +4,11 @@
  * field's decoder, its TypeScript type, its schema in the CRD and its row in
  * docs/reference/policy-fields.md.
  */
-import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
 import * as z from 'zod'
 import { isObject, type Json } from '../../base/json.ts'
 import { parseDuration, parseDurationWithDays } from '../../kube/objects/duration.ts'
 import { type IntOrPercent, parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
+import type { LabelSelector } from '../../kube/objects/types.ts'
 import { labelSelector as selectorSchema } from '../plan/crd-container.ts'
 import type { Schema } from '../schema/crd-parts.ts'
 

@@ -1,7 +1,7 @@
 /** A problem in one field of a Plan or RolloutPolicy. */
-import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
 import { pathText } from '../../base/validation-error.ts'
 import { compileLabelSelector } from '../../kube/objects/selector.ts'
+import type { LabelSelector } from '../../kube/objects/types.ts'
 import { suggestChoice } from './suggest.ts'
 
 /** The keys and indexes that lead from an object to a field. */

@@ -2,9 +2,9 @@
  * Reads what RKE2 and K3s report about their certificates (k3s, pkg/certmonitor/certmonitor.go).
  * Any node can write such an Event about any other, so only a date is taken from its text.
  */
-import type { Event } from 'kubernetes-types/core/v1.d.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { Event } from '../../kube/objects/types.ts'
 
 export type Validity =
   | { readonly state: 'Ends'; readonly atMs: number }

@@ -1,5 +1,4 @@
 /** Checks whether a cluster is ready for an upgrade. It sends only GET requests. */
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { DroverError } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
@@ -15,6 +14,7 @@ import { isForbidden } from '../../kube/client/api-error.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { amountsOf, type Resources } from '../../kube/objects/placement.ts'
+import type { Node } from '../../kube/objects/types.ts'
 import { attempt, failureOf, ifAbsent, valuesOf } from '../shared/cluster/attempt.ts'
 import { listNodes, listPlans, listPolicies } from '../shared/cluster/read.ts'
 import { clusterStateOf } from '../shared/cluster/state.ts'

@@ -1,6 +1,4 @@
 /** Finds what would block a drain, and what a drain would destroy. Pods are read page by page. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { minorsBetween, parseCore } from '../../api/releases/version.ts'
 import { getOrSet, groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
@@ -9,6 +7,7 @@ import type { Client } from '../../kube/client/client.ts'
 import { databaseOf } from '../../kube/objects/cloudnative-pg.ts'
 import type { Resources } from '../../kube/objects/placement.ts'
 import { budgetsFor, podReady } from '../../kube/objects/pod-disruption-budget.ts'
+import type { Pod, PodDisruptionBudget } from '../../kube/objects/types.ts'
 import type { DrainPod } from '../../rollout/reconcile/questions.ts'
 import type { Rollout } from '../../rollout/reconcile/rollout.ts'
 import {

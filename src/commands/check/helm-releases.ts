@@ -1,10 +1,10 @@
 /** Finds Helm releases whose chart does not support the target version. */
-import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { Version } from '../../api/releases/version.ts'
 import type { Clock } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
 import { isBundledChart } from '../../controller/gather/bundled.ts'
 import type { Client, ListOptions } from '../../kube/client/client.ts'
+import type { Secret } from '../../kube/objects/types.ts'
 import { upToThree } from '../../rollout/reconcile/events.ts'
 import { attempt } from '../shared/cluster/attempt.ts'
 import { RANCHER_NAMESPACE } from '../../cli/find-namespace.ts'

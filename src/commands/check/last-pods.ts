@@ -1,6 +1,6 @@
 /** Under `workloads: Protect`, finds out whether a workload's only Ready pod is replaced before it stops. */
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { podReady } from '../../kube/objects/pod-disruption-budget.ts'
+import type { PodDisruptionBudget } from '../../kube/objects/types.ts'
 import type { DrainPod } from '../../rollout/reconcile/questions.ts'
 import type { Rollout } from '../../rollout/reconcile/rollout.ts'
 import type { WorkloadID } from '../../rollout/reconcile/workload.ts'

@@ -1,9 +1,9 @@
 /** Checks that each node is healthy, and that the controller would upgrade it. */
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { type FailureRecord, isMachineIntact } from '../../api/state/record.ts'
 import { runsExactly, toReleaseForm } from '../../api/releases/version.ts'
 import { plural } from '../../base/text.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
+import type { Node } from '../../kube/objects/types.ts'
 import {
   requireHostname,
   requireNodeNotOnHold,

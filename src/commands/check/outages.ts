@@ -1,11 +1,10 @@
 /** Reports what pods that cannot move mean: a workload that is down, or a drain that cannot end. */
-import type { PersistentVolume } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { getOrSet, groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { NodeTerms, Resources } from '../../kube/objects/placement.ts'
+import type { PersistentVolume, PodDisruptionBudget } from '../../kube/objects/types.ts'
 import { isCordonedByOthers } from '../../rollout/guards/node-in-use.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLongOffline } from '../../rollout/reconcile/offline.ts'

@@ -1,6 +1,4 @@
 /** Keeps of each pod what is needed to tell where it could go. It has to fit 30,000 pods. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { getOrSet } from '../../base/cached.ts'
 import {
   type Placement,
@@ -9,6 +7,7 @@ import {
   requestsOf,
 } from '../../kube/objects/placement.ts'
 import { podReady } from '../../kube/objects/pod-disruption-budget.ts'
+import type { Pod, PodDisruptionBudget } from '../../kube/objects/types.ts'
 import { controllerOf } from '../../rollout/stages/drain/filters.ts'
 
 export interface CountedWorkload {

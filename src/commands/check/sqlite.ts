@@ -2,7 +2,7 @@
 import { runsOwnPayload, skipsBackup } from '../../api/policy/supervision.ts'
 import { parseVersion } from '../../api/releases/version.ts'
 import type { JsonObject } from '../../base/json.ts'
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { Node } from '../../kube/objects/types.ts'
 import { expectsSupervision } from '../../rollout/supervision/obstacles.ts'
 import type { CheckOutcome } from './result.ts'
 import { nodeRef, type CheckedUpgrade } from './upgrade.ts'

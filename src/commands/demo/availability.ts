@@ -1,5 +1,5 @@
 /** Measures whether the applications stay up, from their pods and machines. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import type { Sandbox } from '../../sandbox/cluster.ts'
 import type { WorkloadSpec } from '../../sandbox/standard-cluster.ts'
 

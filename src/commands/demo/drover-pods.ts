@@ -1,10 +1,10 @@
 /** Lets a simulated cluster run the pods of `drover install`, and those that its controller creates. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { UNPACK_CONTAINER } from '../../api/pods/bundle.ts'
 import type { Log } from '../../base/log.ts'
 import type { Outside } from '../../base/process.ts'
 import { runController } from '../../controller/run.ts'
 import { parseSettings } from '../../controller/setup/settings.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import type { Sandbox } from '../../sandbox/cluster.ts'
 import { splitImage } from '../../sandbox/machines/images.ts'
 import type { ImageProgram } from '../../sandbox/machines/model.ts'

@@ -1,7 +1,7 @@
 /** Runs `drover payload` itself on simulated RKE2 machines, in place of the sandbox's model of it. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PayloadCommand } from '../../api/pods/payload-result.ts'
 import { COPY_CONTAINER } from '../../api/names.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import type { PayloadOptions } from '../../payload/options.ts'
 import { runImageCheck, runPayload } from '../../payload/run.ts'
 import type { Sandbox } from '../../sandbox/cluster.ts'

@@ -1,11 +1,11 @@
 /** `drover explain`: prints all reasons why a node or a Plan does not progress. It only reads. */
-import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
 import { CommandError, notFound } from '../../base/errors.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import { decideOnce } from '../../controller/decide-once.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { leasePath } from '../../kube/client/lease.ts'
+import type { Lease } from '../../kube/objects/types.ts'
 import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
 import {
   type ExplainedBlocker,

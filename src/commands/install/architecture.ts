@@ -1,11 +1,11 @@
 /** Refuses an installation whose pods could start on no node, before it stops a working SUC. */
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { upToFive } from '../../base/text.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { type LabeledNode, matchesNode, placementOf } from '../../kube/objects/placement.ts'
+import type { Node } from '../../kube/objects/types.ts'
 import { cannotInstall, DEPLOYMENT } from './manifest.ts'
 import { isDeployment } from './objects.ts'
 import type { InstallProposal } from './propose.ts'

@@ -1,7 +1,7 @@
 /** Identifies and orders builds of Drover, many of which have the same version. */
-import type { PodTemplateSpec } from 'kubernetes-types/core/v1.d.ts'
 import compare from 'semver/functions/compare.js'
 import valid from 'semver/functions/valid.js'
+import type { PodTemplateSpec } from '../../kube/objects/types.ts'
 
 export interface Build {
   readonly version: string

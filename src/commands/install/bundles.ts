@@ -1,13 +1,12 @@
 /** The ConfigMaps that hold a bundle. See api/bundle.ts for how pods use them. */
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
-import type { Deployment, ReplicaSet } from 'kubernetes-types/apps/v1.d.ts'
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { type Bundle, bundleIn, PART_PREFIX } from '../../api/pods/bundle.ts'
 import { formatMicroTime } from '../../base/clock.ts'
 import { isConflict } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { Deployment, Job, ReplicaSet } from '../../kube/objects/types.ts'
 import { INSTALL_FIELD_MANAGER } from './field-owners.ts'
 import { type InstallObject, installObjectPath, OWN_LABELS, unlessMissing } from './manifest.ts'
 

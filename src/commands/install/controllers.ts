@@ -2,13 +2,11 @@
  * Finds the upgrade controllers of a cluster. Any tenant can create a Deployment that looks like
  * one, so in another namespace it counts only with a ClusterRoleBinding.
  */
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import type { PodTemplateSpec } from 'kubernetes-types/core/v1.d.ts'
-import type { ClusterRoleBinding } from 'kubernetes-types/rbac/v1.d.ts'
 import { LABEL_CONTROLLER } from '../../api/names.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
+import type { ClusterRoleBinding, Deployment, PodTemplateSpec } from '../../kube/objects/types.ts'
 import { type Owner, ownerOf } from '../upgrade/owner.ts'
 import { RANCHER_NAMESPACE } from '../../cli/find-namespace.ts'
 import { DEPLOYMENT, SUC_NAME } from './manifest.ts'

@@ -1,8 +1,8 @@
 /** The text that `drover install` shows before it asks. */
-import type { ConfigMap } from 'kubernetes-types/core/v1.d.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
 import { covers } from '../../controller/setup/install-crds.ts'
+import type { ConfigMap } from '../../kube/objects/types.ts'
 import { capitalize } from '../shared/view/notices.ts'
 import { buildOf, buildText } from './build.ts'
 import { isBundlePart } from './bundles.ts'

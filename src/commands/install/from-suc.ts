@@ -3,6 +3,8 @@
  * their source, so they can be edited there and SUC can be deleted. They are copied again only if
  * SUC runs and has changed.
  */
+import { SETTINGS } from '../../controller/setup/settings-table.ts'
+import { imageBasename } from '../../kube/objects/image.ts'
 import type {
   ConfigMap,
   Container,
@@ -12,9 +14,7 @@ import type {
   PodTemplateSpec,
   Volume,
   VolumeMount,
-} from 'kubernetes-types/core/v1.d.ts'
-import { SETTINGS } from '../../controller/setup/settings-table.ts'
-import { imageBasename } from '../../kube/objects/image.ts'
+} from '../../kube/objects/types.ts'
 import type { Controller } from './controllers.ts'
 import { DEPLOYMENT, type InstallObject, SETTINGS_CONFIG_MAP, SUC_NAME } from './manifest.ts'
 import { CONTROLLER_ENV, templateOf } from './runtime.ts'

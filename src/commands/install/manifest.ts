@@ -1,8 +1,8 @@
 /** Names and addresses of the objects that `drover install` writes. */
-import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import { DroverError } from '../../base/errors.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
+import type { ObjectMeta } from '../../kube/objects/types.ts'
 
 export interface InstallObject {
   readonly apiVersion: string

@@ -1,7 +1,7 @@
 /** Says how far the new controller has come, and what stops it. It performs no I/O. */
-import type { ContainerStatus, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { UNPACK_CONTAINER } from '../../api/pods/bundle.ts'
 import { shortenLine } from '../../base/log-excerpt.ts'
+import type { ContainerStatus, Pod } from '../../kube/objects/types.ts'
 import { isPullError } from '../../rollout/stages/jobs/check-verdict.ts'
 import { leaderAmong, type Replicas } from './replicas.ts'
 

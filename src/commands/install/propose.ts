@@ -1,6 +1,6 @@
 /** Decides what `drover install` writes. It performs no I/O. */
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { covers } from '../../controller/setup/install-crds.ts'
+import type { Deployment } from '../../kube/objects/types.ts'
 import { type Owner, ownerOf } from '../upgrade/owner.ts'
 import { isBundlePart } from './bundles.ts'
 import { withoutFieldsOfOthers } from './field-owners.ts'

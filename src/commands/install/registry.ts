@@ -1,10 +1,10 @@
 /** Chooses where a first installation pulls Node.js from. */
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { PRIME_REGISTRY } from '../../api/releases/registries.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { ROLE_PREFIX } from '../../kube/objects/node.ts'
+import type { Node } from '../../kube/objects/types.ts'
 import { type ClusterRegistry, clusterRegistryOf } from '../upgrade/cluster-registry.ts'
 import { serverConfigOf } from '../upgrade/server-config.ts'
 import type { Source } from './runtime.ts'

@@ -1,11 +1,9 @@
 /** Reads the controller's pods and its Lease. */
-import type { Deployment, ReplicaSet } from 'kubernetes-types/apps/v1.d.ts'
-import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_CONTROLLER, LABEL_PLAN, LABEL_ROLE } from '../../api/names.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { leasePath } from '../../kube/client/lease.ts'
+import type { Deployment, Lease, Pod, ReplicaSet } from '../../kube/objects/types.ts'
 import { DEPLOYMENT, unlessMissing } from './manifest.ts'
 
 type Where = Pick<Settings, 'namespace' | 'name'>

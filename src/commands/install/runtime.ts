@@ -1,8 +1,7 @@
 /** Decides what the pods of a Deployment run: an image of Drover, or Node.js with a bundle. */
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import type { PodSpec, PodTemplateSpec } from 'kubernetes-types/core/v1.d.ts'
 import { type Bundle, bundleIn, withBundle } from '../../api/pods/bundle.ts'
 import { parseImage } from '../../kube/objects/image.ts'
+import type { Deployment, PodSpec, PodTemplateSpec } from '../../kube/objects/types.ts'
 import { ANNOTATION_BUILD, buildAnnotation, buildOf } from './build.ts'
 import { splitBundle } from './bundles.ts'
 import type { InstallObject } from './manifest.ts'

@@ -1,6 +1,4 @@
 /** Finds the Jobs and pods of the upgrade that an operator most likely means on a node. */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import {
   ANNOTATION_ATTEMPT,
   ANNOTATION_CLAIM,
@@ -14,6 +12,7 @@ import type { FailureRecord, Work } from '../../api/state/record.ts'
 import { notFound } from '../../base/errors.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
 import type { Client } from '../../kube/client/client.ts'
+import type { Job, Pod } from '../../kube/objects/types.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../../rollout/reconcile/node.ts'
 import { safeName } from '../../suc/names.ts'

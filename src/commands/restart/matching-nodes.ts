@@ -1,7 +1,7 @@
 /** Has the API server evaluate `--selector`, so that it means exactly what it does in kubectl. */
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
+import type { Node } from '../../kube/objects/types.ts'
 import { cannotRestart } from '../upgrade/error.ts'
 
 /** @throws DroverError `CannotRestart` if the selector is invalid */

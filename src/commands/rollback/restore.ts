@@ -1,5 +1,4 @@
 /** Works out the restore of this cluster: from which backup, and each machine's part in it. */
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { releasesLeftBy } from '../../api/state/record.ts'
 import { parseRelease } from '../../api/state/rollback-request.ts'
 import { compareToTarget, toReleaseForm, type Version } from '../../api/releases/version.ts'
@@ -8,6 +7,7 @@ import { SNAPSHOTS_PATH, snapshotView } from '../../controller/gather/etcd-snaps
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { Node } from '../../kube/objects/types.ts'
 import { hasDatastoreEndpoint } from '../check/sqlite.ts'
 import { whyRestoreIsNeeded } from '../../rollout/guards/rollback.ts'
 import { isCurrentServer } from '../../rollout/history/before.ts'

@@ -1,9 +1,9 @@
 /** `drover status -A`: the status of each namespace that has Plans. */
-import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import { PLAN_PATH_PREFIX } from '../../api/names.ts'
 import { linkedController } from '../../base/abort.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { ObjectMeta } from '../../kube/objects/types.ts'
 import { follow } from '../shared/view/follow.ts'
 import { hasTrouble } from '../shared/view/outcome.ts'
 import { terminalFormatOf } from '../shared/view/screen.ts'

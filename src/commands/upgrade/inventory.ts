@@ -1,10 +1,10 @@
 /** Reads what `drover upgrade` needs to know about a cluster. Works before Drover is installed. */
-import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import { PLAN_PATH_PREFIX, plansPath } from '../../api/names.ts'
 import type { PolicyView } from '../../api/policy/policy.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { nodeView, planView } from '../../controller/watch/views.ts'
 import type { Client } from '../../kube/client/client.ts'
+import type { ObjectMeta } from '../../kube/objects/types.ts'
 import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { ifAbsent, unlessForbidden } from '../shared/cluster/attempt.ts'
 import { listNodes, listPolicies } from '../shared/cluster/read.ts'

@@ -1,10 +1,9 @@
 /** The Plans that `drover upgrade` creates. A test compares them with those in examples/. */
-import type { Taint } from 'kubernetes-types/core/v1.d.ts'
-import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
 import { isOwnImage } from '../../api/plan/classify.ts'
 import type { PlanSpec } from '../../api/plan/plan.ts'
 import { ROLE_PREFIX } from '../../kube/objects/node.ts'
 import { taintOutlook, untoleratedTaints } from '../../kube/objects/taints.ts'
+import type { LabelSelector, Taint } from '../../kube/objects/types.ts'
 
 const CONTROL_PLANE = `${ROLE_PREFIX}control-plane`
 const ETCD = `${ROLE_PREFIX}etcd`

@@ -1,6 +1,6 @@
 /** Finds the tool that owns a Plan, and would undo an edit that is made in the cluster. */
-import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import { OBJECTSET } from '../../api/names.ts'
+import type { ObjectMeta } from '../../kube/objects/types.ts'
 
 export interface Owner {
   readonly tool: string

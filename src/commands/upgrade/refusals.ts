@@ -1,5 +1,4 @@
 /** Reasons not to write a proposal. Each function throws `CannotUpgrade`. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Prefixes } from '../../api/reasons/advice.ts'
 import { classify } from '../../api/plan/classify.ts'
 import { ANNOTATION_ROLLBACK, LABEL_CONTROLLER } from '../../api/names.ts'
@@ -20,6 +19,7 @@ import { readLeaderDefaults } from '../../controller/setup/published-settings.ts
 import { isForbidden } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { imageBasename, parseImage } from '../../kube/objects/image.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import { isRolledBack, whyBlocked } from '../../rollout/policy/rules.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLinuxMachine, isServer } from '../../rollout/reconcile/node.ts'

@@ -1,7 +1,7 @@
 /** What the servers say about their own configuration. A worker could publish anything. */
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { nodeArgs, nodeEnv } from '../../kube/objects/node-config.ts'
 import { nodeRoles } from '../../kube/objects/node.ts'
+import type { Node } from '../../kube/objects/types.ts'
 import { isTrustedApiServer } from '../../rollout/reconcile/node.ts'
 
 export interface ServerConfig {

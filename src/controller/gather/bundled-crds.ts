@@ -1,6 +1,4 @@
 /** Reads the CRDs that a change of a bundled chart could delete, and whether they have objects. */
-import type { CustomResourceDefinition } from 'kubernetes-types/apiextensions/v1.d.ts'
-import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import pLimit from 'p-limit'
 import {
   type ChartChange,
@@ -23,6 +21,7 @@ import { BUILT_IN_OBJECTS } from '../../api/releases/known-crds.ts'
 import { messageOf } from '../../base/errors.ts'
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
+import type { CustomResourceDefinition, ObjectMeta } from '../../kube/objects/types.ts'
 import { listChartJobs } from './add-ons.ts'
 import type { Reader, Sources } from './reader.ts'
 

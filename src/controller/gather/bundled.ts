@@ -1,5 +1,5 @@
 /** Recognizes what RKE2 and K3s install, and the workloads that a cluster must not lose. */
-import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
+import type { ObjectMeta } from '../../kube/objects/types.ts'
 import type { AddOn, AddOnKind, EssentialService } from '../../rollout/reconcile/add-ons.ts'
 
 /** Sources: rke2, charts/chart_versions.yaml; k3s, manifests/traefik.yaml. */

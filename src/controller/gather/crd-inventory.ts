@@ -1,11 +1,10 @@
 /** Reads which CRDs the bundled charts have installed, and their versions. */
-import type { CustomResourceDefinition } from 'kubernetes-types/apiextensions/v1.d.ts'
-import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import pLimit from 'p-limit'
 import type { CrdInventory, SimilarCrds } from '../../api/releases/crd-inventory.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { CustomResourceDefinition, ObjectMeta } from '../../kube/objects/types.ts'
 import { bundledChartOfJob, listChartJobs } from './add-ons.ts'
 import { isBundledChart } from './bundled.ts'
 import {

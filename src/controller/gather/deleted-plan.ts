@@ -2,9 +2,9 @@
  * Reads what is left of a deleted Plan. The names and UIDs come from a node's record, which its
  * kubelet can write, so they are checked before they become part of a request.
  */
-import type { ObjectMeta } from 'kubernetes-types/meta/v1.d.ts'
 import { LABEL_NODE, plansPath } from '../../api/names.ts'
 import type { Client } from '../../kube/client/client.ts'
+import type { ObjectMeta } from '../../kube/objects/types.ts'
 import { podView } from '../watch/views.ts'
 import { readNamespace } from './namespace.ts'
 import type { Reader, Sources } from './reader.ts'

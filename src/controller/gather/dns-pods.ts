@@ -1,5 +1,5 @@
 /** Reads the cluster's Ready DNS pods, which are the peers of the network probe. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import type { DnsPod } from '../../rollout/reconcile/questions.ts'
 import { podReady } from '../../kube/objects/pod-disruption-budget.ts'
 import { ANNOTATION_MIRROR_POD } from '../../rollout/stages/drain/filters.ts'

@@ -2,10 +2,9 @@
  * Copies the fields of a pod that a drain uses. Tenants can create pods of 1.5 MB each, and the
  * copy lets the rest be garbage collected.
  */
-import type { Pod, Volume } from 'kubernetes-types/core/v1.d.ts'
-import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import { ANNOTATION_REPLACE_FIRST } from '../../api/policy/workloads.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
+import type { OwnerReference, Pod, Volume } from '../../kube/objects/types.ts'
 import type { DrainPod } from '../../rollout/reconcile/questions.ts'
 import { ANNOTATION_MIRROR_POD } from '../../rollout/stages/drain/filters.ts'
 import { CORDON_TAINTS } from '../../rollout/stages/drain/list-pods.ts'

@@ -2,7 +2,6 @@
  * Evaluates the check of a gate. Its requests have deadlines and size limits. A check that cannot
  * be evaluated throws, and the gate blocks the rollout.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type {
   GateCheck,
   ObjectCheck,
@@ -16,6 +15,7 @@ import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client, ReadOptions } from '../../kube/client/client.ts'
 import { createDiscovery } from '../../kube/client/discovery.ts'
 import { compileLabelSelector, formatSelector } from '../../kube/objects/selector.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import type { GateSeen } from '../../rollout/reconcile/questions.ts'
 import { evaluateObjects } from './gate-objects.ts'
 import { queryURL, readAnswer } from './gate-prometheus.ts'

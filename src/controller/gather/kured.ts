@@ -1,9 +1,9 @@
 /** Reads and writes kured's lock, an annotation on kured's DaemonSet. */
-import type { DaemonSet } from 'kubernetes-types/apps/v1.d.ts'
 import { ANNOTATION_KURED, FIELD_MANAGER } from '../../api/names.ts'
 import type { Settings } from '../../base/settings.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
+import type { DaemonSet } from '../../kube/objects/types.ts'
 import type { KuredView } from '../../rollout/reconcile/questions.ts'
 import type { Reader, Sources } from './reader.ts'
 

@@ -1,6 +1,6 @@
 /** Reads namespaces. */
-import type { Namespace } from 'kubernetes-types/core/v1.d.ts'
 import type { Client } from '../../kube/client/client.ts'
+import type { Namespace } from '../../kube/objects/types.ts'
 
 /** Uses a list, because getting a namespace by name would need another permission. */
 export async function readNamespace(client: Client, name: string): Promise<Namespace | undefined> {

@@ -3,8 +3,8 @@
  * the cluster, so repeated lists are served from the API server's watch cache, which has an index
  * by node.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { messageOf } from '../../base/errors.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import type { DrainPod, DrainView } from '../../rollout/reconcile/questions.ts'
 import { drainPod } from './drain-pod.ts'
 import type { Sources } from './reader.ts'

@@ -2,7 +2,7 @@
  * Reads the PodDisruptionBudgets of the cluster. They only predict what the Eviction API will
  * answer, so drains continue without them when they are too many or too large to read.
  */
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
+import type { PodDisruptionBudget } from '../../kube/objects/types.ts'
 import type { Reader, Sources } from './reader.ts'
 import { readBoundedList } from './bounded-list.ts'
 

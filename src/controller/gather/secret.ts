@@ -1,10 +1,10 @@
 /** Reads the Secrets that Plans name, and single values of the Secrets that policies name. */
-import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { SecretKey } from '../../api/policy/gates-and-hooks.ts'
 import { LABEL_READABLE } from '../../api/names.ts'
 import { inNamespace, shellCommand } from '../../base/shell.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client, ReadOptions } from '../../kube/client/client.ts'
+import type { Secret } from '../../kube/objects/types.ts'
 import type { Reader, Sources } from './reader.ts'
 
 export const secretReader = ({ client, settings }: Sources): Reader<'secret'> => ({

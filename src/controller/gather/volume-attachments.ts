@@ -1,5 +1,5 @@
 /** Reads which volumes are attached to a node. */
-import type { VolumeAttachment } from 'kubernetes-types/storage/v1.d.ts'
+import type { VolumeAttachment } from '../../kube/objects/types.ts'
 import type { Reader, Sources } from './reader.ts'
 import { createSharedList } from './shared-list.ts'
 

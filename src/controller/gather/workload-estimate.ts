@@ -1,8 +1,8 @@
 /** Estimates a workload from its pods, for the user of a command who may list only those. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { getOrSet } from '../../base/cached.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import type { PresentWorkload, WorkloadID } from '../../rollout/reconcile/workload.ts'
 import { workloadOfPod } from '../../rollout/workloads/identity.ts'
 import { workloadPod } from './workload-pod.ts'

@@ -1,8 +1,7 @@
 /** Reduces a pod to what the protection of its workload needs. */
-import type { ContainerStatus, Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import { ANNOTATION_RETIRED } from '../../api/policy/workloads.ts'
 import { bounded } from '../../base/plain-text.ts'
+import type { ContainerStatus, OwnerReference, Pod } from '../../kube/objects/types.ts'
 import type { PodCondition, WorkloadPod } from '../../rollout/reconcile/workload.ts'
 import {
   isDetachedPod,

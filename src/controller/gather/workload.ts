@@ -1,11 +1,10 @@
 /** Reads one workload and its pods. Nothing is watched, so the cost follows what the drains move. */
-import type { Deployment, StatefulSet } from 'kubernetes-types/apps/v1.d.ts'
-import type { Pod, Probe } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_DETACHED } from '../../api/policy/workloads.ts'
 import { getOrSet } from '../../base/cached.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { compileLabelSelector, formatSelector } from '../../kube/objects/selector.ts'
+import type { Deployment, Pod, Probe, StatefulSet } from '../../kube/objects/types.ts'
 import type { PresentWorkload, WorkloadPod } from '../../rollout/reconcile/workload.ts'
 import { isCrashingPod } from '../../rollout/workloads/crashes.ts'
 import { workloadOfPod } from '../../rollout/workloads/identity.ts'

@@ -1,10 +1,9 @@
 /** Lists Deployments, DaemonSets and StatefulSets, and counts their pods. */
-import type { DaemonSet, Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import type { PodTemplateSpec } from 'kubernetes-types/core/v1.d.ts'
 import { TransportError } from '../../base/errors.ts'
 import { plural } from '../../base/text.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { DaemonSet, Deployment, PodTemplateSpec } from '../../kube/objects/types.ts'
 import type { WorkloadFault } from '../../rollout/health/not-returned.ts'
 import type { AddOn, AddOnFault, Unread } from '../../rollout/reconcile/add-ons.ts'
 import { readBoundedList } from './bounded-list.ts'

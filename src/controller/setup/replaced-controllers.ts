@@ -2,13 +2,12 @@
  * Keeps a new replica idle beside the controller that it replaces. Leader election would not keep
  * the two apart, because it is optional in SUC.
  */
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
+import type { Deployment, Pod } from '../../kube/objects/types.ts'
 
 type Replaced = Pick<Settings, 'namespace' | 'replaces'>
 

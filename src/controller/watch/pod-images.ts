@@ -1,8 +1,8 @@
 /** Finds the images in a pod that contain Drover's payload. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { bundleIn } from '../../api/pods/bundle.ts'
 import { isOwnImage } from '../../api/plan/classify.ts'
 import { ANNOTATION_SUPERVISED } from '../../api/names.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import type { PayloadImage } from '../../rollout/reconcile/cluster-state.ts'
 
 /** Undefined unless the pod runs the payload. */

@@ -1,8 +1,8 @@
 /** The mirror pods of RKE2's static pods. K3s has none. */
-import type { ContainerStatus, Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { bounded } from '../../base/plain-text.ts'
 import { COMPONENTS } from '../../kube/objects/node-config.ts'
+import type { ContainerStatus, Pod } from '../../kube/objects/types.ts'
 import type { StaticPodView } from '../../rollout/reconcile/cluster-state.ts'
 
 const NAMESPACE = 'kube-system'

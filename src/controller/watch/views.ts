@@ -2,8 +2,6 @@
  * Reduces API objects to the fields that a decision needs. This runs while objects are parsed, so
  * only these fields are kept in memory.
  */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { ContainerStatus, Namespace, Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { decodePlan } from '../../api/plan/decode-plan.ts'
 import { RISK_BY_OPTION } from '../../api/releases/known-risks.ts'
 import { parseMemory } from '../../api/state/memory.ts'
@@ -40,6 +38,7 @@ import {
 } from '../../kube/objects/node.ts'
 import { staticPodConfig } from '../../kube/objects/node-config.ts'
 import { nodeOptions, optionKey } from '../../kube/objects/node-options.ts'
+import type { ContainerStatus, Job, Namespace, Node, Pod } from '../../kube/objects/types.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/reconcile/cluster-state.ts'
 import { controllerImageIn, payloadImageIn } from './pod-images.ts'

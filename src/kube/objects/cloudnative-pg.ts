@@ -3,7 +3,7 @@
  * cordoned, the operator promotes a replica on another node, which frees the pod. Source:
  * cloudnative-pg/cloudnative-pg, BuildPrimaryPodDisruptionBudget and setPrimaryOnSchedulableNode.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from './types.ts'
 
 /** The CloudNativePG Cluster of which the pod is an instance, as `namespace/name`. */
 export function databaseOf({ metadata }: Pod): string | undefined {

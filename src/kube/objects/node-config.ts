@@ -2,7 +2,7 @@
  * Reads the configuration that RKE2 and K3s publish in annotations of the Node at every start (k3s,
  * pkg/nodeconfig).
  */
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { Node } from './types.ts'
 
 /** The command line with the configuration file. `--flag=value` is split in two. */
 export function nodeArgs(node: Node): readonly unknown[] {

@@ -1,6 +1,6 @@
 /** Reads the options that a node's configuration passes to the Kubernetes programs. */
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { isFlagSet, nodeArgs, nodeEnv } from './node-config.ts'
+import type { Node } from './types.ts'
 
 export type KubernetesProgram =
   | 'etcd'

@@ -1,7 +1,7 @@
 /** Reads readiness, roles and other properties of Node objects. */
-import type { Node, NodeCondition } from 'kubernetes-types/core/v1.d.ts'
 import { bounded } from '../../base/plain-text.ts'
 import { isFlagSet, nodeArgs } from './node-config.ts'
+import type { Node, NodeCondition } from './types.ts'
 
 /** The status of the Ready condition. Also `Unknown` if the condition is missing. */
 export function nodeReady(node: Node): 'True' | 'False' | 'Unknown' {

@@ -1,12 +1,7 @@
 /** What a pod requires of a node, by the scheduler's rules. Preferences never keep a pod pending. */
-import type {
-  NodeSelectorRequirement,
-  NodeSelectorTerm,
-  Pod,
-  Toleration,
-} from 'kubernetes-types/core/v1.d.ts'
 import { amountOf } from './quantity.ts'
 import { compileLabelSelector, matchesSelector } from './selector.ts'
+import type { NodeSelectorRequirement, NodeSelectorTerm, Pod, Toleration } from './types.ts'
 
 /** Amounts by the name of the resource. */
 export type Resources = ReadonlyMap<string, number>

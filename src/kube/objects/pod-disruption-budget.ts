@@ -2,9 +2,8 @@
  * PodDisruptionBudgets (policy/v1): which ones apply to a pod and what they allow, by the rules of
  * the Eviction API.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { compileLabelSelector, matchesSelector, type SelectorResult } from './selector.ts'
+import type { Pod, PodDisruptionBudget } from './types.ts'
 
 /**
  * Returns the budgets in the pod's namespace that select it. A missing selector selects no pods, an

@@ -2,9 +2,9 @@
  * Label selectors: matching, formatting, and the error messages of
  * k8s.io/apimachinery's labels package (0.36), which appear in conditions and events.
  */
-import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
 import { goQuote } from './go-quote.ts'
 import { validateLabelKey, validateLabelValue } from './label-validation.ts'
+import type { LabelSelector } from './types.ts'
 import { compareUtf8 } from './utf8-order.ts'
 
 export type Labels = Readonly<Record<string, string>> | undefined

@@ -1,6 +1,6 @@
 /** Whether a pod's tolerations allow it on a tainted node, by the rules of the scheduler. */
-import type { Taint, Toleration } from 'kubernetes-types/core/v1.d.ts'
 import { cachedByObject } from '../../base/cached.ts'
+import type { Taint, Toleration } from './types.ts'
 
 /** The key of the taint that Kubernetes gives to a cordoned node. */
 export const CORDON_TAINT = 'node.kubernetes.io/unschedulable'

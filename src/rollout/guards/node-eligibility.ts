@@ -2,11 +2,11 @@
  * Guards for one node under one Plan. They run for each candidate, and again right before the
  * upgrade Job starts.
  */
-import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_NODE } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import { type TaintOutlook, taintOutlook, untoleratedTaints } from '../../kube/objects/taints.ts'
+import type { Taint } from '../../kube/objects/types.ts'
 import { applyJobName, nodePart } from '../../suc/names.ts'
 import { tolerationsOf } from '../../suc/pod.ts'
 import { isNodeOnHold, recordOf } from '../reconcile/node.ts'

@@ -1,6 +1,5 @@
 /** The pod that asks a node's containerd for the images of a release. */
 import { createHash } from 'node:crypto'
-import type { Container, Pod, PodSpec } from 'kubernetes-types/core/v1.d.ts'
 import { UNPRIVILEGED, withBundle } from '../../api/pods/bundle.ts'
 import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
 import {
@@ -13,6 +12,7 @@ import {
 import { isSameVersion } from '../../api/policy/release.ts'
 import type { Settings } from '../../base/settings.ts'
 import { imageBasename, withDefaultTag } from '../../kube/objects/image.ts'
+import type { Container, Pod, PodSpec } from '../../kube/objects/types.ts'
 import { safeName } from '../../suc/names.ts'
 import type { NodeView, PayloadImage } from '../reconcile/cluster-state.ts'
 import { isServer } from '../reconcile/node.ts'

@@ -2,7 +2,6 @@
  * Reads each Plan: whether it is valid, and its version, hash and nodes. These are derived in every
  * reconcile and never stored.
  */
-import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import { classify } from '../../api/plan/classify.ts'
 import type { PlanState } from '../../api/state/memory.ts'
 import { planLabel } from '../../api/names.ts'
@@ -15,6 +14,7 @@ import { pathError } from '../../api/state/upgrade-path.ts'
 import { scriptsIn } from '../../api/plan/secret-scripts.ts'
 import { messageOf } from '../../base/errors.ts'
 import { compileLabelSelector, makeRequirement } from '../../kube/objects/selector.ts'
+import type { Secret } from '../../kube/objects/types.ts'
 import { latestHash } from '../../suc/hash.ts'
 import { validatePlan } from '../../suc/validate.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

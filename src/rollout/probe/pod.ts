@@ -1,9 +1,9 @@
 /** The probe pod and its program. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { UNPRIVILEGED } from '../../api/pods/bundle.ts'
 import { LABEL_CONTROLLER, LABEL_ROLE } from '../../api/names.ts'
 import { PROBE_ROLE, type ProbeRequest } from '../../api/pods/probe.ts'
 import type { Settings } from '../../base/settings.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import type { PayloadImage } from '../reconcile/cluster-state.ts'
 
 /**

@@ -1,5 +1,5 @@
 /** What the controller has read about the cluster's charts and workloads. */
-import type { Toleration } from 'kubernetes-types/core/v1.d.ts'
+import type { Toleration } from '../../kube/objects/types.ts'
 
 export type AddOnKind = 'Deployment' | 'DaemonSet' | 'StatefulSet' | 'Job'
 

@@ -3,7 +3,6 @@
  * the running timers. Nothing here does I/O or reads a clock.
  */
 import type { Bundle } from '../../api/pods/bundle.ts'
-import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import type { ParsedPlanState } from '../../api/state/memory.ts'
 import type { PayloadResult } from '../../api/pods/payload-result.ts'
 import type { Plan, PlanCondition } from '../../api/plan/plan.ts'
@@ -16,6 +15,7 @@ import type { ControlPlaneComponent, StaticPodConfig } from '../../kube/objects/
 import type { NodeOption } from '../../kube/objects/node-options.ts'
 import type { Provisioner, NodeRoles } from '../../kube/objects/node.ts'
 import type { ProbeResult } from '../../api/pods/probe.ts'
+import type { Taint } from '../../kube/objects/types.ts'
 
 /**
  * When a watch has been silent for this long, its objects may be outdated, and no reconcile runs. A

@@ -2,8 +2,6 @@
  * The result of a reconcile: steps to execute, questions for the next reconcile, and the state of
  * every node. Types only.
  */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PlanState } from '../../api/state/memory.ts'
 import type { Summary } from '../../api/messages/notify-summary.ts'
 import type { Destination, NotifyFormat, NotifyMessage } from '../../api/policy/notify.ts'
@@ -12,6 +10,7 @@ import type { PolicyStatus } from '../../api/policy/policy.ts'
 import type { Blocker } from '../../api/reasons/reasons.ts'
 import type { NodeRecord, PlanKey } from '../../api/state/record.ts'
 import type { Settings } from '../../base/settings.ts'
+import type { Job, Pod } from '../../kube/objects/types.ts'
 import type { Question } from './questions.ts'
 import type { Ref } from './cluster-state.ts'
 import type { WorkloadID, WorkloadPod } from './workload.ts'

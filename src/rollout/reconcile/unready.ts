@@ -3,8 +3,8 @@
  * still starts pods on the host's network, even without a network plugin (`SyncPod` in
  * pkg/kubelet/kubelet.go), and Drover's Jobs and pull pods use that network.
  */
-import type { Toleration } from 'kubernetes-types/core/v1.d.ts'
 import type { Plan } from '../../api/plan/plan.ts'
+import type { Toleration } from '../../kube/objects/types.ts'
 import type { NodeView } from './cluster-state.ts'
 import { awaitsRollback, type Rollout } from './rollout.ts'
 

@@ -1,5 +1,5 @@
 /** What is read of a Deployment, StatefulSet or ReplicaSet whose pods a drain moves. Types only. */
-import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
+import type { OwnerReference } from '../../kube/objects/types.ts'
 import type { Ref } from './cluster-state.ts'
 
 /** `Kind/namespace/name` */

@@ -1,12 +1,11 @@
 /** Which workload a pod belongs to. All ReplicaSets of a Deployment are one workload. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import {
   ANNOTATION_DETACHED_FROM,
   LABEL_DETACHED,
   LABEL_TEMPLATE_HASH,
   WORKLOAD_ID,
 } from '../../api/policy/workloads.ts'
+import type { OwnerReference, Pod } from '../../kube/objects/types.ts'
 import type { ReplicaSetOfPod, WorkloadID } from '../reconcile/workload.ts'
 
 export const isDetachedPod = ({ metadata }: Pod): boolean =>

@@ -1,6 +1,6 @@
 /** Decides what a drain does next with the Ready pods that one workload has on its node. */
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { budgetsFor } from '../../kube/objects/pod-disruption-budget.ts'
+import type { PodDisruptionBudget } from '../../kube/objects/types.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf } from '../reconcile/node.ts'
 import type { DrainPod } from '../reconcile/questions.ts'

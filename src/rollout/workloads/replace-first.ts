@@ -1,9 +1,13 @@
 /** Whether a pod may keep running while its replacement starts. The controller and `check` ask here. */
-import type { DeploymentSpec } from 'kubernetes-types/apps/v1.d.ts'
-import type { Pod, Service, Volume } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { ANNOTATION_REPLACE_FIRST, LABEL_TEMPLATE_HASH } from '../../api/policy/workloads.ts'
 import { budgetsFor, syncFailure } from '../../kube/objects/pod-disruption-budget.ts'
+import type {
+  DeploymentSpec,
+  Pod,
+  PodDisruptionBudget,
+  Service,
+  Volume,
+} from '../../kube/objects/types.ts'
 import { replicaSetOf } from './identity.ts'
 
 /** Two pods cannot corrupt each other's data through these. */

@@ -1,4 +1,4 @@
-import type { ConfigMap, ServiceAccount } from 'kubernetes-types/core/v1.d.ts'
+import type { ConfigMap, ServiceAccount } from '../../kube/objects/types.ts'
 import { CONFIG_MAPS, type ServedKind, type Meta, SERVICE_ACCOUNTS } from '../kinds.ts'
 import { watchCache } from '../watch-cache.ts'
 import type { ControllerContext } from './context.ts'

@@ -4,8 +4,7 @@
  * and restarts in place until that has the chart's Kubernetes version. Sources: rke2,
  * charts/build-chart.sh; helm-controller, pkg/controllers/chart/chart.go.
  */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Job, Pod } from '../../kube/objects/types.ts'
 import { JOBS } from '../kinds.ts'
 import type { BadRelease, ImageProgram } from '../machines/model.ts'
 import type { ControllerContext } from './context.ts'

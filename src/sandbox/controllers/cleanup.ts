@@ -1,5 +1,4 @@
-import type { CustomResourceDefinition } from 'kubernetes-types/apiextensions/v1.d.ts'
-import type { Namespace } from 'kubernetes-types/core/v1.d.ts'
+import type { CustomResourceDefinition, Namespace } from '../../kube/objects/types.ts'
 import {
   BUDGETS,
   CONFIG_MAPS,

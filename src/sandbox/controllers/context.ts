@@ -1,9 +1,17 @@
-import type { DaemonSet, Deployment, ReplicaSet, StatefulSet } from 'kubernetes-types/apps/v1.d.ts'
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
-import type { Namespace, Node, PersistentVolume, Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { Log } from '../../base/log.ts'
+import type {
+  DaemonSet,
+  Deployment,
+  Job,
+  Lease,
+  Namespace,
+  Node,
+  PersistentVolume,
+  Pod,
+  PodDisruptionBudget,
+  ReplicaSet,
+  StatefulSet,
+} from '../../kube/objects/types.ts'
 import type { ComponentClient } from '../client.ts'
 import {
   BUDGETS,

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { DaemonSet } from 'kubernetes-types/apps/v1.d.ts'
-import type { Node, Pod, Toleration } from 'kubernetes-types/core/v1.d.ts'
+import type { DaemonSet, Node, Pod, Toleration } from '../../kube/objects/types.ts'
 import {
   controllingOwner,
   DAEMON_SETS,

@@ -1,5 +1,5 @@
 /** How a Deployment divides its replicas. Source: Kubernetes, pkg/controller/deployment. */
-import type { Deployment, ReplicaSet } from 'kubernetes-types/apps/v1.d.ts'
+import type { Deployment, ReplicaSet } from '../../kube/objects/types.ts'
 
 interface ReplicaCounts {
   readonly newest: number

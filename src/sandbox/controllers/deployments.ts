@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { Deployment, ReplicaSet } from 'kubernetes-types/apps/v1.d.ts'
+import type { Deployment, ReplicaSet } from '../../kube/objects/types.ts'
 import { controllingOwner, DEPLOYMENTS, objectKey, REPLICA_SETS, type Stored } from '../kinds.ts'
 import type { ControllerContext } from './context.ts'
 import { nextReplicaCounts } from './deployment-strategy.ts'

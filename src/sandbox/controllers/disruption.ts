@@ -1,6 +1,5 @@
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
+import type { Pod, PodDisruptionBudget } from '../../kube/objects/types.ts'
 import { BUDGETS, controllingOwner, isTerminal, isTrue, objectKey, type Stored } from '../kinds.ts'
 import { selects } from './matching.ts'
 import { type ControllerContext } from './context.ts'

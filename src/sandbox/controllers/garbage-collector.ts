@@ -1,4 +1,4 @@
-import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
+import type { OwnerReference } from '../../kube/objects/types.ts'
 import {
   BUDGETS,
   CONFIG_MAPS,

@@ -1,6 +1,5 @@
-import type { Job, JobCondition, JobStatus } from 'kubernetes-types/batch/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
+import type { Job, JobCondition, JobStatus, Pod } from '../../kube/objects/types.ts'
 import { controllingOwner, JOBS, objectKey, PODS, type Stored } from '../kinds.ts'
 import {
   podBackoffMs,

@@ -1,5 +1,4 @@
-import type { Job, JobCondition } from 'kubernetes-types/batch/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Job, JobCondition, Pod } from '../../kube/objects/types.ts'
 import { isTerminal, isTrue, type Stored } from '../kinds.ts'
 
 /** The result with which a Job is about to end. */

@@ -1,6 +1,5 @@
 /** Volumes that stay on the node where their pod first ran. The claims are not stored. */
-import type { StatefulSet } from 'kubernetes-types/apps/v1.d.ts'
-import type { PersistentVolume, Pod, Volume } from 'kubernetes-types/core/v1.d.ts'
+import type { PersistentVolume, Pod, StatefulSet, Volume } from '../../kube/objects/types.ts'
 import { PERSISTENT_VOLUMES, type Stored } from '../kinds.ts'
 import type { ControllerContext } from './context.ts'
 

@@ -1,12 +1,12 @@
 import type {
-  NodeSelectorTerm,
+  LabelSelector,
   Node,
+  NodeSelectorTerm,
   PersistentVolume,
   Pod,
   Taint,
   Toleration,
-} from 'kubernetes-types/core/v1.d.ts'
-import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
+} from '../../kube/objects/types.ts'
 import { meets } from '../requirement.ts'
 
 type Labels = Readonly<Record<string, string>>

@@ -1,5 +1,5 @@
-import type { Node, NodeCondition, Pod, Taint } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
+import type { Node, NodeCondition, Pod, Taint } from '../../kube/objects/types.ts'
 import { isTrue, NODES, PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
 import { CORDON, toleratesTaint } from './matching.ts'

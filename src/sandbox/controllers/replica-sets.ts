@@ -1,6 +1,5 @@
 /** Source: Kubernetes, pkg/controller/replicaset and controller_ref_manager.go. */
-import type { ReplicaSet } from 'kubernetes-types/apps/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod, ReplicaSet } from '../../kube/objects/types.ts'
 import { controllingOwner, objectKey, PODS, REPLICA_SETS, type Stored } from '../kinds.ts'
 import { createNamedPod, suffix, type ControllerContext } from './context.ts'
 import { selects } from './matching.ts'

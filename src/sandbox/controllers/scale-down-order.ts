@@ -1,5 +1,5 @@
 /** Source: Kubernetes, `ActivePodsWithRanks` in pkg/controller/controller_utils.go. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import type { Stored } from '../kinds.ts'
 import { hasReadyCondition } from './workloads.ts'
 

@@ -1,5 +1,5 @@
-import type { Node, Pod, PodAffinityTerm } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
+import type { Node, Pod, PodAffinityTerm } from '../../kube/objects/types.ts'
 import type { ComponentClient } from '../client.ts'
 import { isTerminal, objectKey, PODS, type Stored } from '../kinds.ts'
 import type { WorkQueue } from '../work-queue.ts'

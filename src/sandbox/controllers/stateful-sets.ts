@@ -1,6 +1,5 @@
 /** Source: Kubernetes, pkg/controller/statefulset. */
-import type { StatefulSet } from 'kubernetes-types/apps/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod, StatefulSet } from '../../kube/objects/types.ts'
 import {
   controllingOwner,
   isTerminal,

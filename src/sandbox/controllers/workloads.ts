@@ -1,6 +1,6 @@
 /** What the controllers of workloads share. */
-import type { Pod, PodTemplateSpec } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
+import type { Pod, PodTemplateSpec } from '../../kube/objects/types.ts'
 import { isTerminal, isTrue, type ServedKind, type Stored } from '../kinds.ts'
 import type { ControllerContext } from './context.ts'
 

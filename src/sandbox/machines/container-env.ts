@@ -5,7 +5,7 @@ import type {
   Secret,
   Volume,
   VolumeMount,
-} from 'kubernetes-types/core/v1.d.ts'
+} from '../../kube/objects/types.ts'
 import type { ComponentClient } from '../client.ts'
 import { CONFIG_MAPS, SECRETS, type Stored } from '../kinds.ts'
 

@@ -1,6 +1,6 @@
 /** The process in a container: a program registered for its image, or an idle workload. */
-import type { Container, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { messageOf } from '../../base/errors.ts'
+import type { Container, Pod } from '../../kube/objects/types.ts'
 import type { Stored } from '../kinds.ts'
 
 import { pause } from '../timers.ts'

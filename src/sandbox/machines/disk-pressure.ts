@@ -1,5 +1,5 @@
 /** How a kubelet with DiskPressure treats pods (Kubernetes, pkg/kubelet/eviction). */
-import type { Pod, PodStatus } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod, PodStatus } from '../../kube/objects/types.ts'
 
 export const REJECTED_FOR_DISK: PodStatus = {
   phase: 'Failed',

@@ -1,6 +1,6 @@
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { TransportError } from '../../base/errors.ts'
 import type { Transport } from '../../base/process.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import { createComponentClient } from '../client.ts'
 import { PODS } from '../kinds.ts'
 import { watchCache } from '../watch-cache.ts'

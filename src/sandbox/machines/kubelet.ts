@@ -1,6 +1,5 @@
-import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { formatMicroTime } from '../../base/clock.ts'
+import type { Lease, Node, Pod } from '../../kube/objects/types.ts'
 import { isTerminal, isTrue, LEASES, NODES, PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
 import type { MachineFleet, PodHost, Kubelet, Machine } from './model.ts'

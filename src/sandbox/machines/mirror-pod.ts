@@ -1,5 +1,5 @@
 /** The mirror pod by which a kubelet shows a static pod in the API. */
-import type { ContainerStateTerminated, Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { ContainerStateTerminated, Pod } from '../../kube/objects/types.ts'
 import type { Stored } from '../kinds.ts'
 import type { LateStaticPod } from './model.ts'
 

@@ -1,8 +1,8 @@
 /** The types that machines, kubelets and programs share. */
-import type { Pod, Taint } from 'kubernetes-types/core/v1.d.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Log } from '../../base/log.ts'
 import type { Transport } from '../../base/process.ts'
+import type { Pod, Taint } from '../../kube/objects/types.ts'
 import type { ComponentClient } from '../client.ts'
 import type { Stored } from '../kinds.ts'
 import type { ProgramIo } from '../programs/program.ts'

@@ -1,5 +1,5 @@
-import type { Node, NodeCondition, NodeStatus } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
+import type { Node, NodeCondition, NodeStatus } from '../../kube/objects/types.ts'
 import type { KubeletEndpoint } from './model.ts'
 import type { Machine } from './model.ts'
 

@@ -1,6 +1,6 @@
-import type { Container, Pod, PodStatus } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
 
+import type { Container, Pod, PodStatus } from '../../kube/objects/types.ts'
 import { objectKey, PODS, type Stored } from '../kinds.ts'
 import { after, pause } from '../timers.ts'
 import { checkVolumes, ConfigError, resolveEnv } from './container-env.ts'

@@ -4,7 +4,7 @@ import type {
   Pod,
   PodCondition,
   PodStatus,
-} from 'kubernetes-types/core/v1.d.ts'
+} from '../../kube/objects/types.ts'
 import type { Stored } from '../kinds.ts'
 import { podAddress } from './pod-network.ts'
 

@@ -5,8 +5,8 @@
  * and the old ones are Ready until then (measured on real servers).
  */
 import { createHash } from 'node:crypto'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
+import type { Pod } from '../../kube/objects/types.ts'
 import { PODS } from '../kinds.ts'
 import { pause } from '../timers.ts'
 import {

@@ -1,4 +1,4 @@
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Node, Pod } from '../../kube/objects/types.ts'
 import { type ComponentClient, createComponentClient } from '../client.ts'
 import { controllingOwner, DAEMON_SETS, NODES, PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'

@@ -1,6 +1,6 @@
-import type { Container } from 'kubernetes-types/core/v1.d.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Transport } from '../../base/process.ts'
+import type { Container } from '../../kube/objects/types.ts'
 import type { ImageRegistry } from '../machines/images.ts'
 
 /** What a program gets besides its machine. */

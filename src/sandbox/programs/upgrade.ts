@@ -1,4 +1,4 @@
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { Node } from '../../kube/objects/types.ts'
 import { createComponentClient } from '../client.ts'
 import { NODES, type ServedKind, type Meta } from '../kinds.ts'
 import type { Machine } from '../machines/model.ts'

@@ -2,7 +2,7 @@
  * The phases in which a release's controller is stopped, and what an operator does afterwards so
  * that the rollout can finish.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import {

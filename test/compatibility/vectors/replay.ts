@@ -1,10 +1,10 @@
 /** Replays the cases of each file with the functions that the controller uses. */
-import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import { decodePlan } from '../../../src/api/plan/decode-plan.ts'
 import { ANNOTATION_ATTEMPT } from '../../../src/api/names.ts'
 import type { Plan, TimeWindowSpec } from '../../../src/api/plan/plan.ts'
 import { type Json, type JsonObject, parseJson, stringifyJson } from '../../../src/base/json.ts'
 import { parseSettings } from '../../../src/controller/setup/settings.ts'
+import type { Secret } from '../../../src/kube/objects/types.ts'
 import { latestHash } from '../../../src/suc/hash.ts'
 import { safeNameBytes } from '../../../src/suc/names.ts'
 import { applyJob } from '../../../src/rollout/stages/jobs/apply-job.ts'

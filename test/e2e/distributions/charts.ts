@@ -1,7 +1,7 @@
 /** A bootstrap chart that comes with each release, as RKE2's CNIs and CoreDNS do. */
 import { execFileSync } from 'node:child_process'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { stringify } from 'yaml'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import type { RealCluster } from './cluster.ts'
 import type { RealMachine } from './machine.ts'
 import type { RealRelease } from './releases.ts'

@@ -1,7 +1,7 @@
 /** A cluster of real RKE2 or K3s, with Drover installed in it. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Node, Pod } from '../../../src/kube/objects/types.ts'
 import { FOLDER_VARIABLE, type Layout, layout } from '../nodes/layout.ts'
 import { createBridge } from '../nodes/network.ts'
 import { startRegistry } from '../nodes/registry.ts'

@@ -1,7 +1,7 @@
 /** What several scenarios check, from the machines and the API alone. */
 import { expect } from '@jest/globals'
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { toTagForm } from '../../../src/api/releases/version.ts'
+import type { Node, Pod } from '../../../src/kube/objects/types.ts'
 import type { Journal } from '../../../src/payload/journal/journal.ts'
 import { isReady, type RealCluster } from './cluster.ts'
 import { type RealMachine, staticPodsOn } from './machine.ts'

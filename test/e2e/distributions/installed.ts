@@ -1,6 +1,6 @@
 /** The scenario for a user who has only the command and a kubeconfig. */
 import { expect } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import type { RealCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded, journalOf } from './expectations.ts'
 import { REJECTED_VALUE, rejectSettingIn } from './faults.ts'

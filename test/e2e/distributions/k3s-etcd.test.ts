@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises'
 import { expect, test } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import { TOOLS_IMAGE } from '../nodes/layout.ts'
 import { type RealCluster, SCENARIO_MS, untilNodesRun, withCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded } from './expectations.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { Node } from '../../../src/kube/objects/types.ts'
 import { type RealCluster, withCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded, journalOf } from './expectations.ts'
 import { runAtStart } from './faults.ts'

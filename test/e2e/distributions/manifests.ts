@@ -1,7 +1,7 @@
 /** Drover's manifests with the setting that a scenario needs. */
 import { readFileSync } from 'node:fs'
-import type { ConfigMap } from 'kubernetes-types/core/v1.d.ts'
 import { parseAllDocuments } from 'yaml'
+import type { ConfigMap } from '../../../src/kube/objects/types.ts'
 import type { Layout } from '../nodes/layout.ts'
 import { manifestFile } from './prepared.ts'
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Node, Pod } from '../../../src/kube/objects/types.ts'
 import { installRealSuc, missingSucFiles } from './bench/suc.ts'
 import { type RealCluster, withCluster } from './cluster.ts'
 import { expectUpgraded, journalOf } from './expectations.ts'

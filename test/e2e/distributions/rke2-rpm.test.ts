@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
+import type { Lease } from '../../../src/kube/objects/types.ts'
 import { type RealCluster, withCluster } from './cluster.ts'
 import { expectRunning } from './expectations.ts'
 import type { RealMachine } from './machine.ts'

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import type { Node, NodeList } from 'kubernetes-types/core/v1.d.ts'
+import type { Node, NodeList } from '../../../src/kube/objects/types.ts'
 import type { RealMachine } from './machine.ts'
 
 export const REQUEST_MS = 3000

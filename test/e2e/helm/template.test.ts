@@ -4,8 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import type { PodSpec } from 'kubernetes-types/core/v1.d.ts'
+import type { Deployment, PodSpec } from '../../../src/kube/objects/types.ts'
 import {
   type Manifest,
   manifestsOf,

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
+import type { Deployment } from '../../../src/kube/objects/types.ts'
 import {
   type Manifest,
   manifestsOf,

@@ -5,10 +5,10 @@
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals'
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { planCRD } from '../../../src/api/plan/crd.ts'
 import type { JsonObject } from '../../../src/base/json.ts'
 import { covers } from '../../../src/controller/setup/install-crds.ts'
+import type { Deployment } from '../../../src/kube/objects/types.ts'
 import { manifestsOf, only } from '../../support/manifests/objects.ts'
 import { ADMIN } from './control-plane.ts'
 import {

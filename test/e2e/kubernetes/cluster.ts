@@ -3,14 +3,13 @@
  * controller as a process.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { stringify } from 'yaml'
 import { systemClock } from '../../../src/base/clock.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import { silentLog } from '../../../src/base/log.ts'
 import type { Process } from '../../../src/base/process.ts'
 import { type Client, createClient } from '../../../src/kube/client/client.ts'
+import type { Job, Node, Pod } from '../../../src/kube/objects/types.ts'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import {
   ADMIN,

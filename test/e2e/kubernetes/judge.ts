@@ -4,8 +4,7 @@
  *
  * Writes are ordered by their resource versions, which is etcd's order.
  */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { Job, Node } from '../../../src/kube/objects/types.ts'
 import { type AuditEntry, auditEntries } from './audit.ts'
 import { type SeenPlan, slotsOf } from '../../simulation/checkers/seen.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { Node } from '../../../src/kube/objects/types.ts'
 import { findLeftovers, type Seen } from './leftovers.ts'
 
 const CLEAN: Seen = {

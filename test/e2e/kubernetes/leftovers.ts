@@ -1,7 +1,6 @@
 /** Checks what a rollout leaves behind, using only the API server. */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Client } from '../../../src/kube/client/client.ts'
+import type { Job, Node, Pod } from '../../../src/kube/objects/types.ts'
 import type { Plan } from './cluster.ts'
 import { slotsOf } from '../../simulation/checkers/seen.ts'
 

@@ -3,7 +3,7 @@
  * existing cluster the releases depend on its servers.
  */
 import { execFileSync } from 'node:child_process'
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { Node } from '../../../src/kube/objects/types.ts'
 import { GIVEN, kubectlCommand } from './given.ts'
 
 interface Line {

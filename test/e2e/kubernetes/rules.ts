@@ -2,7 +2,7 @@
  * The permissions in `manifests/` one by one, and copies of its roles for another namespace with
  * one permission removed.
  */
-import type { ClusterRole, PolicyRule, Role } from 'kubernetes-types/rbac/v1.d.ts'
+import type { ClusterRole, PolicyRule, Role } from '../../../src/kube/objects/types.ts'
 import { CRD_PERMISSIONS } from '../../support/controller/crd-permissions.ts'
 import { type Manifest, manifestsOf } from '../../support/manifests/objects.ts'
 import { NAMESPACE } from './cluster.ts'

@@ -2,9 +2,8 @@
  * One rollout on a shared cluster, with machines, a Plan and namespaces of its own: functions to
  * change them and to read their state from the API server.
  */
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { systemClock } from '../../../src/base/clock.ts'
+import type { Job, Node, Pod } from '../../../src/kube/objects/types.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import { upgradeProgram } from '../../../src/sandbox/programs/upgrade.ts'
 import { agentPlan, type Cluster, JOBS, marked, NAMESPACE, NEW, OLD, type Plan } from './cluster.ts'

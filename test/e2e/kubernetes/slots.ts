@@ -2,8 +2,7 @@
  * Reads from an API server's audit log how long each node occupied its slot, and where that time
  * went.
  */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { Job, Node } from '../../../src/kube/objects/types.ts'
 import type { AuditEntry } from './audit.ts'
 
 /** The moments of a node's upgrade, in their order. */

@@ -2,8 +2,8 @@
  * A cluster as SUC left it: installs the objects in `swapping/`, which the real SUC wrote, on a
  * real API server.
  */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Json, JsonObject } from '../../../src/base/json.ts'
+import type { Job } from '../../../src/kube/objects/types.ts'
 import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
 import { upgradeProgram } from '../../../src/sandbox/programs/upgrade.ts'
 import {

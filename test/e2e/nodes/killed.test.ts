@@ -5,7 +5,7 @@
  */
 import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import { NAMESPACE } from '../kubernetes/cluster.ts'
 import { root } from '../../support/root.ts'
 import { NEW, OLD, PAYLOAD_IMAGE, type Release, tagOf } from './layout.ts'

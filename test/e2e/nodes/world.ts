@@ -2,9 +2,9 @@
  * A cluster of real nodes: the control plane on a bridge, machines connected to it, and what the
  * API server showed of them, in order.
  */
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { ANNOTATION_RECORD } from '../../../src/api/names.ts'
 import { systemClock } from '../../../src/base/clock.ts'
+import type { Node, Pod } from '../../../src/kube/objects/types.ts'
 import {
   type Cluster,
   type Controller,

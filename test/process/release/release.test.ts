@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from '@jest/globals'
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { parse } from 'yaml'
+import type { Deployment } from '../../../src/kube/objects/types.ts'
 import { manifestsOf, only, parseManifests } from '../../support/manifests/objects.ts'
 
 const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }

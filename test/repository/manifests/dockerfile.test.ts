@@ -3,9 +3,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { expect, test } from '@jest/globals'
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { CONTROLLER_COMMAND } from '../../../src/commands/install/runtime.ts'
 import { SETTINGS } from '../../../src/controller/setup/settings-table.ts'
+import type { Deployment } from '../../../src/kube/objects/types.ts'
 import { manifestsOf, only } from '../../support/manifests/objects.ts'
 
 const pkg = JSON.parse(readFileSync('package.json', 'utf8')) as {

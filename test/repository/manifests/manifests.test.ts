@@ -1,13 +1,17 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from '@jest/globals'
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import type { ConfigMap, PodSpec, Toleration } from 'kubernetes-types/core/v1.d.ts'
-import type { NetworkPolicy } from 'kubernetes-types/networking/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import type { ClusterRole } from 'kubernetes-types/rbac/v1.d.ts'
 import { parse } from 'yaml'
 import { LABEL_CONTROLLER } from '../../../src/api/names.ts'
 import { neededPermissions } from '../../../src/controller/setup/permissions.ts'
+import type {
+  ClusterRole,
+  ConfigMap,
+  Deployment,
+  NetworkPolicy,
+  PodDisruptionBudget,
+  PodSpec,
+  Toleration,
+} from '../../../src/kube/objects/types.ts'
 import { CRD_PERMISSIONS } from '../../support/controller/crd-permissions.ts'
 import { parseSettings } from '../../../src/controller/setup/settings.ts'
 import { SETTINGS } from '../../../src/controller/setup/settings-table.ts'

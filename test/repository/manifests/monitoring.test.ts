@@ -3,8 +3,8 @@
  * test/e2e/promtool checks what the alerts do.
  */
 import { beforeAll, describe, expect, test } from '@jest/globals'
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { FAILURE_REASONS, BLOCKER_REASONS } from '../../../src/api/reasons/reasons.ts'
+import type { Deployment } from '../../../src/kube/objects/types.ts'
 import type { SoakState } from '../../../src/observability/metrics.ts'
 import { prometheusMetrics } from '../../../src/observability/prometheus.ts'
 import type { Phase } from '../../../src/rollout/reconcile/decision.ts'

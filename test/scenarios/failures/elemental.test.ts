@@ -4,8 +4,8 @@
  */
 import { readFileSync } from 'node:fs'
 import { expect } from '@jest/globals'
-import type { ConfigMap } from 'kubernetes-types/core/v1.d.ts'
 import { parse } from 'yaml'
+import type { ConfigMap } from '../../../src/kube/objects/types.ts'
 import { MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
 import { serverPlan } from '../../support/controller/harness.ts'
 

@@ -1,5 +1,5 @@
 /** Objects and programs that several tests of real Plans use. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import { HOUR, MINUTE, type Story } from '../../support/controller/story.ts'
 
 export const policy = (spec: object) => ({

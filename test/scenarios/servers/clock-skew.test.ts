@@ -2,7 +2,7 @@
  * The clocks of the machines disagree. RKE2 and K3s write the condition EtcdIsVoter by the clock of
  * the etcd leader's machine.
  */
-import type { NodeCondition } from 'kubernetes-types/core/v1.d.ts'
+import type { NodeCondition } from '../../../src/kube/objects/types.ts'
 import { serverPlan } from '../../support/controller/harness.ts'
 import { HOUR, MINUTE, story } from '../../support/controller/story.ts'
 

@@ -1,6 +1,6 @@
 /** The next nodes run their checks while others are upgraded. */
 import { expect } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
 import {

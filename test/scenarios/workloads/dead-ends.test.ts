@@ -1,8 +1,8 @@
 /** Situations in which protection could wait for itself, or take what cannot come back. */
 import { expect } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import { workloadObjects, type WorkloadSpec } from '../../../src/sandbox/standard-cluster.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
 import {

@@ -1,7 +1,7 @@
 /** Applications in the sandbox, judged by the API server's history of their pods. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { whenAborted } from '../../../src/base/abort.ts'
 import { podReady } from '../../../src/kube/objects/pod-disruption-budget.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import type { WorkloadSpec } from '../../../src/sandbox/standard-cluster.ts'
 import type { World } from '../../support/controller/harness.ts'

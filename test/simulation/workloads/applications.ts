@@ -1,5 +1,5 @@
 /** The applications that a seed chooses from, and how their containers behave. */
-import type { Container } from 'kubernetes-types/core/v1.d.ts'
+import type { Container } from '../../../src/kube/objects/types.ts'
 import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
 import type { WorkloadSpec } from '../../../src/sandbox/standard-cluster.ts'
 import type { Dice } from '../dice.ts'

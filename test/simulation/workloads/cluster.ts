@@ -1,6 +1,6 @@
 /** The cluster of one seed, with its applications, the real controller and the Plans. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { seededRandom } from '../../../src/base/random.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import type { Spawned } from '../../../src/sandbox/spawn.ts'
 import { workloadObjects } from '../../../src/sandbox/standard-cluster.ts'
 import {

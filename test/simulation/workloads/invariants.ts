@@ -1,6 +1,5 @@
 /** What `workloads: Protect` promises, evaluated on the API server's history. */
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Deployment, Pod } from '../../../src/kube/objects/types.ts'
 import { keptOutBy, wantsNode } from '../../../src/sandbox/controllers/matching.ts'
 import { isTrue, type Stored } from '../../../src/sandbox/kinds.ts'
 import type { Write } from '../../../src/sandbox/server/types.ts'

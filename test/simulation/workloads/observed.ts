@@ -1,7 +1,5 @@
 /** The cluster as the API server's history shows it. Reads none of Drover's records. */
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
+import type { Deployment, Node, Pod, PodDisruptionBudget } from '../../../src/kube/objects/types.ts'
 import { controllingOwner, isTrue, type Stored } from '../../../src/sandbox/kinds.ts'
 import type { Write } from '../../../src/sandbox/server/types.ts'
 import { CONTROLLER } from '../../support/controller/harness.ts'

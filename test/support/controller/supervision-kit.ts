@@ -1,5 +1,5 @@
 /** Helpers for stories about supervised upgrades. */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
+import type { Job } from '../../../src/kube/objects/types.ts'
 import type { Story } from './story.ts'
 
 export const IMAGE = 'drover:1'

@@ -1,5 +1,5 @@
 /** Reads the alerts and the dashboard of the optional part for Prometheus and Grafana. */
-import type { ConfigMap } from 'kubernetes-types/core/v1.d.ts'
+import type { ConfigMap } from '../../../src/kube/objects/types.ts'
 import { manifestsOf, only } from './objects.ts'
 
 export interface Alert {

@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { parseAllDocuments } from 'yaml'
 import type {
   ClusterRole,
   ClusterRoleBinding,
   PolicyRule,
   Role,
   RoleBinding,
-} from 'kubernetes-types/rbac/v1.d.ts'
-import { parseAllDocuments } from 'yaml'
+} from '../../../src/kube/objects/types.ts'
 
 export interface Manifest {
   readonly apiVersion: string

@@ -2,8 +2,6 @@
  * Builders of small worlds for tests of the decision. Everything has a default, so that a test
  * gives only what it is about.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { decodePolicy } from '../../../src/api/policy/decode-policy.ts'
 import { parseMemory, type PlanState } from '../../../src/api/state/memory.ts'
 import type { Plan, PlanSpec, PlanStatus } from '../../../src/api/plan/plan.ts'
@@ -15,6 +13,7 @@ import type {
   Work,
 } from '../../../src/api/state/record.ts'
 import { parseSettings } from '../../../src/controller/setup/settings.ts'
+import type { Pod, PodDisruptionBudget } from '../../../src/kube/objects/types.ts'
 import { latestHash } from '../../../src/suc/hash.ts'
 import { pullPodName } from '../../../src/rollout/stages/jobs/pull-pod.ts'
 import type { Decision } from '../../../src/rollout/reconcile/decision.ts'

@@ -1,6 +1,6 @@
 /** Reads the objects that the real SUC wrote. The README in this folder describes them. */
 import { readFileSync } from 'node:fs'
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
+import type { Job } from '../../../src/kube/objects/types.ts'
 import type { Plan } from '../../e2e/kubernetes/cluster.ts'
 
 export type Moment = 'rollout' | 'wedged' | 'complete' | 'failed' | 'paused'

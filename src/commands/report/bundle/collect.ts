@@ -1,5 +1,4 @@
 /** The contents of the file that `drover report --bundle` writes. Its layout is not stable. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { bundleIn } from '../../../api/pods/bundle.ts'
 import { formatTime } from '../../../base/clock.ts'
 import type { Json, JsonObject } from '../../../base/json.ts'
@@ -8,6 +7,7 @@ import type { Process } from '../../../base/process.ts'
 import type { Settings } from '../../../base/settings.ts'
 import { planView } from '../../../controller/watch/views.ts'
 import { leasePath } from '../../../kube/client/lease.ts'
+import type { Pod } from '../../../kube/objects/types.ts'
 import { listRollouts } from '../../history/list.ts'
 import { type Build, buildOf } from '../../install/build.ts'
 import { controllerImageOf } from '../../install/runtime.ts'

@@ -1,6 +1,4 @@
 /** Reads the objects for a bug report. Each list begins with what matters most. */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Event, Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import {
   ANNOTATION_RECORD,
   LABEL_CONTROLLER,
@@ -13,6 +11,7 @@ import type { JsonObject } from '../../../base/json.ts'
 import { firstIf, inOrder, lastIf } from '../../../base/order.ts'
 import { nodeView } from '../../../controller/watch/views.ts'
 import { listReduced } from '../../../kube/client/list-reduced.ts'
+import type { Event, Job, Node, Pod } from '../../../kube/objects/types.ts'
 import { listNodes } from '../../shared/cluster/read.ts'
 import type { BugReportReader } from './reader.ts'
 

@@ -1,5 +1,5 @@
 /** Reads the ends of pods' logs for a bug report. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../../kube/objects/types.ts'
 import type { BugReportReader } from './reader.ts'
 
 const MAX_BYTES = 1024 * 1024

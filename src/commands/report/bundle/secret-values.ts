@@ -1,6 +1,6 @@
 /** Finds the values that must not appear in a bug report, even if a Job has printed them. */
-import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { Json } from '../../../base/json.ts'
+import type { Secret } from '../../../kube/objects/types.ts'
 import { stringsAt } from './mask-fields.ts'
 import { isSensitiveName } from '../../../base/mask-text.ts'
 import type { BugReportReader } from './reader.ts'

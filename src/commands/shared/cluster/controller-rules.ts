@@ -1,12 +1,12 @@
 /** Reads what RBAC allows the controller in all namespaces. An access review would be a write. */
+import type { Client } from '../../../kube/client/client.ts'
+import { listReduced } from '../../../kube/client/list-reduced.ts'
 import type {
   ClusterRole,
   ClusterRoleBinding,
   PolicyRule,
   Subject,
-} from 'kubernetes-types/rbac/v1.d.ts'
-import type { Client } from '../../../kube/client/client.ts'
-import { listReduced } from '../../../kube/client/list-reduced.ts'
+} from '../../../kube/objects/types.ts'
 import { ifAbsent } from './attempt.ts'
 
 const RBAC = '/apis/rbac.authorization.k8s.io/v1'

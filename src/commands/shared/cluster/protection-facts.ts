@@ -2,11 +2,10 @@
  * Reads what decides, apart from pods and budgets, how far the controller can protect workloads.
  * What cannot be read is assumed to be no obstacle.
  */
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import type { Pod, Service } from 'kubernetes-types/core/v1.d.ts'
 import { presentWorkload } from '../../../controller/gather/workload.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { listReduced } from '../../../kube/client/list-reduced.ts'
+import type { Deployment, Pod, Service } from '../../../kube/objects/types.ts'
 import type { PresentWorkload, WorkloadID } from '../../../rollout/reconcile/workload.ts'
 import { replicaSetOf } from '../../../rollout/workloads/identity.ts'
 import { hashSelectedBy, SERVICE_OBSTACLE } from '../../../rollout/workloads/replace-first.ts'

@@ -2,7 +2,6 @@
  * The lists that several commands read. Single objects are listed too, because the controller's
  * role and `drover-viewer` lack `get`.
  */
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { decodePolicy } from '../../../api/policy/decode-policy.ts'
 import { plansPath, policiesPath } from '../../../api/names.ts'
 import type { PolicyView } from '../../../api/policy/policy.ts'
@@ -10,6 +9,7 @@ import type { JsonObject } from '../../../base/json.ts'
 import { nodeView, planView } from '../../../controller/watch/views.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { listReduced } from '../../../kube/client/list-reduced.ts'
+import type { PodDisruptionBudget } from '../../../kube/objects/types.ts'
 import type { NodeView, PlanView } from '../../../rollout/reconcile/cluster-state.ts'
 import { ifAbsent } from './attempt.ts'
 

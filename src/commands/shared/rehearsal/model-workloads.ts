@@ -3,11 +3,11 @@
  * as in a real drain. The rest is assumed: an evicted pod ends, and its replacement becomes Ready
  * on the node with the fewest pods of the same owner, then with the fewest pods overall.
  */
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { LABEL_DETACHED, LABEL_TEMPLATE_HASH } from '../../../api/policy/workloads.ts'
 import { getOrSet } from '../../../base/cached.ts'
 import { databaseOf } from '../../../kube/objects/cloudnative-pg.ts'
 import { budgetsFor, ignoresBudgets } from '../../../kube/objects/pod-disruption-budget.ts'
+import type { PodDisruptionBudget } from '../../../kube/objects/types.ts'
 import type { DrainPod } from '../../../rollout/reconcile/questions.ts'
 import {
   findEvictionObstacles,

@@ -1,8 +1,6 @@
 /**
  * Reads the input of a rehearsal from a cluster, with the caller's permissions. It writes nothing.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { minorName, parseCore, parseVersion } from '../../../api/releases/version.ts'
 import { CommandError, messageOf } from '../../../base/errors.ts'
 import type { Process } from '../../../base/process.ts'
@@ -11,6 +9,7 @@ import { withoutPassword } from '../../../base/url.ts'
 import { decideOnce } from '../../../controller/decide-once.ts'
 import { drainPod } from '../../../controller/gather/drain-pod.ts'
 import { createClient } from '../../../kube/client/client.ts'
+import type { Pod, PodDisruptionBudget } from '../../../kube/objects/types.ts'
 import { channelOf } from '../../../rollout/plans/ask-channel.ts'
 import { reconcileWithPlans } from '../../../rollout/recheck.ts'
 import type { DrainPod, Question, Questions } from '../../../rollout/reconcile/questions.ts'

@@ -1,7 +1,6 @@
 /**
  * Checks whether a controller holds the Lease. Without a leader, the Plans' status is not updated.
  */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_CONTROLLER, LABEL_PLAN, LABEL_ROLE, POLICY_PATH_PREFIX } from '../../../api/names.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Settings } from '../../../base/settings.ts'
@@ -12,6 +11,7 @@ import { isNotFound } from '../../../kube/client/api-error.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { leasePath } from '../../../kube/client/lease.ts'
 import { formatSpan } from '../../../cli/terminal/time-format.ts'
+import type { Pod } from '../../../kube/objects/types.ts'
 import type { Notice } from './view.ts'
 
 const DROVER_LABEL = 'app.kubernetes.io/name=drover'

@@ -1,7 +1,7 @@
 /** The pod that runs the payload's `prepare` on a node whose turn has not come. */
 import { createHash } from 'node:crypto'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { AHEAD_ROLE, LABEL_CONTROLLER, LABEL_ROLE } from '../../../api/names.ts'
+import type { Pod } from '../../../kube/objects/types.ts'
 import { safeName } from '../../../suc/names.ts'
 import { isAllowedStep } from '../../guards/versions.ts'
 import type { NodeView, PodView } from '../../reconcile/cluster-state.ts'

@@ -2,10 +2,10 @@
  * Which pods `kubectl drain` (1.36) would evict, for every `drain` field of a Plan, with SUC's
  * defaults.
  */
-import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import type { DrainSpec } from '../../../api/plan/plan.ts'
 import { upToFive } from '../../../base/text.ts'
 import { matchesSelector, type Selector } from '../../../kube/objects/selector.ts'
+import type { OwnerReference } from '../../../kube/objects/types.ts'
 import { deletesLocalData, drainSelector } from '../../../suc/drain.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 

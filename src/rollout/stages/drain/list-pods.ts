@@ -2,11 +2,10 @@
  * Lists the pods of a node, with a verdict for each. The precheck and the drain itself use the same
  * verdicts.
  */
-import type { Taint } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { DrainSpec } from '../../../api/plan/plan.ts'
 import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import { CORDON_TAINT, untoleratedTaints } from '../../../kube/objects/taints.ts'
+import type { PodDisruptionBudget, Taint } from '../../../kube/objects/types.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import { repairsUnready } from '../../reconcile/unready.ts'

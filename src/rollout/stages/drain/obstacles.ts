@@ -2,7 +2,6 @@
  * Finds the pods that cannot be evicted, and decides whether that resolves by itself. The controller,
  * `drover check` and the rehearsal all ask here.
  */
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import {
   allowsEviction,
   budgetsFor,
@@ -10,6 +9,7 @@ import {
   neverAllowsDisruption,
   syncFailure,
 } from '../../../kube/objects/pod-disruption-budget.ts'
+import type { PodDisruptionBudget } from '../../../kube/objects/types.ts'
 import type { Rules } from '../../policy/rules.ts'
 import { upToThree } from '../../reconcile/events.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'

@@ -1,9 +1,9 @@
 /** Skips the drain of a node whose pods cannot leave, or have nowhere safe to run. */
-import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import { releaseUndoneBy, type RollbackStep } from '../../../api/state/rollback-request.ts'
 import { minorsBetween, parseCore } from '../../../api/releases/version.ts'
 import { isRestartPlan } from '../../../api/state/restart.ts'
 import { taintOutlook, untoleratedTaints } from '../../../kube/objects/taints.ts'
+import type { Taint } from '../../../kube/objects/types.ts'
 import { isCordonedByOthers } from '../../guards/node-in-use.ts'
 import { isVirtual, recordOf, workOn } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'

@@ -1,11 +1,11 @@
 /** The Job that upgrades one node. */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { type Attempt, attemptMark } from '../../../api/state/attempt.ts'
 import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, LABEL_CONTROLLER } from '../../../api/names.ts'
 import type { ContainerSpec, Plan } from '../../../api/plan/plan.ts'
 import type { Work } from '../../../api/state/record.ts'
 import { runsOwnPayload } from '../../../api/policy/supervision.ts'
 import { isRestartPlan } from '../../../api/state/restart.ts'
+import type { Job } from '../../../kube/objects/types.ts'
 import { jobOf } from '../../../suc/job.ts'
 import { withMarks } from '../../../suc/ownership.ts'
 import { jobHostname, type JobInput } from '../../../suc/pod.ts'

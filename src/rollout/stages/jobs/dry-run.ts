@@ -1,6 +1,5 @@
 /** Asks the API server whether it would accept the pod of a Job. */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Job, Pod } from '../../../kube/objects/types.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 

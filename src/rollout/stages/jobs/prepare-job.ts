@@ -1,9 +1,8 @@
 /** The Jobs that run before a node's cordon: the Plan's `prepare`, the check and the backup. */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Container } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_CONTROLLER } from '../../../api/names.ts'
 import type { HostPathVolume } from '../../../api/plan/plan.ts'
 import { isRestartPlan } from '../../../api/state/restart.ts'
+import type { Container, Job } from '../../../kube/objects/types.ts'
 import {
   jobDeadlineSeconds,
   jobTtlSeconds,

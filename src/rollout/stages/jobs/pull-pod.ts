@@ -1,8 +1,8 @@
 /** The pod that pulls the upgrade image onto a node before the node is claimed. */
 import { createHash } from 'node:crypto'
-import type { Pod, PodSpec } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_CONTROLLER, LABEL_PULLS } from '../../../api/names.ts'
 import { withDefaultTag } from '../../../kube/objects/image.ts'
+import type { Pod, PodSpec } from '../../../kube/objects/types.ts'
 import { safeName } from '../../../suc/names.ts'
 import { isWindowsNode, type JobInput, onNode, tolerationsOf } from '../../../suc/pod.ts'
 import { roleLabels } from './labels.ts'

@@ -2,13 +2,12 @@
  * Turns a Job of the stock script into a supervised one: an init container copies the binary out of
  * the Plan's image, and the payload installs it from Drover's image.
  */
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
-import type { Container, EnvVar, PodSpec, VolumeMount } from 'kubernetes-types/core/v1.d.ts'
 import { UNPRIVILEGED, withBundle } from '../../../api/pods/bundle.ts'
 import { ANNOTATION_SUPERVISED, COPY_CONTAINER } from '../../../api/names.ts'
 import type { PayloadCommand, PayloadResult } from '../../../api/pods/payload-result.ts'
 import type { RpmMode } from '../../../api/policy/supervision.ts'
 import { imageBasename } from '../../../kube/objects/image.ts'
+import type { Container, EnvVar, Job, PodSpec, VolumeMount } from '../../../kube/objects/types.ts'
 import type { PayloadImage } from '../../reconcile/cluster-state.ts'
 
 export interface SupervisedPodOptions extends PayloadImage {

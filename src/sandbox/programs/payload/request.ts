@@ -1,5 +1,5 @@
 /** What a pod asks of the payload. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../../kube/objects/types.ts'
 import { splitImage } from '../../machines/images.ts'
 import type { ProgramIo } from '../program.ts'
 import { versionOfTag } from '../upgrade.ts'

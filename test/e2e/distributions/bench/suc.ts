@@ -1,7 +1,7 @@
 /** Upgrades with the real system-upgrade-controller, if the folder of releases has it. */
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { Node } from '../../../../src/kube/objects/types.ts'
 import type { RealCluster } from '../cluster.ts'
 import { writeDocumentedPlans } from '../plans.ts'
 import { RELEASES_VARIABLE, type RealRelease } from '../releases.ts'

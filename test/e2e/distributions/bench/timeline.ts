@@ -1,8 +1,8 @@
 /** Records when each machine passes the steps of its upgrade, whichever program upgrades it. */
 import { readdirSync, statSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { toTagForm } from '../../../../src/api/releases/version.ts'
+import type { Node } from '../../../../src/kube/objects/types.ts'
 import { isReady, type RealCluster } from '../cluster.ts'
 import type { RealMachine } from '../machine.ts'
 import type { RealRelease } from '../releases.ts'

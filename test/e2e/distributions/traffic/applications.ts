@@ -1,5 +1,5 @@
 /** Five HTTP applications, one for each way in which a drain can treat a workload. */
-import type { PodTemplateSpec, VolumeMount } from 'kubernetes-types/core/v1.d.ts'
+import type { PodTemplateSpec, VolumeMount } from '../../../../src/kube/objects/types.ts'
 import type { RealCluster } from '../cluster.ts'
 import type { RealMachine } from '../machine.ts'
 import { TRAFFIC_IMAGE } from '../prepared.ts'

@@ -1,5 +1,5 @@
 /** A client on the pod network of each node. They are a DaemonSet, so no drain interrupts them. */
-import type { Service } from 'kubernetes-types/core/v1.d.ts'
+import type { Service } from '../../../../src/kube/objects/types.ts'
 import type { RealCluster } from '../cluster.ts'
 import type { RealMachine } from '../machine.ts'
 import { TRAFFIC_IMAGE } from '../prepared.ts'

@@ -1,6 +1,6 @@
 /** Records what happens to pods, nodes and services, to explain failed requests. */
 import { setTimeout } from 'node:timers/promises'
-import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Node, Pod } from '../../../../src/kube/objects/types.ts'
 import { isReady, type RealCluster } from '../cluster.ts'
 import type { RealMachine } from '../machine.ts'
 import { watchThrough } from '../server-api.ts'

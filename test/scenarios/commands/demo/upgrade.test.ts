@@ -1,7 +1,6 @@
 /** The demo from start to end, on virtual time. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { readPayloadOptions } from '../../../../src/commands/demo/run.ts'
 import {
   BAD_RELEASE,
@@ -11,6 +10,7 @@ import {
   TIME_LAPSE_MS,
 } from '../../../../src/commands/demo/scenario.ts'
 import { drawStatus } from '../../../../src/commands/shared/view/status-text.ts'
+import type { Pod } from '../../../../src/kube/objects/types.ts'
 import { playDemo } from '../../../support/demo.ts'
 import { terminalSvg } from './terminal-svg.ts'
 

@@ -1,5 +1,3 @@
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { describe, expect, test } from '@jest/globals'
 import { rehearsalText } from '../../../../src/commands/shared/rehearsal/text.ts'
 import type { Snapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
@@ -8,6 +6,7 @@ import {
   type Rehearsal,
   rehearse,
 } from '../../../../src/commands/shared/rehearsal/rehearse.ts'
+import type { Pod, PodDisruptionBudget } from '../../../../src/kube/objects/types.ts'
 import type { ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {
   aBudget,

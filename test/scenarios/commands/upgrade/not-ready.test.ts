@@ -1,7 +1,7 @@
 /** Releases that start, but leave the node without a network plugin (k3s-io/k3s#13031). */
 import { describe, expect, test } from '@jest/globals'
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { parseRecord } from '../../../../src/api/state/record.ts'
+import type { Job } from '../../../../src/kube/objects/types.ts'
 import type { Machine } from '../../../../src/sandbox/machines/model.ts'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { AUTO } from '../../../support/controller/supervision-kit.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { releaseAllNodes } from '../../../../src/controller/release-all.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
+import type { Pod } from '../../../../src/kube/objects/types.ts'
 import { NEW, OLD, settingsFor } from '../../../support/controller/harness.ts'
 import { storyOf } from '../../../support/controller/story-kit.ts'
 import { AUTO, IMAGE } from '../../../support/controller/supervision-kit.ts'

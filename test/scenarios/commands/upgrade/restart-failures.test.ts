@@ -1,6 +1,6 @@
 /** A restart beside failed agents, closed windows, and the Plans that upgrade its nodes. */
 import { describe, expect, test } from '@jest/globals'
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
+import type { Job } from '../../../../src/kube/objects/types.ts'
 import { prometheusMetrics } from '../../../../src/observability/prometheus.ts'
 import { agentPlan, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { IMAGE, PROTECT } from '../../../support/controller/supervision-kit.ts'

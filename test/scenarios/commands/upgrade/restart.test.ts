@@ -1,8 +1,8 @@
 /** `drover restart` against a controller, on virtual time. The machines are the evidence. */
 import { describe, expect, test } from '@jest/globals'
-import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { readRestartFlags } from '../../../../src/commands/restart/run.ts'
 import { compileLabelSelector, matchesSelector } from '../../../../src/kube/objects/selector.ts'
+import type { Job } from '../../../../src/kube/objects/types.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { IMAGE } from '../../../support/controller/supervision-kit.ts'

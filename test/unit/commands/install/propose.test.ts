@@ -1,7 +1,6 @@
 /** What `drover install` writes, keeps and refuses. */
 import { readdirSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { buildAnnotation, buildOf, isOlderBuild } from '../../../../src/commands/install/build.ts'
 import { installConsequences } from '../../../../src/commands/install/describe.ts'
 import { type InstallObject, kindAndName } from '../../../../src/commands/install/manifest.ts'
@@ -13,6 +12,7 @@ import {
 import { proposeRemoval } from '../../../../src/commands/uninstall/remove.ts'
 import { PARTS } from '../../../../src/commands/install/shipped.ts'
 import type { Controller } from '../../../../src/commands/install/controllers.ts'
+import type { Deployment } from '../../../../src/kube/objects/types.ts'
 import { manifestsOf } from '../../../support/manifests/objects.ts'
 import { settings } from '../../../support/rollout/build.ts'
 import { exported, find, requestOf, shipped, surveyOf } from './kit.ts'

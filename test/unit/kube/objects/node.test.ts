@@ -1,5 +1,4 @@
 import { describe, expect, test } from '@jest/globals'
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import {
   provisionerOf,
   etcdVoter,
@@ -10,6 +9,7 @@ import {
   nodeReady,
   nodeRoles,
 } from '../../../../src/kube/objects/node.ts'
+import type { Node } from '../../../../src/kube/objects/types.ts'
 
 const labelled = (labels: Record<string, string>): Node => ({ metadata: { name: 'n', labels } })
 const ready = (status: string): Node => ({

@@ -1,11 +1,10 @@
 import { describe, expect, test } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import {
   allowsEviction,
   budgetsFor,
   disruptionsAllowed,
 } from '../../../../src/kube/objects/pod-disruption-budget.ts'
+import type { Pod, PodDisruptionBudget } from '../../../../src/kube/objects/types.ts'
 
 const pod = (
   phase = 'Running',

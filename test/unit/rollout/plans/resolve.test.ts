@@ -1,7 +1,7 @@
 /** Which version a Plan with a channel upgrades to, and which nodes it selects. */
 import { describe, expect, test } from '@jest/globals'
-import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { Secret } from '../../../../src/kube/objects/types.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type { Fresh } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'

@@ -3,10 +3,9 @@
  * its field.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { PolicyView } from '../../../../src/api/policy/policy.ts'
 import type { DrainTimeoutRecord, NodeRecord } from '../../../../src/api/state/record.ts'
+import type { Pod, PodDisruptionBudget } from '../../../../src/kube/objects/types.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { recheck } from '../../../../src/rollout/recheck.ts'
 import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'

@@ -1,7 +1,6 @@
 /** Reasons of a node that has been taken. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { attemptMark } from '../../../../src/api/state/attempt.ts'
+import type { Pod, PodDisruptionBudget } from '../../../../src/kube/objects/types.ts'
 import { applyJobName } from '../../../../src/suc/names.ts'
 import { prepareJobName } from '../../../../src/suc/names.ts'
 import type { Work } from '../../../../src/api/state/record.ts'

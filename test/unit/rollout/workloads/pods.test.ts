@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import type { PodStatus } from 'kubernetes-types/core/v1.d.ts'
 import { workloadPod } from '../../../../src/controller/gather/workload-pod.ts'
+import type { PodStatus } from '../../../../src/kube/objects/types.ts'
 
 const UNSCHEDULED = { conditions: [{ type: 'PodScheduled', status: 'False' }] }
 

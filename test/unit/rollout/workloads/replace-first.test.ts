@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import type { Pod, Volume } from 'kubernetes-types/core/v1.d.ts'
 import { drainPod } from '../../../../src/controller/gather/drain-pod.ts'
+import type { Pod, Volume } from '../../../../src/kube/objects/types.ts'
 import { workloadOfPod } from '../../../../src/rollout/workloads/identity.ts'
 import {
   obstacleToReplacing,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import type { ConfigMap } from 'kubernetes-types/core/v1.d.ts'
+import type { ConfigMap } from '../../../../src/kube/objects/types.ts'
 import { createComponentClient } from '../../../../src/sandbox/client.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
 import { createFaults, type FaultKind } from '../../../../src/sandbox/faults.ts'

@@ -1,5 +1,11 @@
-import type { Job, JobSpec } from 'kubernetes-types/batch/v1.d.ts'
-import type { Container, Node, Pod, PodSpec } from 'kubernetes-types/core/v1.d.ts'
+import type {
+  Container,
+  Job,
+  JobSpec,
+  Node,
+  Pod,
+  PodSpec,
+} from '../../../../src/kube/objects/types.ts'
 import { type ComponentClient, createComponentClient } from '../../../../src/sandbox/client.ts'
 import {
   createSandbox,

@@ -1,6 +1,11 @@
 import { describe, expect, test } from '@jest/globals'
-import type { Node, Pod, Taint, Toleration } from 'kubernetes-types/core/v1.d.ts'
-import type { LabelSelectorRequirement } from 'kubernetes-types/meta/v1.d.ts'
+import type {
+  LabelSelectorRequirement,
+  Node,
+  Pod,
+  Taint,
+  Toleration,
+} from '../../../../src/kube/objects/types.ts'
 import {
   keptOutBy,
   pinnedTo,

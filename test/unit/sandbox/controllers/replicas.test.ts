@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod } from '../../../../src/kube/objects/types.ts'
 import {
   controllingOwner,
   DEPLOYMENTS,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import type { Container } from 'kubernetes-types/core/v1.d.ts'
+import type { Container } from '../../../../src/kube/objects/types.ts'
 import type { ServedKind } from '../../../../src/sandbox/kinds.ts'
 import { versionOfTag } from '../../../../src/sandbox/programs/upgrade.ts'
 import { apply } from '../../../../src/sandbox/standard-cluster.ts'

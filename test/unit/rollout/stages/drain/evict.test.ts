@@ -1,9 +1,8 @@
 /** Which pods a pass evicts, what it says of those that are left, and when the drain is over. */
 import { describe, expect, test } from '@jest/globals'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { adviceFor } from '../../../../../src/api/reasons/advice.ts'
 import { formatTime } from '../../../../../src/base/clock.ts'
+import type { Pod, PodDisruptionBudget } from '../../../../../src/kube/objects/types.ts'
 import { createReconcile } from '../../../../../src/rollout/reconcile/reconcile.ts'
 import type {
   EvictionAnswer,

@@ -1,7 +1,6 @@
 import { describe, expect, test } from '@jest/globals'
+import type { Pod, PodDisruptionBudget } from '../../../../../src/kube/objects/types.ts'
 import { fc } from '../../../../support/fast-check.ts'
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { DrainSpec } from '../../../../../src/api/plan/plan.ts'
 import { findEvictionObstacles } from '../../../../../src/rollout/stages/drain/obstacles.ts'
 import {
