@@ -1,25 +1,15 @@
 /**
  * `npm run mutants`: breaks the code on purpose. Every hand-picked mutant must be caught, and the
- * generated mutants that survive must be exactly those in survivors.yaml.
+ * generated mutants that survive must be exactly those in survivors/.
  */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { root } from './bundle.ts'
 import { tryGeneratedMutants } from './generated.ts'
 import { tryHandPickedMutants } from './hand-picked.ts'
 import { MUTANTS } from './mutants.ts'
 import type { Identity } from './points.ts'
 import { FOLDERS } from './scope.ts'
 import { isChosen } from './selection.ts'
-import {
-  newSurvivors,
-  parseSurvivors,
-  SURVIVORS_FILE,
-  staleEntries,
-  type Trial,
-  unlisted,
-} from './survivors.ts'
+import { newSurvivors, readSurvivors, staleEntries, type Trial, unlisted } from './survivors.ts'
 
 const { values } = parseArgs({
   options: {
@@ -39,7 +29,7 @@ delete process.env['DROVER_TEST_SEED']
 const matches = (text: string): boolean => values.only.some((part) => text.includes(part))
 const isWanted = ({ file, name }: Identity): boolean => matches(`generated ${file}: ${name}`)
 
-const listed = parseSurvivors(readFileSync(join(root, SURVIVORS_FILE), 'utf8')).filter(isWanted)
+const listed = readSurvivors().filter(isWanted)
 const handPicked = MUTANTS.filter(({ name }) => matches(`hand-picked ${name}`))
 const trials = await runGenerated()
 if (trials.length + listed.length + handPicked.length === 0)

@@ -1,6 +1,5 @@
-import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { newSurvivors, parseSurvivors, staleEntries } from './survivors.ts'
+import { newSurvivors, parseSurvivors, readSurvivors, staleEntries } from './survivors.ts'
 
 const mutant = { file: 'src/a.ts', name: "f: never true: a === '#'" }
 const entry = { ...mutant, kind: 'gap', reason: 'Untested.' }
@@ -35,6 +34,5 @@ test.each([
 })
 
 test('the committed list is valid', () => {
-  const text = readFileSync(new URL('survivors.yaml', import.meta.url), 'utf8')
-  expect(() => parseSurvivors(text)).not.toThrow()
+  expect(readSurvivors).not.toThrow()
 })

@@ -1,10 +1,13 @@
-/** Compares the mutants that survived with the list in survivors.yaml. */
+/** Compares the mutants that survived with the lists in survivors/. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
 import { z } from 'zod'
+import { root } from '../support/root.ts'
 import type { Identity, Point } from './points.ts'
 import { CORE_FILES } from './selection.ts'
 
-export const SURVIVORS_FILE = 'test/mutants/survivors.yaml'
+const SURVIVORS_FOLDER = 'test/mutants/survivors/'
 
 export interface Trial extends Point {
   readonly isCaught: boolean
@@ -13,7 +16,16 @@ export interface Trial extends Point {
 const entrySchema = z.strictObject({
   file: z.string(),
   name: z.string(),
-  kind: z.enum(['equivalent', 'wording', 'scenario', 'gap']),
+  kind: z.enum([
+    // Behavior does not change. The only kind allowed in the core files of selection.ts.
+    'equivalent',
+    // Only the text of a message changes.
+    'wording',
+    // A test elsewhere, named in the reason, was seen to fail with the mutant.
+    'scenario',
+    // A test is missing.
+    'gap',
+  ]),
   reason: z.string().min(1),
 })
 
@@ -21,9 +33,14 @@ export type Survivor = z.infer<typeof entrySchema>
 
 const keyOf = ({ file, name }: Identity): string => `${file}: ${name}`
 
+export const readSurvivors = (): readonly Survivor[] =>
+  readdirSync(join(root, SURVIVORS_FOLDER)).flatMap((file) =>
+    parseSurvivors(readFileSync(join(root, SURVIVORS_FOLDER, file), 'utf8')),
+  )
+
 export function parseSurvivors(text: string): readonly Survivor[] {
   const { data, error } = z.array(entrySchema).safeParse(parse(text))
-  if (error !== undefined) throw new Error(`${SURVIVORS_FILE}: ${z.prettifyError(error)}`)
+  if (error !== undefined) throw new Error(`${SURVIVORS_FOLDER}: ${z.prettifyError(error)}`)
   const keys = new Set<string>()
   for (const entry of data) {
     const key = keyOf(entry)
@@ -44,7 +61,7 @@ export function unlisted(trials: readonly Trial[], listed: readonly Identity[]):
 export function newSurvivors(trials: readonly Trial[], listed: readonly Identity[]): string[] {
   return unlisted(trials, listed).map(({ file, line, name }) => {
     const entry = stringify([{ file, name, kind: 'gap', reason: '' }], { lineWidth: 0 })
-    return `SURVIVED  ${file}:${line}: write a test, or add this to ${SURVIVORS_FILE}:\n${entry}`
+    return `SURVIVED  ${file}:${line}: write a test, or add this to ${SURVIVORS_FOLDER}:\n${entry}`
   })
 }
 
@@ -55,6 +72,6 @@ export function staleEntries(trials: readonly Trial[], listed: readonly Identity
     const trial = byKey.get(key)
     if (trial?.isCaught === false) return []
     const problem = trial === undefined ? 'no such mutant is chosen' : 'a test catches it'
-    return [`STALE     ${key}: ${problem}; remove it from ${SURVIVORS_FILE}`]
+    return [`STALE     ${key}: ${problem}; remove it from ${SURVIVORS_FOLDER}`]
   })
 }
