@@ -84,12 +84,12 @@ function newest(paths) {
 async function pages(esbuild) {
   const { outputFiles } = await esbuild({
     absWorkingDir: root,
-    entryPoints: ['src/commands/shared/fleet/page/fleet.ts'],
+    entryPoints: ['src/commands/view/page/fleet.ts'],
     outdir: PRODUCT.outdir,
     bundle: true,
     write: false,
   })
-  const contents = readFileSync(at('src/commands/shared/view/page.html'))
+  const contents = readFileSync(at('src/commands/view/page.html'))
   return [...outputFiles, { path: at(PRODUCT.outdir, 'page.html'), contents }]
 }
 

@@ -228,7 +228,7 @@ async function check(args) {
   const steps = {
     types: () => exec(bin('tsc'), ['-p', '.']),
     // Only this script runs in a browser.
-    'types of the page': () => exec(bin('tsc'), ['-p', 'src/commands/shared/fleet/page']),
+    'types of the page': () => exec(bin('tsc'), ['-p', 'src/commands/view/page']),
     lint: () =>
       exec(bin('oxlint'), [
         '--type-aware',

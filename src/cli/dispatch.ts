@@ -54,7 +54,7 @@ async function execute(
 ): Promise<number> {
   const commands = commandsOf(program.groups)
   if (argv[0] === '__complete') {
-    const { answer } = await import('../commands/completion/answer.ts')
+    const { answer } = await import('./completion/answer.ts')
     program.out(await answer(argv.slice(1), commands, signal))
     return 0
   }

@@ -17,7 +17,7 @@ export const FOLDERS: readonly string[] = [
  * it.
  */
 const EXCLUDED_PATHS: readonly string[] = [
-  'src/commands/shared/fleet/page/',
+  'src/commands/view/page/',
   'src/payload/machine/linux-',
   'src/payload/rollback/boot/boot-script.ts',
   'test/unit/commands/shared/fleet/hostile-member.test.ts',

@@ -270,7 +270,7 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   // Writes the kubeconfig for the address on which it listens.
   'src/sandbox/listen.ts': ['node:fs/promises'],
   // Reads page.html, which it serves.
-  'src/commands/shared/view/page-server.ts': ['node:fs'],
+  'src/commands/view/page-server.ts': ['node:fs'],
   // The only files through which the payload accesses its machine.
   'src/payload/machine/linux-detach.ts': ['node:child_process', 'node:events', 'node:fs'],
   'src/payload/machine/linux-exec.ts': ['node:child_process'],

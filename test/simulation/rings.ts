@@ -16,7 +16,7 @@ import {
 } from '../../src/commands/demo/rings.ts'
 import { NAMESPACE } from '../../src/commands/demo/scenario.ts'
 import { type RingChannel, ringChannel } from '../../src/commands/channel/channel.ts'
-import { answerChannel } from '../../src/commands/shared/fleet/protocol.ts'
+import { answerChannel } from '../../src/api/releases/channel-protocol.ts'
 import { createClient } from '../../src/kube/client/client.ts'
 import { virtualClock } from '../../src/sandbox/clock.ts'
 import { apply } from '../../src/sandbox/standard-cluster.ts'

@@ -1,5 +1,5 @@
 /** Commands that stop and continue rollouts. */
-import type { ActionName } from '../../commands/shared/actions/actions.ts'
+import type { ActionName } from '../../commands/shared/actions/action.ts'
 import { type CommandModule, type Commands, flag } from '../command.ts'
 import { COMMON_FLAGS, FLEET_FLAGS, RELEASE_ALL_FLAGS } from '../shared-flags.ts'
 
@@ -15,7 +15,7 @@ const SELECTOR = flag(
 )
 
 const action = (name: ActionName) => async (): Promise<CommandModule> =>
-  (await import('../../commands/shared/actions/operator-actions.ts')).actionCommand(name)
+  (await import('../../commands/shared/actions/perform.ts')).actionCommand(name)
 
 export const CONTROL = {
   pause: {

@@ -7,7 +7,7 @@ import { WITHDRAWN_HEADER } from '../../suc/channel.ts'
 import { pollClusters } from '../shared/fleet/identity.ts'
 import { failureText, type Fleet, plansReader } from '../shared/fleet/members.ts'
 import { isOlder } from '../shared/fleet/plan-evidence.ts'
-import { answerChannel, channelNamedIn, failure } from '../shared/fleet/protocol.ts'
+import { answerChannel, channelNamedIn, failure } from '../../api/releases/channel-protocol.ts'
 import {
   channelsOf,
   evidenceIn,

@@ -9,7 +9,7 @@ import {
 import { drainLimitMs } from '../../rollout/stages/drain/time-limit.ts'
 import { obstacleToReplacing } from '../../rollout/workloads/replace-first.ts'
 import type { CheckProblem, Severity } from './result.ts'
-import type { CheckedUpgrade } from './upgrade.ts'
+import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 /** `info` if the Plan does not drain, `warning` if it continues after a timeout. */
 export function worstDrainSeverity(rollout: Rollout, { reconcile }: CheckedUpgrade): Severity {

@@ -17,7 +17,7 @@ import { allowsCrdLoss, crdOverride, crdRisksOf } from '../../rollout/guards/bun
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { mergedOutcome } from './steps.ts'
-import type { CheckedUpgrade } from './upgrade.ts'
+import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 export async function checkCrds(
   client: Client,

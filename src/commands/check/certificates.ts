@@ -13,7 +13,7 @@ import {
   type Validity,
 } from './certificate-events.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
-import { type CheckedUpgrade, nodeRef, versionsOf } from './upgrade.ts'
+import { type CheckedUpgrade, nodeRef, versionsOf } from '../shared/planning/checked-upgrade.ts'
 
 /** A node repeats its warning every 30 minutes. This allows for one that is lost. */
 const MAX_AGE_MS = 60 * 60_000

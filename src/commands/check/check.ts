@@ -43,7 +43,12 @@ import { checkCgroups, checkRisks } from './risks.ts'
 import { checkRollback } from './rollback.ts'
 import { checkSqliteBackup, hasDatastoreEndpoint } from './sqlite.ts'
 import { mergedOutcome, stepsOf } from './steps.ts'
-import { type CheckOptions, plannedUpgrade, type CheckedUpgrade, versionsOf } from './upgrade.ts'
+import {
+  type CheckOptions,
+  plannedUpgrade,
+  type CheckedUpgrade,
+  versionsOf,
+} from '../shared/planning/checked-upgrade.ts'
 import { checkSkew, checkVersionPath } from './versions.ts'
 import { wayBackOf } from './way-back.ts'
 

@@ -7,7 +7,7 @@ import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { goesBack } from '../../rollout/reconcile/rollout.ts'
 import { expectsSupervision } from '../../rollout/supervision/obstacles.ts'
 import type { CheckProblem } from './result.ts'
-import { nodeRef, type CheckedUpgrade } from './upgrade.ts'
+import { nodeRef, type CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 const VARIABLE = 'DROVER_PAYLOAD_ALLOW_DOWNGRADE'
 

@@ -32,7 +32,7 @@ import { asLastPod, type LastPod, lastPodProblem } from './last-pods.ts'
 import { checkOutages } from './outages.ts'
 import { countPod, emptyCensus, type MovingPod, type PodCensus } from './pod-census.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
-import { DEFAULT_DRAIN, type CheckedUpgrade } from './upgrade.ts'
+import { DEFAULT_DRAIN, type CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 /** A page of larger pods is read in smaller parts. */
 const MAX_PAGE_BYTES = 16_000_000

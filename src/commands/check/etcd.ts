@@ -19,7 +19,7 @@ import { componentDown } from '../../rollout/reconcile/control-plane.ts'
 import { attempt, type Read } from '../shared/cluster/attempt.ts'
 import { formatSpan } from '../../cli/terminal/time-format.ts'
 import { type CheckOutcome, type CheckProblem } from './result.ts'
-import { nodeRef, type CheckedUpgrade, versionsOf } from './upgrade.ts'
+import { nodeRef, type CheckedUpgrade, versionsOf } from '../shared/planning/checked-upgrade.ts'
 
 const NO_ETCD = 'no node runs etcd, so the cluster uses SQLite or an external datastore'
 

@@ -10,7 +10,7 @@ import { isAcceptedWorkload } from '../../rollout/workloads/stalls.ts'
 import { type ProtectionFacts, surgeObstacleOf } from '../shared/cluster/protection-facts.ts'
 import type { PodCensus } from './pod-census.ts'
 import type { CheckProblem } from './result.ts'
-import type { CheckedUpgrade } from './upgrade.ts'
+import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 /** What happens to a pod if it turns out to be its workload's only one. */
 export type LastPod = { readonly id: WorkloadID } & (

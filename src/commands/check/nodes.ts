@@ -21,7 +21,7 @@ import { isLongOffline } from '../../rollout/reconcile/offline.ts'
 import { planOfPods, repairsUnready } from '../../rollout/reconcile/unready.ts'
 import { tolerationsOf } from '../../suc/pod.ts'
 import { type CheckOutcome, type CheckProblem } from './result.ts'
-import { nodeRef, type CheckedUpgrade } from './upgrade.ts'
+import { nodeRef, type CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 /** Node conditions, and the taints that the node lifecycle controller adds for them. */
 const PRESSURES = new Map([

@@ -14,7 +14,7 @@ import { worstDrainSeverity } from './budgets.ts'
 import type { PodCensus } from './pod-census.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { type StrandedPod, strandedPodsIn } from './stranded-pods.ts'
-import type { CheckedUpgrade } from './upgrade.ts'
+import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 interface Outages extends CheckOutcome {
   /** The workloads with a pod that fits on no other node. */

@@ -2,7 +2,7 @@
 import { plural, upToFive } from '../../base/text.ts'
 import { type CheckOutcome, type CheckProblem } from './result.ts'
 import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
-import type { CheckedUpgrade } from './upgrade.ts'
+import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 export function checkPlans(
   plans: readonly PlanView[],

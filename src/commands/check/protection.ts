@@ -9,7 +9,7 @@ import {
   readProtectionFacts,
 } from '../shared/cluster/protection-facts.ts'
 import type { CheckOutcome, CheckProblem, ProtectionStatement } from './result.ts'
-import type { CheckedUpgrade } from './upgrade.ts'
+import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 const TURN_ON =
   'Set workloads: Protect in the RolloutPolicy, or DROVER_WORKLOADS=Protect for the controller.'

@@ -12,7 +12,7 @@ import {
 import { isAllowedStep } from '../../rollout/guards/versions.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { mergedOutcome, releaseOrderProblems } from './steps.ts'
-import { nodeRef, type CheckedUpgrade } from './upgrade.ts'
+import { nodeRef, type CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 import { NO_TARGET } from './versions.ts'
 
 /** @param charts the names of the HelmCharts; undefined if they cannot be read */

@@ -20,7 +20,7 @@ import { isServer } from '../../rollout/reconcile/node.ts'
 import { knownObstacle, wantsSupervision } from '../../rollout/supervision/obstacles.ts'
 import { isInstalled } from '../shared/view/leader.ts'
 import type { CheckOutcome, CheckProblem, WayBack } from './result.ts'
-import type { CheckedUpgrade } from './upgrade.ts'
+import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 function rollbackOn(node: NodeView, { intentOf, reconcile }: CheckedUpgrade): Rollback {
   const intent = intentOf(node)

@@ -5,7 +5,7 @@ import type { JsonObject } from '../../base/json.ts'
 import type { Node } from '../../kube/objects/types.ts'
 import { expectsSupervision } from '../../rollout/supervision/obstacles.ts'
 import type { CheckOutcome } from './result.ts'
-import { nodeRef, type CheckedUpgrade } from './upgrade.ts'
+import { nodeRef, type CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 /**
  * K3s publishes its flags, including those of config.yaml, and its variables as JSON. It hides the

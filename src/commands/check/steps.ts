@@ -5,7 +5,12 @@ import type { ClusterState, NodeView } from '../../rollout/reconcile/cluster-sta
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import { isLongOffline } from '../../rollout/reconcile/offline.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
-import { type CheckedUpgrade, type CheckOptions, plannedUpgrade, versionsOf } from './upgrade.ts'
+import {
+  type CheckedUpgrade,
+  type CheckOptions,
+  plannedUpgrade,
+  versionsOf,
+} from '../shared/planning/checked-upgrade.ts'
 
 /** @param whole from the nodes' versions directly to the target */
 export function stepsOf(

@@ -18,7 +18,7 @@ import { isServer, isVirtual, runsRole } from '../../rollout/reconcile/node.ts'
 import { isLongOffline } from '../../rollout/reconcile/offline.ts'
 import { refusedDowngrade } from './downgrades.ts'
 import { type CheckOutcome, type CheckProblem } from './result.ts'
-import { nodeRef, type CheckedUpgrade, versionsOf } from './upgrade.ts'
+import { nodeRef, type CheckedUpgrade, versionsOf } from '../shared/planning/checked-upgrade.ts'
 
 export const NO_TARGET = 'no target version; specify one with --to'
 

@@ -5,9 +5,9 @@ import type { Sandbox, SandboxOptions } from '../../sandbox/cluster.ts'
 import { etcdSnapshot, snapshotDefinition } from '../../sandbox/etcd-snapshots.ts'
 import { ANNOTATION_FAULT } from '../../sandbox/node-faults.ts'
 import { apply } from '../../sandbox/standard-cluster.ts'
-import { SIMULATED_CHANNELS_PATH } from './channels.ts'
-import { withController } from './controller.ts'
-import { type DroverPodOptions, runDroverPods } from './drover-pods.ts'
+import { SIMULATED_CHANNELS_PATH } from '../../cli/simulated-channels.ts'
+import { withController } from '../sandbox/controller.ts'
+import { type DroverPodOptions, runDroverPods } from '../sandbox/drover-pods.ts'
 import { realPayloadProgram } from './real-payload.ts'
 import {
   DEMO_MINOR,

@@ -15,7 +15,7 @@ import { formatSpan } from '../../cli/terminal/time-format.ts'
 import type { View } from '../shared/view/view.ts'
 import { type Availability, measureAvailability } from './availability.ts'
 import { type ReadPayloadOptions, realPayloadProgram } from './real-payload.ts'
-import { CONTROLLER, withController } from './controller.ts'
+import { CONTROLLER, withController } from '../sandbox/controller.ts'
 import {
   AGENT_LABELS,
   AGENTS,

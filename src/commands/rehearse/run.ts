@@ -9,7 +9,7 @@ import { openSession } from '../../cli/connect.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
 import { warnWithoutController } from '../shared/view/no-controller.ts'
 import { printWarnings } from './plan-warnings.ts'
-import { requireManifests } from '../shared/files/read-files.ts'
+import { requireManifests } from '../validate/read-files.ts'
 import { EXIT_TROUBLE, printResult } from '../../cli/output.ts'
 import { rehearsalText } from '../shared/rehearsal/text.ts'
 

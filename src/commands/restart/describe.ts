@@ -7,8 +7,8 @@ import {
   isTrustedEtcdMember,
 } from '../../rollout/reconcile/node.ts'
 import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
-import { drainText } from '../upgrade/describe.ts'
-import type { Inventory } from '../upgrade/inventory.ts'
+import { drainText } from '../shared/execution/describe.ts'
+import type { Inventory } from '../shared/planning/inventory.ts'
 import type { RestartProposal } from './propose.ts'
 
 const namesOf = (nodes: readonly NodeView[]): string => upToFive(nodes.map(({ name }) => name))

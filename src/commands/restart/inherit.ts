@@ -8,9 +8,9 @@ import { selectNodes } from '../../rollout/plans/node-selector.ts'
 import { namesPlan } from '../../rollout/policy/restart-rules.ts'
 import { rulesFor } from '../../rollout/policy/rules.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { upgradesKubernetes } from '../check/upgrade.ts'
-import { cannotRestart } from '../upgrade/error.ts'
-import type { Inventory } from '../upgrade/inventory.ts'
+import { upgradesKubernetes } from '../shared/planning/checked-upgrade.ts'
+import { cannotRestart } from '../shared/planning/error.ts'
+import type { Inventory } from '../shared/planning/inventory.ts'
 
 interface Schedule {
   readonly policy: string | undefined

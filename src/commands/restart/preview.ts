@@ -4,7 +4,7 @@ import { isIncomplete, type Rehearsal, rehearse } from '../shared/rehearsal/rehe
 import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
 import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
 import { type RestartProposal, restartManifest } from './propose.ts'
-import { needsManualAction } from '../upgrade/blocked.ts'
+import { needsManualAction } from '../shared/execution/blocked.ts'
 import { isIntended } from '../shared/view/outcome.ts'
 import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
 import { keyOfPlan } from '../../rollout/reconcile/rollout.ts'

@@ -13,10 +13,10 @@ import {
 import { requireRestartSupported } from './refusals.ts'
 import { watchRestart } from './watch.ts'
 import { dryRunRestart, writeRestart } from './write.ts'
-import { cannotRestart } from '../upgrade/error.ts'
-import { type Inventory, readInventory } from '../upgrade/inventory.ts'
-import { requireController } from '../upgrade/refusals.ts'
-import type { Ending } from '../upgrade/watch.ts'
+import { cannotRestart } from '../shared/planning/error.ts'
+import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
+import { requireController } from '../shared/execution/refusals.ts'
+import type { Ending } from '../shared/execution/watch.ts'
 import { endSentence } from '../../cli/terminal/format.ts'
 import { createClient } from '../../kube/client/client.ts'
 import {
@@ -25,7 +25,7 @@ import {
   UNWRITTEN,
   UPGRADE_EXIT_CODES,
   type UpgradeResult,
-} from '../upgrade/carry-out.ts'
+} from '../shared/execution/carry-out.ts'
 import { type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
 import { serialize, serializeObjects } from '../../cli/output.ts'

@@ -4,7 +4,7 @@ import type { Process } from '../../base/process.ts'
 import { plural } from '../../base/text.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
-import { aftermathOf } from '../upgrade/aftermath.ts'
+import { aftermathOf } from '../shared/execution/aftermath.ts'
 import {
   type Ending,
   isUnseen,
@@ -16,7 +16,7 @@ import {
   type Verdict,
   type WatchOptions,
   watchRollout,
-} from '../upgrade/watch.ts'
+} from '../shared/execution/watch.ts'
 import type { ClusterFollower } from '../shared/view/follow.ts'
 import type { RestartProposal } from './propose.ts'
 

@@ -5,7 +5,7 @@ import type { Client } from '../../kube/client/client.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { recordOf } from '../../rollout/reconcile/node.ts'
 import { NODES_PATH, readNode } from '../shared/cluster/read.ts'
-import { type ActionChange, type Input, unchanged } from '../shared/actions/actions.ts'
+import { type ActionChange, type Input, unchanged } from '../shared/actions/action.ts'
 import { type ChangeResult, plannedChange } from '../shared/actions/apply-changes.ts'
 
 /** @throws CommandError `NotFound` */

@@ -8,12 +8,12 @@ import { plural, upToFive } from '../../base/text.ts'
 import { isServer } from '../../rollout/reconcile/node.ts'
 import { keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
 import { keepsMinorVersion, runsOrInstallsBadRelease } from '../../rollout/stages/drain/skip.ts'
-import { disruptionText, isPaused, settingsText, unreadText } from '../upgrade/describe.ts'
-import type { Inventory } from '../upgrade/inventory.ts'
-import { type PlanChange, nodesInProgress, writesOf } from '../upgrade/propose.ts'
+import { disruptionText, isPaused, settingsText, unreadText } from '../shared/execution/describe.ts'
+import type { Inventory } from '../shared/planning/inventory.ts'
+import { type PlanChange, nodesInProgress, writesOf } from '../shared/planning/propose.ts'
 import type { RollbackProposal } from './propose.ts'
 import { spreadingPlans } from './stop.ts'
-import { missingAnnotations, type SkippedWorker } from '../upgrade/target.ts'
+import { missingAnnotations, type SkippedWorker } from '../shared/planning/target.ts'
 
 const nodesGoingBack = (
   { plan, nodes }: PlanChange,

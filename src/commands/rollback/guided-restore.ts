@@ -14,7 +14,7 @@ import {
   textOutput,
   type UpgradeContext,
   type UpgradeResult,
-} from '../upgrade/carry-out.ts'
+} from '../shared/execution/carry-out.ts'
 import { restoreSteps } from './restore-steps.ts'
 import { restoreText } from './restore-text.ts'
 import { bullets, clusterName } from '../../cli/terminal/terminal.ts'

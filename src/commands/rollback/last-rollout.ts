@@ -16,8 +16,8 @@ import type { ClusterRollout } from '../../rollout/history/cluster-rollouts.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { workOn } from '../../rollout/reconcile/node.ts'
 import { hasCompleteCondition, keyOfPlan, mayHaveRelease } from '../../rollout/reconcile/rollout.ts'
-import { cannotRollBack } from '../upgrade/error.ts'
-import type { PlanChange } from '../upgrade/propose.ts'
+import { cannotRollBack } from '../shared/planning/error.ts'
+import type { PlanChange } from '../shared/planning/propose.ts'
 
 export interface RollbackScope {
   /** The Plans to roll back. */

@@ -4,8 +4,8 @@ import { compareToTarget, parseVersion } from '../../api/releases/version.ts'
 import { boundedText } from '../../rollout/history/before.ts'
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { isLabeledServer } from '../../rollout/reconcile/node.ts'
-import type { PlanChange } from '../upgrade/propose.ts'
-import type { SkippedWorker } from '../upgrade/target.ts'
+import type { PlanChange } from '../shared/planning/propose.ts'
+import type { SkippedWorker } from '../shared/planning/target.ts'
 
 /** The labeled servers, or all nodes if the servers have no Node objects. */
 export const decidingNodes = (nodes: readonly NodeView[]): readonly NodeView[] =>

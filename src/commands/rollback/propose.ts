@@ -23,8 +23,8 @@ import {
 import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { recordOf } from '../../rollout/reconcile/node.ts'
 import { hasCompleteCondition, keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
-import { cannotRollBack } from '../upgrade/error.ts'
-import type { Inventory } from '../upgrade/inventory.ts'
+import { cannotRollBack } from '../shared/planning/error.ts'
+import type { Inventory } from '../shared/planning/inventory.ts'
 import { findRollbackStep } from './last-rollout.ts'
 import { decidingNodes, oddWorkers } from './odd-workers.ts'
 import {
@@ -32,15 +32,15 @@ import {
   existingPlans,
   hasRunningJob,
   type UpgradeProposal,
-} from '../upgrade/propose.ts'
-import { requireNotManagedByRancher } from '../upgrade/refusals.ts'
+} from '../shared/planning/propose.ts'
+import { requireNotManagedByRancher } from '../shared/execution/refusals.ts'
 import {
   distributionOf,
   hasTarget,
   missingAnnotations,
   specHasTarget,
   type Target,
-} from '../upgrade/target.ts'
+} from '../shared/planning/target.ts'
 
 export interface RollbackWish extends RollbackOptions {
   /** Defaults to the version that the last rollout came from. */

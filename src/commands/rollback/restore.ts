@@ -19,9 +19,9 @@ import {
   runsRole,
 } from '../../rollout/reconcile/node.ts'
 import { listNodes } from '../shared/cluster/read.ts'
-import { cannotRollBack } from '../upgrade/error.ts'
-import type { Inventory } from '../upgrade/inventory.ts'
-import { hasRunningJob } from '../upgrade/propose.ts'
+import { cannotRollBack } from '../shared/planning/error.ts'
+import type { Inventory } from '../shared/planning/inventory.ts'
+import { hasRunningJob } from '../shared/planning/propose.ts'
 import type { RollbackProposal } from './propose.ts'
 import {
   agentUpgrader,

@@ -1,13 +1,13 @@
 /** `drover rollback`: checks, rehearses, asks, sets the Plans back and watches. See src/commands/upgrade. */
 import type { Version } from '../../api/releases/version.ts'
 import { shellCommand } from '../../base/shell.ts'
-import { releaseSourceOf } from '../upgrade/release-source.ts'
+import { releaseSourceOf } from '../shared/planning/release-source.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { rollbackChangesText, rollbackConsequences, sourceChangeText } from './describe.ts'
-import { cannotRollBack } from '../upgrade/error.ts'
-import { type Inventory, readInventory } from '../upgrade/inventory.ts'
+import { cannotRollBack } from '../shared/planning/error.ts'
+import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
 import { decidingNodes } from './odd-workers.ts'
-import { type UpgradeProposal, writesOf } from '../upgrade/propose.ts'
+import { type UpgradeProposal, writesOf } from '../shared/planning/propose.ts'
 import { isRollbackServed, proposeRollback, type RollbackWish } from './propose.ts'
 import {
   ownedWrites,
@@ -15,11 +15,11 @@ import {
   requireNotBlocked,
   requireNoOtherManager,
   requireUsablePlans,
-} from '../upgrade/refusals.ts'
+} from '../shared/execution/refusals.ts'
 import { hasChangedServer, mayComeToRestore, reasonForRestore } from './restore.ts'
-import { distributionOf, resolveTarget } from '../upgrade/target.ts'
-import { resolveWanted } from '../upgrade/wanted.ts'
-import { dryRunWrites } from '../upgrade/write.ts'
+import { distributionOf, resolveTarget } from '../shared/planning/target.ts'
+import { resolveWanted } from '../shared/planning/wanted.ts'
+import { dryRunWrites } from '../shared/execution/write.ts'
 import { writeLines } from '../../cli/terminal/write-lines.ts'
 import {
   UNWRITTEN,
@@ -29,7 +29,7 @@ import {
   report,
   textOutput,
   writeAndWatch,
-} from '../upgrade/carry-out.ts'
+} from '../shared/execution/carry-out.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
 import { adviceToStop, type RollbackContext, showRestore, stopRollout } from './guided-restore.ts'

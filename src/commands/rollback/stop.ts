@@ -11,12 +11,12 @@ import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import { slotName } from '../../rollout/reconcile/node.ts'
 import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
 import { readNodes } from '../shared/cluster/read.ts'
-import { isPaused } from '../upgrade/describe.ts'
-import { cannotRollBack } from '../upgrade/error.ts'
-import { storedPlan } from '../upgrade/inventory.ts'
-import { hasRunningJob } from '../upgrade/propose.ts'
+import { isPaused } from '../shared/execution/describe.ts'
+import { cannotRollBack } from '../shared/planning/error.ts'
+import { storedPlan } from '../shared/planning/inventory.ts'
+import { hasRunningJob } from '../shared/planning/propose.ts'
 import type { RollbackProposal } from './propose.ts'
-import { PAUSED_FOR_RESTORE } from '../upgrade/target.ts'
+import { PAUSED_FOR_RESTORE } from '../shared/planning/target.ts'
 
 /** Longer than the controller takes from its last read of the Plan to the start of a Job. */
 const POLL_MS = 5_000

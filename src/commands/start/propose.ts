@@ -17,7 +17,7 @@ import {
   type Input,
   notApplicable,
   unchanged,
-} from '../shared/actions/actions.ts'
+} from '../shared/actions/action.ts'
 import {
   type ChangeResult,
   plannedChange,

@@ -1,7 +1,7 @@
 /** `drover start`: starts a waiting release now, once. */
 import { planStart } from './propose.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from '../../cli/command-line.ts'
-import { performOperation } from '../shared/actions/operator-actions.ts'
+import { performOperation } from '../shared/actions/perform.ts'
 import { continueWithoutReader } from '../../cli/output.ts'
 
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {

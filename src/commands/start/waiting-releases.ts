@@ -27,7 +27,7 @@ import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import { isRolledBack } from '../../rollout/policy/rules.ts'
 import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
 import { hasCompleteCondition, type Rollout } from '../../rollout/reconcile/rollout.ts'
-import { missesPolicy } from '../shared/actions/actions.ts'
+import { missesPolicy } from '../shared/actions/action.ts'
 import { isSet } from '../shared/actions/holds.ts'
 
 export interface WaitingRelease {

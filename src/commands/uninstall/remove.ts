@@ -4,7 +4,7 @@ import { DroverError } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
-import { ownerOf } from '../upgrade/owner.ts'
+import { ownerOf } from '../shared/planning/owner.ts'
 import { bundlesOfJobs, deleteBundlesExcept, listBundleParts } from '../install/bundles.ts'
 import { readControllersIn } from '../install/controllers.ts'
 import {

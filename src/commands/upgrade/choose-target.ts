@@ -1,12 +1,17 @@
 /** Turns the flags of `drover upgrade` into a target, and the path to it. */
-import type { Inventory } from './inventory.ts'
-import { proposeUpgrade } from './propose.ts'
-import { releaseImagesFor } from './release-images.ts'
-import { type ReleaseSource, releaseSourceOf } from './release-source.ts'
-import { findRoute, type UpgradeRoute } from './route.ts'
-import { chosenRelease, exactStep } from './steps.ts'
-import { distributionOf, resolveTarget, type Target, targetBehind } from './target.ts'
-import { resolveStep, resolveWanted } from './wanted.ts'
+import type { Inventory } from '../shared/planning/inventory.ts'
+import { proposeUpgrade } from '../shared/planning/propose.ts'
+import { releaseImagesFor } from '../shared/planning/release-images.ts'
+import { type ReleaseSource, releaseSourceOf } from '../shared/planning/release-source.ts'
+import { findRoute, type UpgradeRoute } from '../shared/planning/route.ts'
+import { chosenRelease, exactStep } from '../shared/planning/steps.ts'
+import {
+  distributionOf,
+  resolveTarget,
+  type Target,
+  targetBehind,
+} from '../shared/planning/target.ts'
+import { resolveStep, resolveWanted } from '../shared/planning/wanted.ts'
 import type { Session } from '../../cli/connect.ts'
 import type { UpgradeRequest } from './flags.ts'
 

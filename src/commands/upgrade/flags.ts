@@ -5,8 +5,8 @@ import { MAX_NAMED_STEPS } from '../../api/state/upgrade-path.ts'
 import { durationToMs, parseDurationWithDays } from '../../kube/objects/duration.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { checkChannelURL } from '../../suc/channel.ts'
-import type { NewPlanOptions } from './new-plans.ts'
-import { type NamedRelease, parseWanted, type Wanted } from './wanted.ts'
+import type { NewPlanOptions } from '../shared/planning/new-plans.ts'
+import { type NamedRelease, parseWanted, type Wanted } from '../shared/planning/wanted.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from '../../cli/command-line.ts'
 
 export interface UpgradeRequest extends NewPlanOptions {

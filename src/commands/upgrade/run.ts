@@ -1,13 +1,13 @@
 /** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. See src/commands/upgrade. */
 import { DroverError } from '../../base/errors.ts'
-import { upgradePathText, revisionsText, stepsAhead } from './describe-path.ts'
-import { releaseSourceOf } from './release-source.ts'
-import type { UpgradeRoute } from './route.ts'
+import { upgradePathText, revisionsText, stepsAhead } from '../shared/planning/describe-path.ts'
+import { releaseSourceOf } from '../shared/planning/release-source.ts'
+import type { UpgradeRoute } from '../shared/planning/route.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { availableText } from './available.ts'
-import { changesText, consequences, omissions } from './describe.ts'
-import { readInventory } from './inventory.ts'
-import { isUpToDate, proposeUpgrade, writesOf } from './propose.ts'
+import { availableText } from '../shared/planning/available.ts'
+import { changesText, consequences, omissions } from '../shared/execution/describe.ts'
+import { readInventory } from '../shared/planning/inventory.ts'
+import { isUpToDate, proposeUpgrade, writesOf } from '../shared/planning/propose.ts'
 import {
   requireController,
   requireEditable,
@@ -15,10 +15,10 @@ import {
   requireNoOtherManager,
   requireStepsSupported,
   requireUsablePlans,
-} from './refusals.ts'
-import { requireImageCheckSupported } from './release-images.ts'
-import { distributionOf, specHasTarget, targetText } from './target.ts'
-import { dryRunWrites } from './write.ts'
+} from '../shared/execution/refusals.ts'
+import { requireImageCheckSupported } from '../shared/planning/release-images.ts'
+import { distributionOf, specHasTarget, targetText } from '../shared/planning/target.ts'
+import { dryRunWrites } from '../shared/execution/write.ts'
 import { capitalize } from '../shared/view/notices.ts'
 import { endSentence } from '../../cli/terminal/format.ts'
 import {
@@ -28,7 +28,7 @@ import {
   type UpgradeResult,
   report,
   writeAndWatch,
-} from './carry-out.ts'
+} from '../shared/execution/carry-out.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
 import { readImageLists } from './image-lists.ts'

@@ -7,7 +7,7 @@ import { type Diagnostic, validate } from './validate.ts'
 import { type CommandLine, UsageError } from '../../cli/command-line.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
 import { outputFormat, printResult } from '../../cli/output.ts'
-import { objectsText, readManifests } from '../shared/files/read-files.ts'
+import { objectsText, readManifests } from './read-files.ts'
 
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
   const format = outputFormat(line)

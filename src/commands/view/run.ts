@@ -2,7 +2,7 @@
 import { linkedController, whenAborted } from '../../base/abort.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { follow } from '../shared/view/follow.ts'
-import { servePage } from '../shared/view/page-server.ts'
+import { servePage } from './page-server.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { isFleet, openSession } from '../../cli/connect.ts'
 import { portOf } from '../../cli/flag-values.ts'

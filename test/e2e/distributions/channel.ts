@@ -1,7 +1,7 @@
 /** A release channel and a webhook on the bridge. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import { answerChannel } from '../../../src/commands/shared/fleet/protocol.ts'
+import { answerChannel } from '../../../src/api/releases/channel-protocol.ts'
 import { BRIDGE_ADDRESS } from '../nodes/layout.ts'
 import type { RealCluster } from './cluster.ts'
 import type { RealRelease } from './releases.ts'

@@ -127,7 +127,7 @@ export function testCommands(commands: () => string, programs: readonly string[]
   test('drover view serves its page', async () => {
     const { child, found } = await start('drover view', /http:\/\/127\.0\.0\.1:\d+\//)
     expect(await (await fetch(found)).text()).toBe(
-      readFileSync('src/commands/shared/view/page.html', 'utf8'),
+      readFileSync('src/commands/view/page.html', 'utf8'),
     )
     expect(await (await fetch(`${found}view.json`)).json()).toMatchObject({ cluster: 'sandbox' })
     expect(await interrupt(child)).toBe(0)

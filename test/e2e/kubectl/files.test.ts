@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from '@jest/globals'
-import { readManifests } from '../../../src/commands/shared/files/read-files.ts'
+import { readManifests } from '../../../src/commands/validate/read-files.ts'
 import { readKubeconfig } from '../../../src/kube/client/kubeconfig-file.ts'
 import { folderWith } from '../../support/cli/folder.ts'
 import { lineOf } from '../../support/cli/line.ts'

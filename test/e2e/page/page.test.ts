@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
-import { type PageServer, servePage } from '../../../src/commands/shared/view/page-server.ts'
+import { type PageServer, servePage } from '../../../src/commands/view/page-server.ts'
 import { drawStatus } from '../../../src/commands/shared/view/status-text.ts'
 import type { Situation, Topic, View } from '../../../src/commands/shared/view/view.ts'
 import { playDemo } from '../../support/demo.ts'

@@ -6,27 +6,27 @@
   kind: gap
   reason: No test checks that the header is absent when nothing is withdrawn.
 
-- file: src/commands/shared/fleet/pages.ts
+- file: src/commands/view/fleet-pages.ts
   name: "fleetSite: always true: !isFollowing"
   kind: gap
   reason: No test opens a cluster's page.
 
-- file: src/commands/shared/fleet/pages.ts
+- file: src/commands/view/fleet-pages.ts
   name: "fleetSite: left out: attempt.unlink()"
   kind: gap
   reason: No test opens the page of a cluster that cannot be read.
 
-- file: src/commands/shared/fleet/pages.ts
+- file: src/commands/view/fleet-pages.ts
   name: "fleetSite: always true: path === '/fleet.json'"
   kind: gap
   reason: No test opens a cluster's page.
 
-- file: src/commands/shared/fleet/pages.ts
+- file: src/commands/view/fleet-pages.ts
   name: "fleetSite: never true: name === undefined"
   kind: gap
   reason: No test opens the page of an unknown cluster.
 
-- file: src/commands/shared/fleet/pages.ts
+- file: src/commands/view/fleet-pages.ts
   name: "standIn: never true: error === undefined"
   kind: gap
   reason: No test opens a cluster's page before the cluster has been read.

@@ -1,7 +1,7 @@
 /** What the commands that control a rollout print, and whether it is true when it is printed. */
 import { expect, test } from '@jest/globals'
 import { parse } from 'yaml'
-import { actionCommand } from '../../../src/commands/shared/actions/operator-actions.ts'
+import { actionCommand } from '../../../src/commands/shared/actions/perform.ts'
 import { lineOf } from '../../support/cli/line.ts'
 import { NAMESPACE, staticCluster, TIMEOUT_MS } from '../../support/cli/static-cluster.ts'
 

@@ -2,7 +2,7 @@
  * The verbs `approve`, `abort`, `resume` and `retry` with what the controller writes into a Plan.
  */
 import { expect } from '@jest/globals'
-import { ACTIONS } from '../../../src/commands/shared/actions/actions.ts'
+import { ACTIONS } from '../../../src/commands/shared/actions/action.ts'
 import { agents, MINUTE, story, type Story } from '../../support/controller/story.ts'
 
 async function steer(s: Story, verb: keyof typeof ACTIONS): Promise<string> {

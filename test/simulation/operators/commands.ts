@@ -1,10 +1,7 @@
 /** Runs Drover's real commands in this process, on the cluster's virtual time. */
 import { DroverError } from '../../../src/base/errors.ts'
 import { formatError } from '../../../src/cli/errors.ts'
-import {
-  actionOperation,
-  performInSession,
-} from '../../../src/commands/shared/actions/operator-actions.ts'
+import { actionOperation, performInSession } from '../../../src/commands/shared/actions/perform.ts'
 import { rollback } from '../../../src/commands/rollback/run.ts'
 import type { Terminal } from '../../../src/cli/terminal/terminal.ts'
 import { upgradeCluster } from '../../../src/commands/upgrade/run.ts'

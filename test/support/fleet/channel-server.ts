@@ -5,7 +5,7 @@ import {
   answerChannel,
   type Channels,
   CHANNELS_PATH,
-} from '../../../src/commands/shared/fleet/protocol.ts'
+} from '../../../src/api/releases/channel-protocol.ts'
 
 export interface ChannelRequest {
   readonly method: string

@@ -1,5 +1,5 @@
 import { createClient } from '../../../src/kube/client/client.ts'
-import type { ActionName } from '../../../src/commands/shared/actions/actions.ts'
+import type { ActionName } from '../../../src/commands/shared/actions/action.ts'
 import { planChanges } from '../../../src/commands/shared/actions/apply-changes.ts'
 import { settingsFor } from '../controller/harness.ts'
 import type { Story } from '../controller/story-kit.ts'

@@ -3,7 +3,7 @@ import { codeOf, messageOf, TransportError } from '../../../base/errors.ts'
 import type { Settings } from '../../../base/settings.ts'
 import { ApiError } from '../../../kube/client/api-error.ts'
 import type { Client } from '../../../kube/client/client.ts'
-import { ACTIONS, type ActionName, type ActionChange, type Input } from './actions.ts'
+import { ACTIONS, type ActionName, type ActionChange, type Input } from './action.ts'
 import { readSubjects, type Targets } from './subjects.ts'
 
 export interface PlannedChange extends ActionChange {

@@ -18,7 +18,7 @@ import { listPolicies, named, NODES_PATH, readNodes } from '../cluster/read.ts'
 import { wavesOf } from '../view/node-rows.ts'
 import { reconcileOf } from '../view/pending-nodes.ts'
 import type { PlanView } from '../../../rollout/reconcile/cluster-state.ts'
-import { ACTIONS, type ActionName, type Input, type Subject } from './actions.ts'
+import { ACTIONS, type ActionName, type Input, type Subject } from './action.ts'
 import { policyInForce } from '../../../rollout/policy/restart-rules.ts'
 
 export type Targets =

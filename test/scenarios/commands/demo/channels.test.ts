@@ -4,8 +4,8 @@ import {
   isSimulatedCluster,
   SIMULATED_CHANNELS_PATH,
   withSimulatedChannels,
-} from '../../../../src/commands/demo/channels.ts'
-import { defaultChannel } from '../../../../src/commands/upgrade/target.ts'
+} from '../../../../src/cli/simulated-channels.ts'
+import { defaultChannel } from '../../../../src/commands/shared/planning/target.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
 
 test.each([

@@ -5,7 +5,7 @@ import {
   ACTIONS,
   type ActionName,
   type Input,
-} from '../../../../../src/commands/shared/actions/actions.ts'
+} from '../../../../../src/commands/shared/actions/action.ts'
 import {
   applyChanges,
   type ChangeResult,

@@ -1,0 +1,270 @@
+/** The text that `drover upgrade` shows before it asks. */
+import type { Prefixes } from '../../../api/reasons/advice.ts'
+import { isOwnImage } from '../../../api/plan/classify.ts'
+import { isAborted } from '../../../api/state/abort.ts'
+import { ANNOTATION_PAUSED } from '../../../api/names.ts'
+import type { Plan } from '../../../api/plan/plan.ts'
+import {
+  compareVersionTexts,
+  isKubernetesVersion,
+  toReleaseForm,
+  toTagForm,
+} from '../../../api/releases/version.ts'
+import { shellCommand } from '../../../base/shell.ts'
+import { plural, upToFive } from '../../../base/text.ts'
+import { formatMs } from '../../../kube/objects/duration.ts'
+import { isVirtual, isServer } from '../../../rollout/reconcile/node.ts'
+import { hasCompleteCondition } from '../../../rollout/reconcile/rollout.ts'
+import { deletesLocalData } from '../../../suc/drain.ts'
+import type { Rehearsal } from '../rehearsal/rehearse.ts'
+import { imageCheckText, registryText } from './describe-images.ts'
+import {
+  pathInManifestsText,
+  revisionsText,
+  soakText,
+  stepsAhead,
+} from '../planning/describe-path.ts'
+import type { Inventory } from '../planning/inventory.ts'
+import { SERVICE_ACCOUNT } from '../planning/new-plans.ts'
+import { type PlanChange, isSetBack, type UpgradeProposal } from '../planning/propose.ts'
+import { ownedWrites } from './refusals.ts'
+import { isBehind, specHasTarget, targetField, targetText } from '../planning/target.ts'
+
+/** Two lines for each Plan. */
+export function changesText({ changes, target }: UpgradeProposal): string[] {
+  const to = targetText(targetField(target))
+  return changes.flatMap((change) => {
+    const {
+      action,
+      plan: { metadata, spec },
+      nodes,
+    } = change
+    const annotation = target.images === undefined ? 'path to' : 'image list for'
+    const update = specHasTarget(spec, target)
+      ? `${annotation} ${to}`
+      : `${targetText(spec)} -> ${to}`
+    const heading = {
+      create: `Create Plan ${metadata.name}: ${to}`,
+      update: `Update Plan ${metadata.name}: ${update}`,
+      none: `Keep Plan ${metadata.name}: ${to}`,
+    }[action]
+    return [
+      `  ${heading}`,
+      `    ${[plural(nodes.length, 'node'), ...settingsText(change)].join(', ')}`,
+    ]
+  })
+}
+
+export const settingsText = ({ plan: { spec }, rules }: PlanChange): string[] => [
+  `${spec.concurrency ?? 0} at a time`,
+  spec.drain !== undefined ? 'drain' : spec.cordon === true ? 'cordon only' : 'no cordon',
+  `image ${spec.upgrade.image}`,
+  ...(spec.window === undefined ? [] : ['maintenance window']),
+  ...(rules.policy === undefined ? [] : [`RolloutPolicy ${rules.policy.name}`]),
+]
+
+/** What happens to pods and to the API. */
+export function disruptionText(
+  changes: readonly PlanChange[],
+  { nodes }: Inventory,
+  restartsServers: boolean,
+): string[] {
+  const apiServers = nodes.filter(({ windows, controlPlane }) => !windows && controlPlane)
+  return [
+    ...(nodes.length === 1
+      ? ['The only node is not drained, because its pods could not run elsewhere.']
+      : drainText(changes)),
+    ...(restartsServers && apiServers.length === 1
+      ? ['The Kubernetes API is unavailable while the only server restarts.']
+      : []),
+  ]
+}
+
+/** What the user may not expect, as sentences. */
+export function consequences(
+  proposal: UpgradeProposal,
+  inventory: Inventory,
+  prefixes: Prefixes,
+): string[] {
+  const { changes, target } = proposal
+  const staysBehind = changes.some(({ rules }) => rules.release.minorsBehind > 0)
+  return [
+    ...(isSetBack(proposal, inventory)
+      ? [`All nodes run ${target.version.text}, so only the Plans are set back.`]
+      : disruptionText(changes, inventory, true)),
+    ...(target.channel === undefined
+      ? []
+      : [
+          `The channel ${staysBehind ? 'leads to' : 'names'} ${target.version.text} now. From now on, Drover installs every new release of this channel without asking, including new minor versions if the channel moves to one. To stop that, run this command with --to.`,
+        ]),
+    ...revisionsText(proposal, inventory),
+    ...soakText(proposal, inventory),
+    ...registryText(proposal, inventory),
+    ...imageCheckText(proposal, inventory),
+    ...new Set(changes.flatMap((change) => aboutRelease(change, proposal))),
+    ...changes.flatMap((change) => aboutPlan(change, proposal, inventory, prefixes)),
+    ...omissions(proposal, inventory),
+  ]
+}
+
+/** The releases that a policy takes on the way to the target. Empty if there is only one step. */
+export function stepsText(
+  changes: readonly PlanChange[],
+  rehearsal: Rehearsal | undefined,
+): string[] {
+  const servers = changes.flatMap(({ nodes }) => nodes.filter(isServer)).map(({ name }) => name)
+  const upgrades = rehearsal?.upgrades.filter(({ node }) => servers.includes(node)) ?? []
+  const versions = upgrades.flatMap(({ version }) => version ?? [])
+  const last = versions.at(-1) ?? ''
+  // A higher version is that of a running Job, which ends before a rollback begins.
+  const steps = [...new Set(versions)].filter((version) => compareVersionTexts(version, last) !== 1)
+  if (steps.length < 2) return []
+  return [`The servers take ${steps.length} steps, and restart for each: ${steps.join(', then ')}.`]
+}
+
+function aboutRelease({ rules }: PlanChange, { target }: UpgradeProposal): string[] {
+  const { minAgeMs, staggerMs, minorsBehind } = rules.release
+  const policy = `RolloutPolicy ${rules.policy?.name}`
+  const delays = minAgeMs + staggerMs > 0
+  if (target.channel === undefined)
+    return delays || minorsBehind > 0
+      ? [`A version given with --to skips minAge, stagger and minorsBehind of ${policy}.`]
+      : []
+  const wait = `${staggerMs > 0 ? 'up to ' : ''}${formatMs(minAgeMs + staggerMs)}`
+  return [
+    ...(minorsBehind > 0
+      ? [`${policy} stays ${plural(minorsBehind, 'minor version')} behind the channel.`]
+      : []),
+    ...(delays
+      ? [`${policy} delays each release by ${wait} from when this cluster first sees it.`]
+      : []),
+  ]
+}
+
+export const isPaused = ({ metadata }: Plan): boolean =>
+  (metadata.annotations[ANNOTATION_PAUSED] ?? 'false') !== 'false'
+
+/** What to know before the printed Plans are applied or committed. */
+export const notesOnManifests = (proposal: UpgradeProposal, inventory: Inventory): string[] => [
+  ...ownedWrites(proposal).map(([problem, where]) => `${problem}. Change the version ${where}.`),
+  ...proposal.changes.flatMap(({ plan }) =>
+    isPaused(plan)
+      ? `Plan ${plan.metadata.name} is paused, but is printed without ${ANNOTATION_PAUSED}. If that annotation is in your file, keep it.`
+      : [],
+  ),
+  ...pathInManifestsText(proposal, inventory),
+  ...revisionsText(proposal, inventory),
+  ...registryText(proposal, inventory),
+  ...omissions(proposal, inventory),
+]
+
+export function drainText(changes: readonly Pick<PlanChange, 'plan' | 'nodes'>[]): string[] {
+  const drains = changes.flatMap(({ plan, nodes }) => (nodes.length > 0 && plan.spec.drain) || [])
+  if (drains.length === 0) return []
+  const losses = [
+    ...(drains.some(deletesLocalData) ? ['Data in their emptyDir volumes is lost.'] : []),
+    ...(drains.some(({ force }) => force === true)
+      ? ['Pods without a controller are deleted and not recreated.']
+      : []),
+    ...(drains.some(({ disableEviction }) => disableEviction === true)
+      ? ['PodDisruptionBudgets are ignored (drain.disableEviction).']
+      : []),
+  ]
+  return [["A drain evicts the node's pods.", ...losses].join(' ')]
+}
+
+function aboutPlan(
+  { action, plan, rules, nodes }: PlanChange,
+  proposal: UpgradeProposal,
+  inventory: Inventory,
+  { command }: Prefixes,
+): string[] {
+  const { target } = proposal
+  const { policies, hasServiceAccount } = inventory
+  const [next = target] = stepsAhead(proposal, inventory)
+  const { metadata, spec, status } = plan
+  const { name, annotations } = metadata
+  const isRetargeted = action === 'update' && status.latestVersion !== toTagForm(next.version.text)
+  const wasAborted = isAborted(annotations, status.latestHash)
+  const isUnfinished = status.latestVersion !== '' && !hasCompleteCondition(status.conditions)
+  const failed = status.nodeCounts?.failed ?? 0
+  const tolerated = (spec.tolerations ?? []).flatMap(({ key = '' }) =>
+    nodes.some(({ taints }) => taints.some((taint) => taint.key === key)) ? key : [],
+  )
+  const sentences: readonly (readonly [applies: boolean, text: string])[] = [
+    [
+      isPaused(plan) || (wasAborted && !isRetargeted),
+      `Plan ${name} stays ${wasAborted && !isRetargeted ? 'aborted' : 'paused'} until you run: ${shellCommand(command, ['resume', name])}`,
+    ],
+    [rules.paused, `Plan ${name} is paused by RolloutPolicy ${rules.policy?.name}.`],
+    [isRetargeted && wasAborted, `Plan ${name} was aborted. The new version starts it again.`],
+    [
+      isRetargeted && isUnfinished && !wasAborted,
+      `Plan ${name} has not finished its rollout of ${toReleaseForm(status.latestVersion)}, which this one replaces.`,
+    ],
+    [
+      isRetargeted && failed > 0 && nodes.some((node) => isBehind(node, target)),
+      `Plan ${name} has ${plural(failed, 'failed node')}, which it will try again.`,
+    ],
+    [
+      action === 'update' && spec.version === undefined && target.channel === undefined,
+      `Plan ${name} will no longer follow its channel.`,
+    ],
+    [
+      action === 'update' && 'kubectl.kubernetes.io/last-applied-configuration' in annotations,
+      `Plan ${name} was applied with kubectl. Update its file too, or applying it again will undo this change.`,
+    ],
+    [
+      action === 'create' && tolerated.length > 0,
+      `The new Plan ${name} also upgrades nodes with these taints: ${upToFive(tolerated)}.`,
+    ],
+    [
+      action === 'create' && policies.length > 0 && rules.policy === undefined && !rules.problem,
+      `No RolloutPolicy applies to the new Plan ${name}.`,
+    ],
+    [
+      action === 'create' && !hasServiceAccount && !spec.prepare && !nodes.every(isServer),
+      `ServiceAccount ${SERVICE_ACCOUNT} does not exist, so Plan ${name} has no prepare step. Its nodes still wait for the servers.`,
+    ],
+    [
+      isOwnImage(spec.upgrade.image) && !isOwnImage(spec.prepare?.image ?? ''),
+      `Plan ${name} checks each machine only after the cordon. To check before, use its upgrade image in spec.prepare, as docs/reference/payload.md shows.`,
+    ],
+  ]
+  return sentences.flatMap(([applies, text]) => (applies ? text : []))
+}
+
+/** Nodes and Plans that are left alone, and what could not be read. */
+export function omissions(
+  { leftOut, others, elsewhere }: UpgradeProposal,
+  inventory: Inventory,
+): string[] {
+  const namesOf = (windows: boolean): string =>
+    upToFive(
+      leftOut.flatMap((node) => (node.windows === windows && !isVirtual(node) ? node.name : [])),
+    )
+  const virtual = upToFive(leftOut.filter(isVirtual).map(({ name }) => name))
+  return [
+    ...(namesOf(false) === ''
+      ? []
+      : [`No Plan selects these nodes, so they will not be upgraded: ${namesOf(false)}.`]),
+    ...(namesOf(true) === '' ? [] : [`Upgrade these Windows nodes manually: ${namesOf(true)}.`]),
+    ...(virtual === '' ? [] : [`These nodes are virtual, so they are left out: ${virtual}.`]),
+    ...others.flatMap(({ metadata, spec }) =>
+      isKubernetesVersion(spec.version ?? '')
+        ? `Plan ${metadata.name} names ${spec.version}, but is not recognized as an upgrade of this cluster and is left alone. If it is one, see docs/plans.md.`
+        : [],
+    ),
+    ...elsewhere.flatMap(({ plan: { metadata }, nodes }) =>
+      nodes.length === 0
+        ? []
+        : `Plan ${metadata.name} in namespace ${metadata.namespace} also upgrades nodes, and is left alone.`,
+    ),
+    ...unreadText(inventory),
+  ]
+}
+
+export const unreadText = ({ forbidden }: Inventory): string[] =>
+  forbidden.length === 0
+    ? []
+    : [`Not considered, because you lack permission to read them: ${forbidden.join('; ')}.`]

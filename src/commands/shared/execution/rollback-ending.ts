@@ -1,0 +1,81 @@
+/** What `drover rollback` says about the nodes when its watch ends. */
+import type { NodeCounts, Plan } from '../../../api/plan/plan.ts'
+import { releasesLeftBy } from '../../../api/state/record.ts'
+import { releaseUndoneBy, type RollbackStep } from '../../../api/state/rollback-request.ts'
+import { runsExactly } from '../../../api/releases/version.ts'
+import { upToFive } from '../../../base/text.ts'
+import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
+import { recordOf } from '../../../rollout/reconcile/node.ts'
+import { manualRollbackText, skippedText } from '../../rollback/describe.ts'
+import type { Target } from '../planning/target.ts'
+
+const AT_REST: ReadonlySet<string> = new Set(['Pending', 'Failed', 'Done'])
+
+const UNCORDON_MS = 10_000
+
+/** Longer than a reboot. */
+const NOT_READY_MS = 600_000
+
+const namesOf = (nodes: readonly NodeView[]): string => upToFive(nodes.map(({ name }) => name))
+
+/** The user has seen which nodes the Plans leave out, and may have named only the agents' Plan. */
+export function rolledBackText(nodes: readonly NodeView[], step: RollbackStep): string {
+  const { from, to } = step
+  const others = nodes.filter(({ kubeletVersion }) => !runsExactly(kubeletVersion, to.text))
+  const bad = others.filter(({ kubeletVersion }) => runsExactly(kubeletVersion, from.text))
+  const doubtful = nodes.filter((node) =>
+    Object.values(recordOf(node).past ?? {})
+      .flatMap(releasesLeftBy)
+      .some((release) => releaseUndoneBy(step, release)),
+  )
+  const installing = nodes.filter((node) =>
+    releaseUndoneBy(step, recordOf(node).work?.target ?? ''),
+  )
+  const groups: readonly (readonly [text: string, nodes: readonly NodeView[]])[] = [
+    [`These others still run ${from.text}`, bad],
+    ['These run another version', others.filter((node) => !bad.includes(node))],
+    ['A failed upgrade may have left its binary on', doubtful],
+    ['Another Plan is still upgrading', installing],
+  ]
+  const exceptions = groups.flatMap(([text, found]) =>
+    found.length === 0 ? [] : `${text}: ${namesOf(found)}`,
+  )
+  return exceptions.length === 0
+    ? `The cluster is back at ${to.text}`
+    : [`The nodes of the Plans are back at ${to.text}`, ...exceptions].join('. ')
+}
+
+interface PartialResult {
+  readonly outcome: 'Incomplete' | 'Stalled'
+  readonly message: string
+  readonly afterMs: number
+}
+
+/**
+ * The Plans never complete while a node is skipped, or down since its upgrade. A node that is down
+ * for another reason may return, and is awaited as in an upgrade.
+ */
+export function nodesBeyondRollback(
+  plans: readonly Plan[],
+  { rollback, skipped = [], unverified = [] }: Target,
+): PartialResult | undefined {
+  const total = (count: keyof NodeCounts): number =>
+    plans.reduce((sum, { status }) => sum + (status.nodeCounts?.[count] ?? 0), 0)
+  const unfinished = total('selected') - total('done')
+  if (rollback === undefined || unfinished === 0) return undefined
+  const statuses = plans.flatMap(({ status }) => status.nodeStatuses ?? [])
+  if (statuses.some(({ phase }) => !AT_REST.has(phase))) return undefined
+  const open = skipped.filter(({ name }) =>
+    statuses.some((node) => node.name === name && node.phase !== 'Done'),
+  )
+  if (open.length === unfinished) {
+    const message = `${skippedText(skipped)}. The other nodes of the Plans are back at ${rollback.to.text}`
+    return { outcome: 'Incomplete', message, afterMs: UNCORDON_MS }
+  }
+  const down = statuses
+    .filter(({ name, reason }) => reason === 'NodeNotReady' && unverified.includes(name))
+    .map(({ name }) => name)
+  if (down.length === 0) return undefined
+  const message = `The rollback is stalled. ${manualRollbackText(down, rollback)}`
+  return { outcome: 'Stalled', message, afterMs: NOT_READY_MS }
+}

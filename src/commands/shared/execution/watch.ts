@@ -1,0 +1,464 @@
+/** Watches the rollout until it has ended, or cannot continue without manual action. */
+import { type PlanState, parseMemory } from '../../../api/state/memory.ts'
+import { ANNOTATION_MEMORY, plansPath } from '../../../api/names.ts'
+import type { ComponentHealth, MissingWorkload, Plan } from '../../../api/plan/plan.ts'
+import type { BlockerReason } from '../../../api/reasons/reasons.ts'
+import { isSameVersion } from '../../../api/policy/release.ts'
+import type { Operation, RollbackRequest } from '../../../api/state/rollback-request.ts'
+import { isAtListedStep } from '../../../api/state/upgrade-path.ts'
+import {
+  compareToTarget,
+  compareVersionTexts,
+  toReleaseForm,
+  type Version,
+} from '../../../api/releases/version.ts'
+import { linkedController } from '../../../base/abort.ts'
+import { CommandError, messageOf, TransportError } from '../../../base/errors.ts'
+import type { Process } from '../../../base/process.ts'
+import type { Settings } from '../../../base/settings.ts'
+import { upToFive } from '../../../base/text.ts'
+import { ApiError } from '../../../kube/client/api-error.ts'
+import { type Client, createClient } from '../../../kube/client/client.ts'
+import { hasCompleteCondition } from '../../../rollout/reconcile/rollout.ts'
+import { readNodes } from '../cluster/read.ts'
+import { type ClusterFollower, type FollowOptions, follow } from '../view/follow.ts'
+import { outcomeOf } from '../view/outcome.ts'
+import type { View } from '../view/view.ts'
+import { isVirtual } from '../../../rollout/reconcile/node.ts'
+import { aftermathOf } from './aftermath.ts'
+import { storedPlan } from '../planning/inventory.ts'
+import { isWithdrawnIn, postponedIn } from './postponed.ts'
+import { replacementsText, withReplacement } from './replacements.ts'
+import { nodesBeyondRollback, rolledBackText } from './rollback-ending.ts'
+import { hasTarget, isBehind, type Target, targetText } from '../planning/target.ts'
+
+export interface Ending {
+  readonly outcome:
+    | 'Upgraded'
+    | 'Scheduled'
+    | 'Incomplete'
+    | 'Failed'
+    | 'Stalled'
+    | 'Aborted'
+    | 'Superseded'
+    | 'TimedOut'
+    | 'Interrupted'
+  /** A sentence without a final period. */
+  readonly message: string
+  /** With `Upgraded`: the target, or the revision that has replaced it. */
+  readonly version?: Version
+  /** With `Upgraded`: what is worse than before. */
+  readonly unhealthy?: readonly ComponentHealth[]
+  readonly workloadsNotReturned?: readonly MissingWorkload[]
+  /** With `Upgraded`: see Aftermath. */
+  readonly failsProtection?: boolean
+}
+
+export interface WatchOptions extends FollowOptions {
+  readonly target: Target
+  readonly timeoutMs: number | undefined
+  /** Called at each poll. `view` is undefined while the status describes an earlier version. */
+  readonly onProgress: (view: View | undefined, notes: readonly string[]) => void
+}
+
+const POLL_MS = 2_000
+/** Trouble must last this long, so that a pause between two nodes is not taken for the end. */
+const SETTLE_MS = 10_000
+/** Several times the longest handover between two replicas. */
+export const NO_CONTROLLER_MS = 300_000
+/** Long enough for a registry's hiccup. The controller reports a stall only after hours. */
+const NO_IMAGE_MS = 600_000
+/** Four times the default interval at which the controller polls a channel. */
+const CHANNEL_MS = 3_600_000
+/** Longer than the restart of a cluster's only server, including a rollback. */
+const UNREACHABLE_MS = 1_800_000
+
+/** An ending that becomes final once it has lasted for `afterMs`. */
+export interface Verdict extends Ending {
+  readonly afterMs: number
+}
+
+export interface RolloutObserver {
+  /** Reads the cluster once. Undefined while the rollout continues. */
+  readonly look: () => Promise<Verdict | undefined>
+  readonly follower: () => ClusterFollower | undefined
+}
+
+export const watchUpgrade = (
+  process: Process,
+  options: WatchOptions,
+  signal: AbortSignal,
+): Promise<Ending> =>
+  watchRollout(process, options, (until) => observeUpgrade(process, options, until), signal)
+
+/** @throws CommandError when the cluster cannot be read for half an hour */
+export async function watchRollout(
+  process: Process,
+  options: Pick<WatchOptions, 'timeoutMs' | 'onProgress'>,
+  observe: (signal: AbortSignal) => RolloutObserver,
+  signal: AbortSignal,
+): Promise<Ending> {
+  const { controller: end, unlink } = linkedController(signal)
+  if (options.timeoutMs !== undefined)
+    process.clock.sleep(options.timeoutMs, end.signal).then(
+      () => end.abort(),
+      () => undefined,
+    )
+  let latest: Ending | undefined
+  try {
+    return await poll(
+      process,
+      options,
+      observe(end.signal),
+      (ending) => (latest = ending),
+      end.signal,
+    )
+  } catch (error) {
+    if (signal.aborted) return { outcome: 'Interrupted', message: 'Stopped watching' }
+    // The time limit is for the nodes. It only shortens the wait for the cluster to settle.
+    if (end.signal.aborted && latest?.outcome === 'Upgraded') return latest
+    if (end.signal.aborted) return { outcome: 'TimedOut', message: 'Timed out while watching' }
+    throw error
+  } finally {
+    unlink()
+    end.abort()
+  }
+}
+
+function observeUpgrade(
+  process: Process,
+  options: WatchOptions,
+  signal: AbortSignal,
+): RolloutObserver {
+  const { target, settings, plans: names, onProgress } = options
+  const client = createClient(process, { signal })
+  let follower: ClusterFollower | undefined
+  // The controller may not know yet that a release that was withdrawn earlier is back.
+  let wasOffered = false
+  let ofNodes: Verdict | undefined
+  const droppedByChannel = (plans: readonly Plan[]): Verdict | undefined => {
+    const isWithdrawn = isWithdrawnIn(plans, target)
+    wasOffered ||= !isWithdrawn
+    if (plans.some(isUnseen) || plans.some(isWorking)) return undefined
+    return isWithdrawn && wasOffered ? withdrawal(plans, target) : delayOf(plans, target)
+  }
+  const look = async (): Promise<Verdict | undefined> => {
+    const plans = await readWatchedPlans(client, settings, names)
+    const edited = editedPlan(plans, names, target)
+    if (edited !== undefined) return edited
+    const { rollback } = target
+    const ended = rollback === undefined ? droppedByChannel(plans) : overtaken(plans, rollback)
+    if (ended !== undefined) return ended
+    const reached = withReplacement(target, plans)
+    const waiting =
+      (rollback && waitForRequest(plans, rollback)) ?? waitForController(plans, reached)
+    if (waiting !== undefined) {
+      onProgress(undefined, [waiting.note])
+      return waiting
+    }
+    // Started only now, so that the status of the previous version is never shown.
+    follower ??= await startFollowing(process, options, signal)
+    const view = follower.view()
+    const isComplete = plans.every(isDone) && view.plans.every(({ complete }) => complete)
+    ofNodes = isComplete ? (ofNodes ?? (await verifyNodes(client, reached))) : undefined
+    if (ofNodes?.outcome !== 'Upgraded') {
+      onProgress(view, [])
+      const beyond = nodesBeyondRollback(plans, target)
+      if (beyond?.outcome === 'Incomplete') return beyond
+      const trouble = troubleOf(plans, view, rollback === undefined ? 'upgrade' : 'rollback')
+      const wasAskedToWait = options.timeoutMs !== undefined || plans.some(waitsOnPurpose)
+      return ofNodes ?? trouble ?? (wasAskedToWait ? undefined : beyond)
+    }
+    const { notes, sentences, ...aftermath } = aftermathOf(plans)
+    onProgress(view, notes)
+    const replaced = rollback === undefined ? replacementsText(plans) : []
+    const message = [ofNodes.message, ...replaced, ...sentences].join('. ')
+    return { ...ofNodes, ...aftermath, message, version: reached.version }
+  }
+  return { look, follower: () => follower }
+}
+
+async function poll(
+  { clock }: Process,
+  { onProgress }: Pick<WatchOptions, 'onProgress'>,
+  { look, follower }: RolloutObserver,
+  onVerdict: (ending: Ending | undefined) => void,
+  signal: AbortSignal,
+): Promise<Ending> {
+  let readAt = clock.mono()
+  let pending: { readonly verdict: Verdict; readonly since: number } | undefined
+  for (; ; await clock.sleep(POLL_MS, signal)) {
+    let verdict: Verdict | undefined
+    try {
+      verdict = await look()
+      readAt = clock.mono()
+    } catch (error) {
+      // Any error may be temporary: an API server that is starting even denies access.
+      signal.throwIfAborted()
+      if (clock.mono() - readAt > UNREACHABLE_MS)
+        throw new CommandError(
+          'ClusterUnreadable',
+          `cannot read the cluster for 30 minutes, so the result of the upgrade is unknown: ${messageOf(error)}`,
+        )
+      onProgress(follower()?.view(), [outageNote(error, follower())])
+    }
+    onVerdict(verdict)
+    if (verdict === undefined) {
+      pending = undefined
+      continue
+    }
+    if (pending === undefined || !continues(pending.verdict, verdict))
+      pending = { verdict, since: clock.mono() }
+    if (clock.mono() - pending.since >= verdict.afterMs) return verdict
+  }
+}
+
+/** All waits after an upgrade count from its last node. */
+const continues = (earlier: Verdict, { outcome, afterMs }: Verdict): boolean =>
+  earlier.outcome === outcome && (outcome === 'Upgraded' || earlier.afterMs === afterMs)
+
+/** A restart causes a series of different errors, none of which is news. */
+function outageNote(error: unknown, follower: ClusterFollower | undefined): string {
+  const restart = follower?.restartText()
+  const isOutage =
+    error instanceof ApiError
+      ? error.status !== 401
+      : error instanceof TransportError && error.hint === undefined
+  return restart !== undefined && isOutage
+    ? `Waiting for the API server. ${restart}`
+    : `Cannot read the cluster, retrying: ${messageOf(error)}`
+}
+
+export async function readWatchedPlans(
+  client: Client,
+  { namespace }: Settings,
+  names: readonly string[],
+): Promise<Plan[]> {
+  const { items } = await client.list(plansPath(namespace))
+  return items
+    .flatMap(storedPlan)
+    .flatMap(({ view }) => (names.includes(view.name) && view.plan) || [])
+}
+
+/** A failed attempt must not leave its watches running. */
+export async function startFollowing(
+  process: Process,
+  options: FollowOptions,
+  signal: AbortSignal,
+): Promise<ClusterFollower> {
+  const { controller, unlink } = linkedController(signal)
+  const client = createClient(process, { signal: controller.signal })
+  return follow(process, client, options, controller.signal).catch((error: unknown) => {
+    unlink()
+    controller.abort()
+    throw error
+  })
+}
+
+function editedPlan(
+  plans: readonly Plan[],
+  names: readonly string[],
+  target: Target,
+): Verdict | undefined {
+  const gone = names.find((name) => !plans.some(({ metadata }) => metadata.name === name))
+  // Removing the image list only overrides its check, and other steps lead to the same target.
+  const edited = plans.find(
+    (plan) => !hasTarget(plan, { ...target, images: undefined, path: undefined }),
+  )
+  const message =
+    gone === undefined
+      ? edited && `Plan ${edited.metadata.name} was changed to ${targetText(edited.spec)}`
+      : `Plan ${gone} was deleted or cannot be parsed`
+  return message === undefined ? undefined : { outcome: 'Superseded', message, afterMs: SETTLE_MS }
+}
+
+const isDone = ({ status }: Plan): boolean => hasCompleteCondition(status.conditions)
+
+export const isUnseen = ({ metadata, status }: Plan): boolean =>
+  status.conditions.length === 0 ||
+  (status.observedGeneration ?? metadata.generation) !== metadata.generation
+
+const isWorking = (plan: Plan): boolean =>
+  stallOf(plan) === undefined && (plan.status.nodeCounts?.inFlight ?? 0) > 0
+
+function withdrawal(plans: readonly Plan[], { version }: Target): Verdict {
+  const isStopped = plans.some(({ status }) => status.leadingHold?.reason === 'ReleaseWithdrawn')
+  const message = `The channel has withdrawn ${version.text}, so no more nodes are upgraded to it`
+  return { outcome: isStopped ? 'Stalled' : 'Superseded', message, afterMs: SETTLE_MS }
+}
+
+/** A release may wait for weeks under the policy, while the Plans are complete at an older one. */
+function delayOf(plans: readonly Plan[], target: Target): Verdict | undefined {
+  const { reason, message, startsAt } = postponedIn(plans, target) ?? {}
+  if (reason === undefined || (AWAITED.has(reason) && !plans.every(isDone))) return undefined
+  const [outcome, state] =
+    reason === 'Superseded'
+      ? (['Superseded', 'was superseded'] as const)
+      : startsAt !== undefined || AWAITED.has(reason)
+        ? (['Scheduled', "waits under the RolloutPolicy's spec.release"] as const)
+        : (['Stalled', 'is stalled'] as const)
+  return { outcome, message: `The upgrade ${state}: ${message}`, afterMs: SETTLE_MS }
+}
+
+function storedRequest({ metadata }: Plan): PlanState['rollback'] {
+  const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
+  return state.ok ? state.memory?.rollback : undefined
+}
+
+/** An annotation does not change a Plan's generation. */
+function waitForRequest(
+  plans: readonly Plan[],
+  { value, from }: RollbackRequest,
+): (Verdict & { readonly note: string }) | undefined {
+  const isSeen = (plan: Plan): boolean =>
+    storedRequest(plan)?.value === value && !isSameVersion(plan.status.latestVersion, from.text)
+  if (plans.every(isSeen)) return undefined
+  return {
+    outcome: 'Stalled',
+    afterMs: NO_CONTROLLER_MS,
+    note: 'Waiting for the controller to read the Plans',
+    message: `The controller did not begin the rollback within ${NO_CONTROLLER_MS / 60_000} minutes. It may be down, or older than this command`,
+  }
+}
+
+/** The channel may already have the next release, which the Plans take as soon as they are back. */
+function overtaken(plans: readonly Plan[], request: RollbackRequest): Verdict | undefined {
+  const stored = plans.map(storedRequest)
+  const next = plans
+    .map(({ status }) => toReleaseForm(status.latestVersion))
+    .find((version) => compareVersionTexts(version, request.from.text) === 1)
+  if (next === undefined || stored.some((entry) => entry?.value !== request.value)) return undefined
+  const afterMs = SETTLE_MS
+  return stored.every((entry) => entry?.phase === 'Served')
+    ? {
+        outcome: 'Upgraded',
+        afterMs,
+        message: `No node of the Plans runs ${request.from.text} any more. They now install ${next} from their channel`,
+      }
+    : {
+        outcome: 'Superseded',
+        afterMs,
+        message: `The Plans now install ${next} from their channel`,
+      }
+}
+
+/** Returns a verdict while the status of a Plan is not about the target yet. */
+function waitForController(
+  plans: readonly Plan[],
+  { version, channel }: Target,
+): (Verdict & { readonly note: string }) | undefined {
+  const isForOlder = (plan: Plan): boolean => {
+    const order = compareToTarget(plan.status.latestVersion, version.text)
+    return isDone(plan) && (channel === undefined ? order !== 0 : (order ?? -1) < 0)
+  }
+  const unseen = plans.some(isUnseen)
+  if (!unseen && !plans.some(isForOlder)) return undefined
+  const [what, afterMs] =
+    unseen || channel === undefined
+      ? ['read the Plans', NO_CONTROLLER_MS]
+      : [`get ${version.text} from the channel`, CHANNEL_MS]
+  return {
+    outcome: 'Stalled',
+    afterMs,
+    note: `Waiting for the controller to ${what}`,
+    message: `The controller did not ${what} within ${afterMs / 60_000} minutes`,
+  }
+}
+
+/** Complete Plans say nothing about the nodes that they do not select. */
+async function verifyNodes(client: Client, target: Target): Promise<Verdict> {
+  const nodes = (await readNodes(client)).filter((node) => !isVirtual(node))
+  if (target.rollback !== undefined)
+    return { outcome: 'Upgraded', message: rolledBackText(nodes, target.rollback), afterMs: 0 }
+  const behind = nodes.filter((node) => isBehind(node, target))
+  const namesOf = (windows: boolean): string =>
+    upToFive(behind.flatMap((node) => (node.windows === windows ? node.name : [])))
+  const { text } = target.version
+  if (namesOf(false) !== '') {
+    const message = `The Plans are complete, but these nodes do not run ${text}: ${namesOf(false)}`
+    return { outcome: 'Incomplete', message, afterMs: 0 }
+  }
+  const windows = behind.length === 0 ? '' : `, except for the Windows nodes ${namesOf(true)}`
+  const ahead = nodes.flatMap(({ name, kubeletVersion }) =>
+    compareToTarget(kubeletVersion, text) === 1 ? name : [],
+  )
+  const newer = ahead.length === 0 ? '' : `. These nodes run a newer version: ${upToFive(ahead)}`
+  return {
+    outcome: 'Upgraded',
+    message: `The cluster is upgraded to ${text}${windows}${newer}`,
+    afterMs: 0,
+  }
+}
+
+/** Waits that an operator is expected to end. A node may stay on hold for weeks. */
+const AWAITED: ReadonlySet<string | undefined> = new Set<BlockerReason>([
+  'Paused',
+  'NamespaceHeld',
+  'AwaitingApproval',
+])
+
+/** Why the Plan cannot continue. */
+function stallOf({ status }: Plan): { reason?: string; message?: string } | undefined {
+  const { conditions, leadingHold } = status
+  // The condition is missing if it is turned off.
+  const stalled = conditions.find(({ type }) => type === 'Stalled')
+  const stall =
+    stalled === undefined
+      ? leadingHold?.endedBy === 'person' && leadingHold
+      : stalled.status === 'True' && stalled
+  return stall && !AWAITED.has(stall.reason) ? stall : undefined
+}
+
+const waitsOnPurpose = ({ status: { leadingHold } }: Plan): boolean =>
+  leadingHold?.endedBy === 'time' || AWAITED.has(leadingHold?.reason)
+
+export function troubleOf(
+  plans: readonly Plan[],
+  view: View,
+  what: Operation,
+): Verdict | undefined {
+  if (view.say.some(({ situation }) => situation === 'NoController' || situation === 'NoLeader'))
+    return {
+      outcome: 'Stalled',
+      message: `The ${what} is stalled: no controller is the leader`,
+      afterMs: NO_CONTROLLER_MS,
+    }
+  if (plans.some(isWorking)) return undefined
+  // Agents report a stall after hours behind the servers, even if those wait on purpose.
+  const isExcused = (reason: string | undefined): boolean =>
+    (reason === 'AheadOfServers' || reason === 'WaitingForPlan') && plans.some(waitsOnPurpose)
+  const stuck = plans.find((plan) => {
+    const stall = stallOf(plan)
+    return stall !== undefined && !isExcused(stall.reason)
+  })
+  if (stuck === undefined) return missingImage(plans)
+  const { reason, message } = stallOf(stuck) ?? {}
+  const [outcome, state] =
+    reason === 'Aborted'
+      ? (['Aborted', 'was aborted'] as const)
+      : outcomeOf(view) === 'failed'
+        ? (['Failed', 'has failed'] as const)
+        : (['Stalled', 'is stalled'] as const)
+  const failure = view.say.find(({ failed }) => failed === true)
+  if (outcome === 'Failed' && failure !== undefined)
+    return { outcome, message: failure.text, afterMs: SETTLE_MS }
+  return {
+    outcome,
+    message: `The ${what} ${state}. Plan ${stuck.metadata.name}: ${message}`,
+    afterMs: SETTLE_MS,
+  }
+}
+
+/** A version that does not exist shows only as an image that cannot be pulled. */
+function missingImage(plans: readonly Plan[]): Verdict | undefined {
+  const plan = plans.find(({ status }) => status.leadingHold?.reason === 'ImageUnavailable')
+  if (plan === undefined) return undefined
+  const advice = isAtListedStep(plan)
+    ? 'Add that image to the registry, or run this command with other steps in --via'
+    : 'If the version is mistyped or has no public image, run this command with the full name of another release, or the Plans will install it if it is ever released'
+  return {
+    outcome: 'Stalled',
+    message: `The upgrade is stalled: ${plan.status.leadingHold?.message}. ${advice}`,
+    afterMs: NO_IMAGE_MS,
+  }
+}
