@@ -2,13 +2,13 @@
  * Measures how the CPU time of a reconcile, `drover status` and `drover explain node` grows with
  * ten times the nodes or the Plans.
  */
+import { systemClock } from '../src/base/clock.ts'
+import { viewOf } from '../src/commands/shared/view/build-view.ts'
 import { createLeaderCache, updateLeaderCache } from '../src/controller/gather/leader-cache.ts'
 import { createRolloutMetrics } from '../src/controller/rollout-metrics.ts'
-import { systemClock } from '../src/base/clock.ts'
 import { noMetrics } from '../src/observability/metrics.ts'
 import { decide } from '../src/rollout/decide.ts'
 import type { ClusterState } from '../src/rollout/reconcile/cluster-state.ts'
-import { viewOf } from '../src/commands/shared/view/build-view.ts'
 import { explainNode } from '../test/support/cli/explain.ts'
 import { commandsOn, type Run } from './command.ts'
 import { type Figure, median } from './figure.ts'

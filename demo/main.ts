@@ -3,16 +3,16 @@
  * server's history.
  */
 import type { Command } from '../src/cli/command.ts'
-import { PRACTICE } from '../src/cli/definitions/practice.ts'
-import { run } from '../src/commands/demo/run.ts'
 import { dispatch } from '../src/cli/dispatch.ts'
+import { DEMO_DEFINITION } from '../src/commands/demo/definition.ts'
+import { run } from '../src/commands/demo/run.ts'
 import { checkPromises } from './promises.ts'
 
 const stop = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.on(signal, () => stop.abort(new Error(`${signal} received`)))
 const demo: Command = {
-  ...PRACTICE.demo,
+  ...DEMO_DEFINITION,
   load: async () => ({ run: (line, signal) => run(line, signal, checkPromises) }),
 }
 const code = await dispatch(

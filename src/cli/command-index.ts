@@ -1,5 +1,6 @@
 /** Finds the command on a command line that may start with flags. */
-import { type Command, findFlag } from './command.ts'
+import type { Command } from './command.ts'
+import { findFlag } from './flag.ts'
 
 export const isHelpFlag = (argument: string): boolean => argument === '--help' || argument === '-h'
 

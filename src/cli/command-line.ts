@@ -1,6 +1,8 @@
 /** A parsed command line, and the errors about it, which cause exit code 2. */
 import { DroverError, flagHint } from '../base/errors.ts'
+import type { Flag, SwitchFlag, ValueFlag } from './flag.ts'
 import { nearestName } from './nearest-name.ts'
+import type { CommonFlag } from './shared-flags.ts'
 
 export class UsageError extends DroverError {
   constructor(message: string, hint?: string, { unknownFlag = false } = {}) {
@@ -38,12 +40,21 @@ export const unexpectedArgument = (command: string, argument: string, flag?: str
     flag === undefined ? seeHelp(command) : flagHint(flag, argument),
   )
 
-export interface CommandLine {
+export type ValueName<Known> = Known extends ValueFlag<infer Name> ? Name : never
+export type SwitchName<Known> = Known extends SwitchFlag<infer Name> ? Name : never
+
+type ByName<Name extends string, Value> = { readonly [Key in Name]?: Value | undefined }
+
+/** Only the flags in `Known` can be read. */
+export interface CommandLine<Known extends Flag = CommonFlag> {
   readonly positionals: readonly string[]
   /** The given flags that take a value, by name. The last value of a repeated flag counts. */
-  readonly values: Readonly<Record<string, string | undefined>>
+  readonly values: ByName<ValueName<Known>, string>
   /** All values of each flag, for flags that can be repeated. */
-  readonly lists: Readonly<Record<string, readonly string[] | undefined>>
+  readonly lists: ByName<ValueName<Known>, readonly string[]>
   /** The given flags that take no value, by name. */
-  readonly flags: Readonly<Record<string, true | undefined>>
+  readonly flags: ByName<SwitchName<Known>, true>
 }
+
+/** For code that parses the line of any command. */
+export type AnyCommandLine = CommandLine<ValueFlag<string> | SwitchFlag<string>>

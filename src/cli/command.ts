@@ -1,26 +1,16 @@
 /** What defines a command. The parser, `--help`, completion and docs/reference/cli.md all use it. */
-import type { CommandLine } from './command-line.ts'
-
-export interface Flag {
-  /** Without the dashes. */
-  readonly name: string
-  readonly short?: string
-  /** Placeholder for the flag's value. Missing if it takes none. */
-  readonly value?: string
-  readonly description: string
-  /** Another long name, which the help does not list. */
-  readonly alias?: string
-}
+import type { AnyCommandLine } from './command-line.ts'
+import type { Flag } from './flag.ts'
 
 /**
- * What a command's file exports. `run` resolves with the exit code; `signal` aborts when the
+ * What a command's run.ts exports. `run` resolves with the exit code; `signal` aborts when the
  * process is asked to stop.
  */
 export interface CommandModule {
-  run(line: CommandLine, signal: AbortSignal): Promise<number>
+  run(line: AnyCommandLine, signal: AbortSignal): Promise<number>
 }
 
-export interface Command {
+export interface CommandDefinition {
   /** One line for the list of commands. */
   readonly about: string
   /** The forms of the command line, without `drover`. */
@@ -39,6 +29,11 @@ export interface Command {
   readonly flagFor?: (argument: string) => string | undefined
   /** `run` gets `--help` too, because only it knows the flags. */
   readonly printsHelp?: true
+}
+
+export type FlagOf<Definition extends CommandDefinition> = Definition['flags'][number]
+
+export interface Command extends CommandDefinition {
   /** Loads the code only when the command is called, so that the others start fast. */
   load(): Promise<CommandModule>
 }
@@ -50,22 +45,7 @@ type NamedCommand = readonly [name: string, command: Command]
 export const listedCommands = (commands: Iterable<NamedCommand>): NamedCommand[] =>
   [...commands].filter(([, { isHidden }]) => isHidden !== true)
 
-/** @param spelling such as `--yes` or `-o, --output json|yaml` */
-export function flag(spelling: string, description: string): Flag {
-  const [, short, name = '', value] = /^(?:-(\w), )?--(\S+)(?: (\S+))?$/.exec(spelling) ?? []
-  return {
-    name,
-    ...(short === undefined ? {} : { short }),
-    ...(value === undefined ? {} : { value }),
-    description,
-  }
-}
-
-/** @param spelling such as `-n` or `--namespace` */
-export const findFlag = (spelling: string, flags: readonly Flag[]): Flag | undefined =>
-  flags.find(
-    ({ name, short, alias }) =>
-      spelling === `--${name}` ||
-      (short !== undefined && spelling === `-${short}`) ||
-      (alias !== undefined && spelling === `--${alias}`),
-  )
+export const commandsOf = (
+  groups: Readonly<Record<string, Commands>>,
+): ReadonlyMap<string, Command> =>
+  new Map(Object.values(groups).flatMap((group) => Object.entries(group)))

@@ -11,14 +11,16 @@ import { createClient } from '../kube/client/client.ts'
 import { connect, kubeconfigFiles } from '../kube/client/config.ts'
 import { inClusterAccess } from '../kube/client/in-cluster.ts'
 import { isFolder } from '../kube/client/kubeconfig-folder.ts'
-import { isSimulatedCluster, withSimulatedChannels } from './simulated-channels.ts'
 import { createOutside } from '../kube/client/outside.ts'
-import { DEFAULT_NAMESPACE, findNamespace } from './find-namespace.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
 import { isPlugin, prefixesOf } from './command-prefix.ts'
+import { DEFAULT_NAMESPACE, findNamespace } from './find-namespace.ts'
+import type { Flag } from './flag.ts'
 import { type OutputFormat, outputFormat } from './output.ts'
+import type { CommonFlag } from './shared-flags.ts'
+import { isSimulatedCluster, withSimulatedChannels } from './simulated-channels.ts'
 
-export interface Session extends CommandLine, Prefixes {
+export interface Session<Known extends Flag = CommonFlag> extends CommandLine<Known>, Prefixes {
   readonly process: Process
   /** The name of the kubeconfig's context. Undefined without a kubeconfig. */
   readonly cluster: string | undefined

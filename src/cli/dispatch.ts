@@ -1,9 +1,8 @@
 /** Runs the command that the command line names, and turns its error into an exit code. */
 import { DroverError, TransportError } from '../base/errors.ts'
+import { type Command, type Commands, commandsOf, listedCommands } from './command.ts'
 import { commandIndex, isHelpFlag } from './command-index.ts'
-import { type CommandLine, unexpectedArgument, unknownCommand } from './command-line.ts'
-import { commandsOf } from '../commands/all-commands.ts'
-import { type Command, type Commands, listedCommands } from './command.ts'
+import { type AnyCommandLine, unexpectedArgument, unknownCommand } from './command-line.ts'
 import { formatError } from './errors.ts'
 import { helpText, overview } from './help.ts'
 import { nameIn } from './references.ts'
@@ -89,7 +88,7 @@ async function parse(
   name: string,
   command: Command,
   argv: readonly string[],
-): Promise<CommandLine> {
+): Promise<AnyCommandLine> {
   const kind = command.arguments
   if (kind === 'unparsed') return { positionals: argv, values: {}, lists: {}, flags: {} }
   const { readCommandLine } = await import('./parse-arguments.ts')

@@ -2,6 +2,7 @@
 import { durationFix } from '../api/schema/suggest.ts'
 import { durationToMs, parseDurationWithDays } from '../kube/objects/duration.ts'
 import { type CommandLine, invalidValue } from './command-line.ts'
+import type { ValueFlag } from './flag.ts'
 
 /** In milliseconds. */
 export function durationOf(flag: string, text: string): number {
@@ -15,5 +16,5 @@ export function countOf(flag: string, text: string, max: number): number {
   throw invalidValue(flag, text, `a number from 0 to ${max}`)
 }
 
-export const portOf = ({ values }: CommandLine): number =>
+export const portOf = ({ values }: CommandLine<ValueFlag<'port'>>): number =>
   countOf('port', values['port'] ?? '0', 65_535)

@@ -1,5 +1,6 @@
 /** The output of `--help`. */
-import { type Command, type Commands, type Flag, listedCommands } from './command.ts'
+import { type CommandDefinition, type Commands, listedCommands } from './command.ts'
+import type { Flag } from './flag.ts'
 
 const WIDTH = 80
 
@@ -8,7 +9,7 @@ export const spellingOf = ({ name, short, value }: Flag): string =>
   `${short === undefined ? '' : `-${short}, `}--${name}${value === undefined ? '' : ` ${value}`}`
 
 /** Returns the output of `drover COMMAND --help`. */
-export function helpText({ usage, description, flags }: Omit<Command, 'load'>): string {
+export function helpText({ usage, description, flags }: CommandDefinition): string {
   const forms = usage.map(
     (form, index) =>
       `${index === 0 ? 'usage:' : '      '} drover ${form}${flags.length === 0 ? '' : ' [flags]'}`,

@@ -1,10 +1,10 @@
 /** Parses a command's arguments, and accepts the same forms as kubectl. */
 import { CommanderError, Option, Command as Parser } from 'commander'
-import { type CommandLine, choicesHint, UsageError } from './command-line.ts'
-import { type Flag, findFlag } from './command.ts'
+import { type AnyCommandLine, choicesHint, UsageError } from './command-line.ts'
+import { findFlag, type Flag } from './flag.ts'
 
 /** @throws UsageError for an invalid argument */
-export function readCommandLine(argv: readonly string[], known: readonly Flag[]): CommandLine {
+export function readCommandLine(argv: readonly string[], known: readonly Flag[]): AnyCommandLine {
   const values: Record<string, string> = {}
   const lists: Record<string, string[]> = {}
   const flags: Record<string, true> = {}

@@ -1,5 +1,5 @@
 /** Flags that several commands share. */
-import { type Flag, flag } from './command.ts'
+import { flag, type ValueFlag } from './flag.ts'
 
 export const OUTPUT = flag('-o, --output json|yaml', 'Print JSON or YAML instead of text.')
 
@@ -22,6 +22,8 @@ export const COMMON_FLAGS = [
   flag('--name NAME', 'Name of the controller. Defaults to system-upgrade-controller.'),
 ]
 
+export type CommonFlag = (typeof COMMON_FLAGS)[number]
+
 /** For the commands that can work with several clusters at once. */
 export const FLEET_FLAGS = [
   ...COMMON_FLAGS,
@@ -31,7 +33,9 @@ export const FLEET_FLAGS = [
   ),
 ]
 
-export const FILE: Flag = {
+export type FleetFlag = (typeof FLEET_FLAGS)[number]
+
+export const FILE: ValueFlag<'file'> = {
   ...flag(
     '-f, --file PATH',
     'A YAML or JSON file with Plans and RolloutPolicies, a directory of such files, or - for standard input. Can be repeated, and can be written as --filename.',
@@ -48,15 +52,3 @@ export const EXIT_CODE = flag(
   '--exit-code',
   'Exit with code 3 if a rollout has failed or is stalled, if the cluster is degraded, or if a rehearsal leaves nodes that are not upgraded.',
 )
-
-/** Of the deprecated `drover release` without a node. */
-export const RELEASE_ALL_FLAGS = [
-  flag(
-    '--all',
-    'Also delete what Drover has recorded about failed nodes, rollouts and upgrades in progress. Running upgrade Jobs continue. Valid only if no node is specified.',
-  ),
-  flag(
-    '--force',
-    'Continue even if a controller still holds the leader election Lease. Valid only if no node is specified.',
-  ),
-]

@@ -2,16 +2,15 @@
  * Loads a release's own code into this process, so that it can run on the current test models and
  * on virtual time.
  */
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import type { rollback } from '../../src/commands/rollback/run.ts'
-import type { readRollbackFlags } from '../../src/commands/upgrade/flags.ts'
+import type { readRollbackFlags } from '../../src/commands/rollback/flags.ts'
 import type { runController } from '../../src/controller/run.ts'
 import type { DEFAULTS } from '../../src/payload/options.ts'
 import type { runPayload } from '../../src/payload/run.ts'
 import type { lineOf } from '../support/cli/line.ts'
 import type { settingsFor } from '../support/controller/harness.ts'
 import { importBundle } from './import-bundle.ts'
+import { pathIn } from './release-paths.ts'
 
 export interface ReleaseCode {
   readonly runController: typeof runController
@@ -26,22 +25,19 @@ export interface ReleaseCode {
   }
 }
 
-/** Where releases keep the controller's test harness, the newest place first. */
-const HARNESSES = ['./test/support/controller/harness.ts', './test/controller/harness.ts']
-
-const ROLLBACK_COMMAND = `
+const rollbackCommandOf = (release: string): string => `
 import { lineOf } from './test/support/cli/line.ts'
-import { readRollbackFlags } from './src/cli/upgrade-flags.ts'
-import { rollback } from './src/cli/rollback.ts'
+import { readRollbackFlags } from '${pathIn(release, 'rollbackFlags')}'
+import { rollback } from '${pathIn(release, 'rollback')}'
 export const rollbackCommand = { lineOf, readRollbackFlags, rollback }
 `
 
 const entryOf = (release: string): string => `
 export { runController } from './src/controller/run.ts'
-export { settingsFor } from '${HARNESSES.find((file) => existsSync(join(release, file)))}'
+export { settingsFor } from '${pathIn(release, 'harness')}'
 export { runPayload } from './src/payload/run.ts'
 export { DEFAULTS as payloadDefaults } from './src/payload/options.ts'
-${existsSync(join(release, 'src/commands/rollback/run.ts')) ? ROLLBACK_COMMAND : ''}
+${pathIn(release, 'rollback') === undefined ? '' : rollbackCommandOf(release)}
 `
 
 /** @param release a folder from `buildRelease` */

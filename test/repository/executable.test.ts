@@ -9,9 +9,9 @@ test('only known source files depend on where the bundle is', () => {
     .filter((path) => /import\.meta|process\.execPath/.test(readFileSync(`src/${path}`, 'utf8')))
   expect(files.toSorted()).toEqual([
     'base/executable.ts',
-    'cli/shipped.ts',
-    'cli/simulate.ts',
-    'commands/fleet/pages.ts',
+    'commands/install/read-shipped.ts',
+    'commands/simulate/run.ts',
+    'commands/view/fleet-pages.ts',
     'commands/view/page-server.ts',
   ])
 })

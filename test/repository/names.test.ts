@@ -7,12 +7,12 @@ const EXPORT = /^export (?:async )?(?:function\*?|const|class|interface|type) (\
 test('an exported name means one thing in all of src', () => {
   const exported = readdirSync('src', { recursive: true, encoding: 'utf8' })
     // The policy's field kinds are imported as a namespace: `f.text`.
-    .filter((file) => file.endsWith('.ts') && file !== 'api/policy-fields.ts')
+    .filter((file) => file.endsWith('.ts') && file !== 'api/policy/policy-fields.ts')
     .flatMap((file) =>
       [...readFileSync(`src/${file}`, 'utf8').matchAll(EXPORT)].map(([, name]) => ({ name, file })),
     )
-    // Every command's file implements `CommandModule`.
-    .filter(({ name, file }) => name !== 'run' || !file.startsWith('cli/'))
+    // Every command's run.ts implements `CommandModule`.
+    .filter(({ name, file }) => name !== 'run' || !/^commands\/[^/]+\/run\.ts$/.test(file))
   const ambiguous = [...groupedBy(exported, ({ name }) => name)].flatMap(([name, places]) => {
     const files = [...new Set(places.map(({ file }) => file))]
     return files.length > 1 ? [`${name}: ${files.join(', ')}`] : []

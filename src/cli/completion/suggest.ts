@@ -1,10 +1,11 @@
 /** Decides what can follow on a command line, from the definitions of the commands. */
-import type { CommandLine } from '../command-line.ts'
+import { type Command, listedCommands } from '../command.ts'
 import { commandIndex } from '../command-index.ts'
-import { type Command, type Flag, findFlag, listedCommands } from '../command.ts'
-import { COMMON_FLAGS } from '../shared-flags.ts'
+import type { CommandLine } from '../command-line.ts'
+import { findFlag, type Flag } from '../flag.ts'
 import { readCommandLine } from '../parse-arguments.ts'
-import { type ReferenceKind, kindOf } from '../references.ts'
+import { kindOf, type ReferenceKind } from '../references.ts'
+import { COMMON_FLAGS } from '../shared-flags.ts'
 
 export type Named = ReferenceKind | 'namespace' | 'context'
 

@@ -2,19 +2,20 @@
 import { whenAborted } from '../../base/abort.ts'
 import { serveHttp } from '../../base/http-server.ts'
 import { pinoLog } from '../../base/pino-log.ts'
-import { ringChannel } from './channel.ts'
+import type { CommandLine } from '../../cli/command-line.ts'
+import { countOf } from '../../cli/flag-values.ts'
 import { channelMetrics } from '../../observability/channel-metrics.ts'
 import { createHealth } from '../../observability/health.ts'
 import { serveObservability } from '../../observability/server.ts'
-import type { CommandLine } from '../../cli/command-line.ts'
-import { countOf } from '../../cli/flag-values.ts'
 import { openFleet } from '../shared/fleet/open-fleet.ts'
+import { ringChannel } from './channel.ts'
+import type { ChannelFlag } from './definition.ts'
 
 /** The first reads may wait for credential plugins. */
 const STUCK_MS = 600_000
 
 /** Runs until the signal aborts, then returns exit code 0. */
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<ChannelFlag>, signal: AbortSignal): Promise<number> {
   const { listen = '127.0.0.1:8080', 'metrics-address': metricsAddress } = line.values
   const fleet = openFleet(line, signal)
   const size = fleet.members.length

@@ -1,26 +1,27 @@
 /** `drover check`: prints whether the cluster is ready for an upgrade. It only reads. */
 import type { Version } from '../../api/releases/version.ts'
-import { createClient } from '../../kube/client/client.ts'
-import { checkCluster } from './check.ts'
-import type { CheckResult } from './result.ts'
-import { checkText } from './text.ts'
-import { readReleaseSource, type ReleaseSource } from '../shared/planning/release-source.ts'
-import { availableText } from '../shared/planning/available.ts'
-import { parseWanted, resolveWanted, type Wanted } from '../shared/planning/wanted.ts'
 import { type CommandLine, UsageError } from '../../cli/command-line.ts'
 import { isFleet, openSession, type Session } from '../../cli/connect.ts'
 import { EXIT_TROUBLE, serialize } from '../../cli/output.ts'
-import { readDescription } from '../install/read-shipped.ts'
 import { ownTerminal, print, type Terminal } from '../../cli/terminal/terminal.ts'
+import { createClient } from '../../kube/client/client.ts'
+import { readDescription } from '../install/read-shipped.ts'
+import { availableText } from '../shared/planning/available.ts'
+import { readReleaseSource, type ReleaseSource } from '../shared/planning/release-source.ts'
+import { parseWanted, resolveWanted, type Wanted } from '../shared/planning/wanted.ts'
+import { checkCluster } from './check.ts'
+import type { CheckFlag } from './definition.ts'
+import type { CheckResult } from './result.ts'
+import { checkText } from './text.ts'
 
 const EXIT_CODES = { Ready: 0, Unknown: 1, NotReady: EXIT_TROUBLE } as const
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<CheckFlag>, signal: AbortSignal): Promise<number> {
   const given = line.values['to']
   const wanted = given === undefined ? undefined : parseWanted(given)
   if (line.flags['list-images']) return runListImages(line, wanted, signal)
   if (await isFleet(line)) {
-    const { checkFleet } = await import('../shared/fleet/results.ts')
+    const { checkFleet } = await import('./fleet.ts')
     return checkFleet(line, (session) => checkFor(wanted, session, signal), signal)
   }
   const session = await openSession(line, signal)
@@ -32,7 +33,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
 }
 
 async function runListImages(
-  line: CommandLine,
+  line: CommandLine<CheckFlag>,
   wanted: Wanted | undefined,
   signal: AbortSignal,
 ): Promise<number> {
@@ -50,7 +51,7 @@ async function runListImages(
 }
 
 export async function check(
-  session: Session,
+  session: Session<CheckFlag>,
   wanted: Wanted | undefined,
   { stdout, isInteractive }: Terminal,
   signal: AbortSignal,
@@ -66,10 +67,16 @@ export async function check(
   return EXIT_CODES[result.verdict]
 }
 
-const sourceOf = ({ process, settings }: Session, signal: AbortSignal): Promise<ReleaseSource> =>
-  readReleaseSource(createClient(process, { signal }), settings)
+const sourceOf = (
+  { process, settings }: Session<CheckFlag>,
+  signal: AbortSignal,
+): Promise<ReleaseSource> => readReleaseSource(createClient(process, { signal }), settings)
 
-async function versionFor(wanted: Wanted, session: Session, signal: AbortSignal): Promise<Version> {
+async function versionFor(
+  wanted: Wanted,
+  session: Session<CheckFlag>,
+  signal: AbortSignal,
+): Promise<Version> {
   if (wanted.is === 'Release') return wanted.version
   const source = await sourceOf(session, signal)
   return (await resolveWanted(wanted, source, session.process, signal)).version
@@ -77,7 +84,7 @@ async function versionFor(wanted: Wanted, session: Session, signal: AbortSignal)
 
 async function checkFor(
   wanted: Wanted | undefined,
-  session: Session,
+  session: Session<CheckFlag>,
   signal: AbortSignal,
 ): Promise<CheckResult> {
   const { process, settings, kubectl } = session
@@ -85,7 +92,10 @@ async function checkFor(
   return checkCluster(process, settings, { to, kubectl }, signal)
 }
 
-async function nextVersions(session: Session, signal: AbortSignal): Promise<readonly string[]> {
+async function nextVersions(
+  session: Session<CheckFlag>,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
   // The check itself reports nodes that cannot be read.
   const source = await sourceOf(session, signal).catch(() => undefined)
   if (source === undefined) return []

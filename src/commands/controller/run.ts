@@ -4,6 +4,7 @@ import { hostname } from 'node:os'
 import { systemClock } from '../../base/clock.ts'
 import { pinoLog } from '../../base/pino-log.ts'
 import type { Process } from '../../base/process.ts'
+import type { CommandLine } from '../../cli/command-line.ts'
 import { newHealth, runController } from '../../controller/run.ts'
 import { parseSettings } from '../../controller/setup/settings.ts'
 import { connect } from '../../kube/client/config.ts'
@@ -11,11 +12,11 @@ import { inClusterAccess } from '../../kube/client/in-cluster.ts'
 import { createOutside } from '../../kube/client/outside.ts'
 import { prometheusMetrics } from '../../observability/prometheus.ts'
 import { serveObservability } from '../../observability/server.ts'
-import type { CommandLine } from '../../cli/command-line.ts'
+import type { ControllerFlag } from './definition.ts'
 
 /** Runs until the signal aborts. Exit code 0 after a clean stop. */
 export async function run(
-  { positionals: argv }: CommandLine,
+  { positionals: argv }: CommandLine<ControllerFlag>,
   signal: AbortSignal,
 ): Promise<number> {
   const { env } = process

@@ -4,34 +4,35 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { systemClock } from '../../base/clock.ts'
 import { silentLog } from '../../base/log.ts'
+import { type CommandLine, UsageError } from '../../cli/command-line.ts'
+import { readCommandLine } from '../../cli/parse-arguments.ts'
 import { withSimulatedChannels } from '../../cli/simulated-channels.ts'
+import { print } from '../../cli/terminal/terminal.ts'
+import { createOutside } from '../../kube/client/outside.ts'
+import { createSandbox } from '../../sandbox/cluster.ts'
+import { openToUser } from '../../sandbox/interactive.ts'
+import { listen } from '../../sandbox/listen.ts'
+import { PAYLOAD_DEFINITION } from '../payload/definition.ts'
+import { payloadOptions } from '../payload/run.ts'
+import { exportKubeconfig, logTo } from '../sandbox/run.ts'
+import { openFleetScreen } from '../shared/fleet/screen.ts'
+import { openScreen } from '../shared/view/screen.ts'
+import type { DemoFlag } from './definition.ts'
 import { FLEET_INTRODUCTION, fleetDemo } from './fleet.ts'
 import { instructions, PRACTICE_CLUSTER, preparePractice } from './practice.ts'
 import { AGENTS, FROM, HEARTBEAT_MS, NAMESPACE, SEED, SERVERS, TIME_LAPSE_MS } from './scenario.ts'
 import { passed, verdictLines } from './summary.ts'
 import { timeLapseClock } from './time-lapse.ts'
 import { buildCluster, type DemoOptions, demoUpgrade } from './upgrade.ts'
-import { createOutside } from '../../kube/client/outside.ts'
-import { createSandbox } from '../../sandbox/cluster.ts'
-import { openToUser } from '../../sandbox/interactive.ts'
-import { listen } from '../../sandbox/listen.ts'
-import { openScreen } from '../shared/view/screen.ts'
-import { type CommandLine, UsageError } from '../../cli/command-line.ts'
-import { openFleetScreen } from '../shared/fleet/status.ts'
-import { PAYLOAD } from '../payload/definition.ts'
-import { readCommandLine } from '../../cli/parse-arguments.ts'
-import { payloadOptions } from '../payload/run.ts'
-import { exportKubeconfig, logTo } from '../sandbox/run.ts'
-import { print } from '../../cli/terminal/terminal.ts'
 
 const printLines = (lines: readonly string[]): void => print(process.stdout, lines)
 
 export const readPayloadOptions: DemoOptions['readPayloadOptions'] = (args, env) =>
-  payloadOptions(readCommandLine(args, PAYLOAD.flags), env).options
+  payloadOptions(readCommandLine(args, PAYLOAD_DEFINITION.flags), env).options
 
 /** Returns 0 if all checks pass, 1 if not. `check` adds checks to the summary. */
 export async function run(
-  { flags }: CommandLine,
+  { flags }: CommandLine<DemoFlag>,
   signal: AbortSignal,
   check?: DemoOptions['check'],
 ): Promise<number> {

@@ -1,35 +1,36 @@
 /** `drover explain`: prints all reasons why a node or a Plan does not progress. It only reads. */
 import { CommandError, notFound } from '../../base/errors.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
+import { type CommandLine, seeHelp, UsageError } from '../../cli/command-line.ts'
+import { openSession, type Session } from '../../cli/connect.ts'
+import { printResult } from '../../cli/output.ts'
+import { kindOf, nameIn, type ReferenceKind } from '../../cli/references.ts'
+import { endSentence } from '../../cli/terminal/format.ts'
+import { widthOf, wrapMessage } from '../../cli/terminal/wrap-message.ts'
 import { decideOnce } from '../../controller/decide-once.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { leasePath } from '../../kube/client/lease.ts'
 import type { Lease } from '../../kube/objects/types.ts'
 import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
+import { listReplicasCommand } from '../shared/view/leader.ts'
+import { warnWithoutController } from '../shared/view/no-controller.ts'
+import { outlookNotices } from '../shared/view/outlook-notices.ts'
+import type { ExplainFlag } from './definition.ts'
 import {
   type ExplainedBlocker,
   type NodeExplanation,
-  type NodeInPlan,
   nodeExplanation,
+  type NodeInPlan,
   type PlanExplanation,
   planExplanation,
 } from './explanation.ts'
-import { listReplicasCommand } from '../shared/view/leader.ts'
-import { outlookNotices } from '../shared/view/outlook-notices.ts'
-import { endSentence } from '../../cli/terminal/format.ts'
-import { type CommandLine, seeHelp, UsageError } from '../../cli/command-line.ts'
-import { openSession, type Session } from '../../cli/connect.ts'
-import { warnWithoutController } from '../shared/view/no-controller.ts'
-import { printResult } from '../../cli/output.ts'
-import { type ReferenceKind, kindOf, nameIn } from '../../cli/references.ts'
-import { widthOf, wrapMessage } from '../../cli/terminal/wrap-message.ts'
 
 /** For a Plan that no controller has started yet, or that is between two steps. */
 const NOT_BLOCKED = 'not blocked; the rollout will continue as long as the controller is running'
 
 /** @throws when the node or Plan does not exist, or no controller is the leader */
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<ExplainFlag>, signal: AbortSignal): Promise<number> {
   const subject = subjectOf(line.positionals)
   const session = await openSession(line, signal)
   try {
@@ -81,7 +82,7 @@ export function subjectOf(
 
 /** Also reads everything that the controller reads, so that missing permissions cause an error. */
 async function printLeader(
-  { process: own, settings, output, kubectl }: Session,
+  { process: own, settings, output, kubectl }: Session<ExplainFlag>,
   signal: AbortSignal,
 ): Promise<number> {
   const { namespace, name } = settings

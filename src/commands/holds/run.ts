@@ -1,12 +1,13 @@
 /** `drover holds`: lists what operators have stopped. It only reads. */
-import { createClient } from '../../kube/client/client.ts'
-import { type Hold, holdsOf, readHoldSources } from '../shared/actions/holds.ts'
-import { writeLines } from '../../cli/terminal/write-lines.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession } from '../../cli/connect.ts'
 import { printResult } from '../../cli/output.ts'
+import { writeLines } from '../../cli/terminal/write-lines.ts'
+import { createClient } from '../../kube/client/client.ts'
+import { type Hold, holdsOf, readHoldSources } from '../shared/actions/holds.ts'
+import type { HoldsFlag } from './definition.ts'
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<HoldsFlag>, signal: AbortSignal): Promise<number> {
   const session = await openSession(line, signal)
   try {
     const { output, settings } = session

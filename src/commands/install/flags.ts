@@ -1,11 +1,12 @@
 /** Validates the command line of `drover install`. */
+import { choicesHint, type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
+import { durationOf } from '../../cli/flag-values.ts'
+import { parseImage } from '../../kube/objects/image.ts'
+import type { InstallFlag } from './definition.ts'
 import { SUC_NAME } from './manifest.ts'
 import type { InstallRequest } from './propose.ts'
 import type { Source } from './runtime.ts'
-import { PARTS, type Part } from './shipped.ts'
-import { parseImage } from '../../kube/objects/image.ts'
-import { choicesHint, type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
-import { durationOf } from '../../cli/flag-values.ts'
+import { type Part, PARTS } from './shipped.ts'
 
 export interface InstallFlags extends InstallRequest {
   readonly timeoutMs: number
@@ -15,7 +16,7 @@ const NAMESPACE = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/
 const SECRET = /^[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?$/
 
 /** @throws UsageError */
-export function readInstallFlags({ values, lists, flags }: CommandLine): InstallFlags {
+export function readInstallFlags({ values, lists, flags }: CommandLine<InstallFlag>): InstallFlags {
   const { namespace, name = SUC_NAME } = values
   if (name !== SUC_NAME) throw invalidValue('name', name, SUC_NAME)
   if (namespace !== undefined && !NAMESPACE.test(namespace))
@@ -38,7 +39,10 @@ export function readInstallFlags({ values, lists, flags }: CommandLine): Install
   }
 }
 
-function sourceIn({ image, 'base-image': baseImage }: CommandLine['values']): Source | undefined {
+function sourceIn({
+  image,
+  'base-image': baseImage,
+}: CommandLine<InstallFlag>['values']): Source | undefined {
   if (image !== undefined && baseImage !== undefined)
     throw new UsageError('flag --base-image cannot be used with --image')
   if (image !== undefined) {
@@ -53,7 +57,7 @@ function sourceIn({ image, 'base-image': baseImage }: CommandLine['values']): So
   return { from: 'Bundle', baseImage }
 }
 
-const partsIn = (flag: string, lists: CommandLine['lists']): Part[] =>
+const partsIn = (flag: 'with' | 'without', lists: CommandLine<InstallFlag>['lists']): Part[] =>
   (lists[flag] ?? [])
     .flatMap((list) => list.split(','))
     .map((word) => {

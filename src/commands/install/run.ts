@@ -1,10 +1,33 @@
 /** `drover install`: shows the changes, asks, writes them and waits. See src/commands/install. */
+import type { CommandLine } from '../../cli/command-line.ts'
+import { namespaceIn, openSession, type Session } from '../../cli/connect.ts'
+import { DEFAULT_NAMESPACE } from '../../cli/find-namespace.ts'
+import {
+  continueWithoutReader,
+  outputFormat,
+  serialize,
+  serializeObjects,
+} from '../../cli/output.ts'
+import { endSentence } from '../../cli/terminal/format.ts'
+import {
+  bullets,
+  clusterName,
+  ownTerminal,
+  print,
+  type Terminal,
+} from '../../cli/terminal/terminal.ts'
 import { requireSupportedKubernetes } from '../../controller/setup/kubernetes-version.ts'
+import { type Client, createClient } from '../../kube/client/client.ts'
+import { capitalize } from '../shared/view/notices.ts'
+import { readLabeledNodes, requireSupportedArchitecture } from './architecture.ts'
 import { buildText } from './build.ts'
-import { objectChangesText, installConsequences } from './describe.ts'
+import type { InstallFlag } from './definition.ts'
+import { installConsequences, objectChangesText } from './describe.ts'
+import { type InstallFlags, readInstallFlags } from './flags.ts'
 import { cannotInstall } from './manifest.ts'
 import { performInstallation } from './perform.ts'
 import { exportedObjects, type InstallProposal, proposeInstallation } from './propose.ts'
+import { readShipped } from './read-shipped.ts'
 import {
   requireFreeRoleNames,
   requireNoDowngrade,
@@ -14,37 +37,15 @@ import {
   requireSamePlans,
   requireServedKinds,
 } from './refusals.ts'
-import { readLabeledNodes, requireSupportedArchitecture } from './architecture.ts'
 import type { Shipped } from './shipped.ts'
 import { isSucRunning, readSurvey, type Survey } from './survey.ts'
 import { dryRunChanges } from './write.ts'
-import { type Client, createClient } from '../../kube/client/client.ts'
-import { DEFAULT_NAMESPACE } from '../../cli/find-namespace.ts'
-import { capitalize } from '../shared/view/notices.ts'
-import { endSentence } from '../../cli/terminal/format.ts'
-import type { CommandLine } from '../../cli/command-line.ts'
-import { namespaceIn, openSession, type Session } from '../../cli/connect.ts'
-import { type InstallFlags, readInstallFlags } from './flags.ts'
-import {
-  continueWithoutReader,
-  outputFormat,
-  serialize,
-  serializeObjects,
-} from '../../cli/output.ts'
-import { readShipped } from './read-shipped.ts'
-import {
-  bullets,
-  clusterName,
-  ownTerminal,
-  print,
-  type Terminal,
-} from '../../cli/terminal/terminal.ts'
 
 /** The keys are the values of `outcome` in the JSON output. */
 const EXIT_CODES = { Installed: 0, Updated: 0, DryRun: 0, Declined: 1 } as const
 
 interface Context {
-  readonly session: Session
+  readonly session: Session<InstallFlag>
   readonly shipped: Shipped
   readonly request: InstallFlags
   readonly client: Client
@@ -62,7 +63,7 @@ interface Result extends Prepared {
   readonly leader?: string
 }
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<InstallFlag>, signal: AbortSignal): Promise<number> {
   const request = readInstallFlags(line)
   const shipped = readShipped()
   if (line.flags['export']) {
@@ -88,7 +89,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
 
 /** For `drover upgrade`. Returns false if the user declines. */
 export async function offerInstallation(
-  session: Session,
+  session: Session<InstallFlag>,
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -114,7 +115,7 @@ const dataOf = ({ outcome, leader, survey, installation }: Result, { build }: Sh
 })
 
 export async function installController(
-  session: Session,
+  session: Session<InstallFlag>,
   shipped: Shipped,
   request: InstallFlags,
   terminal: Terminal,

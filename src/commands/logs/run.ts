@@ -1,23 +1,24 @@
 /** `drover logs`: prints the logs of a node's upgrade. It only reads. */
 import { once } from 'node:events'
 import { stripControlCharacters } from '../../base/plain-text.ts'
-import { createClient } from '../../kube/client/client.ts'
-import { type LogEvent, nodeLogs } from './node-logs.ts'
-import { plainLogLine } from '../../cli/terminal/format.ts'
-import { writeLines } from '../../cli/terminal/write-lines.ts'
 import {
   type CommandLine,
   invalidValue,
   seeHelp,
-  UsageError,
   unexpectedArgument,
+  UsageError,
 } from '../../cli/command-line.ts'
 import { openSession } from '../../cli/connect.ts'
 import { type OutputFormat, serialize } from '../../cli/output.ts'
 import { nameIn } from '../../cli/references.ts'
+import { plainLogLine } from '../../cli/terminal/format.ts'
+import { writeLines } from '../../cli/terminal/write-lines.ts'
+import { createClient } from '../../kube/client/client.ts'
+import type { LogsFlag } from './definition.ts'
+import { type LogEvent, nodeLogs } from './node-logs.ts'
 
 /** @throws DroverError `LogUnavailable` when a log is missing */
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<LogsFlag>, signal: AbortSignal): Promise<number> {
   const [node, extra] = line.positionals
   if (node === undefined) throw new UsageError('a node name is required', seeHelp('logs'))
   if (extra !== undefined) throw unexpectedArgument('logs', extra)

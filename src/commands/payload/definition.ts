@@ -1,7 +1,7 @@
-/** The help and the flags of `drover payload`. */
-import { type Command, flag } from '../../cli/command.ts'
+import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
+import { flag } from '../../cli/flag.ts'
 
-export const PAYLOAD: Omit<Command, 'load'> = {
+export const PAYLOAD_DEFINITION = {
   about: 'Upgrade RKE2 or K3s on this machine (used inside upgrade images)',
   usage: [
     'payload upgrade',
@@ -110,4 +110,7 @@ export const PAYLOAD: Omit<Command, 'load'> = {
       "Number of crashes of the service, or of RKE2's kubelet or a static pod, after which the upgrade fails, provided that they span at least the duration given by --down. Set to 0 to disable this check. Defaults to 4.",
     ),
   ],
-}
+  isHidden: true,
+} as const satisfies CommandDefinition
+
+export type PayloadFlag = FlagOf<typeof PAYLOAD_DEFINITION>

@@ -1,34 +1,36 @@
 /** `drover payload`: the program that upgrades the machine it runs on. */
-import { isPinnedImage } from '../../api/state/image-list.ts'
-import { durationFix } from '../../api/schema/suggest.ts'
 import { RPM_MODES } from '../../api/policy/supervision.ts'
+import { durationFix } from '../../api/schema/suggest.ts'
+import { isPinnedImage } from '../../api/state/image-list.ts'
 import { systemClock } from '../../base/clock.ts'
-import { parseDuration } from '../../kube/objects/duration.ts'
-import { linuxHost } from '../../payload/machine/linux-host.ts'
-import { DEFAULTS, type PayloadOptions } from '../../payload/options.ts'
-import { readAttempt } from '../../payload/machine/pod-info.ts'
-import { runImageCheck, runPayload } from '../../payload/run.ts'
-import { standBy } from '../../payload/rollback/standby.ts'
-import { writeLines } from '../../cli/terminal/write-lines.ts'
 import {
   type CommandLine,
   invalidValue,
-  UsageError,
+  type SwitchName,
   unexpectedArgument,
   unknownCommand,
+  UsageError,
+  type ValueName,
 } from '../../cli/command-line.ts'
-import { PAYLOAD } from './definition.ts'
 import { helpText } from '../../cli/help.ts'
 import { continueWithoutReader } from '../../cli/output.ts'
+import { writeLines } from '../../cli/terminal/write-lines.ts'
+import { parseDuration } from '../../kube/objects/duration.ts'
+import { linuxHost } from '../../payload/machine/linux-host.ts'
+import { readAttempt } from '../../payload/machine/pod-info.ts'
+import { DEFAULTS, type PayloadOptions } from '../../payload/options.ts'
+import { standBy } from '../../payload/rollback/standby.ts'
+import { runImageCheck, runPayload } from '../../payload/run.ts'
+import { PAYLOAD_DEFINITION, type PayloadFlag } from './definition.ts'
 
 const COMMANDS = ['upgrade', 'prepare', 'standby', 'images', 'restart', 'prepare-restart'] as const
 const MAX_MS = 86_400_000
 
 /** Returns one of the exit codes in src/payload/refusal.ts. */
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<PayloadFlag>, signal: AbortSignal): Promise<number> {
   const [given, ...positionals] = line.positionals
   if (given === undefined || given === 'help') {
-    process.stdout.write(helpText(PAYLOAD))
+    process.stdout.write(helpText(PAYLOAD_DEFINITION))
     return given === undefined ? 2 : 0
   }
   const command = COMMANDS.find((name) => name === given)
@@ -65,7 +67,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
 
 /** @throws UsageError that names the flag */
 export function payloadOptions(
-  { values, flags }: CommandLine,
+  { values, flags }: CommandLine<PayloadFlag>,
   env: Readonly<Record<string, string | undefined>>,
 ): {
   readonly options: PayloadOptions
@@ -73,13 +75,13 @@ export function payloadOptions(
 } {
   const variable = (name: string) =>
     env[`DROVER_PAYLOAD_${name.toUpperCase().replaceAll('-', '_')}`]
-  const text = (name: string): string | undefined => {
+  const text = (name: ValueName<PayloadFlag>): string | undefined => {
     const value = values[name] ?? variable(name)
     return value === '' ? undefined : value
   }
-  const flag = (name: string): boolean =>
+  const flag = (name: SwitchName<PayloadFlag>): boolean =>
     flags[name] === true || oneOf(name, variable(name) || 'false', ['true', 'false']) === 'true'
-  const time = (name: string, byDefault: number): number => {
+  const time = (name: ValueName<PayloadFlag>, byDefault: number): number => {
     const given = text(name)
     if (given === undefined) return byDefault
     const duration = parseDuration(given)

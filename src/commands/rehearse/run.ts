@@ -1,19 +1,20 @@
 /** `drover rehearse`: simulates rollouts and prints the result. It only reads from the cluster. */
 import { formatTime } from '../../base/clock.ts'
 import { notFound } from '../../base/errors.ts'
-import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
-import { isIncomplete, rehearse } from '../shared/rehearsal/rehearse.ts'
-import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession } from '../../cli/connect.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
-import { warnWithoutController } from '../shared/view/no-controller.ts'
-import { printWarnings } from './plan-warnings.ts'
-import { requireManifests } from '../validate/read-files.ts'
 import { EXIT_TROUBLE, printResult } from '../../cli/output.ts'
+import { isIncomplete, rehearse } from '../shared/rehearsal/rehearse.ts'
+import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
 import { rehearsalText } from '../shared/rehearsal/text.ts'
+import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
+import { warnWithoutController } from '../shared/view/no-controller.ts'
+import { requireManifests } from '../validate/read-files.ts'
+import type { RehearseFlag } from './definition.ts'
+import { printWarnings } from './plan-warnings.ts'
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<RehearseFlag>, signal: AbortSignal): Promise<number> {
   const planned = await requireManifests(line, signal)
   const session = await openSession(line, signal)
   try {
@@ -33,7 +34,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
     const found = await withDefaultSignals(() => rehearse(snapshot, positionals.map(keyOf)))
     await printResult(session.output, toJsonOutput(found), () => rehearsalText(found))
     await warnWithoutController(session, signal)
-    return session.flags['exit-code'] === true && isIncomplete(found) ? EXIT_TROUBLE : 0
+    return line.flags['exit-code'] === true && isIncomplete(found) ? EXIT_TROUBLE : 0
   } finally {
     session.close()
   }

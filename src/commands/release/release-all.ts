@@ -4,15 +4,16 @@
  */
 import { CommandError } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
+import type { CommandLine } from '../../cli/command-line.ts'
+import { openSession } from '../../cli/connect.ts'
+import { confirm } from '../../cli/terminal/confirm.ts'
+import { clusterName, isInteractive, print } from '../../cli/terminal/terminal.ts'
+import { writeLines } from '../../cli/terminal/write-lines.ts'
 import { releaseAllNodes } from '../../controller/release-all.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
 import { leasePath } from '../../kube/client/lease.ts'
-import { writeLines } from '../../cli/terminal/write-lines.ts'
-import type { CommandLine } from '../../cli/command-line.ts'
-import { confirm } from '../../cli/terminal/confirm.ts'
-import { openSession } from '../../cli/connect.ts'
-import { clusterName, isInteractive, print } from '../../cli/terminal/terminal.ts'
+import type { ReleaseFlag } from './definition.ts'
 
 const WARNING =
   'Warning: "drover release" without a node is deprecated. Use "drover uninstall", which also stops the controller. To remove holds, name the nodes or select them with -l.'
@@ -21,7 +22,7 @@ const WARNING =
  * False with any flag of the current form: `drover release $NODE --yes` with an empty variable must
  * not release every node.
  */
-export function isReleaseAll({ positionals, flags, values }: CommandLine): boolean {
+export function isReleaseAll({ positionals, flags, values }: CommandLine<ReleaseFlag>): boolean {
   const current = [flags['yes'], flags['dry-run'], values['selector'], values['output']]
   return positionals.length === 0 && current.every((given) => given === undefined)
 }
@@ -30,14 +31,17 @@ export function isReleaseAll({ positionals, flags, values }: CommandLine): boole
  * Returns exit code 0, or 1 when the user declines or something could not be released.
  * @throws when a controller holds the Lease
  */
-export async function releaseAll(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function releaseAll(
+  line: CommandLine<ReleaseFlag>,
+  signal: AbortSignal,
+): Promise<number> {
   writeLines(process.stderr, [WARNING])
   const session = await openSession(line, signal)
   try {
-    const { settings, flags } = session
+    const { settings } = session
     const client = createClient(session.process, { signal })
     const holder = await leaseHolder(client, settings)
-    if (holder !== '' && flags['force'] !== true) {
+    if (holder !== '' && line.flags['force'] !== true) {
       const lease = `${settings.namespace}/${settings.name}`
       throw new CommandError(
         'LeaseHeld',
@@ -53,7 +57,7 @@ export async function releaseAll(line: CommandLine, signal: AbortSignal): Promis
         return 1
       }
     }
-    const all = flags['all'] === true
+    const all = line.flags['all'] === true
     const { done, left } = await releaseAllNodes(client, {
       ...settings,
       keepFailures: !all,

@@ -1,17 +1,18 @@
 /** `drover report`: prints what the cluster records about a rollout. It only reads. */
 import { CommandError } from '../../base/errors.ts'
-import { createClient } from '../../kube/client/client.ts'
-import { readHoldSources } from '../shared/actions/holds.ts'
-import { type Report, reportOf } from './report.ts'
-import { reportMarkdown } from './markdown.ts'
-import { reportOfRollout } from './rollout.ts'
-import { createLeaderCheck } from '../shared/view/leader.ts'
 import { type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
 import { isFleet, openSession, type Session } from '../../cli/connect.ts'
 import { printResult } from '../../cli/output.ts'
+import { createClient } from '../../kube/client/client.ts'
+import { readHoldSources } from '../shared/actions/holds.ts'
+import { createLeaderCheck } from '../shared/view/leader.ts'
+import type { ReportFlag } from './definition.ts'
+import { reportMarkdown } from './markdown.ts'
+import { type Report, reportOf } from './report.ts'
+import { reportOfRollout } from './rollout.ts'
 
 /** @throws CommandError `NotFound` when a Plan does not exist, or there is none */
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<ReportFlag>, signal: AbortSignal): Promise<number> {
   const output = line.values['output']?.toLowerCase() ?? 'markdown'
   if (!['markdown', 'json', 'yaml'].includes(output))
     throw invalidValue('output', output, 'markdown, json or yaml')
@@ -20,13 +21,9 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   const file = line.values['bundle']
   if (file !== undefined)
     return (await import('./bundle/write.ts')).writeBugReport({ ...line, values }, file, signal)
-  const read = (session: Session) => readReport(session, signal)
+  const read = (session: Session<ReportFlag>) => readReport(session, signal)
   if (await isFleet(line))
-    return (await import('../shared/fleet/results.ts')).reportFleet(
-      { ...line, values },
-      read,
-      signal,
-    )
+    return (await import('./fleet.ts')).reportFleet({ ...line, values }, read, signal)
   const session = await openSession({ ...line, values }, signal)
   try {
     const report = await read(session)
@@ -37,8 +34,10 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   }
 }
 
-async function rejectConflicts(line: CommandLine): Promise<void> {
-  const [flag, other] = ['rollout', 'bundle'].filter((name) => line.values[name] !== undefined)
+async function rejectConflicts(line: CommandLine<ReportFlag>): Promise<void> {
+  const [flag, other] = (['rollout', 'bundle'] as const).filter(
+    (name) => line.values[name] !== undefined,
+  )
   if (flag === undefined) return
   if (other !== undefined) throw new UsageError(`--${flag} cannot be combined with --${other}`)
   if (line.values[flag] === '') throw new UsageError(`flag --${flag} needs a value`)
@@ -48,7 +47,7 @@ async function rejectConflicts(line: CommandLine): Promise<void> {
     throw new UsageError(`--${flag} takes one cluster`, 'Name one with --context')
 }
 
-async function readReport(session: Session, signal: AbortSignal): Promise<Report> {
+async function readReport(session: Session<ReportFlag>, signal: AbortSignal): Promise<Report> {
   const { settings, cluster, positionals: plans } = session
   const { clock } = session.process
   const client = createClient(session.process, { signal })

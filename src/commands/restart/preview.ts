@@ -1,16 +1,17 @@
 /** Rehearses the Plan that `drover restart` would write, which runs the controller's guards. */
 import { messageOf } from '../../base/errors.ts'
-import { isIncomplete, type Rehearsal, rehearse } from '../shared/rehearsal/rehearse.ts'
-import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
-import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
-import { type RestartProposal, restartManifest } from './propose.ts'
-import { needsManualAction } from '../shared/execution/blocked.ts'
-import { isIntended } from '../shared/view/outcome.ts'
-import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
-import { keyOfPlan } from '../../rollout/reconcile/rollout.ts'
 import type { Session } from '../../cli/connect.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
+import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
+import { keyOfPlan } from '../../rollout/reconcile/rollout.ts'
+import { needsManualAction } from '../shared/execution/blocked.ts'
+import { isIncomplete, type Rehearsal, rehearse } from '../shared/rehearsal/rehearse.ts'
+import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
 import { rehearsalSummary } from '../shared/rehearsal/text.ts'
+import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
+import { isIntended } from '../shared/view/outcome.ts'
+import type { RestartFlag } from './definition.ts'
+import { restartManifest, type RestartProposal } from './propose.ts'
 
 interface RestartPreview {
   readonly verdict: 'Passed' | 'Failed'
@@ -23,7 +24,7 @@ const leavesNodesBehind = (rehearsal: Rehearsal): boolean =>
   rehearsal.blockers.some(({ reason }) => !isIntended(reason) && reason !== 'AheadOfServers')
 
 export async function previewRestart(
-  { process, settings }: Session,
+  { process, settings }: Session<RestartFlag>,
   proposal: RestartProposal,
   signal: AbortSignal,
 ): Promise<RestartPreview> {

@@ -2,22 +2,11 @@
 import { RESTART_PLAN } from '../../api/state/restart.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import { shellCommand } from '../../base/shell.ts'
-import { restartConsequences, restartedNodesText } from './describe.ts'
-import { matchingUIDs } from './matching-nodes.ts'
-import {
-  proposeRestart,
-  type RestartProposal,
-  type RestartWish,
-  restartManifest,
-} from './propose.ts'
-import { requireRestartSupported } from './refusals.ts'
-import { watchRestart } from './watch.ts'
-import { dryRunRestart, writeRestart } from './write.ts'
-import { cannotRestart } from '../shared/planning/error.ts'
-import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
-import { requireController } from '../shared/execution/refusals.ts'
-import type { Ending } from '../shared/execution/watch.ts'
+import { type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
+import { openSession, type Session } from '../../cli/connect.ts'
+import { serialize, serializeObjects } from '../../cli/output.ts'
 import { endSentence } from '../../cli/terminal/format.ts'
+import { bullets, clusterName, ownTerminal, type Terminal } from '../../cli/terminal/terminal.ts'
 import { createClient } from '../../kube/client/client.ts'
 import {
   openProgress,
@@ -26,12 +15,24 @@ import {
   UPGRADE_EXIT_CODES,
   type UpgradeResult,
 } from '../shared/execution/carry-out.ts'
-import { type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
-import { openSession, type Session } from '../../cli/connect.ts'
-import { serialize, serializeObjects } from '../../cli/output.ts'
+import { requireController } from '../shared/execution/refusals.ts'
+import { timeoutIn } from '../shared/execution/timeout.ts'
+import type { Ending } from '../shared/execution/watch.ts'
+import { cannotRestart } from '../shared/planning/error.ts'
+import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
+import type { RestartFlag } from './definition.ts'
+import { restartConsequences, restartedNodesText } from './describe.ts'
+import { matchingUIDs } from './matching-nodes.ts'
 import { previewRestart } from './preview.ts'
-import { bullets, clusterName, ownTerminal, type Terminal } from '../../cli/terminal/terminal.ts'
-import { timeoutIn } from '../upgrade/flags.ts'
+import {
+  proposeRestart,
+  restartManifest,
+  type RestartProposal,
+  type RestartWish,
+} from './propose.ts'
+import { requireRestartSupported } from './refusals.ts'
+import { watchRestart } from './watch.ts'
+import { dryRunRestart, writeRestart } from './write.ts'
 
 interface RestartFlags {
   readonly selector: string | undefined
@@ -40,7 +41,7 @@ interface RestartFlags {
 }
 
 interface RestartContext {
-  readonly session: Session
+  readonly session: Session<RestartFlag>
   readonly terminal: Terminal
   readonly signal: AbortSignal
   readonly inventory: Inventory
@@ -50,7 +51,7 @@ interface RestartContext {
 }
 
 /** @throws UsageError */
-export function readRestartFlags(line: CommandLine): RestartFlags {
+export function readRestartFlags(line: CommandLine<RestartFlag>): RestartFlags {
   const { selector } = line.values
   if (new Set(line.lists['selector']).size > 1)
     throw new UsageError('flag --selector can be given only once', 'Join its terms with commas')
@@ -59,7 +60,7 @@ export function readRestartFlags(line: CommandLine): RestartFlags {
   return { selector, drains: line.flags['drain'] === true, timeoutMs: timeoutIn(line) }
 }
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<RestartFlag>, signal: AbortSignal): Promise<number> {
   const request = readRestartFlags(line)
   const session = await openSession(line, signal)
   try {
@@ -70,7 +71,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
 }
 
 export async function restartCluster(
-  session: Session,
+  session: Session<RestartFlag>,
   { selector, drains, timeoutMs }: RestartFlags,
   terminal: Terminal,
   signal: AbortSignal,
@@ -161,7 +162,7 @@ async function writeIfUnchanged(context: RestartContext): Promise<void> {
   printText(context, [`Plan ${RESTART_PLAN} ${actionOf(current)}d.`])
 }
 
-const continuesText = ({ command }: Session): string =>
+const continuesText = ({ command }: Session<RestartFlag>): string =>
   [
     'The restart continues in the cluster.',
     `Follow it with: ${command} status --watch`,
@@ -199,7 +200,7 @@ function resultOf({ outcome, failsProtection }: Ending): UpgradeResult['outcome'
   return failsProtection === true ? 'Degraded' : 'Restarted'
 }
 
-function adviceAfter({ outcome }: Ending, session: Session): readonly string[] {
+function adviceAfter({ outcome }: Ending, session: Session<RestartFlag>): readonly string[] {
   const { command } = session
   switch (outcome) {
     case 'Interrupted':

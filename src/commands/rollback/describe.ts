@@ -1,7 +1,6 @@
 /** The text that `drover rollback` shows before it asks. */
-import type { Prefixes } from '../../api/reasons/advice.ts'
 import { ANNOTATION_PAUSED, ANNOTATION_ROLLBACK } from '../../api/names.ts'
-import type { RollbackStep } from '../../api/state/rollback-request.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
 import { compareVersionTexts } from '../../api/releases/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { plural, upToFive } from '../../base/text.ts'
@@ -9,11 +8,12 @@ import { isServer } from '../../rollout/reconcile/node.ts'
 import { keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
 import { keepsMinorVersion, runsOrInstallsBadRelease } from '../../rollout/stages/drain/skip.ts'
 import { disruptionText, isPaused, settingsText, unreadText } from '../shared/execution/describe.ts'
+import { manualRollbackText, skippedText } from '../shared/execution/rollback-ending.ts'
 import type { Inventory } from '../shared/planning/inventory.ts'
-import { type PlanChange, nodesInProgress, writesOf } from '../shared/planning/propose.ts'
+import { nodesInProgress, type PlanChange, writesOf } from '../shared/planning/propose.ts'
+import { missingAnnotations } from '../shared/planning/target.ts'
 import type { RollbackProposal } from './propose.ts'
 import { spreadingPlans } from './stop.ts'
-import { missingAnnotations, type SkippedWorker } from '../shared/planning/target.ts'
 
 const nodesGoingBack = (
   { plan, nodes }: PlanChange,
@@ -148,14 +148,6 @@ export function rollbackConsequences(
     ...unreadText(inventory),
   ]
 }
-
-/** A sentence without its final period, for nodes that cannot run a Job. */
-export const manualRollbackText = (nodes: readonly string[], { from, to }: RollbackStep): string =>
-  `The binary of ${from.text} may be on ${upToFive(nodes)}, where no Job can run. ` +
-  `Log in, and follow /var/lib/drover/rollback.txt. If that file is missing or is about another upgrade, replace the ${to.distribution} binary with that of ${to.text} and restart the service, as docs/reference/manual-rollback.md shows`
-
-export const skippedText = (skipped: readonly SkippedWorker[]): string =>
-  `These nodes are skipped: ${upToFive(skipped.map(({ name, why }) => `${name} ${why}`))}`
 
 /** The change to commit, for Plans that a tool applies. */
 export function sourceChangeText(proposal: RollbackProposal): string[] {

@@ -1,43 +1,44 @@
 /** `drover rollback`: checks, rehearses, asks, sets the Plans back and watches. See src/commands/upgrade. */
 import type { Version } from '../../api/releases/version.ts'
 import { shellCommand } from '../../base/shell.ts'
-import { releaseSourceOf } from '../shared/planning/release-source.ts'
+import type { CommandLine } from '../../cli/command-line.ts'
+import { openSession, type Session } from '../../cli/connect.ts'
+import { bullets, clusterName, ownTerminal, type Terminal } from '../../cli/terminal/terminal.ts'
+import { writeLines } from '../../cli/terminal/write-lines.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { rollbackChangesText, rollbackConsequences, sourceChangeText } from './describe.ts'
-import { cannotRollBack } from '../shared/planning/error.ts'
-import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
-import { decidingNodes } from './odd-workers.ts'
-import { type UpgradeProposal, writesOf } from '../shared/planning/propose.ts'
-import { isRollbackServed, proposeRollback, type RollbackWish } from './propose.ts'
+import {
+  printPlans,
+  printText,
+  report,
+  textOutput,
+  UNWRITTEN,
+  type UpgradeResult,
+  writeAndWatch,
+} from '../shared/execution/carry-out.ts'
 import {
   ownedWrites,
   requireInstalled,
-  requireNotBlocked,
   requireNoOtherManager,
+  requireNotBlocked,
   requireUsablePlans,
 } from '../shared/execution/refusals.ts'
-import { hasChangedServer, mayComeToRestore, reasonForRestore } from './restore.ts'
+import { dryRunWrites } from '../shared/execution/write.ts'
+import { cannotRollBack } from '../shared/planning/error.ts'
+import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
+import { type UpgradeProposal, writesOf } from '../shared/planning/propose.ts'
+import { releaseSourceOf } from '../shared/planning/release-source.ts'
 import { distributionOf, resolveTarget } from '../shared/planning/target.ts'
 import { resolveWanted } from '../shared/planning/wanted.ts'
-import { dryRunWrites } from '../shared/execution/write.ts'
-import { writeLines } from '../../cli/terminal/write-lines.ts'
-import {
-  UNWRITTEN,
-  printText,
-  printPlans,
-  type UpgradeResult,
-  report,
-  textOutput,
-  writeAndWatch,
-} from '../shared/execution/carry-out.ts'
-import type { CommandLine } from '../../cli/command-line.ts'
-import { openSession, type Session } from '../../cli/connect.ts'
-import { adviceToStop, type RollbackContext, showRestore, stopRollout } from './guided-restore.ts'
-import { bullets, clusterName, ownTerminal, type Terminal } from '../../cli/terminal/terminal.ts'
-import { type RollbackFlags, readRollbackFlags } from '../upgrade/flags.ts'
 import { previewUpgrade } from '../upgrade/preview.ts'
+import type { RollbackFlag } from './definition.ts'
+import { rollbackChangesText, rollbackConsequences, sourceChangeText } from './describe.ts'
+import { readRollbackFlags, type RollbackFlags } from './flags.ts'
+import { adviceToStop, type RollbackContext, showRestore, stopRollout } from './guided-restore.ts'
+import { decidingNodes } from './odd-workers.ts'
+import { isRollbackServed, proposeRollback, type RollbackWish } from './propose.ts'
+import { hasChangedServer, mayComeToRestore, reasonForRestore } from './restore.ts'
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<RollbackFlag>, signal: AbortSignal): Promise<number> {
   const request = readRollbackFlags(line)
   const session = await openSession(line, signal)
   try {
@@ -48,7 +49,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
 }
 
 export async function rollback(
-  session: Session,
+  session: Session<RollbackFlag>,
   request: RollbackFlags,
   terminal: Terminal,
   signal: AbortSignal,
@@ -144,7 +145,7 @@ async function goBack(
 }
 
 async function resolveVersion(
-  { process, settings }: Session,
+  { process, settings }: Session<RollbackFlag>,
   { wanted }: RollbackFlags,
   inventory: Inventory,
   signal: AbortSignal,
@@ -156,7 +157,11 @@ async function resolveVersion(
   return (await resolveTarget(version, distributionOf(nodes), process.outside, signal)).version
 }
 
-function requireWritable(proposal: UpgradeProposal, inventory: Inventory, session: Session): void {
+function requireWritable(
+  proposal: UpgradeProposal,
+  inventory: Inventory,
+  session: Session<RollbackFlag>,
+): void {
   requireNoOtherManager(proposal, inventory)
   requireUsablePlans(proposal, {}, session)
   requireNotBlocked(proposal, session)

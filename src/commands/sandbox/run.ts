@@ -1,24 +1,25 @@
 /** `drover sandbox`: serves a simulated cluster for kubectl until it is interrupted. */
 import { readFileSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { parseVersion } from '../../api/releases/version.ts'
 import { useValue } from '../../api/schema/fault.ts'
 import { suggestVersion } from '../../api/schema/suggest.ts'
-import { parseVersion } from '../../api/releases/version.ts'
 import { whenAborted } from '../../base/abort.ts'
 import { type Log, silentLog } from '../../base/log.ts'
 import { pinoLog } from '../../base/pino-log.ts'
 import { shellCommand, shellQuote } from '../../base/shell.ts'
 import { plural } from '../../base/text.ts'
-import { runDroverPods } from './drover-pods.ts'
+import { type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
+import { countOf } from '../../cli/flag-values.ts'
+import { printLines } from '../../cli/output.ts'
 import { createOutside } from '../../kube/client/outside.ts'
 import { createSandbox } from '../../sandbox/cluster.ts'
 import { openToUser } from '../../sandbox/interactive.ts'
 import { kubeconfig as kubeconfigFor, listen } from '../../sandbox/listen.ts'
 import { ANNOTATION_FAULT } from '../../sandbox/node-faults.ts'
 import { standardCluster } from '../../sandbox/standard-cluster.ts'
-import { type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
-import { countOf } from '../../cli/flag-values.ts'
-import { printLines } from '../../cli/output.ts'
+import type { SandboxFlag } from './definition.ts'
+import { runDroverPods } from './drover-pods.ts'
 
 const FAST = {
   heartbeatMs: 1000,
@@ -35,7 +36,7 @@ export interface SandboxFlags {
 }
 
 /** @throws UsageError */
-export function parseSandboxFlags({ values, flags }: CommandLine): SandboxFlags {
+export function parseSandboxFlags({ values, flags }: CommandLine<SandboxFlag>): SandboxFlags {
   const port = countOf('port', values['port'] ?? '0', 65_535)
   const servers = countOf('servers', values['servers'] ?? '3', 9)
   const agents = countOf('agents', values['agents'] ?? '3', 1000)
@@ -71,7 +72,7 @@ function requireReplaceable(path: string): void {
   )
 }
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<SandboxFlag>, signal: AbortSignal): Promise<number> {
   const flags = parseSandboxFlags(line)
   const kubeconfigPath = resolve(flags.kubeconfig)
   requireReplaceable(kubeconfigPath)

@@ -1,6 +1,6 @@
-import type { Command } from '../../cli/command.ts'
+import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
 
-export const SIMULATE = {
+export const SIMULATE_DEFINITION = {
   about: 'Test the controller with faults in simulated clusters (needs the source code)',
   usage: ['simulate [flags]'],
   description: [
@@ -9,4 +9,7 @@ export const SIMULATE = {
   flags: [],
   arguments: 'unparsed',
   printsHelp: true,
-} as const satisfies Omit<Command, 'load'>
+  isHidden: true,
+} as const satisfies CommandDefinition
+
+export type SimulateFlag = FlagOf<typeof SIMULATE_DEFINITION>

@@ -9,22 +9,22 @@ import { constants } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { isHelpFlag } from '../../cli/command-index.ts'
 import { type CommandLine, UsageError } from '../../cli/command-line.ts'
-import { SIMULATE } from './definition.ts'
 import { helpText } from '../../cli/help.ts'
+import { SIMULATE_DEFINITION, type SimulateFlag } from './definition.ts'
 
 /** The bundle is in `dist/`. */
 const inCheckout = (path: string): string => fileURLToPath(new URL(`../${path}`, import.meta.url))
 
 /** Returns the simulation's exit code. */
 export async function run(
-  { positionals: argv }: CommandLine,
+  { positionals: argv }: CommandLine<SimulateFlag>,
   signal: AbortSignal,
 ): Promise<number> {
   const wantsHelp = argv.some(isHelpFlag)
   const task = inCheckout('tools/task.js')
   if (!existsSync(task) || !existsSync(inCheckout('test/simulation/main.ts'))) {
     if (wantsHelp) {
-      process.stdout.write(helpText(SIMULATE))
+      process.stdout.write(helpText(SIMULATE_DEFINITION))
       return 0
     }
     throw new UsageError(

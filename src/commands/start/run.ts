@@ -1,10 +1,11 @@
 /** `drover start`: starts a waiting release now, once. */
-import { planStart } from './propose.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from '../../cli/command-line.ts'
-import { performOperation } from '../shared/actions/perform.ts'
 import { continueWithoutReader } from '../../cli/output.ts'
+import { performOperation } from '../shared/actions/perform.ts'
+import type { StartFlag } from './definition.ts'
+import { planStart } from './propose.ts'
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<StartFlag>, signal: AbortSignal): Promise<number> {
   continueWithoutReader()
   const { version } = line.values
   const [inWindow, cancel] = [line.flags['in-window'] === true, line.flags['cancel'] === true]

@@ -1,6 +1,10 @@
 /** `drover status -A`: the status of each namespace that has Plans. */
 import { PLAN_PATH_PREFIX } from '../../api/names.ts'
 import { linkedController } from '../../base/abort.ts'
+import { type CommandLine, UsageError } from '../../cli/command-line.ts'
+import { isPlugin, prefixesOf } from '../../cli/command-prefix.ts'
+import { isFleet, openSession, type Session } from '../../cli/connect.ts'
+import { EXIT_TROUBLE, printResult } from '../../cli/output.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { ObjectMeta } from '../../kube/objects/types.ts'
@@ -9,12 +13,12 @@ import { hasTrouble } from '../shared/view/outcome.ts'
 import { terminalFormatOf } from '../shared/view/screen.ts'
 import { drawStatus } from '../shared/view/status-text.ts'
 import type { View } from '../shared/view/view.ts'
-import { type CommandLine, UsageError } from '../../cli/command-line.ts'
-import { isPlugin, prefixesOf } from '../../cli/command-prefix.ts'
-import { isFleet, openSession, type Session } from '../../cli/connect.ts'
-import { EXIT_TROUBLE, printResult } from '../../cli/output.ts'
+import type { StatusFlag } from './definition.ts'
 
-export async function statusOfAll(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function statusOfAll(
+  line: CommandLine<StatusFlag>,
+  signal: AbortSignal,
+): Promise<number> {
   const { positionals, flags, values } = line
   const isNarrowed = positionals.length > 0 || values['namespace'] !== undefined
   if (isNarrowed || flags['watch'] || (await isFleet(line)))
@@ -47,7 +51,11 @@ export async function statusOfAll(line: CommandLine, signal: AbortSignal): Promi
   }
 }
 
-async function viewIn(namespace: string, session: Session, signal: AbortSignal): Promise<View> {
+async function viewIn(
+  namespace: string,
+  session: Session<StatusFlag>,
+  signal: AbortSignal,
+): Promise<View> {
   const { controller: end, unlink } = linkedController(signal)
   const settings = { ...session.settings, namespace }
   const prefixes = prefixesOf(session, settings, isPlugin())

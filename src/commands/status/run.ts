@@ -1,17 +1,18 @@
-/** `drover status`: shows the progress of rollouts. The text comes from src/commands/view. It only reads. */
+/** `drover status`: shows the progress of rollouts. It only reads. */
 import { linkedController } from '../../base/abort.ts'
 import { DroverError } from '../../base/errors.ts'
-import { createClient } from '../../kube/client/client.ts'
-import { follow } from '../shared/view/follow.ts'
-import { hasTrouble, outcomeOf } from '../shared/view/outcome.ts'
-import { terminalFormatOf, openScreen } from '../shared/view/screen.ts'
-import { drawStatus } from '../shared/view/status-text.ts'
-import { timeFormatAt } from '../../cli/terminal/time-format.ts'
-import type { View } from '../shared/view/view.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { isFleet, openSession } from '../../cli/connect.ts'
 import { EXIT_TROUBLE, printChange, printResult } from '../../cli/output.ts'
+import { timeFormatAt } from '../../cli/terminal/time-format.ts'
+import { createClient } from '../../kube/client/client.ts'
+import { follow } from '../shared/view/follow.ts'
+import { hasTrouble, outcomeOf } from '../shared/view/outcome.ts'
+import { openScreen, terminalFormatOf } from '../shared/view/screen.ts'
+import { drawStatus } from '../shared/view/status-text.ts'
+import type { View } from '../shared/view/view.ts'
 import { statusOfAll } from './all-namespaces.ts'
+import type { StatusFlag } from './definition.ts'
 import { startWatchdog } from './watchdog.ts'
 
 const WATCH_MS = 2_000
@@ -22,15 +23,14 @@ const MAX_WATCH_IN_POD_MS = 3_600_000
 const MAX_HANG_IN_POD_MS = 60_000
 
 /** @throws when a Plan does not exist, or a watch with `--exit-code` ends without a result */
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<StatusFlag>, signal: AbortSignal): Promise<number> {
   if (line.flags['all-namespaces']) return statusOfAll(line, signal)
-  if (await isFleet(line))
-    return (await import('../shared/fleet/status.ts')).fleetStatus(line, signal)
+  if (await isFleet(line)) return (await import('./fleet.ts')).fleetStatus(line, signal)
   const session = await openSession(line, signal)
   // Ends the watches.
   const { controller: end, unlink } = linkedController(signal)
   try {
-    const { positionals, settings, flags, cluster, output } = session
+    const { positionals, settings, cluster, output } = session
     const { clock } = session.process
     const client = createClient(session.process, { signal: end.signal })
     const follower = await follow(
@@ -39,8 +39,8 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
       { settings, plans: positionals, cluster, prefixes: session },
       end.signal,
     )
-    const exitCode = flags['exit-code'] === true
-    if (flags['watch'] !== true) {
+    const exitCode = line.flags['exit-code'] === true
+    if (line.flags['watch'] !== true) {
       const view = follower.view()
       await printResult(output, view, () =>
         drawStatus(view, terminalFormatOf(process.stdout, process.env)),

@@ -1,14 +1,15 @@
 /** `drover test-notify`: has the controller notify the webhooks of a RolloutPolicy. */
 import type { WebhookResult } from '../../api/policy/notify.ts'
-import { type TestResult, testNotification } from './test-notification.ts'
-import { writeLines } from '../../cli/terminal/write-lines.ts'
 import { type CommandLine, unexpectedArgument } from '../../cli/command-line.ts'
 import { openSession } from '../../cli/connect.ts'
 import { durationOf } from '../../cli/flag-values.ts'
-import { warnWithoutController } from '../shared/view/no-controller.ts'
 import { EXIT_TROUBLE, printResult } from '../../cli/output.ts'
+import { writeLines } from '../../cli/terminal/write-lines.ts'
+import { warnWithoutController } from '../shared/view/no-controller.ts'
+import type { TestNotifyFlag } from './definition.ts'
+import { testNotification, type TestResult } from './test-notification.ts'
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<TestNotifyFlag>, signal: AbortSignal): Promise<number> {
   const [policy, extra] = line.positionals
   if (extra !== undefined) throw unexpectedArgument('test-notify', extra)
   const timeoutMs = durationOf('timeout', line.values['timeout'] ?? '30s')

@@ -4,19 +4,10 @@
  */
 import { hostname } from 'node:os'
 import { inNamespace, shellCommand } from '../../base/shell.ts'
-import { listPlans } from '../shared/cluster/read.ts'
-import { readControllersIn } from '../install/controllers.ts'
-import type { Shipped } from '../install/shipped.ts'
-import { unfinishedStepsText } from '../shared/planning/describe-path.ts'
-import { uninstall } from '../../controller/uninstall.ts'
-import { hasOnlyStoodBy, proposeRemoval, type Removal, removeInstallation } from './remove.ts'
-import { readSurvey } from '../install/survey.ts'
-import { type Client, createClient } from '../../kube/client/client.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
 import { durationOf } from '../../cli/flag-values.ts'
 import { continueWithoutReader, printResult } from '../../cli/output.ts'
-import { readShipped } from '../install/read-shipped.ts'
 import {
   bullets,
   clusterName,
@@ -24,9 +15,19 @@ import {
   print,
   type Terminal,
 } from '../../cli/terminal/terminal.ts'
+import { uninstall } from '../../controller/uninstall.ts'
+import { type Client, createClient } from '../../kube/client/client.ts'
+import { readControllersIn } from '../install/controllers.ts'
+import { readShipped } from '../install/read-shipped.ts'
+import type { Shipped } from '../install/shipped.ts'
+import { readSurvey } from '../install/survey.ts'
+import { listPlans } from '../shared/cluster/read.ts'
+import { unfinishedStepsText } from '../shared/planning/describe-path.ts'
+import type { UninstallFlag } from './definition.ts'
+import { hasOnlyStoodBy, proposeRemoval, type Removal, removeInstallation } from './remove.ts'
 
 /** Returns exit code 0, or 1 when the user declines or something could not be released. */
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<UninstallFlag>, signal: AbortSignal): Promise<number> {
   continueWithoutReader()
   const session = await openSession(line, signal)
   try {
@@ -38,7 +39,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
 
 /** @param loadShipped needed only with `--delete`; the controller's pod has no such files */
 export async function uninstallController(
-  session: Session,
+  session: Session<UninstallFlag>,
   loadShipped: () => Shipped,
   terminal: Terminal,
   signal: AbortSignal,
@@ -89,7 +90,10 @@ export async function uninstallController(
   return complete ? 0 : 1
 }
 
-async function stoppedSucText(client: Client, { settings, kubectl }: Session): Promise<string[]> {
+async function stoppedSucText(
+  client: Client,
+  { settings, kubectl }: Session<UninstallFlag>,
+): Promise<string[]> {
   const { namespace } = settings
   // The uninstall has succeeded, and did not need this permission.
   const controllers = await readControllersIn(client, namespace).catch(() => [])
@@ -101,7 +105,7 @@ async function stoppedSucText(client: Client, { settings, kubectl }: Session): P
     ])
 }
 
-function confirmationOf(session: Session, removal: Removal | undefined): string[] {
+function confirmationOf(session: Session<UninstallFlag>, removal: Removal | undefined): string[] {
   const { settings, flags } = session
   return [
     `Uninstall Drover from ${clusterName(session)}, in namespace ${settings.namespace}:`,

@@ -1,4 +1,5 @@
 /** Turns the flags of `drover upgrade` into a target, and the path to it. */
+import type { Session } from '../../cli/connect.ts'
 import type { Inventory } from '../shared/planning/inventory.ts'
 import { proposeUpgrade } from '../shared/planning/propose.ts'
 import { releaseImagesFor } from '../shared/planning/release-images.ts'
@@ -12,7 +13,7 @@ import {
   targetBehind,
 } from '../shared/planning/target.ts'
 import { resolveStep, resolveWanted } from '../shared/planning/wanted.ts'
-import type { Session } from '../../cli/connect.ts'
+import type { UpgradeFlag } from './definition.ts'
 import type { UpgradeRequest } from './flags.ts'
 
 interface TargetRequest extends UpgradeRequest {
@@ -23,7 +24,7 @@ interface TargetRequest extends UpgradeRequest {
 
 /** @throws DroverError `CannotUpgrade` */
 export async function findUpgradeTarget(
-  session: Session,
+  session: Session<UpgradeFlag>,
   request: TargetRequest,
   inventory: Inventory,
   signal: AbortSignal,
@@ -60,7 +61,7 @@ export async function findUpgradeTarget(
 }
 
 async function namedTarget(
-  { process }: Session,
+  { process }: Session<UpgradeFlag>,
   wanted: TargetRequest['wanted'],
   source: ReleaseSource,
   signal: AbortSignal,

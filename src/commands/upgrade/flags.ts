@@ -1,13 +1,13 @@
-/** Validates the command line of `drover upgrade` and `drover rollback`. */
+/** Validates the command line of `drover upgrade`. */
 import { isKnownImage } from '../../api/plan/classify.ts'
-import type { RollbackOptions } from '../../api/state/rollback-request.ts'
 import { MAX_NAMED_STEPS } from '../../api/state/upgrade-path.ts'
-import { durationToMs, parseDurationWithDays } from '../../kube/objects/duration.ts'
+import { type CommandLine, invalidValue, seeHelp, UsageError } from '../../cli/command-line.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { checkChannelURL } from '../../suc/channel.ts'
+import { timeoutIn } from '../shared/execution/timeout.ts'
 import type { NewPlanOptions } from '../shared/planning/new-plans.ts'
 import { type NamedRelease, parseWanted, type Wanted } from '../shared/planning/wanted.ts'
-import { type CommandLine, invalidValue, seeHelp, UsageError } from '../../cli/command-line.ts'
+import type { UpgradeFlag } from './definition.ts'
 
 export interface UpgradeRequest extends NewPlanOptions {
   /** Undefined if neither flag is given. */
@@ -18,14 +18,11 @@ export interface UpgradeRequest extends NewPlanOptions {
   readonly imageLists: readonly string[]
 }
 
-/** Timers cannot be set for much longer. */
-const MAX_TIMEOUT_HOURS = 500
-
 /**
  * @param canList the user can be shown versions to choose from
  * @throws UsageError
  */
-export function readUpgradeFlags(line: CommandLine, canList = false): UpgradeRequest {
+export function readUpgradeFlags(line: CommandLine<UpgradeFlag>, canList = false): UpgradeRequest {
   const { values, lists, flags } = line
   const { to, channel, image, 'agent-concurrency': concurrency } = values
   const [wanted, another] = new Set([...(lists['to'] ?? []), ...(lists['channel'] ?? [])])
@@ -45,31 +42,6 @@ export function readUpgradeFlags(line: CommandLine, canList = false): UpgradeReq
     imageLists: lists['images'] ?? [],
     noDrain: flags['no-drain'],
     image: image === undefined ? undefined : imageIn(image),
-  }
-}
-
-export interface RollbackFlags extends RollbackOptions {
-  readonly wanted: Wanted | undefined
-  readonly plans: readonly string[]
-  readonly showsRestore: boolean
-  readonly timeoutMs: number | undefined
-}
-
-/** @throws UsageError */
-export function readRollbackFlags(line: CommandLine): RollbackFlags {
-  const { values, lists, flags, positionals } = line
-  const { to } = values
-  if (new Set(lists['to']).size > 1) throw new UsageError('flag --to can be given only once')
-  const wanted = to === undefined ? undefined : parseWanted(to)
-  if (wanted?.is === 'Newest')
-    throw invalidValue('to', to ?? '', 'a release such as v1.35.5+rke2r1 or v1.35.5')
-  return {
-    wanted,
-    plans: positionals,
-    inWindow: flags['in-window'] === true,
-    skipsGates: flags['skip-gates'] === true,
-    showsRestore: flags['restore'] === true,
-    timeoutMs: timeoutIn(line),
   }
 }
 
@@ -103,16 +75,6 @@ function channelIn(text: string): string {
   if (/^[a-z]+$/.test(text)) return text
   if (/^https?:\/\//.test(text) && checkChannelURL(text) === undefined) return text
   throw invalidValue('channel', text, 'stable, latest, a minor version such as v1.34, or a URL')
-}
-
-export function timeoutIn({ values, flags }: CommandLine): number | undefined {
-  const text = values['timeout']
-  if (text === undefined) return undefined
-  if (flags['no-wait']) throw new UsageError('flag --timeout cannot be used with --no-wait')
-  const parsed = parseDurationWithDays(text)
-  const ms = parsed.ok ? durationToMs(parsed.ns) : 0
-  if (ms > 0 && ms <= MAX_TIMEOUT_HOURS * 3_600_000) return ms
-  throw invalidValue('timeout', text, `a positive duration up to ${MAX_TIMEOUT_HOURS}h, such as 4h`)
 }
 
 /** With another name, the controller would not check versions or verify the nodes. */

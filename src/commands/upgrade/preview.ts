@@ -1,6 +1,11 @@
 /** Checks and rehearses the Plans that `drover upgrade` or `drover rollback` would write. */
 import type { PathRelease } from '../../api/state/upgrade-path.ts'
 import { messageOf } from '../../base/errors.ts'
+import type { Session } from '../../cli/connect.ts'
+import { withDefaultSignals } from '../../cli/default-signals.ts'
+import { bullets } from '../../cli/terminal/terminal.ts'
+import { REFUSALS } from '../../rollout/guards/refusal.ts'
+import type { ClusterState, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { checkCluster } from '../check/check.ts'
 import type { CheckResult } from '../check/result.ts'
 import {
@@ -10,21 +15,17 @@ import {
   rollbackSentences,
   verdictText,
 } from '../check/text.ts'
-import { type Rehearsal, rehearse } from '../shared/rehearsal/rehearse.ts'
-import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
-import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
-import { REFUSALS } from '../../rollout/guards/refusal.ts'
-import type { ClusterState, PlanView } from '../../rollout/reconcile/cluster-state.ts'
 import { cannotStart, needsManualAction } from '../shared/execution/blocked.ts'
 import { stepsText } from '../shared/execution/describe.ts'
-import { refusalFor } from '../shared/planning/error.ts'
+import type { RolloutFlag } from '../shared/execution/flags.ts'
 import { manifestOf } from '../shared/execution/manifests.ts'
+import { refusalFor } from '../shared/planning/error.ts'
 import { nodesInProgress, type UpgradeProposal } from '../shared/planning/propose.ts'
 import { missingAnnotations, type Target } from '../shared/planning/target.ts'
-import type { Session } from '../../cli/connect.ts'
-import { withDefaultSignals } from '../../cli/default-signals.ts'
+import { type Rehearsal, rehearse } from '../shared/rehearsal/rehearse.ts'
+import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
 import { rehearsalSummary, rehearsalText } from '../shared/rehearsal/text.ts'
-import { bullets } from '../../cli/terminal/terminal.ts'
+import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
 
 export interface Preview {
   /** The whole check and rehearsal, for a dry run or a refusal. */
@@ -73,7 +74,7 @@ function withoutLifted(
 }
 
 export async function previewUpgrade(
-  { process, settings, flags, kubectl }: Session,
+  { process, settings, flags, kubectl }: Session<RolloutFlag>,
   { changes, target }: UpgradeProposal,
   signal: AbortSignal,
   steps: readonly PathRelease[] = [],

@@ -1,38 +1,9 @@
 /** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. See src/commands/upgrade. */
 import { DroverError } from '../../base/errors.ts'
-import { upgradePathText, revisionsText, stepsAhead } from '../shared/planning/describe-path.ts'
-import { releaseSourceOf } from '../shared/planning/release-source.ts'
-import type { UpgradeRoute } from '../shared/planning/route.ts'
-import { createClient } from '../../kube/client/client.ts'
-import { availableText } from '../shared/planning/available.ts'
-import { changesText, consequences, omissions } from '../shared/execution/describe.ts'
-import { readInventory } from '../shared/planning/inventory.ts'
-import { isUpToDate, proposeUpgrade, writesOf } from '../shared/planning/propose.ts'
-import {
-  requireController,
-  requireEditable,
-  requireNotBlocked,
-  requireNoOtherManager,
-  requireStepsSupported,
-  requireUsablePlans,
-} from '../shared/execution/refusals.ts'
-import { requireImageCheckSupported } from '../shared/planning/release-images.ts'
-import { distributionOf, specHasTarget, targetText } from '../shared/planning/target.ts'
-import { dryRunWrites } from '../shared/execution/write.ts'
-import { capitalize } from '../shared/view/notices.ts'
-import { endSentence } from '../../cli/terminal/format.ts'
-import {
-  type UpgradeContext,
-  printText,
-  printPlans,
-  type UpgradeResult,
-  report,
-  writeAndWatch,
-} from '../shared/execution/carry-out.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
-import { readImageLists } from './image-lists.ts'
 import { outputFormat } from '../../cli/output.ts'
+import { endSentence } from '../../cli/terminal/format.ts'
 import {
   bullets,
   clusterName,
@@ -40,13 +11,43 @@ import {
   print as printTo,
   type Terminal,
 } from '../../cli/terminal/terminal.ts'
-import { readUpgradeFlags, type UpgradeRequest } from './flags.ts'
-import { previewUpgrade } from './preview.ts'
+import { createClient } from '../../kube/client/client.ts'
+import {
+  printPlans,
+  printText,
+  report,
+  type UpgradeContext,
+  type UpgradeResult,
+  writeAndWatch,
+} from '../shared/execution/carry-out.ts'
+import { changesText, consequences, omissions } from '../shared/execution/describe.ts'
+import {
+  requireController,
+  requireEditable,
+  requireNoOtherManager,
+  requireNotBlocked,
+  requireStepsSupported,
+  requireUsablePlans,
+} from '../shared/execution/refusals.ts'
+import { dryRunWrites } from '../shared/execution/write.ts'
+import { availableText } from '../shared/planning/available.ts'
+import { revisionsText, stepsAhead, upgradePathText } from '../shared/planning/describe-path.ts'
+import { readInventory } from '../shared/planning/inventory.ts'
+import { isUpToDate, proposeUpgrade, writesOf } from '../shared/planning/propose.ts'
+import { requireImageCheckSupported } from '../shared/planning/release-images.ts'
+import { releaseSourceOf } from '../shared/planning/release-source.ts'
+import type { UpgradeRoute } from '../shared/planning/route.ts'
+import { distributionOf, specHasTarget, targetText } from '../shared/planning/target.ts'
+import { capitalize } from '../shared/view/notices.ts'
 import { findUpgradeTarget } from './choose-target.ts'
+import type { UpgradeFlag } from './definition.ts'
+import { readUpgradeFlags, type UpgradeRequest } from './flags.ts'
+import { readImageLists } from './image-lists.ts'
+import { previewUpgrade } from './preview.ts'
 
 const EXIT_USAGE = 2
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<UpgradeFlag>, signal: AbortSignal): Promise<number> {
   const terminal = ownTerminal()
   const canList = terminal.isInteractive && !line.flags['yes'] && outputFormat(line) === 'text'
   const request = readUpgradeFlags(line, canList)
@@ -59,7 +60,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
 }
 
 export async function upgradeCluster(
-  session: Session,
+  session: Session<UpgradeFlag>,
   request: UpgradeRequest,
   terminal: Terminal,
   signal: AbortSignal,

@@ -1,25 +1,26 @@
 /** Reads the files of `-f`, for every command that has the flag. */
 import { createReadStream } from 'node:fs'
 import { addAbortSignal, type Readable } from 'node:stream'
-import { CommandError, codeOf, messageOf } from '../../base/errors.ts'
+import { codeOf, CommandError, messageOf } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
+import { type CommandLine, UsageError } from '../../cli/command-line.ts'
+import { withDefaultSignals } from '../../cli/default-signals.ts'
+import { FILE, RECURSIVE } from '../../cli/shared-flags.ts'
+import { widthOf, wrapMessage } from '../../cli/terminal/wrap-message.ts'
+import { writeLines } from '../../cli/terminal/write-lines.ts'
 import {
-  MAX_INPUT_BYTES,
-  MAX_INPUT_TEXT,
+  type FileProblem,
   type Manifest,
   type Manifests,
+  MAX_INPUT_BYTES,
+  MAX_INPUT_TEXT,
   nameText,
-  type FileProblem,
   placeText,
   printable,
 } from '../shared/files/manifest.ts'
 import { type InputFile, NOTHING_FOUND, parseManifests } from '../shared/files/parse-manifests.ts'
-import { type Diagnostic, objectProblems } from './validate.ts'
-import { writeLines } from '../../cli/terminal/write-lines.ts'
-import { type CommandLine, UsageError } from '../../cli/command-line.ts'
-import { withDefaultSignals } from '../../cli/default-signals.ts'
 import { findFiles, isURL, splitPaths } from './find-files.ts'
-import { widthOf, wrapMessage } from '../../cli/terminal/wrap-message.ts'
+import { type Diagnostic, objectProblems } from './validate.ts'
 
 const STDIN = '<stdin>'
 
@@ -27,7 +28,10 @@ const STDIN = '<stdin>'
  * Returns the objects of all `-f`, and every problem with them. Without `-f`, both are empty.
  * @throws UsageError if `-f` is empty or names standard input twice
  */
-export async function readManifests(line: CommandLine, signal: AbortSignal): Promise<Manifests> {
+export async function readManifests(
+  line: CommandLine<typeof FILE | typeof RECURSIVE>,
+  signal: AbortSignal,
+): Promise<Manifests> {
   const paths = (line.lists['file'] ?? []).flatMap(splitPaths)
   if (paths.length === 0) return { objects: [], problems: [] }
   if (paths.includes('')) throw new UsageError('flag -f needs a path, but is empty')
@@ -50,7 +54,7 @@ export async function readManifests(line: CommandLine, signal: AbortSignal): Pro
  * @throws CommandError if there is an error
  */
 export async function requireManifests(
-  line: CommandLine,
+  line: CommandLine<typeof FILE | typeof RECURSIVE>,
   signal: AbortSignal,
 ): Promise<{ readonly objects: readonly JsonObject[]; readonly places: readonly string[] }> {
   const read = await readManifests(line, signal)

@@ -1,15 +1,16 @@
 /** `drover validate`: checks files of Plans and RolloutPolicies. It never connects to a cluster. */
 import { systemClock } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
-import { placeText } from '../shared/files/manifest.ts'
-import type { ValidationSeverity } from './finding.ts'
-import { type Diagnostic, validate } from './validate.ts'
 import { type CommandLine, UsageError } from '../../cli/command-line.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
 import { outputFormat, printResult } from '../../cli/output.ts'
+import { placeText } from '../shared/files/manifest.ts'
+import type { ValidateFlag } from './definition.ts'
+import type { ValidationSeverity } from './finding.ts'
 import { objectsText, readManifests } from './read-files.ts'
+import { type Diagnostic, validate } from './validate.ts'
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<ValidateFlag>, signal: AbortSignal): Promise<number> {
   const format = outputFormat(line)
   if (line.lists['file'] === undefined)
     throw new UsageError('no files to validate', 'Name a file or directory with -f, or use "-f -"')

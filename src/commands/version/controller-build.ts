@@ -1,11 +1,12 @@
 /** Finds out which build the leading controller runs. */
 import { bundleIn } from '../../api/pods/bundle.ts'
+import type { CommandLine } from '../../cli/command-line.ts'
+import { openSession } from '../../cli/connect.ts'
+import { createClient } from '../../kube/client/client.ts'
 import { type Build, buildOf } from '../install/build.ts'
 import { leaderAmong, readLeadership } from '../install/replicas.ts'
 import { controllerImageOf } from '../install/runtime.ts'
-import { createClient } from '../../kube/client/client.ts'
-import type { CommandLine } from '../../cli/command-line.ts'
-import { openSession } from '../../cli/connect.ts'
+import type { VersionFlag } from './definition.ts'
 
 export interface ControllerBuild {
   readonly pod: string
@@ -16,7 +17,7 @@ export interface ControllerBuild {
 
 /** Undefined without a leader. */
 export async function readControllerBuild(
-  line: CommandLine,
+  line: CommandLine<VersionFlag>,
   pluginMs: number,
   signal: AbortSignal,
 ): Promise<ControllerBuild | undefined> {

@@ -4,16 +4,17 @@ import { withDeadline } from '../../base/abort.ts'
 import { systemClock } from '../../base/clock.ts'
 import { manualFolders } from '../../base/executable.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
-import { type Build, buildText } from '../install/build.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
-import type { ControllerBuild } from './controller-build.ts'
 import { findManual, NO_MANUAL } from '../../cli/manual.ts'
 import { outputFormat, printResult } from '../../cli/output.ts'
+import { type Build, buildText } from '../install/build.ts'
 import { readBuild } from '../install/read-shipped.ts'
+import type { ControllerBuild } from './controller-build.ts'
+import type { VersionFlag } from './definition.ts'
 
 const CLUSTER_MS = 2_000
 
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
+export async function run(line: CommandLine<VersionFlag>, signal: AbortSignal): Promise<number> {
   const format = outputFormat(line)
   const isOneLine = line.flags['short'] === true
   const controller =
@@ -30,7 +31,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
 
 /** The command must also work without a cluster, so no error is reported. */
 const tryController = (
-  line: CommandLine,
+  line: CommandLine<VersionFlag>,
   signal: AbortSignal,
 ): Promise<ControllerBuild | undefined> =>
   withDeadline(systemClock, CLUSTER_MS, signal, async (limited) =>

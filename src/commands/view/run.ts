@@ -1,17 +1,17 @@
 /** `drover view`: serves the status as a live web page on localhost. It only reads. */
 import { linkedController, whenAborted } from '../../base/abort.ts'
-import { createClient } from '../../kube/client/client.ts'
-import { follow } from '../shared/view/follow.ts'
-import { servePage } from './page-server.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { isFleet, openSession } from '../../cli/connect.ts'
 import { portOf } from '../../cli/flag-values.ts'
 import { printResult } from '../../cli/output.ts'
+import { createClient } from '../../kube/client/client.ts'
+import { follow } from '../shared/view/follow.ts'
+import type { ViewFlag } from './definition.ts'
+import { servePage } from './page-server.ts'
 
 /** Runs until the signal aborts, then returns exit code 0. */
-export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
-  if (await isFleet(line))
-    return (await import('../shared/fleet/status.ts')).fleetView(line, signal)
+export async function run(line: CommandLine<ViewFlag>, signal: AbortSignal): Promise<number> {
+  if (await isFleet(line)) return (await import('./fleet.ts')).fleetView(line, signal)
   const port = portOf(line)
   const session = await openSession(line, signal)
   // Ends the watches.

@@ -16,6 +16,7 @@ import type { runController } from '../../../src/controller/run.ts'
 import type { parseSettings } from '../../../src/controller/setup/settings.ts'
 import { root } from '../../support/root.ts'
 import { importBundle } from '../import-bundle.ts'
+import { pathIn } from '../release-paths.ts'
 
 export interface CommandResult {
   readonly exitCode: number
@@ -39,10 +40,10 @@ interface Bundle {
   readonly parseSettings: typeof parseSettings
 }
 
-const ENTRY = `
+const entryOf = (checkout: string): string => `
 export { systemClock } from './src/base/clock.ts'
 export { TransportError } from './src/base/errors.ts'
-export { GROUPS } from './src/cli/commands.ts'
+export { GROUPS } from '${pathIn(checkout, 'commands')}'
 export { dispatch } from './src/cli/dispatch.ts'
 export { runController } from './src/controller/run.ts'
 export { parseSettings } from './src/controller/setup/settings.ts'
@@ -71,7 +72,7 @@ const CONTROLLER_ENV = {
 
 /** @param checkout this repository, or a folder from `buildRelease` */
 export async function loadProgram(checkout: string): Promise<Program> {
-  const bundle = await importBundle<Bundle>(checkout, ENTRY, {
+  const bundle = await importBundle<Bundle>(checkout, entryOf(checkout), {
     preamble: 'const __host = { process, random: () => __host.simulated?.random() ?? 0 };',
     define: {
       process: '__host.process',

@@ -106,8 +106,7 @@ async function startRollback(
   s: Story,
   { rollbackCommand, settingsFor }: ReleaseCode,
 ): Promise<void> {
-  if (rollbackCommand === undefined)
-    throw new Error('the release has no src/commands/rollback/run.ts')
+  if (rollbackCommand === undefined) throw new Error('the release has no rollback command')
   const { lineOf, readRollbackFlags, rollback } = rollbackCommand
   await s.apply(serverPlan(ON_CHANNEL))
   await untilAllRun(s, NEW)

@@ -1,7 +1,7 @@
 /** What the commands that control a rollout print, and whether it is true when it is printed. */
 import { expect, test } from '@jest/globals'
 import { parse } from 'yaml'
-import { actionCommand } from '../../../src/commands/shared/actions/perform.ts'
+import { COMMANDS } from '../../support/cli/commands.ts'
 import { lineOf } from '../../support/cli/line.ts'
 import { NAMESPACE, staticCluster, TIMEOUT_MS } from '../../support/cli/static-cluster.ts'
 
@@ -216,6 +216,7 @@ test.each([
   ['hold', ['-l', 'x=y', '--reason', 'false'], 'invalid value "false" for --reason'],
   ['pause', ['a', '--all'], 'cannot be used with names'],
 ] as const)('%s %j is refused', async (name, argv, message) => {
-  const running = actionCommand(name).run(lineOf(name, argv), new AbortController().signal)
+  const command = await COMMANDS.get(name)!.load()
+  const running = command.run(lineOf(name, argv), new AbortController().signal)
   await expect(running).rejects.toThrow(message)
 })

@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { dirname, relative } from 'node:path/posix'
-import type { Flag } from '../../../src/cli/command.ts'
-import { COMMON_FLAGS } from '../../../src/cli/shared-flags.ts'
+import type { Flag } from '../../../src/cli/flag.ts'
 import { spellingOf } from '../../../src/cli/help.ts'
+import { COMMON_FLAGS } from '../../../src/cli/shared-flags.ts'
+import type { NodeExplanation, PlanExplanation } from '../../../src/commands/explain/explanation.ts'
 import { toJsonOutput } from '../../../src/commands/rehearse/run.ts'
 import type { Rehearsal } from '../../../src/commands/shared/rehearsal/rehearse.ts'
-import type { NodeExplanation, PlanExplanation } from '../../../src/commands/explain/explanation.ts'
 import type { View } from '../../../src/commands/shared/view/view.ts'
 import { recordedReleases } from '../../compatibility/recordings.ts'
 import { readSurface } from '../../compatibility/surface/surface.ts'
@@ -27,10 +27,11 @@ const item = (flag: Flag): string => `- \`${spellingOf(flag)}\`: ${markdown(flag
 
 test('the commands and flags are those of --help', () => {
   const commands = [...COMMANDS]
+  const common = new Set<unknown>(COMMON_FLAGS)
   const all = commands.flatMap(([, { flags }]) => flags)
   // Flags that several commands share are described once.
   const shared = [...new Set(all.filter((flag, index) => all.indexOf(flag) !== index))].filter(
-    (flag) => !COMMON_FLAGS.includes(flag),
+    (flag) => !common.has(flag),
   )
   const offline = commands
     .filter(([, { flags }]) => !COMMON_FLAGS.every((flag) => flags.includes(flag)))
@@ -41,7 +42,7 @@ test('the commands and flags are those of --help', () => {
       .filter(({ short }) => !usage.some((form) => form.includes(` -${short} `)))
       .map((flag) => ` [${spellingOf(flag).replace(', ', '|')}]`)
       .join('')
-    const own = flags.filter((flag) => !shared.includes(flag) && !COMMON_FLAGS.includes(flag))
+    const own = flags.filter((flag) => !shared.includes(flag) && !common.has(flag))
     return [
       `### ${name}`,
       usage.map((form) => `\`drover ${form}${suffix}\``).join(', '),

@@ -1,11 +1,9 @@
 /** `drover start` with a controller that follows a channel. */
 import { expect } from '@jest/globals'
-import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { PlanStatus } from '../../../src/api/plan/plan.ts'
-import { createClient } from '../../../src/kube/client/client.ts'
-import type { ActionName } from '../../../src/commands/shared/actions/action.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { planStart, type StartOptions } from '../../../src/commands/start/propose.ts'
-import { planAction } from '../../support/operations/plan-action.ts'
+import { createClient } from '../../../src/kube/client/client.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
 import {
   agents,
@@ -17,6 +15,8 @@ import {
   type Story,
   story,
 } from '../../support/controller/story.ts'
+import type { ActionName } from '../../support/operations/actions.ts'
+import { planAction } from '../../support/operations/plan-action.ts'
 
 const [NEWER, NEWEST] = ['v1.33.5+rke2r1', 'v1.33.6+rke2r1']
 const CHANNEL = 'https://channels.example.com/v1-release/channels/v1.33'

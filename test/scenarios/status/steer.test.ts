@@ -2,8 +2,8 @@
  * The verbs `approve`, `abort`, `resume` and `retry` with what the controller writes into a Plan.
  */
 import { expect } from '@jest/globals'
-import { ACTIONS } from '../../../src/commands/shared/actions/action.ts'
 import { agents, MINUTE, story, type Story } from '../../support/controller/story.ts'
+import { ACTIONS } from '../../support/operations/actions.ts'
 
 async function steer(s: Story, verb: keyof typeof ACTIONS): Promise<string> {
   const { metadata, status = {} } = s.plan('agents') as unknown as {

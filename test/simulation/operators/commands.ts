@@ -1,13 +1,16 @@
 /** Runs Drover's real commands in this process, on the cluster's virtual time. */
 import { DroverError } from '../../../src/base/errors.ts'
 import { formatError } from '../../../src/cli/errors.ts'
-import { actionOperation, performInSession } from '../../../src/commands/shared/actions/perform.ts'
-import { rollback } from '../../../src/commands/rollback/run.ts'
 import type { Terminal } from '../../../src/cli/terminal/terminal.ts'
+import { nodeRetry } from '../../../src/commands/retry/retry-node.ts'
+import { readRollbackFlags } from '../../../src/commands/rollback/flags.ts'
+import { rollback } from '../../../src/commands/rollback/run.ts'
+import { actionOperation, performInSession } from '../../../src/commands/shared/actions/perform.ts'
+import { readUpgradeFlags } from '../../../src/commands/upgrade/flags.ts'
 import { upgradeCluster } from '../../../src/commands/upgrade/run.ts'
-import { readRollbackFlags, readUpgradeFlags } from '../../../src/commands/upgrade/flags.ts'
 import { lineOf } from '../../support/cli/line.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
+import { ACTIONS } from '../../support/operations/actions.ts'
 import type { OperatedCluster } from './cluster.ts'
 
 const USER = 'operator'
@@ -108,5 +111,6 @@ async function start(
   if (verb === 'upgrade')
     return upgradeCluster(session, readUpgradeFlags(line, false), terminal, signal)
   if (verb === 'rollback') return rollback(session, readRollbackFlags(line), terminal, signal)
-  return performInSession(session, actionOperation(verb, line), terminal, signal)
+  const operation = line.lists['node'] ? nodeRetry(line) : actionOperation(ACTIONS[verb], line)
+  return performInSession(session, operation, terminal, signal)
 }

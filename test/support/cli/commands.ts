@@ -1,3 +1,4 @@
-import { commandsOf, GROUPS } from '../../../src/commands/all-commands.ts'
+import { commandsOf } from '../../../src/cli/command.ts'
+import { GROUPS } from '../../../src/commands/all-commands.ts'
 
 export const COMMANDS = commandsOf(GROUPS)

@@ -3,7 +3,7 @@ import { codeOf, messageOf, TransportError } from '../../../base/errors.ts'
 import type { Settings } from '../../../base/settings.ts'
 import { ApiError } from '../../../kube/client/api-error.ts'
 import type { Client } from '../../../kube/client/client.ts'
-import { ACTIONS, type ActionName, type ActionChange, type Input } from './action.ts'
+import type { ActionChange, Input, OperatorAction } from './action.ts'
 import { readSubjects, type Targets } from './subjects.ts'
 
 export interface PlannedChange extends ActionChange {
@@ -48,15 +48,15 @@ const MAX_UNANSWERED = 3
 export async function planChanges(
   client: Client,
   settings: Settings,
-  action: ActionName,
+  action: OperatorAction,
   targets: Targets,
   input: Input,
 ): Promise<ChangeResult[]> {
-  const { kind, change } = ACTIONS[action]
+  const { kind } = action
   const subjects = await readSubjects(client, settings, action, targets, input)
   return subjects.map((subject) => {
     const { name, path, uid } = subject
-    const planned = change(subject, { ...input, bulk: !('names' in targets) })
+    const planned = action.change(subject, { ...input, bulk: !('names' in targets) })
     return plannedChange({ ...planned, kind: kind === 'plan' ? 'Plan' : 'Node', name, path, uid })
   })
 }

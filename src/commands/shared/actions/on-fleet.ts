@@ -2,21 +2,22 @@
 import pLimit from 'p-limit'
 import { codeOf, messageOf } from '../../../base/errors.ts'
 import { plural } from '../../../base/text.ts'
-import { createClient } from '../../../kube/client/client.ts'
-import { applyChanges, type ChangeResult, warningsOf } from './apply-changes.ts'
-import type { Targets } from './subjects.ts'
-import { writeLines } from '../../../cli/terminal/write-lines.ts'
 import { type CommandLine, UsageError } from '../../../cli/command-line.ts'
-import { confirm } from '../../../cli/terminal/confirm.ts'
 import type { Session } from '../../../cli/connect.ts'
-import { warnWithoutController } from '../view/no-controller.ts'
 import { outputFormat, printResult } from '../../../cli/output.ts'
-import { openFleet } from '../fleet/open-fleet.ts'
+import { confirm } from '../../../cli/terminal/confirm.ts'
+import { writeLines } from '../../../cli/terminal/write-lines.ts'
+import { createClient } from '../../../kube/client/client.ts'
 import { exitCodeOf, inEachCluster, WORKERS } from '../fleet/each-cluster.ts'
+import { openFleet } from '../fleet/open-fleet.ts'
+import { warnWithoutController } from '../view/no-controller.ts'
+import { applyChanges, type ChangeResult, warningsOf } from './apply-changes.ts'
+import type { ActionFlag } from './flags.ts'
+import type { Targets } from './subjects.ts'
 
 interface Outcome {
   readonly cluster: string
-  readonly session?: Session
+  readonly session?: Session<ActionFlag>
   readonly changes: readonly ChangeResult[]
   /** Why the action does not apply to a Plan, or has no effect without a controller. */
   readonly notes?: readonly string[]
@@ -24,11 +25,11 @@ interface Outcome {
   readonly error?: string
 }
 
-type Propose = (session: Session, targets: Targets) => Promise<readonly ChangeResult[]>
+type Propose = (session: Session<ActionFlag>, targets: Targets) => Promise<readonly ChangeResult[]>
 
 /** Plan by Plan, because clusters differ in which of them the action applies to. */
 async function proposeIn(
-  session: Session,
+  session: Session<ActionFlag>,
   targets: Targets,
   propose: Propose,
   signal: AbortSignal,
@@ -54,7 +55,7 @@ const has = ({ changes }: Outcome, ...wanted: ChangeResult['outcome'][]): boolea
 
 /** Always asks, even before a pause, because a pattern may match more than was meant. */
 export async function actOnFleet(
-  line: CommandLine,
+  line: CommandLine<ActionFlag>,
   { verb, targets, propose }: { verb: string; targets: Targets; propose: Propose },
   signal: AbortSignal,
 ): Promise<number> {
@@ -65,7 +66,7 @@ export async function actOnFleet(
     const texts = [error && `error: ${error}`, ...changes.map(({ message }) => message), ...notes]
     for (const text of texts) if (text) say(`${cluster}: ${text}`)
   }
-  const work = (session: Session) => proposeIn(session, targets, propose, signal)
+  const work = (session: Session<ActionFlag>) => proposeIn(session, targets, propose, signal)
   let outcomes: Outcome[] = (await inEachCluster(openFleet(line, signal), work, signal)).map(
     ({ name: cluster, value, failure }) => ({
       cluster,

@@ -1,103 +1,73 @@
-/**
- * `drover pause`, `resume`, `approve`, `retry`, `abort`, `hold` and `release`. Each says what it
- * changes, and prints the equivalent `kubectl` command.
- */
+/** Says what an action changes, makes the changes, and prints the equivalent `kubectl` command. */
 import { DroverError } from '../../../base/errors.ts'
 import type { Settings } from '../../../base/settings.ts'
 import { inNamespace, shellCommand } from '../../../base/shell.ts'
-import { type Client, createClient } from '../../../kube/client/client.ts'
-import { ACTIONS, type OperatorAction, type ActionName, type Input, JOBS_FINISH } from './action.ts'
-import {
-  applyChanges,
-  type ChangeResult,
-  type PlannedChange,
-  planChanges,
-  type ActionProposal,
-  warningsOf,
-} from './apply-changes.ts'
-import { NOT_SET } from './holds.ts'
-import { planNodeRetries } from '../../retry/retry-node.ts'
-import type { Targets } from './subjects.ts'
-import { writeLines } from '../../../cli/terminal/write-lines.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from '../../../cli/command-line.ts'
 import { isFleet, openSession, type Session } from '../../../cli/connect.ts'
-import type { CommandModule } from '../../../cli/command.ts'
-import { RELEASE_ALL_FLAGS } from '../../../cli/shared-flags.ts'
-import { warnWithoutController } from '../view/no-controller.ts'
-import { continueWithoutReader, serialize } from '../../../cli/output.ts'
-import { nameIn } from '../../../cli/references.ts'
-import { isReleaseAll, releaseAll } from '../../release/release-all.ts'
+import { serialize } from '../../../cli/output.ts'
 import { ownTerminal, type Terminal } from '../../../cli/terminal/terminal.ts'
+import { writeLines } from '../../../cli/terminal/write-lines.ts'
+import { type Client, createClient } from '../../../kube/client/client.ts'
+import { warnWithoutController } from '../view/no-controller.ts'
+import { type Input, JOBS_FINISH, type OperatorAction } from './action.ts'
+import {
+  type ActionProposal,
+  applyChanges,
+  type ChangeResult,
+  planChanges,
+  type PlannedChange,
+  warningsOf,
+} from './apply-changes.ts'
+import type { ActionFlag } from './flags.ts'
+import { NOT_SET } from './holds.ts'
+import type { Targets } from './subjects.ts'
 
-/** Returns the command `drover NAME`. It exits with code 1 if the confirmation is declined. */
-export function actionCommand(name: ActionName): CommandModule {
-  return {
-    async run(line, signal) {
-      continueWithoutReader()
-      if (name === 'release' && isReleaseAll(line)) return releaseAll(line, signal)
-      const operation = actionOperation(name, line)
-      if (ACTIONS[name].kind === 'plan' && !isNodeRetry(name, line) && (await isFleet(line))) {
-        const targets = targetsOf(name, line)
-        const propose = (session: Session, some: Targets) => {
-          const client = createClient(session.process, { signal })
-          return planChanges(client, session.settings, name, some, inputOf(session))
-        }
-        const { actOnFleet } = await import('./on-fleet.ts')
-        return actOnFleet(line, { verb: name, targets, propose }, signal)
-      }
-      return performOperation(line, signal, operation)
-    },
+/** Returns the exit code, which is 1 if the confirmation is declined. */
+export async function runAction(
+  action: OperatorAction,
+  line: CommandLine<ActionFlag>,
+  signal: AbortSignal,
+): Promise<number> {
+  const operation = actionOperation(action, line)
+  if (action.kind === 'node' || !(await isFleet(line)))
+    return performOperation(line, signal, operation)
+  const targets = targetsOf(action, line)
+  const propose = (session: Session<ActionFlag>, some: Targets): Promise<ChangeResult[]> => {
+    const client = createClient(session.process, { signal })
+    return planChanges(client, session.settings, action, some, inputOf(session))
   }
+  const { actOnFleet } = await import('./on-fleet.ts')
+  return actOnFleet(line, { verb: action.name, targets, propose }, signal)
 }
 
-const isNodeRetry = (name: ActionName, { lists }: CommandLine): boolean =>
-  name === 'retry' && lists['node'] !== undefined
-
 /**
- * What `drover NAME` does in one cluster.
+ * What an action does in one cluster.
  * @throws UsageError
  */
-export function actionOperation(name: ActionName, line: CommandLine): Operation {
-  if (isNodeRetry(name, line)) return nodeRetry(line)
-  const targets = targetsOf(name, line)
+export function actionOperation(action: OperatorAction, line: CommandLine<ActionFlag>): Operation {
+  const targets = targetsOf(action, line)
   // It would end every pause or hold, without a confirmation.
   if (line.values['reason'] === NOT_SET && !('names' in targets))
     throw invalidValue('reason', NOT_SET, 'another text')
-  const action: OperatorAction = ACTIONS[name]
   return {
-    name,
+    name: action.name,
     needsConfirmation: action.needsConfirmation === true,
     ...('names' in targets ? {} : { bulk: targets }),
     propose: async (client, settings, input) => ({
-      changes: await planChanges(client, settings, name, targets, input),
+      changes: await planChanges(client, settings, action, targets, input),
     }),
   }
 }
 
-function nodeRetry(line: CommandLine): Operation {
-  if (line.positionals.length > 0)
-    throw new UsageError('flag --node cannot be used with Plans', seeHelp('retry'))
-  const names = (line.lists['node'] ?? []).map((argument) => nameIn(argument, 'node'))
-  return {
-    name: 'retry',
-    needsConfirmation: true,
-    propose: async (client, _settings, input) => ({
-      changes: await planNodeRetries(client, names, input),
-    }),
-  }
-}
-
-function targetsOf(name: ActionName, { positionals, flags, lists }: CommandLine): Targets {
+function targetsOf(
+  { name, kind }: OperatorAction,
+  { positionals, flags, lists }: CommandLine<ActionFlag>,
+): Targets {
   const usage = (message: string): UsageError => new UsageError(message, seeHelp(name))
-  const misplaced = name === 'release' && RELEASE_ALL_FLAGS.find((flag) => flags[flag.name])
-  if (misplaced)
-    throw usage(
-      `flag --${misplaced.name} cannot be used with a node, --selector, --output, --yes or --dry-run`,
-    )
   const [selector, another] = lists['selector'] ?? []
   if (selector === undefined && flags['all'] !== true) {
     if (positionals.length > 0) return { names: positionals }
-    throw usage(`a ${ACTIONS[name].kind === 'plan' ? 'Plan' : 'node'} name is required`)
+    throw usage(`a ${kind === 'plan' ? 'Plan' : 'node'} name is required`)
   }
   if (positionals.length > 0)
     throw usage(`flag ${selector === undefined ? '--all' : '--selector'} cannot be used with names`)
@@ -109,7 +79,7 @@ function targetsOf(name: ActionName, { positionals, flags, lists }: CommandLine)
   return { selector }
 }
 
-interface Operation {
+export interface Operation {
   readonly name: string
   readonly needsConfirmation: boolean
   /** Set when all subjects get the same annotations, and were not named. */
@@ -119,7 +89,7 @@ interface Operation {
 
 /** Shows an operation's changes, asks for confirmation if it needs that, and makes them. */
 export async function performOperation(
-  line: CommandLine,
+  line: CommandLine<ActionFlag>,
   signal: AbortSignal,
   operation: Operation,
 ): Promise<number> {
@@ -131,7 +101,7 @@ export async function performOperation(
   }
 }
 
-const inputOf = ({ command, values, process }: Session): Input => ({
+const inputOf = ({ command, values, process }: Session<ActionFlag>): Input => ({
   command,
   now: process.clock.wall(),
   reason: values['reason'] || undefined,
@@ -139,7 +109,7 @@ const inputOf = ({ command, values, process }: Session): Input => ({
 })
 
 export async function performInSession(
-  session: Session,
+  session: Session<ActionFlag>,
   { name, needsConfirmation, bulk, propose }: Operation,
   terminal: Terminal,
   signal: AbortSignal,
@@ -215,7 +185,7 @@ function notApplied(results: readonly ChangeResult[]): unknown {
 
 /** With `-o`, text goes to standard error, so that a confirmation still shows what it is about. */
 function createPrinter(
-  session: Session,
+  session: Session<ActionFlag>,
   terminal: Terminal,
   bulk: boolean,
   notes: ActionProposal['notes'],
@@ -251,7 +221,11 @@ function createPrinter(
 }
 
 /** Returns the kubectl command that makes the same change. */
-function kubectl(session: Session, change: PlannedChange, names = [change.name]): string {
+function kubectl(
+  session: Session<ActionFlag>,
+  change: PlannedChange,
+  names = [change.name],
+): string {
   const values = Object.entries(change.annotations).map(([key, value]) =>
     value === null ? `${key}-` : `${key}=${value}`,
   )

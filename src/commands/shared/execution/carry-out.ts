@@ -1,24 +1,25 @@
 /** What `drover upgrade` and `drover rollback` share: asking, writing the Plans and watching. */
-import { undoAdvice } from '../../../api/reasons/advice.ts'
 import type { MissingWorkload } from '../../../api/plan/plan.ts'
+import { undoAdvice } from '../../../api/reasons/advice.ts'
 import { stripControlCharacters } from '../../../base/plain-text.ts'
 import { shellCommand } from '../../../base/shell.ts'
 import { withoutPassword } from '../../../base/url.ts'
-import { createClient } from '../../../kube/client/client.ts'
-import { notesOnManifests } from './describe.ts'
-import { refusalFor } from '../planning/error.ts'
-import { type Inventory, readInventory } from '../planning/inventory.ts'
-import { manifestForGit } from './manifests.ts'
-import { type UpgradeProposal, writesOf } from '../planning/propose.ts'
-import { type Ending, type WatchOptions, watchUpgrade } from './watch.ts'
-import { writePlans } from './write.ts'
-import { openScreen } from '../view/screen.ts'
-import { endSentence } from '../../../cli/terminal/format.ts'
-import type { View } from '../view/view.ts'
-import type { Output } from '../../../cli/terminal/write-lines.ts'
 import type { Session } from '../../../cli/connect.ts'
 import { EXIT_TROUBLE, serialize, serializeObjects } from '../../../cli/output.ts'
+import { endSentence } from '../../../cli/terminal/format.ts'
 import { bullets, print as printTo, type Terminal } from '../../../cli/terminal/terminal.ts'
+import type { Output } from '../../../cli/terminal/write-lines.ts'
+import { createClient } from '../../../kube/client/client.ts'
+import { refusalFor } from '../planning/error.ts'
+import { type Inventory, readInventory } from '../planning/inventory.ts'
+import { type UpgradeProposal, writesOf } from '../planning/propose.ts'
+import { openScreen } from '../view/screen.ts'
+import type { View } from '../view/view.ts'
+import { notesOnManifests } from './describe.ts'
+import type { RolloutFlag } from './flags.ts'
+import { manifestForGit } from './manifests.ts'
+import { type Ending, type WatchOptions, watchUpgrade } from './watch.ts'
+import { writePlans } from './write.ts'
 
 /** The keys are the values of `outcome` in the JSON output. */
 export const UPGRADE_EXIT_CODES = {
@@ -50,7 +51,7 @@ export interface UpgradeResult extends Pick<Ending, 'unhealthy' | 'workloadsNotR
 }
 
 export interface UpgradeContext {
-  readonly session: Session
+  readonly session: Session<RolloutFlag>
   readonly terminal: Terminal
   readonly signal: AbortSignal
   readonly inventory: Inventory

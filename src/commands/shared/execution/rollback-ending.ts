@@ -1,13 +1,12 @@
 /** What `drover rollback` says about the nodes when its watch ends. */
 import type { NodeCounts, Plan } from '../../../api/plan/plan.ts'
+import { runsExactly } from '../../../api/releases/version.ts'
 import { releasesLeftBy } from '../../../api/state/record.ts'
 import { releaseUndoneBy, type RollbackStep } from '../../../api/state/rollback-request.ts'
-import { runsExactly } from '../../../api/releases/version.ts'
 import { upToFive } from '../../../base/text.ts'
 import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
 import { recordOf } from '../../../rollout/reconcile/node.ts'
-import { manualRollbackText, skippedText } from '../../rollback/describe.ts'
-import type { Target } from '../planning/target.ts'
+import type { SkippedWorker, Target } from '../planning/target.ts'
 
 const AT_REST: ReadonlySet<string> = new Set(['Pending', 'Failed', 'Done'])
 
@@ -79,3 +78,11 @@ export function nodesBeyondRollback(
   const message = `The rollback is stalled. ${manualRollbackText(down, rollback)}`
   return { outcome: 'Stalled', message, afterMs: NOT_READY_MS }
 }
+
+export const skippedText = (skipped: readonly SkippedWorker[]): string =>
+  `These nodes are skipped: ${upToFive(skipped.map(({ name, why }) => `${name} ${why}`))}`
+
+/** A sentence without its final period, for nodes that cannot run a Job. */
+export const manualRollbackText = (nodes: readonly string[], { from, to }: RollbackStep): string =>
+  `The binary of ${from.text} may be on ${upToFive(nodes)}, where no Job can run. ` +
+  `Log in, and follow /var/lib/drover/rollback.txt. If that file is missing or is about another upgrade, replace the ${to.distribution} binary with that of ${to.text} and restart the service, as docs/reference/manual-rollback.md shows`

@@ -1,9 +1,10 @@
 /** Runs a command's work once in each cluster of a fleet. */
 import pLimit from 'p-limit'
-import { pollClusters } from './identity.ts'
-import { type Member, poll, plansReader, type Reading } from './members.ts'
-import { isForbidden } from '../../../kube/client/api-error.ts'
+import { messageOf } from '../../../base/errors.ts'
 import type { Session } from '../../../cli/connect.ts'
+import { isForbidden } from '../../../kube/client/api-error.ts'
+import { pollClusters } from './identity.ts'
+import { type Member, plansReader, poll, type Reading } from './members.ts'
 import type { OpenFleet } from './open-fleet.ts'
 
 /** The work may read all pods of a cluster. */
@@ -37,3 +38,10 @@ export async function inEachCluster<T>(
 /** 0 if no cluster has failed, 1 if all have. */
 export const exitCodeOf = (failed: number, all: number): number =>
   failed === 0 ? 0 : failed === all ? 1 : EXIT_PARTIAL
+
+/** The JSON of each cluster is that of the command for one cluster, or an `error`. */
+export const clusterData = <T>({ name, value, failure }: Reading<T>) =>
+  ({ ...(failure ? { error: messageOf(failure.error) } : value), cluster: name }) as Partial<T> & {
+    cluster: string
+    error?: string
+  }

@@ -3,8 +3,6 @@ import { getHeapStatistics } from 'node:v8'
 import pLimit from 'p-limit'
 import { systemClock } from '../../../base/clock.ts'
 import type { Settings } from '../../../base/settings.ts'
-import type { Fleet, Member } from './members.ts'
-import { isFolder } from '../../../kube/client/kubeconfig-folder.ts'
 import { type CommandLine, UsageError } from '../../../cli/command-line.ts'
 import { isPlugin, prefixesOf } from '../../../cli/command-prefix.ts'
 import {
@@ -17,6 +15,9 @@ import {
 } from '../../../cli/connect.ts'
 import { lineFor, selectedContexts } from '../../../cli/contexts.ts'
 import { durationOf } from '../../../cli/flag-values.ts'
+import type { FleetFlag } from '../../../cli/shared-flags.ts'
+import { isFolder } from '../../../kube/client/kubeconfig-folder.ts'
+import type { Fleet, Member } from './members.ts'
 
 /** Each connection may run a credential plugin. */
 const CONNECTING = 16
@@ -31,7 +32,7 @@ export interface OpenFleet extends Fleet {
 }
 
 /** Connects to each cluster when it is first used. Without `--context`, that is the current one. */
-export function openFleet(line: CommandLine, signal: AbortSignal): OpenFleet {
+export function openFleet(line: CommandLine<FleetFlag>, signal: AbortSignal): OpenFleet {
   const settings = settingsOf(line)
   const paths = kubeconfigPathsOf(line)
   const isCurrentContext = line.lists['context'] === undefined && !paths.some(isFolder)
@@ -45,7 +46,7 @@ export function openFleet(line: CommandLine, signal: AbortSignal): OpenFleet {
   const sessions = new Map<string, Session>()
   const contexts = isCurrentContext ? [] : selectedContexts(line, paths)
   const lines = new Map(contexts.map((known) => [known.name, lineFor(line, known, paths)]))
-  const lineOf = (name: string): CommandLine => lines.get(name) ?? line
+  const lineOf = (name: string): CommandLine<FleetFlag> => lines.get(name) ?? line
   const open = async (name: string): Promise<Session> => {
     const connect = () => {
       signal.throwIfAborted()

@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals'
 import { DURATION, GO_DURATION, readDuration } from '../../../../src/api/policy/policy-fields.ts'
 import { systemClock } from '../../../../src/base/clock.ts'
 import { durationOf } from '../../../../src/cli/flag-values.ts'
-import { timeoutIn } from '../../../../src/commands/upgrade/flags.ts'
+import { timeoutIn } from '../../../../src/commands/shared/execution/timeout.ts'
 import { parseSettings } from '../../../../src/controller/setup/settings.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 

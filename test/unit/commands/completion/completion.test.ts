@@ -1,8 +1,9 @@
 import { expect, test } from '@jest/globals'
-import { run } from '../../../../src/commands/completion/run.ts'
+import type { Command } from '../../../../src/cli/command.ts'
 import { answer } from '../../../../src/cli/completion/answer.ts'
 import { type ListNames, suggest } from '../../../../src/cli/completion/suggest.ts'
-import { type Command, flag } from '../../../../src/cli/command.ts'
+import { flag } from '../../../../src/cli/flag.ts'
+import { run } from '../../../../src/commands/completion/run.ts'
 import { COMMANDS } from '../../../support/cli/commands.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 

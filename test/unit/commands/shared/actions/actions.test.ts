@@ -1,15 +1,12 @@
 import { expect, test } from '@jest/globals'
 import { TransportError } from '../../../../../src/base/errors.ts'
-import type { Client } from '../../../../../src/kube/client/client.ts'
-import {
-  ACTIONS,
-  type ActionName,
-  type Input,
-} from '../../../../../src/commands/shared/actions/action.ts'
+import type { Input } from '../../../../../src/commands/shared/actions/action.ts'
 import {
   applyChanges,
   type ChangeResult,
 } from '../../../../../src/commands/shared/actions/apply-changes.ts'
+import type { Client } from '../../../../../src/kube/client/client.ts'
+import { type ActionName, ACTIONS } from '../../../../support/operations/actions.ts'
 
 const [PAUSED, HOLD, ABORT] = ['drover.io/paused', 'drover.io/hold', 'drover.io/abort']
 const command = 'drover --context prod -n other'

@@ -1,0 +1,120 @@
+/** `drover retry`: retries a Plan's failed nodes and gates. */
+import { ANNOTATION_RETRY } from '../../api/names.ts'
+import type { PlanStatus } from '../../api/plan/plan.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
+import { flagHint } from '../../base/errors.ts'
+import type { Settings } from '../../base/settings.ts'
+import { plural } from '../../base/text.ts'
+import type { CommandLine } from '../../cli/command-line.ts'
+import { continueWithoutReader } from '../../cli/output.ts'
+import type { Client } from '../../kube/client/client.ts'
+import { requireNoEtcdReset } from '../../rollout/guards/etcd-restore.ts'
+import { isRetryRequested } from '../../rollout/guards/failures.ts'
+import { recordOf, workOn } from '../../rollout/reconcile/node.ts'
+import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
+import { isClaimStale } from '../../rollout/stages/preflight.ts'
+import {
+  type ActionChange,
+  type Input,
+  type OperatorAction,
+  type StoredSubject,
+  type Subject,
+  unchanged,
+} from '../shared/actions/action.ts'
+import { performOperation, runAction } from '../shared/actions/perform.ts'
+import { unlessForbidden } from '../shared/cluster/attempt.ts'
+import { named, NODES_PATH, readNodes } from '../shared/cluster/read.ts'
+import { reconcileOf } from '../shared/view/pending-nodes.ts'
+import type { RetryFlag } from './definition.ts'
+import { nodeRetry } from './retry-node.ts'
+
+export const RETRY_ACTION: OperatorAction = {
+  name: 'retry',
+  kind: 'plan',
+  needsConfirmation: true,
+  readMore: withFailures,
+  hintForUnknown: nodeHint,
+  change: retry,
+}
+
+export async function run(line: CommandLine<RetryFlag>, signal: AbortSignal): Promise<number> {
+  continueWithoutReader()
+  if (line.lists['node'] !== undefined) return performOperation(line, signal, nodeRetry(line))
+  return runAction(RETRY_ACTION, line, signal)
+}
+
+/** A needless value is not harmless: it would retry a node in progress as soon as that fails. */
+function retry({ name, status, awaitsRetry }: Subject, { now }: Input): ActionChange {
+  if (awaitsRetry === false)
+    return unchanged(`Plan ${name} has no failed nodes or gates. Nothing to retry.`)
+  return {
+    effect: retryEffect(name, status),
+    result: `Retry requested for Plan ${name}.`,
+    annotations: { [ANNOTATION_RETRY]: String(Math.floor(now / 1000)) },
+  }
+}
+
+function retryEffect(name: string, status: Partial<PlanStatus>): string {
+  if (status.leadingHold?.reason === 'RestoredState')
+    return `Plan ${name} will resume upgrading nodes to ${toReleaseForm(status.latestVersion ?? '')}, even though the cluster may have been restored from an etcd snapshot.`
+  if (status.leadingHold?.reason === 'ClusterDegraded')
+    return `Plan ${name} will resume upgrading nodes to ${toReleaseForm(status.latestVersion ?? '')}, even though the cluster is degraded. Any failed nodes will be retried.`
+  if (['WorkloadNotReady', 'WorkloadsFailing'].includes(status.leadingHold?.reason ?? ''))
+    return `Plan ${name} will continue without protecting the workloads that have not recovered. Its drains may evict their last working pods. Any failed nodes will be retried.`
+  const failed = status.nodeCounts?.failed ?? 0
+  if (failed === 0)
+    return `Plan ${name} has no failed nodes. Any quarantined nodes will be retried, and any failed gates (RolloutPolicy checks) will run again.`
+  const nodes =
+    status.nodeStatuses?.flatMap((node) => (node.phase === 'Failed' ? [node.name] : [])) ?? []
+  const names =
+    nodes.length === 0 ? '' : ` (${nodes.slice(0, 5).join(', ')}${failed > 5 ? ', …' : ''})`
+  return `Plan ${name} will retry ${plural(failed, 'failed node')}${names}.`
+}
+
+async function withFailures(
+  subjects: readonly StoredSubject[],
+  client: Client,
+  settings: Settings,
+  { now }: Input,
+): Promise<readonly StoredSubject[]> {
+  const nodes = await unlessForbidden(readNodes(client))
+  if (nodes === undefined) return subjects
+  const plans = subjects.flatMap(({ view }) => view ?? [])
+  const reconcile = reconcileOf({ settings, plans, nodes, now })
+  return subjects.map((subject) => ({
+    ...subject,
+    awaitsRetry: awaitsRetry(subject.view?.key ?? '', reconcile),
+  }))
+}
+
+/**
+ * Covers every reader of drover.io/retry. The status alone would not: it lists only 20 nodes, and a
+ * pause or a closed window hides the other blockers.
+ */
+function awaitsRetry(key: string, reconcile: Reconcile): boolean | undefined {
+  const rollout = reconcile.rollouts.get(key)
+  if (rollout === undefined) return undefined
+  const { gate } = rollout.state
+  const { nodeCounts, leadingHold, nodeStatuses = [] } = rollout.plan.status
+  return (
+    (nodeCounts?.failed ?? 0) > 0 ||
+    [leadingHold, ...nodeStatuses].some((entry) => entry?.reason === 'RestoredState') ||
+    (rollout.state.health?.state === 'Degraded' && leadingHold !== undefined) ||
+    Object.keys(rollout.state.workloads?.stalled ?? {}).length > 0 ||
+    (gate?.hash === rollout.hash && !isRetryRequested(rollout, gate)) ||
+    // Only Plans that upgrade Kubernetes record etcd members.
+    requireNoEtcdReset({ ...rollout, kubernetes: true }, reconcile) !== undefined ||
+    reconcile.cluster.nodes.some((node) => {
+      const work = workOn(node, key)
+      if (work !== undefined)
+        return work.startedAt === undefined && isClaimStale(work, reconcile.now.wall)
+      const { past, blocked } = recordOf(node)
+      return past?.[key] !== undefined || blocked?.[key] !== undefined
+    })
+  )
+}
+
+async function nodeHint(client: Client, name: string): Promise<string | undefined> {
+  const nodes = await unlessForbidden(client.list(NODES_PATH, { query: named(name) }))
+  return nodes?.items.length === 1 ? flagHint('--node', name) : undefined
+}

@@ -1,0 +1,53 @@
+/** `drover status` for several clusters. */
+import { DroverError } from '../../base/errors.ts'
+import type { CommandLine } from '../../cli/command-line.ts'
+import { EXIT_TROUBLE, outputFormat, printChange, printResult } from '../../cli/output.ts'
+import { exitCodeOf } from '../shared/fleet/each-cluster.ts'
+import { followFleet } from '../shared/fleet/follow.ts'
+import { openFleetScreen, tableFormat } from '../shared/fleet/screen.ts'
+import type { FleetState, FleetView } from '../shared/fleet/states.ts'
+import { drawFleet, drawSummary } from '../shared/fleet/table.ts'
+import type { StatusFlag } from './definition.ts'
+
+const WATCH_MS = 2_000
+
+/** Trouble ends a watch only if the next read shows it too, so that a retry can take effect. */
+const SETTLE_MS = 15_000
+
+const TROUBLE: readonly FleetState[] = ['Failed', 'Degraded', 'Stalled', 'NoController']
+
+const codeOf = ({ states, clusters }: FleetView): number =>
+  TROUBLE.some((state) => state in states)
+    ? EXIT_TROUBLE
+    : exitCodeOf(states.Unreachable ?? 0, clusters.length)
+
+export async function fleetStatus(
+  line: CommandLine<StatusFlag>,
+  signal: AbortSignal,
+): Promise<number> {
+  const output = outputFormat(line)
+  const { watch, 'exit-code': exitCode } = line.flags
+  const { fleet, view } = await followFleet(line, signal, watch !== true)
+  if (watch !== true) {
+    const [shown, format] = [view(), tableFormat()]
+    const text = () => [...drawFleet(shown, format), '', ...drawSummary(shown, format)]
+    await printResult(output, shown, text)
+    return exitCode ? codeOf(shown) : 0
+  }
+  const show = openFleetScreen()
+  let [previous, troubleSince] = [undefined as FleetView | undefined, Number.POSITIVE_INFINITY]
+  while (!signal.aborted) {
+    const shown = view()
+    if (output === 'text') show(shown)
+    else await printChange(output, shown, previous)
+    previous = shown
+    const now = fleet.clock.mono()
+    troubleSince = codeOf(shown) === EXIT_TROUBLE ? Math.min(troubleSince, now) : Infinity
+    if (exitCode && now - troubleSince >= SETTLE_MS) return EXIT_TROUBLE
+    if (exitCode && codeOf(shown) === 0 && shown.clusters.every(({ complete }) => complete))
+      return 0
+    await fleet.clock.sleep(WATCH_MS, signal).catch(() => undefined)
+  }
+  if (!exitCode) return 0
+  throw new DroverError('Aborted', 'stopped watching before the rollouts ended', { retry: 'never' })
+}

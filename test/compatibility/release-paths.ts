@@ -1,0 +1,16 @@
+/** Finds the files that have moved between releases. */
+
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** The newest place comes first. */
+const PLACES = {
+  harness: ['./test/support/controller/harness.ts', './test/controller/harness.ts'],
+  commands: ['./src/commands/all-commands.ts', './src/cli/commands.ts'],
+  rollback: ['./src/commands/rollback/run.ts', './src/cli/rollback.ts'],
+  rollbackFlags: ['./src/commands/rollback/flags.ts', './src/cli/upgrade-flags.ts'],
+}
+
+/** Undefined if the release does not have the file. */
+export const pathIn = (release: string, file: keyof typeof PLACES): string | undefined =>
+  PLACES[file].find((path) => existsSync(join(release, path)))
