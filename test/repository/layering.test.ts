@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path/posix'
 import { describe, expect, test } from '@jest/globals'
+import { COMMANDS } from '../support/cli/commands.ts'
 import { circles } from './circles.ts'
 import { violations } from './layering.ts'
 
@@ -21,13 +22,20 @@ test('the source files follow the rules in layering.ts', () => {
 
 test('docs/development/architecture.md names every package of src, and the order of those in src/rollout', () => {
   const text = readFileSync('docs/development/architecture.md', 'utf8')
-  const folders = ['src', 'src/commands']
+  const folders = ['src', 'src/api', 'src/commands/shared']
     .flatMap((folder) => readdirSync(folder, { withFileTypes: true }))
     .flatMap((entry) => (entry.isDirectory() ? [entry.name] : []))
   expect(folders.filter((name) => !text.includes(`| \`${name}/`))).toEqual([])
   expect(text).toContain(
     'policy < reconcile < supervision < probe < images < health < workloads < plans < history < guards < stages < status < files at the root',
   )
+})
+
+test('each command has one folder, with its definition and its entry', () => {
+  const folders = readdirSync('src/commands').filter((name) => !/^shared$|\.ts$/.test(name))
+  expect(folders.toSorted()).toEqual([...COMMANDS.keys()].toSorted())
+  const files = folders.flatMap((name) => [`${name}/definition.ts`, `${name}/run.ts`])
+  expect(files.filter((file) => !sources.has(`src/commands/${file}`))).toEqual([])
 })
 
 test('no files import each other in a circle', () => {
@@ -138,6 +146,21 @@ describe('forbidden imports', () => {
     ['src/payload/a.ts', '../kube/client/client.ts', 'payload may not import kube/client'],
     ['src/payload/a.ts', '../rollout/decide.ts', 'payload may not import rollout'],
     ['src/controller/a.ts', '../payload/upgrade.ts', 'controller may not import payload'],
+    ['src/cli/a.ts', '../rollout/decide.ts', 'use a module of src/rollout/public/'],
+    [
+      'src/commands/check/a.ts',
+      '../../controller/loop.ts',
+      'use a module of src/controller/public/',
+    ],
+    ['src/controller/a.ts', '../rollout/public/state.ts', 'that module is for commands'],
+    ['src/cli/a.ts', '../commands/check/run.ts', 'cli may not import commands/check'],
+    ['src/commands/new/a.ts', '../check/run.ts', 'commands/new may not import commands/check'],
+    ['src/commands/new/a.ts', 'node:fs', 'commands/new does no I/O'],
+    [
+      'src/commands/shared/view/a.ts',
+      '../../check/run.ts',
+      'commands/shared/view may not import commands/check',
+    ],
     ['src/main.ts', './controller/run.ts', 'main may not import controller'],
     ['src/controller/a.ts', '@kubernetes/client-node', 'only kube/client may'],
     ['src/controller/a.ts', 'prom-client', 'only observability may'],
@@ -178,7 +201,9 @@ describe('allowed imports', () => {
     ['src/controller/a.ts', '../kube/client/client.ts'],
     ['src/sandbox/listen.ts', 'node:http'],
     ['src/base/http-server.ts', 'node:http'],
-    ['src/cli/a.ts', '../rollout/decide.ts'],
+    ['src/commands/new/a.ts', '../../rollout/public/state.ts'],
+    ['src/commands/new/a.ts', '../shared/view/view.ts'],
+    ['src/commands/new/run.ts', 'node:fs'],
     ['src/payload/a.ts', '../api/version.ts'],
     ['src/payload/machine/linux-host.ts', 'node:fs'],
     ['src/payload/machine/linux-exec.ts', 'node:child_process'],

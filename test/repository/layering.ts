@@ -1,198 +1,6 @@
 import { dirname, join } from 'node:path/posix'
 import { parseSync } from '@swc/core'
-
-/** What the files in a folder of src/ may use. */
-interface Rules {
-  /** Other folders that they may import. */
-  readonly imports: readonly string[]
-  /** Node modules: only those without I/O, or any. */
-  readonly node: 'pure' | 'any'
-  /** May read clocks, draw random numbers, start timers and open sockets. */
-  readonly hasSystemAccess?: true
-}
-
-/**
- * The rules for imports. rollout decides without I/O so that it can be tested and replayed. The
- * sandbox is used to test rollout and must not import it. kube/client and observability could serve
- * another controller. No source file imports a test.
- */
-const PACKAGES: Readonly<Record<string, Rules>> = {
-  base: { imports: [], node: 'any', hasSystemAccess: true },
-  'kube/objects': { imports: ['base'], node: 'pure' },
-  'kube/client': { imports: ['base', 'kube/objects'], node: 'any', hasSystemAccess: true },
-  api: { imports: ['base', 'kube/objects'], node: 'pure' },
-  suc: { imports: ['api', 'base', 'kube/objects'], node: 'pure' },
-  rollout: { imports: ['api', 'base', 'kube/objects', 'suc'], node: 'pure' },
-  'commands/cluster': {
-    imports: ['api', 'base', 'controller', 'kube/client', 'rollout'],
-    node: 'pure',
-  },
-  'commands/files': { imports: ['api', 'base', 'kube/objects'], node: 'pure' },
-  'commands/validate': {
-    imports: ['api', 'base', 'kube/objects', 'commands/files', 'rollout', 'suc'],
-    node: 'pure',
-  },
-  observability: { imports: ['base'], node: 'pure' },
-  controller: {
-    imports: ['api', 'base', 'kube/client', 'kube/objects', 'observability', 'rollout', 'suc'],
-    node: 'pure',
-  },
-  'commands/view': {
-    imports: [
-      'api',
-      'base',
-      'commands/cluster',
-      'controller',
-      'kube/client',
-      'kube/objects',
-      'commands/rehearsal',
-      'rollout',
-      'suc',
-    ],
-    node: 'pure',
-  },
-  'commands/rehearsal': {
-    imports: [
-      'api',
-      'base',
-      'commands/cluster',
-      'controller',
-      'kube/client',
-      'kube/objects',
-      'rollout',
-      'suc',
-    ],
-    node: 'pure',
-  },
-  'commands/check': {
-    imports: [
-      'api',
-      'base',
-      'commands/cluster',
-      'controller',
-      'kube/client',
-      'kube/objects',
-      'rollout',
-      'suc',
-      'commands/view',
-    ],
-    node: 'pure',
-  },
-  'commands/history': { imports: ['api', 'base', 'rollout', 'commands/view'], node: 'pure' },
-  'commands/bug-report': {
-    imports: [
-      'api',
-      'base',
-      'commands/cluster',
-      'commands/history',
-      'commands/install',
-      'controller',
-      'kube/client',
-    ],
-    node: 'pure',
-  },
-  'commands/operations': {
-    imports: [
-      'commands/history',
-      'api',
-      'base',
-      'commands/cluster',
-      'controller',
-      'kube/client',
-      'kube/objects',
-      'rollout',
-      'suc',
-      'commands/view',
-    ],
-    node: 'pure',
-  },
-  // Runs in a browser.
-  'commands/fleet/page': { imports: ['commands/fleet'], node: 'pure', hasSystemAccess: true },
-  'commands/fleet': {
-    imports: ['api', 'base', 'controller', 'kube/client', 'rollout', 'suc', 'commands/view'],
-    node: 'pure',
-  },
-  sandbox: { imports: ['base', 'kube/objects'], node: 'pure' },
-  'commands/demo': {
-    imports: [
-      'api',
-      'base',
-      'controller',
-      'commands/fleet',
-      'commands/install',
-      'kube/client',
-      'payload',
-      'rollout',
-      'sandbox',
-      'commands/view',
-    ],
-    node: 'pure',
-  },
-  'commands/upgrade': {
-    imports: [
-      'api',
-      'base',
-      'commands/cluster',
-      'controller',
-      'kube/client',
-      'kube/objects',
-      'commands/check',
-      'commands/rehearsal',
-      'rollout',
-      'suc',
-      'commands/view',
-    ],
-    node: 'pure',
-  },
-  'commands/install': {
-    imports: [
-      'api',
-      'base',
-      'controller',
-      'kube/client',
-      'kube/objects',
-      'rollout',
-      'commands/upgrade',
-      'commands/view',
-    ],
-    node: 'pure',
-  },
-  'commands/restart': {
-    imports: [
-      'api',
-      'base',
-      'controller',
-      'kube/client',
-      'rollout',
-      'commands/check',
-      'commands/upgrade',
-      'commands/view',
-    ],
-    node: 'pure',
-  },
-  payload: { imports: ['api', 'base'], node: 'pure' },
-  cli: { imports: ['*'], node: 'any' },
-  '': { imports: ['base', 'cli'], node: 'any' }, // src/main.ts
-}
-
-/**
- * Folders of `src/rollout/` in the order of a pass. Each imports only folders to its left; files in
- * `src/rollout/` itself import all.
- */
-const ROLLOUT = [
-  'policy',
-  'reconcile',
-  'supervision',
-  'probe',
-  'images',
-  'health',
-  'workloads',
-  'plans',
-  'history',
-  'guards',
-  'stages',
-  'status',
-] as const
+import { packageOf, ROLLOUT, type Rules, rulesOf } from './packages.ts'
 
 /** Files that serve HTTP. */
 const LISTENERS = [/^src\/sandbox\/(?:.*\/)?listen(?:er)?\.ts$/]
@@ -232,6 +40,11 @@ const LIBRARY_OWNERS: Readonly<Record<string, string>> = {
 const SYSTEM_NAMES = ['systemClock', 'pinoLog']
 /** Folders that pass these exports to the others. */
 const EDGES = ['base', 'cli', 'kube/client', '']
+/** Connects a command to the system, as `cli` does. */
+const COMMAND_ENTRY = /^src\/commands\/[^/]+\/run\.ts$/
+
+/** The modules through which commands reach the controller. */
+const PUBLIC = /^src\/(?:rollout|controller)\/public\//
 
 const GLOBALS = [
   'setTimeout',
@@ -269,6 +82,15 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   'src/cli/connect.ts': ['Math.random'],
   // Writes the kubeconfig for the address on which it listens.
   'src/sandbox/listen.ts': ['node:fs/promises'],
+  // The files that users name on the command line.
+  'src/commands/report/bundle/write.ts': ['node:fs/promises'],
+  'src/commands/upgrade/image-lists.ts': ['node:fs'],
+  'src/commands/validate/find-files.ts': ['node:fs', 'node:fs/promises'],
+  'src/commands/validate/read-files.ts': ['node:fs', 'node:stream'],
+  // Connects to several clusters, as cli/connect.ts does to one.
+  'src/commands/shared/fleet/open-fleet.ts': ['node:v8', 'systemClock'],
+  // Ends a process whose main thread hangs.
+  'src/commands/status/watchdog.ts': ['node:worker_threads'],
   // Reads page.html, which it serves.
   'src/commands/view/page-server.ts': ['node:fs'],
   // The only files through which the payload accesses its machine.
@@ -290,9 +112,9 @@ type Node = { readonly type?: string } & Readonly<Record<string, unknown>>
 /** Returns one sentence for each violation in a source file. */
 export function violations(path: string, source: string): readonly string[] {
   const name = packageOf(path)
-  const rules = name === undefined ? undefined : PACKAGES[name]
-  if (name === undefined || rules === undefined)
-    return [`${path} is in no known package; add its folder to test/repository/layering.ts`]
+  if (name === undefined)
+    return [`${path} is in no known package; add its folder to test/repository/packages.ts`]
+  const rules = rulesOf(name)
   const wrong: string[] = []
   const lines = source.split('\n').length - (source.endsWith('\n') ? 1 : 0)
   if (lines > MAX_LINES) wrong.push(`${path} has ${lines} lines, ${MAX_LINES} are allowed`)
@@ -314,12 +136,6 @@ export function violations(path: string, source: string): readonly string[] {
   return wrong
 }
 
-function packageOf(path: string): string | undefined {
-  const inside = path.replace(/^src\//, '')
-  if (!inside.includes('/')) return ''
-  return Object.keys(PACKAGES).find((folder) => folder !== '' && inside.startsWith(`${folder}/`))
-}
-
 function importViolation(
   path: string,
   name: string,
@@ -328,19 +144,19 @@ function importViolation(
   names: readonly string[],
 ): string | undefined {
   if (specifier.startsWith('.')) {
-    const target = packageOf(join(dirname(path), specifier))
+    const file = join(dirname(path), specifier)
+    const target = packageOf(file)
     const systemName = names.find(
       (imported) => SYSTEM_NAMES.includes(imported) && !(EDGE_FILES[path] ?? []).includes(imported),
     )
-    if (systemName !== undefined && !EDGES.includes(name)) return `${systemName} must be passed in`
-    const order = orderViolation(path, join(dirname(path), specifier))
+    if (systemName !== undefined && !EDGES.includes(name) && !COMMAND_ENTRY.test(path))
+      return `${systemName} must be passed in`
+    if (PUBLIC.test(file) && !/^(?:cli|commands)/.test(name)) return 'that module is for commands'
+    const order = orderViolation(path, file)
     if (order !== undefined) return order
-    if (
-      target === name ||
-      rules.imports.includes('*') ||
-      (target !== undefined && rules.imports.includes(target))
-    )
-      return undefined
+    const isListed = rules.imports.some((allowed) => `${file}/`.startsWith(`src/${allowed}/`))
+    if (target === name || isListed) return undefined
+    if (rules.imports.includes(`${target}/public`)) return `use a module of src/${target}/public/`
     return `${name === '' ? 'main' : name} may not import ${target === '' ? 'main' : (target ?? 'what is outside src')}`
   }
   if (specifier.startsWith('node:')) {
@@ -357,12 +173,14 @@ function importViolation(
       )
     )
       return 'pass in random numbers'
-    return rules.node === 'any' || PURE_MODULES.includes(specifier)
+    return rules.node === 'any' || COMMAND_ENTRY.test(path) || PURE_MODULES.includes(specifier)
       ? undefined
       : `${name} does no I/O`
   }
   // The named import adds half a megabyte of translations to every start of the controller.
   if (specifier === 'zod' && names.includes('z')) return 'take it as a namespace: import * as z'
+  // Names the official client's types, and loads none of its code.
+  if (path === 'src/kube/objects/types.ts' && names.length === 0) return undefined
   const owner = Object.entries(LIBRARY_OWNERS).find(
     ([name]) => specifier === name || specifier.startsWith(`${name}/`),
   )?.[1]
@@ -379,7 +197,7 @@ function orderViolation(path: string, target: string): string | undefined {
 function placeOf(path: string): number | undefined {
   const inside = /^src\/rollout\/(.*)$/.exec(path)?.[1]
   if (inside === undefined) return undefined
-  return inside.includes('/')
+  return inside.includes('/') && !PUBLIC.test(path)
     ? ROLLOUT.findIndex((folder) => inside.startsWith(`${folder}/`))
     : ROLLOUT.length
 }

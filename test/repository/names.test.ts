@@ -8,6 +8,8 @@ test('an exported name means one thing in all of src', () => {
   const exported = readdirSync('src', { recursive: true, encoding: 'utf8' })
     // The policy's field kinds are imported as a namespace: `f.text`.
     .filter((file) => file.endsWith('.ts') && file !== 'api/policy/policy-fields.ts')
+    // These are Kubernetes' own names.
+    .filter((file) => file !== 'kube/objects/types.ts')
     .flatMap((file) =>
       [...readFileSync(`src/${file}`, 'utf8').matchAll(EXPORT)].map(([, name]) => ({ name, file })),
     )

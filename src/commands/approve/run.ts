@@ -7,8 +7,8 @@ import type { Settings } from '../../base/settings.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { continueWithoutReader } from '../../cli/output.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { policyInForce } from '../../rollout/policy/restart-rules.ts'
-import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
+import { policyInForce } from '../../rollout/public/policies.ts'
+import type { PlanView } from '../../rollout/public/state.ts'
 import {
   type ActionChange,
   type Input,

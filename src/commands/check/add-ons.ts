@@ -3,14 +3,13 @@
  * Source: k3s-io/helm-controller, pkg/controllers/chart/chart.go.
  */
 import { plural } from '../../base/text.ts'
-import { listChartJobs } from '../../controller/gather/add-ons.ts'
-import { ADD_ON_NAMESPACE as NAMESPACE } from '../../controller/gather/workloads.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
+import { ADD_ON_NAMESPACE as NAMESPACE, listChartJobs } from '../../controller/public/reads.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
-import type { JobView } from '../../rollout/reconcile/cluster-state.ts'
+import type { JobView } from '../../rollout/public/state.ts'
 import { attempt, failureOf, valuesOf } from '../shared/cluster/attempt.ts'
-import { formatSpan } from '../../cli/terminal/time-format.ts'
-import { type CheckOutcome, type CheckProblem } from './result.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 
 /** RKE2 embeds each chart's archive in its HelmChart. */
 const CHARTS_PER_PAGE = 20

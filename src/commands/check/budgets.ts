@@ -1,15 +1,15 @@
 /** Turns what keeps a pod from being evicted into a finding. */
-import type { Rollout } from '../../rollout/reconcile/rollout.ts'
 import {
   budgetName,
-  isRunByOperator,
+  drainLimitMs,
   type EvictionObstacle,
+  isRunByOperator,
   type ObstacleCause,
-} from '../../rollout/stages/drain/obstacles.ts'
-import { drainLimitMs } from '../../rollout/stages/drain/time-limit.ts'
-import { obstacleToReplacing } from '../../rollout/workloads/replace-first.ts'
-import type { CheckProblem, Severity } from './result.ts'
+  obstacleToReplacing,
+} from '../../rollout/public/drains.ts'
+import type { Rollout } from '../../rollout/public/state.ts'
 import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import type { CheckProblem, Severity } from './result.ts'
 
 /** `info` if the Plan does not drain, `warning` if it continues after a timeout. */
 export function worstDrainSeverity(rollout: Rollout, { reconcile }: CheckedUpgrade): Severity {

@@ -10,14 +10,13 @@ import { recordedChanges, type RecordedStepBack } from '../../api/releases/crd-i
 import { type CrdReport, crdReport } from '../../api/releases/crd-report.ts'
 import type { Version } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
-import { readInstalledChart } from '../../controller/gather/bundled-crds.ts'
-import { readCrdInventory } from '../../controller/gather/crd-inventory.ts'
+import { readCrdInventory, readInstalledChart } from '../../controller/public/reads.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { allowsCrdLoss, crdOverride, crdRisksOf } from '../../rollout/guards/bundled-crds.ts'
-import { isLabeledServer } from '../../rollout/reconcile/node.ts'
+import { allowsCrdLoss, crdOverride, crdRisksOf } from '../../rollout/public/decisions.ts'
+import { isLabeledServer } from '../../rollout/public/state.ts'
+import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { mergedOutcome } from './steps.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 export async function checkCrds(
   client: Client,

@@ -4,16 +4,15 @@ import type { FirstReleases } from '../../api/releases/known-crds.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../../kube/client/client.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isServer } from '../../rollout/reconcile/node.ts'
+import { isServer, type NodeView } from '../../rollout/public/state.ts'
 import { attempt } from '../shared/cluster/attempt.ts'
+import { type CheckedUpgrade, nodeRef, versionsOf } from '../shared/planning/checked-upgrade.ts'
 import {
   type CertificateEvent,
   listCertificateEvents,
   type Validity,
 } from './certificate-events.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
-import { type CheckedUpgrade, nodeRef, versionsOf } from '../shared/planning/checked-upgrade.ts'
 
 /** A node repeats its warning every 30 minutes. This allows for one that is lost. */
 const MAX_AGE_MS = 60 * 60_000

@@ -3,13 +3,12 @@ import { DroverError } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
-import { requireSupportedKubernetes } from '../../controller/setup/kubernetes-version.ts'
 import {
   readLeaderDefaults,
+  requireSupportedKubernetes,
   withLeaderDefaults,
-} from '../../controller/setup/published-settings.ts'
-import { STATIC_PODS, staticPodView } from '../../controller/watch/static-pods.ts'
-import { nodeView } from '../../controller/watch/views.ts'
+} from '../../controller/public/installation.ts'
+import { nodeView, STATIC_PODS, staticPodView } from '../../controller/public/reads.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
@@ -18,6 +17,12 @@ import type { Node } from '../../kube/objects/types.ts'
 import { attempt, failureOf, ifAbsent, valuesOf } from '../shared/cluster/attempt.ts'
 import { listNodes, listPlans, listPolicies } from '../shared/cluster/read.ts'
 import { clusterStateOf } from '../shared/cluster/state.ts'
+import {
+  type CheckedUpgrade,
+  type CheckOptions,
+  plannedUpgrade,
+  versionsOf,
+} from '../shared/planning/checked-upgrade.ts'
 import { checkCharts } from './add-ons.ts'
 import { checkCrds } from './bundled-crds.ts'
 import { checkCertificates } from './certificates.ts'
@@ -33,22 +38,16 @@ import { checkProtection } from './protection.ts'
 import { checkRemovedApis } from './removed-apis.ts'
 import type {
   CheckName,
-  CheckResult,
-  Finding,
   CheckOutcome,
   CheckProblem,
+  CheckResult,
+  Finding,
   Severity,
 } from './result.ts'
 import { checkCgroups, checkRisks } from './risks.ts'
 import { checkRollback } from './rollback.ts'
 import { checkSqliteBackup, hasDatastoreEndpoint } from './sqlite.ts'
 import { mergedOutcome, stepsOf } from './steps.ts'
-import {
-  type CheckOptions,
-  plannedUpgrade,
-  type CheckedUpgrade,
-  versionsOf,
-} from '../shared/planning/checked-upgrade.ts'
 import { checkSkew, checkVersionPath } from './versions.ts'
 import { wayBackOf } from './way-back.ts'
 

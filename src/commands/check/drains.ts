@@ -2,37 +2,34 @@
 import { minorsBetween, parseCore } from '../../api/releases/version.ts'
 import { getOrSet, groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
-import { drainPod } from '../../controller/gather/drain-pod.ts'
+import { drainPod } from '../../controller/public/reads.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { databaseOf } from '../../kube/objects/cloudnative-pg.ts'
 import type { Resources } from '../../kube/objects/placement.ts'
 import { budgetsFor, podReady } from '../../kube/objects/pod-disruption-budget.ts'
 import type { Pod, PodDisruptionBudget } from '../../kube/objects/types.ts'
-import type { DrainPod } from '../../rollout/reconcile/questions.ts'
-import type { Rollout } from '../../rollout/reconcile/rollout.ts'
 import {
+  applyRules,
   controllerOf,
   daemonSetOf,
   filterPods,
-  hasLocalStorage,
-  podName,
-} from '../../rollout/stages/drain/filters.ts'
-import {
   findEvictionObstacles,
-  managerOf,
+  hasLocalStorage,
   isRunByOperator,
-} from '../../rollout/stages/drain/obstacles.ts'
-import { applyRules } from '../../rollout/stages/drain/rules.ts'
-import { skipsDrain } from '../../rollout/stages/drain/skip.ts'
+  managerOf,
+  podName,
+  skipsDrain,
+} from '../../rollout/public/drains.ts'
+import type { DrainPod, Rollout } from '../../rollout/public/state.ts'
 import { attempt, failureOf, isAbsent, type Read, valuesOf } from '../shared/cluster/attempt.ts'
 import type { ProtectionFacts } from '../shared/cluster/protection-facts.ts'
 import { listAllBudgets } from '../shared/cluster/read.ts'
+import { type CheckedUpgrade, DEFAULT_DRAIN } from '../shared/planning/checked-upgrade.ts'
 import { budgetProblem } from './budgets.ts'
 import { asLastPod, type LastPod, lastPodProblem } from './last-pods.ts'
 import { checkOutages } from './outages.ts'
 import { countPod, emptyCensus, type MovingPod, type PodCensus } from './pod-census.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
-import { DEFAULT_DRAIN, type CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 /** A page of larger pods is read in smaller parts. */
 const MAX_PAGE_BYTES = 16_000_000

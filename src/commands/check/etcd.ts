@@ -4,22 +4,23 @@ import { ETCD_3_6, hasReached } from '../../api/releases/known-risks.ts'
 import { parseVersion } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
-import { listSnapshots } from '../../controller/gather/etcd-snapshots.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
+import { listSnapshots } from '../../controller/public/reads.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import {
   needsSnapshot,
   newestSnapshot,
+  requireEtcdQuorum,
+  requireEtcdUpgradePath,
+  requireOtherControlPlanesReady,
   snapshotOverride,
   takesSnapshot,
-} from '../../rollout/guards/etcd-snapshot.ts'
-import { requireEtcdQuorum, requireOtherControlPlanesReady } from '../../rollout/guards/quorum.ts'
-import { requireEtcdUpgradePath } from '../../rollout/guards/versions.ts'
-import { componentDown } from '../../rollout/reconcile/control-plane.ts'
+} from '../../rollout/public/decisions.ts'
+import { componentDown } from '../../rollout/public/state.ts'
 import { attempt, type Read } from '../shared/cluster/attempt.ts'
-import { formatSpan } from '../../cli/terminal/time-format.ts'
-import { type CheckOutcome, type CheckProblem } from './result.ts'
-import { nodeRef, type CheckedUpgrade, versionsOf } from '../shared/planning/checked-upgrade.ts'
+import { type CheckedUpgrade, nodeRef, versionsOf } from '../shared/planning/checked-upgrade.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 
 const NO_ETCD = 'no node runs etcd, so the cluster uses SQLite or an external datastore'
 

@@ -5,13 +5,10 @@ import {
   listWorkloads,
   WORKLOAD_KINDS,
   workloadFault,
-} from '../../controller/gather/workloads.ts'
+} from '../../controller/public/reads.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { isInScope } from '../../rollout/health/add-on-faults.ts'
-import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
-import { componentDown } from '../../rollout/reconcile/control-plane.ts'
-import { createReconcile } from '../../rollout/reconcile/reconcile.ts'
-import { staticPodsDown } from '../../rollout/health/static-pods-down.ts'
+import { isInScope, staticPodsDown } from '../../rollout/public/decisions.ts'
+import { type ClusterState, componentDown, createReconcile } from '../../rollout/public/state.ts'
 import { attempt, failureOf } from '../shared/cluster/attempt.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 

@@ -1,16 +1,17 @@
 /** Under `workloads: Protect`, finds out whether a workload's only Ready pod is replaced before it stops. */
 import { podReady } from '../../kube/objects/pod-disruption-budget.ts'
 import type { PodDisruptionBudget } from '../../kube/objects/types.ts'
-import type { DrainPod } from '../../rollout/reconcile/questions.ts'
-import type { Rollout } from '../../rollout/reconcile/rollout.ts'
-import type { WorkloadID } from '../../rollout/reconcile/workload.ts'
-import { workloadOfPod, workloadText } from '../../rollout/workloads/identity.ts'
-import { obstacleToReplacing } from '../../rollout/workloads/replace-first.ts'
-import { isAcceptedWorkload } from '../../rollout/workloads/stalls.ts'
+import {
+  isAcceptedWorkload,
+  obstacleToReplacing,
+  workloadOfPod,
+  workloadText,
+} from '../../rollout/public/drains.ts'
+import type { DrainPod, Rollout, WorkloadID } from '../../rollout/public/state.ts'
 import { type ProtectionFacts, surgeObstacleOf } from '../shared/cluster/protection-facts.ts'
+import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 import type { PodCensus } from './pod-census.ts'
 import type { CheckProblem } from './result.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 /** What happens to a pod if it turns out to be its workload's only one. */
 export type LastPod = { readonly id: WorkloadID } & (

@@ -1,27 +1,30 @@
 /** Checks that each node is healthy, and that the controller would upgrade it. */
-import { type FailureRecord, isMachineIntact } from '../../api/state/record.ts'
 import { runsExactly, toReleaseForm } from '../../api/releases/version.ts'
+import { type FailureRecord, isMachineIntact } from '../../api/state/record.ts'
 import { plural } from '../../base/text.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
 import type { Node } from '../../kube/objects/types.ts'
 import {
+  isCordonedByOthers,
+  type NodeGuard,
+  reasonGiven,
   requireHostname,
   requireNodeNotOnHold,
-  requireTaintsTolerated,
-} from '../../rollout/guards/node-eligibility.ts'
-import {
-  isCordonedByOthers,
   requireNotCordonedByOthers,
   requireNotManagedElsewhere,
-} from '../../rollout/guards/node-in-use.ts'
-import { type NodeGuard, reasonGiven } from '../../rollout/guards/guard.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isVirtual, recordOf } from '../../rollout/reconcile/node.ts'
-import { isLongOffline } from '../../rollout/reconcile/offline.ts'
-import { planOfPods, repairsUnready } from '../../rollout/reconcile/unready.ts'
+  requireTaintsTolerated,
+} from '../../rollout/public/decisions.ts'
+import {
+  isLongOffline,
+  isVirtual,
+  type NodeView,
+  planOfPods,
+  recordOf,
+  repairsUnready,
+} from '../../rollout/public/state.ts'
 import { tolerationsOf } from '../../suc/pod.ts'
-import { type CheckOutcome, type CheckProblem } from './result.ts'
-import { nodeRef, type CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import { type CheckedUpgrade, nodeRef } from '../shared/planning/checked-upgrade.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 
 /** Node conditions, and the taints that the node lifecycle controller adds for them. */
 const PRESSURES = new Map([

@@ -1,8 +1,8 @@
 /** Checks the Plans and RolloutPolicies that exist already, under Drover or SUC. */
 import { plural, upToFive } from '../../base/text.ts'
-import { type CheckOutcome, type CheckProblem } from './result.ts'
-import type { PlanView } from '../../rollout/reconcile/cluster-state.ts'
+import type { PlanView } from '../../rollout/public/state.ts'
 import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 
 export function checkPlans(
   plans: readonly PlanView[],

@@ -3,12 +3,12 @@ import { getOrSet } from '../../base/cached.ts'
 import {
   type Placement,
   placementOf,
-  type Resources,
   requestsOf,
+  type Resources,
 } from '../../kube/objects/placement.ts'
 import { podReady } from '../../kube/objects/pod-disruption-budget.ts'
 import type { Pod, PodDisruptionBudget } from '../../kube/objects/types.ts'
-import { controllerOf } from '../../rollout/stages/drain/filters.ts'
+import { controllerOf } from '../../rollout/public/drains.ts'
 
 export interface CountedWorkload {
   /** As `Kind/namespace/name`. */

@@ -4,15 +4,15 @@ import { CGROUP_V1, crosses } from '../../api/releases/known-risks.ts'
 import { parseCore } from '../../api/releases/version.ts'
 import { plural } from '../../base/text.ts'
 import {
-  type OptionSeverity,
+  isAllowedStep,
   optionRisks,
+  type OptionSeverity,
   type RiskReport,
   riskWarnings,
-} from '../../rollout/guards/known-risks.ts'
-import { isAllowedStep } from '../../rollout/guards/versions.ts'
+} from '../../rollout/public/decisions.ts'
+import { type CheckedUpgrade, nodeRef } from '../shared/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { mergedOutcome, releaseOrderProblems } from './steps.ts'
-import { nodeRef, type CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 import { NO_TARGET } from './versions.ts'
 
 /** @param charts the names of the HelmCharts; undefined if they cannot be read */

@@ -15,12 +15,11 @@ import { upToFive } from '../../base/text.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { leasePath } from '../../kube/client/lease.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isServer } from '../../rollout/reconcile/node.ts'
-import { knownObstacle, wantsSupervision } from '../../rollout/supervision/obstacles.ts'
+import { knownObstacle, wantsSupervision } from '../../rollout/public/decisions.ts'
+import { isServer, type NodeView } from '../../rollout/public/state.ts'
+import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 import { isInstalled } from '../shared/view/leader.ts'
 import type { CheckOutcome, CheckProblem, WayBack } from './result.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 function rollbackOn(node: NodeView, { intentOf, reconcile }: CheckedUpgrade): Rollback {
   const intent = intentOf(node)

@@ -3,9 +3,9 @@ import { runsOwnPayload, skipsBackup } from '../../api/policy/supervision.ts'
 import { parseVersion } from '../../api/releases/version.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Node } from '../../kube/objects/types.ts'
-import { expectsSupervision } from '../../rollout/supervision/obstacles.ts'
+import { expectsSupervision } from '../../rollout/public/decisions.ts'
+import { type CheckedUpgrade, nodeRef } from '../shared/planning/checked-upgrade.ts'
 import type { CheckOutcome } from './result.ts'
-import { nodeRef, type CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 
 /**
  * K3s publishes its flags, including those of config.yaml, and its variables as JSON. It hides the

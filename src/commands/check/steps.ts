@@ -1,16 +1,19 @@
 /** Checks an upgrade of several steps one by one, each as the cluster will be when it begins. */
 import { goesBackInTime } from '../../api/releases/known-releases.ts'
 import { compareToTarget, type Version } from '../../api/releases/version.ts'
-import type { ClusterState, NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isLabeledServer } from '../../rollout/reconcile/node.ts'
-import { isLongOffline } from '../../rollout/reconcile/offline.ts'
-import type { CheckOutcome, CheckProblem } from './result.ts'
+import {
+  type ClusterState,
+  isLabeledServer,
+  isLongOffline,
+  type NodeView,
+} from '../../rollout/public/state.ts'
 import {
   type CheckedUpgrade,
   type CheckOptions,
   plannedUpgrade,
   versionsOf,
 } from '../shared/planning/checked-upgrade.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 
 /** @param whole from the nodes' versions directly to the target */
 export function stepsOf(

@@ -2,14 +2,14 @@
 import { cachedByObject } from '../../base/cached.ts'
 import {
   matchesNode,
-  type NodeTerms,
   namesNode,
+  type NodeTerms,
   type Placement,
   type Resources,
 } from '../../kube/objects/placement.ts'
 import { taintOutlook, untoleratedTaints } from '../../kube/objects/taints.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { CORDON_TAINTS } from '../../rollout/stages/drain/list-pods.ts'
+import { CORDON_TAINTS } from '../../rollout/public/drains.ts'
+import type { NodeView } from '../../rollout/public/state.ts'
 import type { MovingPod, PodCensus } from './pod-census.ts'
 
 export interface StrandedPod {

@@ -10,15 +10,23 @@ import {
   type Version,
 } from '../../api/releases/version.ts'
 import { plural } from '../../base/text.ts'
-import { isApiServerTooOld, isKubeletTooOld } from '../../rollout/guards/skew.ts'
-import { requireVersionAllowed } from '../../rollout/guards/versions.ts'
-import { isRolledBack, whyBlocked } from '../../rollout/policy/rules.ts'
-import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
-import { isServer, isVirtual, runsRole } from '../../rollout/reconcile/node.ts'
-import { isLongOffline } from '../../rollout/reconcile/offline.ts'
+import {
+  isApiServerTooOld,
+  isKubeletTooOld,
+  requireVersionAllowed,
+} from '../../rollout/public/decisions.ts'
+import { isRolledBack, whyBlocked } from '../../rollout/public/policies.ts'
+import {
+  isLongOffline,
+  isServer,
+  isVirtual,
+  type NodeView,
+  type PlanView,
+  runsRole,
+} from '../../rollout/public/state.ts'
+import { type CheckedUpgrade, nodeRef, versionsOf } from '../shared/planning/checked-upgrade.ts'
 import { refusedDowngrade } from './downgrades.ts'
-import { type CheckOutcome, type CheckProblem } from './result.ts'
-import { nodeRef, type CheckedUpgrade, versionsOf } from '../shared/planning/checked-upgrade.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 
 export const NO_TARGET = 'no target version; specify one with --to'
 

@@ -1,21 +1,21 @@
 /** Runs the demo's two rollouts. It opens no sockets and works with a real or virtual clock. */
 import { ANNOTATION_MEMORY, plansPath } from '../../api/names.ts'
 import type { JsonObject } from '../../base/json.ts'
-import type { Settings } from '../../base/settings.ts'
 import { silentLog } from '../../base/log.ts'
 import type { Outside } from '../../base/process.ts'
-import { planView } from '../../controller/watch/views.ts'
+import type { Settings } from '../../base/settings.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
+import { planView } from '../../controller/public/reads.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
-import { isComplete } from '../../rollout/reconcile/rollout.ts'
+import { isComplete } from '../../rollout/public/state.ts'
 import type { Sandbox } from '../../sandbox/cluster.ts'
 import { standardCluster } from '../../sandbox/standard-cluster.ts'
+import { CONTROLLER, withController } from '../sandbox/controller.ts'
 import { follow } from '../shared/view/follow.ts'
 import type { Show } from '../shared/view/screen.ts'
-import { formatSpan } from '../../cli/terminal/time-format.ts'
 import type { View } from '../shared/view/view.ts'
 import { type Availability, measureAvailability } from './availability.ts'
 import { type ReadPayloadOptions, realPayloadProgram } from './real-payload.ts'
-import { CONTROLLER, withController } from '../sandbox/controller.ts'
 import {
   AGENT_LABELS,
   AGENTS,
@@ -27,16 +27,16 @@ import {
   FROM,
   MACHINE,
   NAMESPACE,
+  PLAN_STATE,
   PLANS,
   plans,
-  PLAN_STATE,
   READING_MS,
   SERVERS,
   SHORT_WAITS,
   TARGET,
   WORKLOADS,
 } from './scenario.ts'
-import { passed, summary, type DemoVerdict } from './summary.ts'
+import { type DemoVerdict, passed, summary } from './summary.ts'
 import { availabilityVerdict, quorumVerdict, rollbackVerdict, versionVerdict } from './verdicts.ts'
 
 const POLL_MS = 500

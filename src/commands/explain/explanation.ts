@@ -5,13 +5,17 @@
 import { planLabel } from '../../api/names.ts'
 import type { Blocker } from '../../api/reasons/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
+import { advanceNodes, allBlockers, reconcileWithPlans } from '../../rollout/public/decisions.ts'
+import {
+  type ClusterState,
+  type Decision,
+  isComplete,
+  type NodeView,
+  type Phase,
+  type PlanReport,
+  type Reconcile,
+} from '../../rollout/public/state.ts'
 import { isFoundByReconcile, waitingNodes } from '../shared/rehearsal/waiting-nodes.ts'
-import { allBlockers, reconcileWithPlans } from '../../rollout/recheck.ts'
-import type { ClusterState, NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import type { Decision, Phase, PlanReport } from '../../rollout/reconcile/decision.ts'
-import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
-import { isComplete } from '../../rollout/reconcile/rollout.ts'
-import { advanceNodes } from '../../rollout/stages/advance-nodes.ts'
 import { withPlus } from '../shared/view/node-rows.ts'
 import { type Outlook, outlookOf } from '../shared/view/outlook.ts'
 

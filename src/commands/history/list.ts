@@ -1,14 +1,13 @@
 /** The recorded rollouts, as `drover history -o json` prints them. All keys are released names. */
+import { ANNOTATION_HISTORY } from '../../api/names.ts'
 import {
   type RecordedFailure,
   type ServerRecord,
   storedHistoryOf,
 } from '../../api/state/history.ts'
-import { ANNOTATION_HISTORY } from '../../api/names.ts'
 import { notFound } from '../../base/errors.ts'
 import { upToFive } from '../../base/text.ts'
-import type { ClusterRollout, RolloutPart } from '../../rollout/history/cluster-rollouts.ts'
-import type { NodeView, PlanView } from '../../rollout/reconcile/cluster-state.ts'
+import type { ClusterRollout, NodeView, PlanView, RolloutPart } from '../../rollout/public/state.ts'
 import { involvesAny, recordedRollouts, summarizeRollout } from '../shared/view/current-rollout.ts'
 import type { RolloutSummary } from '../shared/view/view.ts'
 

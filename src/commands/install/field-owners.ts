@@ -3,7 +3,7 @@
  * field, in the format that "Server-Side Apply" in the Kubernetes documentation describes.
  */
 import { isObject, type JsonObject } from '../../base/json.ts'
-import { covers } from '../../controller/setup/install-crds.ts'
+import { covers } from '../../controller/public/installation.ts'
 import type { InstallObject } from './manifest.ts'
 
 export const INSTALL_FIELD_MANAGER = 'drover-install'

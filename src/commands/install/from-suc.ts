@@ -3,7 +3,7 @@
  * their source, so they can be edited there and SUC can be deleted. They are copied again only if
  * SUC runs and has changed.
  */
-import { SETTINGS } from '../../controller/setup/settings-table.ts'
+import { SETTINGS } from '../../controller/public/settings.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import type {
   ConfigMap,

@@ -2,7 +2,7 @@
  * Tells Drover's objects from others of the same name. Drover's label marks what an installation
  * has created or overwritten, so it is not put on an existing object that Drover only uses.
  */
-import { covers } from '../../controller/setup/install-crds.ts'
+import { covers } from '../../controller/public/installation.ts'
 import { DEPLOYMENT, type InstallObject, OWN_LABELS } from './manifest.ts'
 import type { Survey } from './survey.ts'
 

@@ -6,10 +6,10 @@ import { bundleIn } from '../../api/pods/bundle.ts'
 import { DroverError, messageOf } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
-import { findStillRunning } from '../../controller/setup/replaced-controllers.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
+import { findStillRunning } from '../../controller/public/installation.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReplicasCommand } from '../shared/view/leader.ts'
-import { formatSpan } from '../../cli/terminal/time-format.ts'
 import {
   bundlesOfJobs,
   bundlesOfReplicas,

@@ -2,7 +2,7 @@
 import { UNPACK_CONTAINER } from '../../api/pods/bundle.ts'
 import { shortenLine } from '../../base/log-excerpt.ts'
 import type { ContainerStatus, Pod } from '../../kube/objects/types.ts'
-import { isPullError } from '../../rollout/stages/jobs/check-verdict.ts'
+import { isPullError } from '../../rollout/public/decisions.ts'
 import { leaderAmong, type Replicas } from './replicas.ts'
 
 export interface StartObstacle {

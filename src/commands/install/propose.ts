@@ -1,5 +1,5 @@
 /** Decides what `drover install` writes. It performs no I/O. */
-import { covers } from '../../controller/setup/install-crds.ts'
+import { covers } from '../../controller/public/installation.ts'
 import type { Deployment } from '../../kube/objects/types.ts'
 import { type Owner, ownerOf } from '../shared/planning/owner.ts'
 import { isBundlePart } from './bundles.ts'
@@ -8,9 +8,9 @@ import { type CarryOver, carryOverFor, withCarryOver } from './from-suc.ts'
 import {
   DEPLOYMENT,
   type InstallObject,
+  installObjectPath,
   isNamed,
   kindAndName,
-  installObjectPath,
 } from './manifest.ts'
 import { isDeployment, isSettings, objectsOf, objectsOfPart, withFirstSettings } from './objects.ts'
 import { isForeignObject, objectOrigin, withoutOwnLabel } from './origin.ts'
@@ -23,7 +23,7 @@ import {
   templateOf,
   withRuntime,
 } from './runtime.ts'
-import { PARTS, type Part, type Shipped } from './shipped.ts'
+import { type Part, PARTS, type Shipped } from './shipped.ts'
 import type { Survey } from './survey.ts'
 
 export interface InstallRequest {

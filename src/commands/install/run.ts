@@ -16,7 +16,7 @@ import {
   print,
   type Terminal,
 } from '../../cli/terminal/terminal.ts'
-import { requireSupportedKubernetes } from '../../controller/setup/kubernetes-version.ts'
+import { requireSupportedKubernetes } from '../../controller/public/installation.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
 import { capitalize } from '../shared/view/notices.ts'
 import { readLabeledNodes, requireSupportedArchitecture } from './architecture.ts'

@@ -3,16 +3,15 @@ import { DroverError, messageOf } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
 import { upToFive } from '../../base/text.ts'
-import { neededPermissions } from '../../controller/setup/permissions.ts'
-import { missingPermissions } from '../../controller/setup/self-check.ts'
-import type { Client } from '../../kube/client/client.ts'
 import { formatSpan } from '../../cli/terminal/time-format.ts'
+import { missingPermissions, neededPermissions } from '../../controller/public/installation.ts'
+import type { Client } from '../../kube/client/client.ts'
 import { DEPLOYMENT } from './manifest.ts'
 import {
-  type StartObstacle,
   type InstallProgress,
   installProgressOf,
   standbyProgressOf,
+  type StartObstacle,
 } from './progress.ts'
 import { readReplicas, type Replicas } from './replicas.ts'
 

@@ -1,11 +1,11 @@
 /** Reads the logs of a node's upgrade, and explains those that cannot be read. */
-import { parseAttemptMark } from '../../api/state/attempt.ts'
 import { failureCause } from '../../api/messages/failure-line.ts'
-import { payloadImageIn } from '../../controller/watch/pod-images.ts'
 import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, planLabel } from '../../api/names.ts'
 import { parsePayloadResult } from '../../api/pods/payload-result.ts'
+import { parseAttemptMark } from '../../api/state/attempt.ts'
 import type { Clock } from '../../base/clock.ts'
 import { DroverError, notFound } from '../../base/errors.ts'
+import { payloadImageIn } from '../../controller/public/reads.ts'
 import { ApiError, isForbidden } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import type { ContainerState, Job, Pod } from '../../kube/objects/types.ts'

@@ -1,12 +1,11 @@
 /** Prints the warnings of `drover validate` for the Plans and RolloutPolicies of a cluster. */
 import { scriptsIn } from '../../api/plan/secret-scripts.ts'
-import { metadataOf } from '../../rollout/policy/select.ts'
-import type { ClusterState } from '../../rollout/reconcile/cluster-state.ts'
-import { type Answer, questionKey } from '../../rollout/reconcile/questions.ts'
+import { writeLines } from '../../cli/terminal/write-lines.ts'
+import { metadataOf } from '../../rollout/public/policies.ts'
+import { type Answer, type ClusterState, questionKey } from '../../rollout/public/state.ts'
 import { findingText, SEVERITIES } from '../validate/finding.ts'
 import type { ScriptsOf } from '../validate/restarts.ts'
 import { review } from '../validate/review.ts'
-import { writeLines } from '../../cli/terminal/write-lines.ts'
 
 /**
  * Writes to standard error. Errors are left out, because they appear as blockers.

@@ -1,5 +1,5 @@
 /** The start, end and duration that a report gives. */
-import type { ClusterRollout } from '../../rollout/history/cluster-rollouts.ts'
+import type { ClusterRollout } from '../../rollout/public/state.ts'
 import { isAfterCompletion, recordOfPlan, type Rollouts } from '../shared/view/current-rollout.ts'
 
 export interface Period {

@@ -8,18 +8,22 @@ import { isAtListedStep } from '../../api/state/upgrade-path.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Settings } from '../../base/settings.ts'
 import { withoutPassword } from '../../base/url.ts'
-import { isVerifiedByKubelet } from '../../rollout/plans/target-version.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { recordOf, workOn } from '../../rollout/reconcile/node.ts'
-import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
-import { isComplete } from '../../rollout/reconcile/rollout.ts'
-import { MAX_UPGRADES } from '../../rollout/status/history.ts'
+import { isVerifiedByKubelet } from '../../rollout/public/decisions.ts'
+import {
+  isComplete,
+  MAX_UPGRADES,
+  type NodeView,
+  type Reconcile,
+  recordOf,
+  workOn,
+} from '../../rollout/public/state.ts'
 import {
   type ListedRollout,
   listedRollout,
   notesOnRecords,
   plansWithNames,
 } from '../history/list.ts'
+import { type Hold, holdsOf, type HoldSources } from '../shared/actions/holds.ts'
 import {
   currentRolloutOf,
   currentRolloutsOf,
@@ -33,7 +37,6 @@ import { isInProgress, type ReadPlan, rowsOf, withPlus } from '../shared/view/no
 import { type Outlook, outlookOf } from '../shared/view/outlook.ts'
 import { reconcileOf } from '../shared/view/pending-nodes.ts'
 import type { NodeRow } from '../shared/view/view.ts'
-import { type Hold, holdsOf, type HoldSources } from '../shared/actions/holds.ts'
 import {
   type Period,
   periodSpanning,

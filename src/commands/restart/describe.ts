@@ -1,12 +1,12 @@
 /** What the confirmation of a restart says. */
 import { plural, upToFive } from '../../base/text.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
 import {
+  hasCompleteCondition,
   isLabeledServer,
   isTrustedApiServer,
   isTrustedEtcdMember,
-} from '../../rollout/reconcile/node.ts'
-import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
+  type NodeView,
+} from '../../rollout/public/state.ts'
 import { drainText } from '../shared/execution/describe.ts'
 import type { Inventory } from '../shared/planning/inventory.ts'
 import type { RestartProposal } from './propose.ts'

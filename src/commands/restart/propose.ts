@@ -1,20 +1,19 @@
 /** Decides what the Plan of a restart is. It performs no I/O. */
-import type { Prefixes } from '../../api/reasons/advice.ts'
 import { ANNOTATION_RESTART, PLAN_API_VERSION, planLabel } from '../../api/names.ts'
 import type { Plan, PlanSpec } from '../../api/plan/plan.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
+import { parseVersion } from '../../api/releases/version.ts'
 import {
   RESTART_IMAGE,
   RESTART_PLAN,
-  type RestartRequest,
   restartMarkOf,
+  type RestartRequest,
 } from '../../api/state/restart.ts'
-import { parseVersion } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Settings } from '../../base/settings.ts'
-import { type Rules, rulesFor } from '../../rollout/policy/rules.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isLinuxMachine } from '../../rollout/reconcile/node.ts'
+import { type Rules, rulesFor } from '../../rollout/public/policies.ts'
+import { isLinuxMachine, type NodeView } from '../../rollout/public/state.ts'
 import { cannotRestart } from '../shared/planning/error.ts'
 import type { Inventory } from '../shared/planning/inventory.ts'
 import { newSpec } from '../shared/planning/new-plans.ts'

@@ -3,7 +3,7 @@ import type { Plan } from '../../api/plan/plan.ts'
 import type { Process } from '../../base/process.ts'
 import { plural } from '../../base/text.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
+import { hasCompleteCondition } from '../../rollout/public/state.ts'
 import { aftermathOf } from '../shared/execution/aftermath.ts'
 import {
   type Ending,

@@ -4,15 +4,14 @@ import { notFound } from '../../base/errors.ts'
 import { type CommandLine, seeHelp, UsageError } from '../../cli/command-line.ts'
 import { nameIn } from '../../cli/references.ts'
 import type { Client } from '../../kube/client/client.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { recordOf } from '../../rollout/reconcile/node.ts'
+import { type NodeView, recordOf } from '../../rollout/public/state.ts'
 import { type ActionChange, type Input, unchanged } from '../shared/actions/action.ts'
 import { type ChangeResult, plannedChange } from '../shared/actions/apply-changes.ts'
-import type { Operation } from '../shared/actions/perform.ts'
+import type { ActionOperation } from '../shared/actions/perform.ts'
 import { NODES_PATH, readNode } from '../shared/cluster/read.ts'
 import type { RetryFlag } from './definition.ts'
 
-export function nodeRetry(line: CommandLine<RetryFlag>): Operation {
+export function nodeRetry(line: CommandLine<RetryFlag>): ActionOperation {
   if (line.positionals.length > 0)
     throw new UsageError('flag --node cannot be used with Plans', seeHelp('retry'))
   const names = (line.lists['node'] ?? []).map((argument) => nameIn(argument, 'node'))

@@ -8,11 +8,12 @@ import { plural } from '../../base/text.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { continueWithoutReader } from '../../cli/output.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { requireNoEtcdReset } from '../../rollout/guards/etcd-restore.ts'
-import { isRetryRequested } from '../../rollout/guards/failures.ts'
-import { recordOf, workOn } from '../../rollout/reconcile/node.ts'
-import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
-import { isClaimStale } from '../../rollout/stages/preflight.ts'
+import {
+  isClaimStale,
+  isRetryRequested,
+  requireNoEtcdReset,
+} from '../../rollout/public/decisions.ts'
+import { type Reconcile, recordOf, workOn } from '../../rollout/public/state.ts'
 import {
   type ActionChange,
   type Input,

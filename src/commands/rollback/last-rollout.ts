@@ -1,21 +1,25 @@
 /** Reads from the record which release `drover rollback` undoes, and which one it returns to. */
-import { OTHER_VERSIONS } from '../../api/state/history.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
+import { compareVersions, runsExactly, type Version } from '../../api/releases/version.ts'
+import { OTHER_VERSIONS } from '../../api/state/history.ts'
 import {
   parseRelease,
   type RollbackRequest,
-  type RollbackStep,
   rollbackRequestOf,
+  type RollbackStep,
 } from '../../api/state/rollback-request.ts'
-import { compareVersions, runsExactly, type Version } from '../../api/releases/version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { upToFive } from '../../base/text.ts'
-import { isCurrentServer } from '../../rollout/history/before.ts'
-import type { ClusterRollout } from '../../rollout/history/cluster-rollouts.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { workOn } from '../../rollout/reconcile/node.ts'
-import { hasCompleteCondition, keyOfPlan, mayHaveRelease } from '../../rollout/reconcile/rollout.ts'
+import {
+  type ClusterRollout,
+  hasCompleteCondition,
+  isCurrentServer,
+  keyOfPlan,
+  mayHaveRelease,
+  type NodeView,
+  workOn,
+} from '../../rollout/public/state.ts'
 import { cannotRollBack } from '../shared/planning/error.ts'
 import type { PlanChange } from '../shared/planning/propose.ts'
 

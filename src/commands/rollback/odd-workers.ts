@@ -1,9 +1,7 @@
 /** What a worker says about itself must not keep the other nodes from going back. */
-import { releaseUndoneBy, type RollbackStep } from '../../api/state/rollback-request.ts'
 import { compareToTarget, parseVersion } from '../../api/releases/version.ts'
-import { boundedText } from '../../rollout/history/before.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { isLabeledServer } from '../../rollout/reconcile/node.ts'
+import { releaseUndoneBy, type RollbackStep } from '../../api/state/rollback-request.ts'
+import { boundedText, isLabeledServer, type NodeView } from '../../rollout/public/state.ts'
 import type { PlanChange } from '../shared/planning/propose.ts'
 import type { SkippedWorker } from '../shared/planning/target.ts'
 

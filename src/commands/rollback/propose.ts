@@ -1,7 +1,8 @@
 /** Decides which Plans `drover rollback` changes, and how. It performs no I/O. */
 import type { Plan } from '../../api/plan/plan.ts'
-import { releasesLeftBy } from '../../api/state/record.ts'
 import { isBlocked, isSameVersion } from '../../api/policy/release.ts'
+import { compareVersions, compareVersionTexts, type Version } from '../../api/releases/version.ts'
+import { releasesLeftBy } from '../../api/state/record.ts'
 import {
   createRollbackRequest,
   isSameStep,
@@ -9,31 +10,29 @@ import {
   type RollbackRequest,
   type RollbackStep,
 } from '../../api/state/rollback-request.ts'
-import { compareVersions, compareVersionTexts, type Version } from '../../api/releases/version.ts'
 import { notFound } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
 import { shellCommand } from '../../base/shell.ts'
-import { namesVersion } from '../../rollout/guards/rollback.ts'
-import { phaseIn } from '../../rollout/plans/rollback.ts'
+import { namesVersion, phaseIn } from '../../rollout/public/decisions.ts'
 import {
   type ClusterRollout,
   clusterRolloutsOf,
   hasClusterRun,
-} from '../../rollout/history/cluster-rollouts.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { recordOf } from '../../rollout/reconcile/node.ts'
-import { hasCompleteCondition, keyOfPlan, releaseToUndo } from '../../rollout/reconcile/rollout.ts'
+  hasCompleteCondition,
+  keyOfPlan,
+  type NodeView,
+  recordOf,
+  releaseToUndo,
+} from '../../rollout/public/state.ts'
+import { requireNotManagedByRancher } from '../shared/execution/refusals.ts'
 import { cannotRollBack } from '../shared/planning/error.ts'
 import type { Inventory } from '../shared/planning/inventory.ts'
-import { findRollbackStep } from './last-rollout.ts'
-import { decidingNodes, oddWorkers } from './odd-workers.ts'
 import {
-  type PlanChange,
   existingPlans,
   hasRunningJob,
+  type PlanChange,
   type UpgradeProposal,
 } from '../shared/planning/propose.ts'
-import { requireNotManagedByRancher } from '../shared/execution/refusals.ts'
 import {
   distributionOf,
   hasTarget,
@@ -41,6 +40,8 @@ import {
   specHasTarget,
   type Target,
 } from '../shared/planning/target.ts'
+import { findRollbackStep } from './last-rollout.ts'
+import { decidingNodes, oddWorkers } from './odd-workers.ts'
 
 export interface RollbackWish extends RollbackOptions {
   /** Defaults to the version that the last rollout came from. */

@@ -1,10 +1,8 @@
 /** Reads from the record when the servers left a version, and what each machine has kept of it. */
-import type { ServerRecord } from '../../api/state/history.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { compareToTarget, runsExactly, type Version } from '../../api/releases/version.ts'
-import type { ClusterRollout } from '../../rollout/history/cluster-rollouts.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import type { SnapshotView } from '../../rollout/reconcile/questions.ts'
+import type { ServerRecord } from '../../api/state/history.ts'
+import type { ClusterRollout, NodeView, SnapshotView } from '../../rollout/public/state.ts'
 
 /** `Payload` has left the old binary and a script for this version. `Script` has left neither. */
 export type Upgrader = 'Payload' | 'Script' | 'Unknown'

@@ -1,23 +1,23 @@
 /** Works out the restore of this cluster: from which backup, and each machine's part in it. */
+import { compareToTarget, toReleaseForm, type Version } from '../../api/releases/version.ts'
 import { releasesLeftBy } from '../../api/state/record.ts'
 import { parseRelease } from '../../api/state/rollback-request.ts'
-import { compareToTarget, toReleaseForm, type Version } from '../../api/releases/version.ts'
 import type { JsonObject } from '../../base/json.ts'
-import { SNAPSHOTS_PATH, snapshotView } from '../../controller/gather/etcd-snapshots.ts'
+import { SNAPSHOTS_PATH, snapshotView } from '../../controller/public/reads.ts'
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { Node } from '../../kube/objects/types.ts'
-import { hasDatastoreEndpoint } from '../check/sqlite.ts'
-import { whyRestoreIsNeeded } from '../../rollout/guards/rollback.ts'
-import { isCurrentServer } from '../../rollout/history/before.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
+import { whyRestoreIsNeeded } from '../../rollout/public/decisions.ts'
 import {
-  isLinuxMachine,
+  isCurrentServer,
   isLabeledServer,
+  isLinuxMachine,
+  type NodeView,
   recordOf,
   runsRole,
-} from '../../rollout/reconcile/node.ts'
+} from '../../rollout/public/state.ts'
+import { hasDatastoreEndpoint } from '../check/sqlite.ts'
 import { listNodes } from '../shared/cluster/read.ts'
 import { cannotRollBack } from '../shared/planning/error.ts'
 import type { Inventory } from '../shared/planning/inventory.ts'

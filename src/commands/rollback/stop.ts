@@ -1,22 +1,20 @@
 /** Stops a rollout and waits for its Jobs, so that the steps of a restore stay true. */
-import { abortPatch, isAborted } from '../../api/state/abort.ts'
 import { ANNOTATION_PAUSED, plansPath } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { compareVersionTexts } from '../../api/releases/version.ts'
+import { abortPatch, isAborted } from '../../api/state/abort.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
-import type { NodeView } from '../../rollout/reconcile/cluster-state.ts'
-import { slotName } from '../../rollout/reconcile/node.ts'
-import { hasCompleteCondition } from '../../rollout/reconcile/rollout.ts'
+import { hasCompleteCondition, type NodeView, slotName } from '../../rollout/public/state.ts'
 import { readNodes } from '../shared/cluster/read.ts'
 import { isPaused } from '../shared/execution/describe.ts'
 import { cannotRollBack } from '../shared/planning/error.ts'
 import { storedPlan } from '../shared/planning/inventory.ts'
 import { hasRunningJob } from '../shared/planning/propose.ts'
-import type { RollbackProposal } from './propose.ts'
 import { PAUSED_FOR_RESTORE } from '../shared/planning/target.ts'
+import type { RollbackProposal } from './propose.ts'
 
 /** Longer than the controller takes from its last read of the Plan to the start of a Job. */
 const POLL_MS = 5_000

@@ -1,8 +1,8 @@
 /** Runs a controller inside the simulated cluster. */
 import type { Outside } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
-import { runController } from '../../controller/run.ts'
-import { parseSettings } from '../../controller/setup/settings.ts'
+import { runController } from '../../controller/public/run.ts'
+import { parseSettings } from '../../controller/public/settings.ts'
 import type { Sandbox } from '../../sandbox/cluster.ts'
 import type { Spawned } from '../../sandbox/spawn.ts'
 

@@ -7,11 +7,8 @@ import { CommandError, notFound } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
 import { shellCommand } from '../../base/shell.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { startedVersion } from '../../rollout/plans/peers.ts'
-import { openRequest } from '../../rollout/plans/start-request.ts'
-import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
-import type { Rollout } from '../../rollout/reconcile/rollout.ts'
-import { reconcileOf } from '../shared/view/pending-nodes.ts'
+import { openRequest, startedVersion } from '../../rollout/public/decisions.ts'
+import type { Reconcile, Rollout } from '../../rollout/public/state.ts'
 import {
   type ActionChange,
   type Input,
@@ -19,11 +16,12 @@ import {
   unchanged,
 } from '../shared/actions/action.ts'
 import {
+  type ActionProposal,
   type ChangeResult,
   plannedChange,
-  type ActionProposal,
 } from '../shared/actions/apply-changes.ts'
 import { holdsOf, readHoldSources } from '../shared/actions/holds.ts'
+import { reconcileOf } from '../shared/view/pending-nodes.ts'
 import { comesAfter, delaysOf, type WaitingRelease, waitingReleasesOf } from './waiting-releases.ts'
 
 export interface StartOptions extends Pick<Input, 'command' | 'now'> {

@@ -1,32 +1,35 @@
 /** Finds the releases that Plans wait for, and what else would delay one that is started. */
-import type { Blocker, BlockerReason } from '../../api/reasons/reasons.ts'
 import {
   hasWithdrawn,
   isBlocked,
   isSameVersion,
   type StartRequest,
 } from '../../api/policy/release.ts'
+import type { Blocker, BlockerReason } from '../../api/reasons/reasons.ts'
 import { toReleaseForm, toTagForm } from '../../api/releases/version.ts'
 import { plural } from '../../base/text.ts'
-import { earlierPlans } from '../../rollout/guards/earlier-plans.ts'
-import { checkNode, checkPlan } from '../../rollout/guards/guard.ts'
 import {
+  checkNode,
+  checkPlan,
+  earlierPlans,
+  isVerifiedByKubelet,
+  requireCalendarOpen,
   requireConcurrency,
+  requireEnoughWindowLeft,
+  requireEtcdUpgradePath,
   requireNotAborted,
   requireNotPaused,
   requireUsablePolicy,
-} from '../../rollout/guards/plan-eligibility.ts'
-import { requireEtcdUpgradePath, requireVersionAllowed } from '../../rollout/guards/versions.ts'
-import {
-  requireCalendarOpen,
-  requireEnoughWindowLeft,
+  requireVersionAllowed,
   requireWindowOpen,
-} from '../../rollout/guards/windows.ts'
-import { isVerifiedByKubelet } from '../../rollout/plans/target-version.ts'
-import { isLabeledServer } from '../../rollout/reconcile/node.ts'
-import { isRolledBack } from '../../rollout/policy/rules.ts'
-import type { Reconcile } from '../../rollout/reconcile/reconcile.ts'
-import { hasCompleteCondition, type Rollout } from '../../rollout/reconcile/rollout.ts'
+} from '../../rollout/public/decisions.ts'
+import { isRolledBack } from '../../rollout/public/policies.ts'
+import {
+  hasCompleteCondition,
+  isLabeledServer,
+  type Reconcile,
+  type Rollout,
+} from '../../rollout/public/state.ts'
 import { missesPolicy } from '../shared/actions/action.ts'
 import { isSet } from '../shared/actions/holds.ts'
 

@@ -6,7 +6,7 @@ import { CommandError, DroverError } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import { isAdmissionDenied, isForbidden } from '../../kube/client/api-error.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { metadataOf } from '../../rollout/policy/select.ts'
+import { metadataOf } from '../../rollout/public/policies.ts'
 import { unlessForbidden } from '../shared/cluster/attempt.ts'
 import { listPolicies } from '../shared/cluster/read.ts'
 

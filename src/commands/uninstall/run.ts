@@ -15,7 +15,7 @@ import {
   print,
   type Terminal,
 } from '../../cli/terminal/terminal.ts'
-import { uninstall } from '../../controller/uninstall.ts'
+import { uninstall } from '../../controller/public/installation.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
 import { readControllersIn } from '../install/controllers.ts'
 import { readShipped } from '../install/read-shipped.ts'

@@ -1,15 +1,15 @@
 /** Checks the order in which Plans wait for each other. */
 import { classify, isOwnImage } from '../../api/plan/classify.ts'
-import { type FieldPath, faultAt } from '../../api/schema/fault.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { compareVersionTexts, minorsBetween, parseCore } from '../../api/releases/version.ts'
+import { faultAt, type FieldPath } from '../../api/schema/fault.ts'
 import { withoutPassword } from '../../base/url.ts'
 import {
   earlierPlans,
   isAwaitedBy,
   type Ordered,
   planOfPrepare,
-} from '../../rollout/guards/earlier-plans.ts'
+} from '../../rollout/public/decisions.ts'
 import { isPlaceholder, type ValidationFinding, withCode } from './finding.ts'
 import { roleOf } from './roles.ts'
 

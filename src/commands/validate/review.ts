@@ -1,24 +1,21 @@
 /** Finds what is legal but probably wrong in a set of Plans and RolloutPolicies. */
 import { classify } from '../../api/plan/classify.ts'
-import { faultAt } from '../../api/schema/fault.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import type { PolicyView, RolloutPolicy } from '../../api/policy/policy.ts'
 import { toTagForm } from '../../api/releases/version.ts'
+import { faultAt } from '../../api/schema/fault.ts'
 import { groupedBy } from '../../base/cached.ts'
-import { requireConcurrency } from '../../rollout/guards/plan-eligibility.ts'
-import {
-  type ControllerDefaults,
-  droppedSafeguards,
-} from '../../rollout/policy/dropped-safeguards.ts'
+import { ENGINE_WARNING, requireConcurrency } from '../../rollout/public/decisions.ts'
 import {
   canMatch,
+  type ControllerDefaults,
   DEFAULT_POLICY,
+  droppedSafeguards,
   metadataOf,
   type Selected,
   selectPolicy,
-} from '../../rollout/policy/select.ts'
-import { ENGINE_WARNING } from '../../rollout/status/policy.ts'
-import { about, type ValidationFinding, type ObjectFinding, withCode } from './finding.ts'
+} from '../../rollout/public/policies.ts'
+import { about, type ObjectFinding, type ValidationFinding, withCode } from './finding.ts'
 import { gateProblems } from './gates.ts'
 import { jobProblems } from './jobs.ts'
 import { type Namespace, orderProblems, unknownPlan } from './order.ts'

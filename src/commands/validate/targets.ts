@@ -1,18 +1,18 @@
 /** Checks that a Plan's version, channel and images fit together. */
 import { classify, isKnownImage } from '../../api/plan/classify.ts'
-import { faultAt, useValue } from '../../api/schema/fault.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import type { RolloutPolicy } from '../../api/policy/policy.ts'
-import { suggestVersion, suggestVersionChange } from '../../api/schema/suggest.ts'
 import {
-  DISTRIBUTION_NAMES,
   type Distribution,
+  DISTRIBUTION_NAMES,
   parseVersion,
   toTagForm,
 } from '../../api/releases/version.ts'
+import { faultAt, useValue } from '../../api/schema/fault.ts'
+import { suggestVersion, suggestVersionChange } from '../../api/schema/suggest.ts'
 import { imageBasename, parseImage } from '../../kube/objects/image.ts'
-import { requireImageMatchesVersion } from '../../rollout/guards/plan-eligibility.ts'
-import { isPlaceholder, type ValidationFinding, unchecked, withCode } from './finding.ts'
+import { requireImageMatchesVersion } from '../../rollout/public/decisions.ts'
+import { isPlaceholder, unchecked, type ValidationFinding, withCode } from './finding.ts'
 
 const SUFFIXES = { rke2: '+rke2r1', k3s: '+k3s1' }
 

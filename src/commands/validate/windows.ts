@@ -1,14 +1,18 @@
 /** Finds maintenance windows that do not open when their author probably expects. */
-import { faultAt } from '../../api/schema/fault.ts'
 import type { Plan, TimeWindowSpec } from '../../api/plan/plan.ts'
 import type { RolloutPolicy } from '../../api/policy/policy.ts'
+import { faultAt } from '../../api/schema/fault.ts'
 import { formatTime } from '../../base/clock.ts'
 import { nextOccurrence } from '../../kube/objects/cron.ts'
 import { cronName, WEEKDAYS } from '../../kube/objects/cron-names.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
-import { type Calendar, nextOpen } from '../../rollout/policy/calendar.ts'
-import { firstLongEnoughOpening, openingsOf } from '../../rollout/policy/openings.ts'
-import { calendarOf } from '../../rollout/policy/rules.ts'
+import {
+  type Calendar,
+  calendarOf,
+  firstLongEnoughOpening,
+  nextOpen,
+  openingsOf,
+} from '../../rollout/public/policies.ts'
 import { overnightWarning, parseWindow } from '../../suc/window.ts'
 import { type ValidationFinding, withCode } from './finding.ts'
 

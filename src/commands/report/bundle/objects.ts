@@ -9,7 +9,7 @@ import {
 } from '../../../api/names.ts'
 import type { JsonObject } from '../../../base/json.ts'
 import { firstIf, inOrder, lastIf } from '../../../base/order.ts'
-import { nodeView } from '../../../controller/watch/views.ts'
+import { nodeView } from '../../../controller/public/reads.ts'
 import { listReduced } from '../../../kube/client/list-reduced.ts'
 import type { Event, Job, Node, Pod } from '../../../kube/objects/types.ts'
 import { listNodes } from '../../shared/cluster/read.ts'

@@ -4,7 +4,7 @@ import type { PlanStatus } from '../../../api/plan/plan.ts'
 import { DroverError } from '../../../base/errors.ts'
 import type { Settings } from '../../../base/settings.ts'
 import type { Client } from '../../../kube/client/client.ts'
-import type { PlanView } from '../../../rollout/reconcile/cluster-state.ts'
+import type { PlanView } from '../../../rollout/public/state.ts'
 import { reasonOf } from './holds.ts'
 
 /** The Plan or node that an action applies to. */

@@ -1,14 +1,14 @@
 /** Lists what operators have stopped: nodes, Plans, or a whole namespace. */
-import { isAborted } from '../../../api/state/abort.ts'
 import { ANNOTATION_PAUSED } from '../../../api/names.ts'
 import type { PolicyView } from '../../../api/policy/policy.ts'
-import { namespaceView } from '../../../controller/watch/views.ts'
+import { isAborted } from '../../../api/state/abort.ts'
+import { namespaceView } from '../../../controller/public/reads.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { listReduced } from '../../../kube/client/list-reduced.ts'
-import type { NodeView, PlanView } from '../../../rollout/reconcile/cluster-state.ts'
+import { policyInForce } from '../../../rollout/public/policies.ts'
+import type { NodeView, PlanView } from '../../../rollout/public/state.ts'
 import { unlessForbidden } from '../cluster/attempt.ts'
 import { listPlans, listPolicies, named, readNodes } from '../cluster/read.ts'
-import { policyInForce } from '../../../rollout/policy/restart-rules.ts'
 
 /** All keys are released names. */
 export interface Hold {

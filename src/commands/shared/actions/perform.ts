@@ -44,7 +44,10 @@ export async function runAction(
  * What an action does in one cluster.
  * @throws UsageError
  */
-export function actionOperation(action: OperatorAction, line: CommandLine<ActionFlag>): Operation {
+export function actionOperation(
+  action: OperatorAction,
+  line: CommandLine<ActionFlag>,
+): ActionOperation {
   const targets = targetsOf(action, line)
   // It would end every pause or hold, without a confirmation.
   if (line.values['reason'] === NOT_SET && !('names' in targets))
@@ -79,7 +82,7 @@ function targetsOf(
   return { selector }
 }
 
-export interface Operation {
+export interface ActionOperation {
   readonly name: string
   readonly needsConfirmation: boolean
   /** Set when all subjects get the same annotations, and were not named. */
@@ -91,7 +94,7 @@ export interface Operation {
 export async function performOperation(
   line: CommandLine<ActionFlag>,
   signal: AbortSignal,
-  operation: Operation,
+  operation: ActionOperation,
 ): Promise<number> {
   const session = await openSession(line, signal)
   try {
@@ -110,7 +113,7 @@ const inputOf = ({ command, values, process }: Session<ActionFlag>): Input => ({
 
 export async function performInSession(
   session: Session<ActionFlag>,
-  { name, needsConfirmation, bulk, propose }: Operation,
+  { name, needsConfirmation, bulk, propose }: ActionOperation,
   terminal: Terminal,
   signal: AbortSignal,
 ): Promise<number> {

@@ -2,13 +2,12 @@
  * Reads what decides, apart from pods and budgets, how far the controller can protect workloads.
  * What cannot be read is assumed to be no obstacle.
  */
-import { presentWorkload } from '../../../controller/gather/workload.ts'
+import { presentWorkload } from '../../../controller/public/reads.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { listReduced } from '../../../kube/client/list-reduced.ts'
 import type { Deployment, Pod, Service } from '../../../kube/objects/types.ts'
-import type { PresentWorkload, WorkloadID } from '../../../rollout/reconcile/workload.ts'
-import { replicaSetOf } from '../../../rollout/workloads/identity.ts'
-import { hashSelectedBy, SERVICE_OBSTACLE } from '../../../rollout/workloads/replace-first.ts'
+import { hashSelectedBy, replicaSetOf, SERVICE_OBSTACLE } from '../../../rollout/public/drains.ts'
+import type { PresentWorkload, WorkloadID } from '../../../rollout/public/state.ts'
 import { attempt, failureOf, ifAbsent, valuesOf } from './attempt.ts'
 import { accessDeniedToController, type ResourceAccess } from './controller-rules.ts'
 

@@ -2,15 +2,15 @@
  * The lists that several commands read. Single objects are listed too, because the controller's
  * role and `drover-viewer` lack `get`.
  */
-import { decodePolicy } from '../../../api/policy/decode-policy.ts'
 import { plansPath, policiesPath } from '../../../api/names.ts'
+import { decodePolicy } from '../../../api/policy/decode-policy.ts'
 import type { PolicyView } from '../../../api/policy/policy.ts'
 import type { JsonObject } from '../../../base/json.ts'
-import { nodeView, planView } from '../../../controller/watch/views.ts'
+import { nodeView, planView } from '../../../controller/public/reads.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { listReduced } from '../../../kube/client/list-reduced.ts'
 import type { PodDisruptionBudget } from '../../../kube/objects/types.ts'
-import type { NodeView, PlanView } from '../../../rollout/reconcile/cluster-state.ts'
+import type { NodeView, PlanView } from '../../../rollout/public/state.ts'
 import { ifAbsent } from './attempt.ts'
 
 export const NODES_PATH = '/api/v1/nodes'

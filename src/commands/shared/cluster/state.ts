@@ -1,5 +1,5 @@
-import { createLeaderCache } from '../../../controller/gather/leader-cache.ts'
-import type { ClusterState } from '../../../rollout/reconcile/cluster-state.ts'
+import { createLeaderCache } from '../../../controller/public/reads.ts'
+import type { ClusterState } from '../../../rollout/public/state.ts'
 
 type Known = Pick<ClusterState, 'settings' | 'now' | 'plans' | 'policies' | 'nodes'> &
   Partial<ClusterState>

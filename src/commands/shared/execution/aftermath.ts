@@ -1,11 +1,10 @@
 /** What `drover upgrade` says about the cluster once all nodes are upgraded, and when it says it. */
-import { parseMemory } from '../../../api/state/memory.ts'
 import { ANNOTATION_MEMORY } from '../../../api/names.ts'
 import type { ComponentHealth, MissingWorkload, Plan } from '../../../api/plan/plan.ts'
 import { FAILING_WORKLOADS, WORKLOADS_FAILING_MS } from '../../../api/policy/workloads.ts'
-import { componentsSummary } from '../../../rollout/health/cluster-health.ts'
-import { ADD_ON_POLL_MS } from '../../../rollout/health/read-add-ons.ts'
-import { workloadText } from '../../../rollout/workloads/identity.ts'
+import { parseMemory } from '../../../api/state/memory.ts'
+import { ADD_ON_POLL_MS, componentsSummary } from '../../../rollout/public/decisions.ts'
+import { workloadText } from '../../../rollout/public/drains.ts'
 import { missingApplications, uncheckedNetwork } from '../view/outlook.ts'
 
 /** By then the status shows a read of the workloads from after the last node. */

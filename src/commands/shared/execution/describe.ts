@@ -1,23 +1,20 @@
 /** The text that `drover upgrade` shows before it asks. */
-import type { Prefixes } from '../../../api/reasons/advice.ts'
-import { isOwnImage } from '../../../api/plan/classify.ts'
-import { isAborted } from '../../../api/state/abort.ts'
 import { ANNOTATION_PAUSED } from '../../../api/names.ts'
+import { isOwnImage } from '../../../api/plan/classify.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
+import type { Prefixes } from '../../../api/reasons/advice.ts'
 import {
   compareVersionTexts,
   isKubernetesVersion,
   toReleaseForm,
   toTagForm,
 } from '../../../api/releases/version.ts'
+import { isAborted } from '../../../api/state/abort.ts'
 import { shellCommand } from '../../../base/shell.ts'
 import { plural, upToFive } from '../../../base/text.ts'
 import { formatMs } from '../../../kube/objects/duration.ts'
-import { isVirtual, isServer } from '../../../rollout/reconcile/node.ts'
-import { hasCompleteCondition } from '../../../rollout/reconcile/rollout.ts'
+import { hasCompleteCondition, isServer, isVirtual } from '../../../rollout/public/state.ts'
 import { deletesLocalData } from '../../../suc/drain.ts'
-import type { Rehearsal } from '../rehearsal/rehearse.ts'
-import { imageCheckText, registryText } from './describe-images.ts'
 import {
   pathInManifestsText,
   revisionsText,
@@ -26,9 +23,11 @@ import {
 } from '../planning/describe-path.ts'
 import type { Inventory } from '../planning/inventory.ts'
 import { SERVICE_ACCOUNT } from '../planning/new-plans.ts'
-import { type PlanChange, isSetBack, type UpgradeProposal } from '../planning/propose.ts'
-import { ownedWrites } from './refusals.ts'
+import { isSetBack, type PlanChange, type UpgradeProposal } from '../planning/propose.ts'
 import { isBehind, specHasTarget, targetField, targetText } from '../planning/target.ts'
+import type { Rehearsal } from '../rehearsal/rehearse.ts'
+import { imageCheckText, registryText } from './describe-images.ts'
+import { ownedWrites } from './refusals.ts'
 
 /** Two lines for each Plan. */
 export function changesText({ changes, target }: UpgradeProposal): string[] {

@@ -1,8 +1,8 @@
 /** Reasons not to write a proposal. Each function throws `CannotUpgrade`. */
-import type { Prefixes } from '../../../api/reasons/advice.ts'
-import { classify } from '../../../api/plan/classify.ts'
 import { ANNOTATION_ROLLBACK, LABEL_CONTROLLER } from '../../../api/names.ts'
+import { classify } from '../../../api/plan/classify.ts'
 import { isBlocked } from '../../../api/policy/release.ts'
+import type { Prefixes } from '../../../api/reasons/advice.ts'
 import {
   DISTRIBUTION_NAMES,
   isKnownMismatch,
@@ -15,17 +15,20 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Settings } from '../../../base/settings.ts'
 import { inNamespace, shellCommand } from '../../../base/shell.ts'
 import { upToFive } from '../../../base/text.ts'
-import { readLeaderDefaults } from '../../../controller/setup/published-settings.ts'
+import { readLeaderDefaults } from '../../../controller/public/installation.ts'
 import { isForbidden } from '../../../kube/client/api-error.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { imageBasename, parseImage } from '../../../kube/objects/image.ts'
 import type { Pod } from '../../../kube/objects/types.ts'
-import { isRolledBack, whyBlocked } from '../../../rollout/policy/rules.ts'
-import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
-import { isLinuxMachine, isServer } from '../../../rollout/reconcile/node.ts'
-import { keyOfPlan } from '../../../rollout/reconcile/rollout.ts'
-import { ANNOTATION_MIRROR_POD } from '../../../rollout/stages/drain/filters.ts'
-import { createLeaderCheck, isInstalled, listReplicasCommand } from '../view/leader.ts'
+import { ANNOTATION_MIRROR_POD } from '../../../rollout/public/drains.ts'
+import { isRolledBack, whyBlocked } from '../../../rollout/public/policies.ts'
+import {
+  isLinuxMachine,
+  isServer,
+  keyOfPlan,
+  type NodeView,
+} from '../../../rollout/public/state.ts'
+import { cannotRollBack, cannotUpgrade } from '../planning/error.ts'
 import type { Inventory } from '../planning/inventory.ts'
 import type { NewPlanOptions } from '../planning/new-plans.ts'
 import { RANCHER } from '../planning/owner.ts'
@@ -35,8 +38,8 @@ import {
   type UpgradeProposal,
   writesOf,
 } from '../planning/propose.ts'
-import { cannotRollBack, cannotUpgrade } from '../planning/error.ts'
 import { isBehind, type Target } from '../planning/target.ts'
+import { createLeaderCheck, isInstalled, listReplicasCommand } from '../view/leader.ts'
 
 /** @throws DroverError `CannotRollBack` */
 export function requireNotManagedByRancher(

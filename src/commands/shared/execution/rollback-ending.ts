@@ -4,8 +4,7 @@ import { runsExactly } from '../../../api/releases/version.ts'
 import { releasesLeftBy } from '../../../api/state/record.ts'
 import { releaseUndoneBy, type RollbackStep } from '../../../api/state/rollback-request.ts'
 import { upToFive } from '../../../base/text.ts'
-import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
-import { recordOf } from '../../../rollout/reconcile/node.ts'
+import { type NodeView, recordOf } from '../../../rollout/public/state.ts'
 import type { SkippedWorker, Target } from '../planning/target.ts'
 
 const AT_REST: ReadonlySet<string> = new Set(['Pending', 'Failed', 'Done'])

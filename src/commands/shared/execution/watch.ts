@@ -1,17 +1,17 @@
 /** Watches the rollout until it has ended, or cannot continue without manual action. */
-import { type PlanState, parseMemory } from '../../../api/state/memory.ts'
 import { ANNOTATION_MEMORY, plansPath } from '../../../api/names.ts'
 import type { ComponentHealth, MissingWorkload, Plan } from '../../../api/plan/plan.ts'
-import type { BlockerReason } from '../../../api/reasons/reasons.ts'
 import { isSameVersion } from '../../../api/policy/release.ts'
-import type { Operation, RollbackRequest } from '../../../api/state/rollback-request.ts'
-import { isAtListedStep } from '../../../api/state/upgrade-path.ts'
+import type { BlockerReason } from '../../../api/reasons/reasons.ts'
 import {
   compareToTarget,
   compareVersionTexts,
   toReleaseForm,
   type Version,
 } from '../../../api/releases/version.ts'
+import { parseMemory, type PlanState } from '../../../api/state/memory.ts'
+import type { Operation, RollbackRequest } from '../../../api/state/rollback-request.ts'
+import { isAtListedStep } from '../../../api/state/upgrade-path.ts'
 import { linkedController } from '../../../base/abort.ts'
 import { CommandError, messageOf, TransportError } from '../../../base/errors.ts'
 import type { Process } from '../../../base/process.ts'
@@ -19,18 +19,17 @@ import type { Settings } from '../../../base/settings.ts'
 import { upToFive } from '../../../base/text.ts'
 import { ApiError } from '../../../kube/client/api-error.ts'
 import { type Client, createClient } from '../../../kube/client/client.ts'
-import { hasCompleteCondition } from '../../../rollout/reconcile/rollout.ts'
+import { hasCompleteCondition, isVirtual } from '../../../rollout/public/state.ts'
 import { readNodes } from '../cluster/read.ts'
-import { type ClusterFollower, type FollowOptions, follow } from '../view/follow.ts'
+import { storedPlan } from '../planning/inventory.ts'
+import { hasTarget, isBehind, type Target, targetText } from '../planning/target.ts'
+import { type ClusterFollower, follow, type FollowOptions } from '../view/follow.ts'
 import { outcomeOf } from '../view/outcome.ts'
 import type { View } from '../view/view.ts'
-import { isVirtual } from '../../../rollout/reconcile/node.ts'
 import { aftermathOf } from './aftermath.ts'
-import { storedPlan } from '../planning/inventory.ts'
 import { isWithdrawnIn, postponedIn } from './postponed.ts'
 import { replacementsText, withReplacement } from './replacements.ts'
 import { nodesBeyondRollback, rolledBackText } from './rollback-ending.ts'
-import { hasTarget, isBehind, type Target, targetText } from '../planning/target.ts'
 
 export interface Ending {
   readonly outcome:

@@ -9,8 +9,7 @@ import {
   toReleaseForm,
 } from '../../../api/releases/version.ts'
 import { cachedByObject } from '../../../base/cached.ts'
-import type { PlanView } from '../../../rollout/reconcile/cluster-state.ts'
-import { isComplete } from '../../../rollout/reconcile/rollout.ts'
+import { isComplete, type PlanView } from '../../../rollout/public/state.ts'
 import type { Plans } from './members.ts'
 
 export const isOlder = (version: string, than: string | undefined): boolean =>

@@ -3,14 +3,14 @@
  * and states are released names. No nodes are read, so that hundreds of clusters take seconds.
  */
 import * as z from 'zod'
-import type { Prefixes } from '../../../api/reasons/advice.ts'
 import { isVersionName } from '../../../api/policy/release.ts'
+import type { Prefixes } from '../../../api/reasons/advice.ts'
 import { toReleaseForm } from '../../../api/releases/version.ts'
 import { groupedBy } from '../../../base/cached.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { bounded } from '../../../base/plain-text.ts'
 import type { Settings } from '../../../base/settings.ts'
-import { isComplete } from '../../../rollout/reconcile/rollout.ts'
+import { isComplete } from '../../../rollout/public/state.ts'
 import {
   currentUpgradesOf,
   mainRolloutOf,
@@ -29,10 +29,10 @@ import {
   ask,
   failureText,
   type Fleet,
-  type Plans,
   type MemberReader,
-  type Reading,
+  type Plans,
   plansReader,
+  type Reading,
 } from './members.ts'
 import { isOlder, mayUpgradeKubernetes } from './plan-evidence.ts'
 import { type ClusterRow, type FleetState, type FleetView, STATES } from './states.ts'

@@ -4,7 +4,6 @@
  */
 import { classify } from '../../../api/plan/classify.ts'
 import type { DrainSpec, Plan } from '../../../api/plan/plan.ts'
-import type { PathRelease } from '../../../api/state/upgrade-path.ts'
 import {
   compareVersions,
   parseVersion,
@@ -12,14 +11,15 @@ import {
   toTagForm,
   type Version,
 } from '../../../api/releases/version.ts'
-import { planView } from '../../../controller/watch/views.ts'
-import { joinedAhead } from '../../../rollout/guards/versions.ts'
-import { isVerifiedByKubelet } from '../../../rollout/plans/target-version.ts'
-import type { Rules } from '../../../rollout/policy/rules.ts'
-import { reconcileWithPlans } from '../../../rollout/recheck.ts'
-import type { ClusterState, NodeView } from '../../../rollout/reconcile/cluster-state.ts'
-import type { Reconcile } from '../../../rollout/reconcile/reconcile.ts'
-import type { Rollout } from '../../../rollout/reconcile/rollout.ts'
+import type { PathRelease } from '../../../api/state/upgrade-path.ts'
+import { planView } from '../../../controller/public/reads.ts'
+import {
+  isVerifiedByKubelet,
+  joinedAhead,
+  reconcileWithPlans,
+} from '../../../rollout/public/decisions.ts'
+import type { Rules } from '../../../rollout/public/policies.ts'
+import type { ClusterState, NodeView, Reconcile, Rollout } from '../../../rollout/public/state.ts'
 
 export interface CheckOptions {
   /** From `parseTarget`. Without it, the checks that need a version are listed as not checked. */

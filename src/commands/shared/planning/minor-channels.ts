@@ -1,9 +1,9 @@
 /** Asks for the newest release of each minor version on the way to a target. */
-import { MAX_NAMED_STEPS } from '../../../api/state/upgrade-path.ts'
 import { minorName, minorsBetween, type Version } from '../../../api/releases/version.ts'
+import { MAX_NAMED_STEPS } from '../../../api/state/upgrade-path.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { Process } from '../../../base/process.ts'
-import { channelOf } from '../../../rollout/plans/ask-channel.ts'
+import { channelOf } from '../../../rollout/public/decisions.ts'
 import { fetchChannelRelease, type Target } from './target.ts'
 
 interface ChannelReleases {

@@ -1,25 +1,29 @@
 /** Decides which Plans to create and which to update. It performs no I/O. */
 import { classify, isKnownImage } from '../../../api/plan/classify.ts'
 import type { Plan, PlanSpec } from '../../../api/plan/plan.ts'
-import { hasListedSteps } from '../../../api/state/upgrade-path.ts'
 import { compareToTarget, type Distribution } from '../../../api/releases/version.ts'
 import { isRestartPlan } from '../../../api/state/restart.ts'
+import { hasListedSteps } from '../../../api/state/upgrade-path.ts'
 import { firstIf, inOrder } from '../../../base/order.ts'
 import type { Settings } from '../../../base/settings.ts'
 import { imageBasename } from '../../../kube/objects/image.ts'
 import { ROLE_PREFIX } from '../../../kube/objects/node.ts'
 import { compileLabelSelector, matchesSelector } from '../../../kube/objects/selector.ts'
-import { hasCompleteCondition } from '../../../rollout/reconcile/rollout.ts'
+import { selectNodes } from '../../../rollout/public/decisions.ts'
+import { type Rules, rulesFor } from '../../../rollout/public/policies.ts'
+import {
+  hasCompleteCondition,
+  isLinuxMachine,
+  isServer,
+  type NodeView,
+  recordOf,
+} from '../../../rollout/public/state.ts'
 import { upgradesKubernetes } from './checked-upgrade.ts'
-import { selectNodes } from '../../../rollout/plans/node-selector.ts'
-import { type Rules, rulesFor } from '../../../rollout/policy/rules.ts'
-import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
-import { isLinuxMachine, isServer, recordOf } from '../../../rollout/reconcile/node.ts'
 import { clusterRegistryOf, inRegistry } from './cluster-registry.ts'
-import type { Inventory, StoredPlan } from './inventory.ts'
-import { type NewPlanOptions, newSpec, ROLES, type PlanRole, SELECTORS } from './new-plans.ts'
-import { type Owner, ownerOf } from './owner.ts'
 import { cannotUpgrade } from './error.ts'
+import type { Inventory, StoredPlan } from './inventory.ts'
+import { type NewPlanOptions, newSpec, type PlanRole, ROLES, SELECTORS } from './new-plans.ts'
+import { type Owner, ownerOf } from './owner.ts'
 import { hasTarget, isBehind, type Target, targetField } from './target.ts'
 
 export interface PlanChange {

@@ -1,10 +1,10 @@
 /** Turns the lists of `--images` into the images that this cluster's nodes will pull. */
-import type { Prefixes } from '../../../api/reasons/advice.ts'
-import { MAX_IMAGES } from '../../../api/state/image-list.ts'
 import { isSameVersion } from '../../../api/policy/release.ts'
+import type { Prefixes } from '../../../api/reasons/advice.ts'
 import { DISTRIBUTION_NAMES, type Version } from '../../../api/releases/version.ts'
+import { MAX_IMAGES } from '../../../api/state/image-list.ts'
 import type { Settings } from '../../../base/settings.ts'
-import { readLeaderDefaults } from '../../../controller/setup/published-settings.ts'
+import { readLeaderDefaults } from '../../../controller/public/installation.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { imageBasename, parseImage, qualifiedImage } from '../../../kube/objects/image.ts'
 import { isImageUsed } from './add-on-images.ts'

@@ -1,32 +1,33 @@
 /** Finds the path that `drover upgrade` writes on the Plans. */
 import { isBlocked, isSameVersion } from '../../../api/policy/release.ts'
 import {
-  canFollow,
-  isAtListedStep,
-  pathOf,
-  type PathRelease,
-  type UpgradePath,
-} from '../../../api/state/upgrade-path.ts'
-import {
   compareVersions,
   minorName,
   minorsBetween,
   toTagForm,
   type Version,
 } from '../../../api/releases/version.ts'
+import {
+  canFollow,
+  isAtListedStep,
+  pathOf,
+  type PathRelease,
+  type UpgradePath,
+} from '../../../api/state/upgrade-path.ts'
 import type { Process } from '../../../base/process.ts'
-import { isKubeletTooOld } from '../../../rollout/guards/skew.ts'
-import { isAllowedStep } from '../../../rollout/guards/versions.ts'
-import { isOvertaken } from '../../../rollout/plans/listed-steps.ts'
-import { serverVersions } from '../../../rollout/plans/revision-facts.ts'
-import { isBelowMinor } from '../../../rollout/plans/stepping.ts'
-import { isVerifiedByKubelet } from '../../../rollout/plans/target-version.ts'
-import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
-import { isLabeledServer } from '../../../rollout/reconcile/node.ts'
+import {
+  isAllowedStep,
+  isBelowMinor,
+  isKubeletTooOld,
+  isOvertaken,
+  isVerifiedByKubelet,
+  serverVersions,
+} from '../../../rollout/public/decisions.ts'
+import { isLabeledServer, type NodeView } from '../../../rollout/public/state.ts'
 import { cannotUpgrade } from './error.ts'
 import { askChannels } from './minor-channels.ts'
 import type { PlanChange, UpgradeProposal } from './propose.ts'
-import { type ReleaseChoice, obtainable, type ReleaseSource } from './release-source.ts'
+import { obtainable, type ReleaseChoice, type ReleaseSource } from './release-source.ts'
 import {
   exactStep,
   highestOf,

@@ -1,8 +1,8 @@
 /** What the servers say about their own configuration. A worker could publish anything. */
-import { nodeArgs, nodeEnv } from '../../../kube/objects/node-config.ts'
 import { nodeRoles } from '../../../kube/objects/node.ts'
+import { nodeArgs, nodeEnv } from '../../../kube/objects/node-config.ts'
 import type { Node } from '../../../kube/objects/types.ts'
-import { isTrustedApiServer } from '../../../rollout/reconcile/node.ts'
+import { isTrustedApiServer } from '../../../rollout/public/state.ts'
 
 export interface ServerConfig {
   readonly name: string

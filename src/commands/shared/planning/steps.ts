@@ -1,4 +1,5 @@
 /** Chooses the releases between the servers' version and the target. It performs no I/O. */
+import { isBlocked } from '../../../api/policy/release.ts'
 import {
   type EtcdRisk,
   prepares,
@@ -6,13 +7,11 @@ import {
   skippedEtcd,
 } from '../../../api/releases/etcd-version.ts'
 import { concurrentPatch, firstRelease } from '../../../api/releases/known-releases.ts'
-import { isBlocked } from '../../../api/policy/release.ts'
 import { lowerRevisions } from '../../../api/releases/revisions.ts'
-import type { PathRelease } from '../../../api/state/upgrade-path.ts'
 import { compareVersions, type Version } from '../../../api/releases/version.ts'
-import { isOnlyMemberEver } from '../../../rollout/guards/versions.ts'
-import { serverVersions } from '../../../rollout/plans/revision-facts.ts'
-import { isTrustedEtcdMember } from '../../../rollout/reconcile/node.ts'
+import type { PathRelease } from '../../../api/state/upgrade-path.ts'
+import { isOnlyMemberEver, serverVersions } from '../../../rollout/public/decisions.ts'
+import { isTrustedEtcdMember } from '../../../rollout/public/state.ts'
 import type { ReleaseSource } from './release-source.ts'
 
 /** A release whose revision Drover has chosen. */

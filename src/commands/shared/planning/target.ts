@@ -1,5 +1,4 @@
 /** Finds the cluster's distribution, and the version that `--to` or `--channel` stands for. */
-import { formatImageList } from '../../../api/state/image-list.ts'
 import {
   ANNOTATION_ABORT,
   ANNOTATION_ALLOW_VERSION,
@@ -10,30 +9,29 @@ import {
   ANNOTATION_ROLLBACK_ALL,
 } from '../../../api/names.ts'
 import type { Plan, PlanSpec } from '../../../api/plan/plan.ts'
-import { type RollbackRequest, rollbackRequestOf } from '../../../api/state/rollback-request.ts'
-import { formatPath, pathOf, type UpgradePath } from '../../../api/state/upgrade-path.ts'
 import {
   compareToTarget,
   compareVersionTexts,
-  DISTRIBUTION_NAMES,
   type Distribution,
+  DISTRIBUTION_NAMES,
   minorName,
   parseVersion,
   toTagForm,
   type Version,
 } from '../../../api/releases/version.ts'
+import { formatImageList } from '../../../api/state/image-list.ts'
+import { type RollbackRequest, rollbackRequestOf } from '../../../api/state/rollback-request.ts'
+import { formatPath, pathOf, type UpgradePath } from '../../../api/state/upgrade-path.ts'
 import { groupedBy } from '../../../base/cached.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { Outside } from '../../../base/process.ts'
 import { upToFive } from '../../../base/text.ts'
 import { withoutPassword } from '../../../base/url.ts'
-import { parseTarget } from './parse-target.ts'
-import { namesVersion } from '../../../rollout/guards/rollback.ts'
-import { channelOf, minorBehind } from '../../../rollout/plans/ask-channel.ts'
-import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
-import { isLinuxMachine, isServer } from '../../../rollout/reconcile/node.ts'
+import { channelOf, minorBehind, namesVersion } from '../../../rollout/public/decisions.ts'
+import { isLinuxMachine, isServer, type NodeView } from '../../../rollout/public/state.ts'
 import { interpretAnswer } from '../../../suc/channel.ts'
 import { cannotUpgrade } from './error.ts'
+import { parseTarget } from './parse-target.ts'
 import type { ReleaseImages } from './release-images.ts'
 import type { ReleaseChoice } from './release-source.ts'
 

@@ -7,11 +7,11 @@ import {
   type Version,
 } from '../../../api/releases/version.ts'
 import type { Process } from '../../../base/process.ts'
-import { parseTarget } from './parse-target.ts'
-import { serverVersions } from '../../../rollout/plans/revision-facts.ts'
+import { serverVersions } from '../../../rollout/public/decisions.ts'
 import { askBriefly } from './available.ts'
-import { type ReleaseChoice, obtainable, type ReleaseSource } from './release-source.ts'
-import { fetchChannelRelease, distributionOf } from './target.ts'
+import { parseTarget } from './parse-target.ts'
+import { obtainable, type ReleaseChoice, type ReleaseSource } from './release-source.ts'
+import { distributionOf, fetchChannelRelease } from './target.ts'
 
 export type Wanted =
   | { readonly is: 'Release'; readonly version: Version }

@@ -4,16 +4,25 @@
  */
 import type { PlanKey, Work } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'
-import { requireFailuresWithinLimits } from '../../../rollout/guards/drain-timeouts.ts'
-import { drainTimeoutOf } from '../../../rollout/guards/failures.ts'
-import { leadOf, openingsFor } from '../../../rollout/guards/windows.ts'
-import { waveIndex } from '../../../rollout/guards/waves.ts'
-import { cordonIsOurs, isAvailable, isServer, workOn } from '../../../rollout/reconcile/node.ts'
-import type { Reconcile } from '../../../rollout/reconcile/reconcile.ts'
-import type { Rollout } from '../../../rollout/reconcile/rollout.ts'
-import type { NodeView, ClusterState } from '../../../rollout/reconcile/cluster-state.ts'
-import { openingFrom } from '../../../rollout/policy/openings.ts'
-import { reconcileWithPlans } from '../../../rollout/recheck.ts'
+import {
+  drainTimeoutOf,
+  leadOf,
+  openingsFor,
+  reconcileWithPlans,
+  requireFailuresWithinLimits,
+  waveIndex,
+} from '../../../rollout/public/decisions.ts'
+import { openingFrom } from '../../../rollout/public/policies.ts'
+import {
+  type ClusterState,
+  cordonIsOurs,
+  isAvailable,
+  isServer,
+  type NodeView,
+  type Reconcile,
+  type Rollout,
+  workOn,
+} from '../../../rollout/public/state.ts'
 import { waitingNodes } from './waiting-nodes.ts'
 
 /** The nodes that a slot upgrades before the node that has claimed it. */

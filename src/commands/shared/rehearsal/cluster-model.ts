@@ -2,27 +2,30 @@
  * A model of a cluster. It starts from a snapshot of a real one, and changes as actions are applied
  * and virtual time passes. It only knows how long things take; all rules are those of `decide`.
  */
-import { ANNOTATION_HISTORY } from '../../../api/names.ts'
+import { ANNOTATION_HISTORY, FIELD_MANAGER, LABEL_IN_FLIGHT } from '../../../api/names.ts'
 import { CHART_WITHOUT_CRDS } from '../../../api/releases/crd-hazard.ts'
-import { FIELD_MANAGER, LABEL_IN_FLIGHT } from '../../../api/names.ts'
 import { formatRecord, parseRecord } from '../../../api/state/record.ts'
-import { createLeaderCache } from '../../../controller/gather/leader-cache.ts'
-import { jobView, podView } from '../../../controller/watch/views.ts'
-import type { Action } from '../../../rollout/reconcile/decision.ts'
-import { idOf } from '../../../rollout/health/ids.ts'
-import type { AddOnFault } from '../../../rollout/reconcile/add-ons.ts'
-import { claimKey, isAvailable, recordOf } from '../../../rollout/reconcile/node.ts'
-import type {
-  Answer,
-  DrainView,
-  EvictionTries,
-  QuestionKind,
-  KuredView,
-  SnapshotView,
-} from '../../../rollout/reconcile/questions.ts'
-import type { Heartbeat, Fresh, ClusterState } from '../../../rollout/reconcile/cluster-state.ts'
-import { canRunPodsOf } from '../../../rollout/stages/drain/skip.ts'
+import { createLeaderCache, jobView, podView } from '../../../controller/public/reads.ts'
+import { idOf } from '../../../rollout/public/decisions.ts'
+import { canRunPodsOf } from '../../../rollout/public/drains.ts'
+import {
+  type Action,
+  type AddOnFault,
+  type Answer,
+  claimKey,
+  type ClusterState,
+  type DrainView,
+  type EvictionTries,
+  type Fresh,
+  type Heartbeat,
+  isAvailable,
+  type KuredView,
+  type QuestionKind,
+  recordOf,
+  type SnapshotView,
+} from '../../../rollout/public/state.ts'
 import { NO_PROTECTION_FACTS } from '../cluster/protection-facts.ts'
+import { createBatcher } from './batching.ts'
 import type { Durations } from './durations.ts'
 import {
   type JobContext,
@@ -32,11 +35,10 @@ import {
   startUpgradeJob,
 } from './model-jobs.ts'
 import { ModelObjects } from './model-objects.ts'
-import { createBatcher } from './batching.ts'
-import { mayProtectWorkloads, type Snapshot } from './snapshot.ts'
-import { RehearsalClock } from './virtual-clock.ts'
 import { WorkloadViews } from './model-workload-views.ts'
 import { createWorkloads, type Workloads } from './model-workloads.ts'
+import { mayProtectWorkloads, type Snapshot } from './snapshot.ts'
+import { RehearsalClock } from './virtual-clock.ts'
 
 export interface ModelOptions {
   /** The name of a node whose upgrade fails. */

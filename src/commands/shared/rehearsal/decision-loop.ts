@@ -1,15 +1,15 @@
 /** Runs the controller's own `decide` in a loop, against a model of the cluster on virtual time. */
 import { ANNOTATION_APPROVE, planLabel } from '../../../api/names.ts'
 import type { PlanKey } from '../../../api/state/record.ts'
-import { updateLeaderCache } from '../../../controller/gather/leader-cache.ts'
-import { decide } from '../../../rollout/decide.ts'
-import type { Decision } from '../../../rollout/reconcile/decision.ts'
-import type { ClusterState } from '../../../rollout/reconcile/cluster-state.ts'
-import { questionKey } from '../../../rollout/reconcile/questions.ts'
-import { createReconcile } from '../../../rollout/reconcile/reconcile.ts'
-import { hasOutdatedLabel } from '../../../rollout/reconcile/rollout.ts'
-import { readPlans } from '../../../rollout/plans/read.ts'
-import { selectNodes } from '../../../rollout/plans/node-selector.ts'
+import { updateLeaderCache } from '../../../controller/public/reads.ts'
+import { decide, readPlans, selectNodes } from '../../../rollout/public/decisions.ts'
+import {
+  type ClusterState,
+  createReconcile,
+  type Decision,
+  hasOutdatedLabel,
+  questionKey,
+} from '../../../rollout/public/state.ts'
 import { ClusterModel, type ModelOptions } from './cluster-model.ts'
 import type { Durations } from './durations.ts'
 import { withoutIdleWindows } from './idle-windows.ts'

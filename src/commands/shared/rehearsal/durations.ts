@@ -1,6 +1,6 @@
 /** How long each step takes: as measured in this cluster, or else as assumed here. */
 import type { PlanKey } from '../../../api/state/record.ts'
-import type { NodeView, PlanView, ClusterState } from '../../../rollout/reconcile/cluster-state.ts'
+import type { ClusterState, NodeView, PlanView } from '../../../rollout/public/state.ts'
 import type { Snapshot } from './snapshot.ts'
 
 export interface Durations {

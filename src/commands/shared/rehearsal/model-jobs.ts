@@ -1,20 +1,20 @@
 /** Runs the Jobs and image pulls of the cluster model, and applies their effects to the nodes. */
-import { IMAGE_CHECK_ROLE } from '../../../api/state/image-list.ts'
 import { AHEAD_ROLE, LABEL_NODE, LABEL_ROLE } from '../../../api/names.ts'
+import { PROBE_CHECKS, PROBE_ROLE } from '../../../api/pods/probe.ts'
+import { IMAGE_CHECK_ROLE } from '../../../api/state/image-list.ts'
 import type { Work } from '../../../api/state/record.ts'
 import { COMPONENTS } from '../../../kube/objects/node-config.ts'
-import type {
-  ClusterState,
-  JobView,
-  NodeView,
-  PodView,
-} from '../../../rollout/reconcile/cluster-state.ts'
-import { recordOf } from '../../../rollout/reconcile/node.ts'
+import {
+  type ClusterState,
+  type JobView,
+  type NodeView,
+  type PodView,
+  recordOf,
+} from '../../../rollout/public/state.ts'
+import { type createBatcher, postponed } from './batching.ts'
 import { type Durations, reboots } from './durations.ts'
 import type { ModelObjects } from './model-objects.ts'
-import { type createBatcher, postponed } from './batching.ts'
 import type { RehearsalClock } from './virtual-clock.ts'
-import { PROBE_CHECKS, PROBE_ROLE } from '../../../api/pods/probe.ts'
 
 export interface JobContext {
   readonly objects: ModelObjects

@@ -8,7 +8,7 @@ import type {
   PlanView,
   PodView,
   StaticPodView,
-} from '../../../rollout/reconcile/cluster-state.ts'
+} from '../../../rollout/public/state.ts'
 
 export class ModelObjects {
   /** By `namespace/name`. */

@@ -1,10 +1,14 @@
 /** Answers the question `workload` from the pods of the cluster model. */
 import { getOrSet } from '../../../base/cached.ts'
-import { workloadPod } from '../../../controller/gather/workload-pod.ts'
+import { workloadPod } from '../../../controller/public/reads.ts'
 import { podReady } from '../../../kube/objects/pod-disruption-budget.ts'
-import type { DrainPod } from '../../../rollout/reconcile/questions.ts'
-import type { WorkloadID, WorkloadPod, WorkloadView } from '../../../rollout/reconcile/workload.ts'
-import { isDetachedPod, workloadOfPod } from '../../../rollout/workloads/identity.ts'
+import { isDetachedPod, workloadOfPod } from '../../../rollout/public/drains.ts'
+import type {
+  DrainPod,
+  WorkloadID,
+  WorkloadPod,
+  WorkloadView,
+} from '../../../rollout/public/state.ts'
 import { type ProtectionFacts, surgeObstacleOf } from '../cluster/protection-facts.ts'
 import type { Snapshot } from './snapshot.ts'
 

@@ -8,13 +8,13 @@ import { getOrSet } from '../../../base/cached.ts'
 import { databaseOf } from '../../../kube/objects/cloudnative-pg.ts'
 import { budgetsFor, ignoresBudgets } from '../../../kube/objects/pod-disruption-budget.ts'
 import type { PodDisruptionBudget } from '../../../kube/objects/types.ts'
-import type { DrainPod } from '../../../rollout/reconcile/questions.ts'
 import {
+  type EvictionObstacle,
   findEvictionObstacles,
   type FreedPods,
-  type EvictionObstacle,
-} from '../../../rollout/stages/drain/obstacles.ts'
-import { isDetachedPod } from '../../../rollout/workloads/identity.ts'
+  isDetachedPod,
+} from '../../../rollout/public/drains.ts'
+import type { DrainPod } from '../../../rollout/public/state.ts'
 import type { WorkloadViews } from './model-workload-views.ts'
 
 export interface WorkloadsOptions {

@@ -1,11 +1,14 @@
 /** Records the upgrades and waits of a rehearsal. */
 import type { Blocker } from '../../../api/reasons/reasons.ts'
-import type { PlanKey, Work } from '../../../api/state/record.ts'
 import { toReleaseForm } from '../../../api/releases/version.ts'
-import type { ClusterState } from '../../../rollout/reconcile/cluster-state.ts'
-import type { Action, Decision } from '../../../rollout/reconcile/decision.ts'
-import { recordOf } from '../../../rollout/reconcile/node.ts'
-import { isComplete } from '../../../rollout/reconcile/rollout.ts'
+import type { PlanKey, Work } from '../../../api/state/record.ts'
+import {
+  type Action,
+  type ClusterState,
+  type Decision,
+  isComplete,
+  recordOf,
+} from '../../../rollout/public/state.ts'
 
 /**
  * The upgrade of one node, in `drover rehearse -o json`. Times are milliseconds since the epoch.

@@ -1,9 +1,8 @@
 /** Records what becomes of the Plans' releases during a rehearsal. */
 import type { UpcomingRelease } from '../../../api/plan/plan.ts'
-import type { PlanKey } from '../../../api/state/record.ts'
 import { toReleaseForm } from '../../../api/releases/version.ts'
-import type { ClusterState, PlanView } from '../../../rollout/reconcile/cluster-state.ts'
-import { wallOf } from '../../../rollout/reconcile/stamps.ts'
+import type { PlanKey } from '../../../api/state/record.ts'
+import { type ClusterState, type PlanView, wallOf } from '../../../rollout/public/state.ts'
 import type { Halt, RehearsedUpgrade } from './recorder.ts'
 import { withdrawnReleases } from './withdrawn-releases.ts'
 

@@ -1,14 +1,14 @@
 /** The text of `drover rehearse`. */
+import { type Operation, OPERATION_WORDS } from '../../../api/state/rollback-request.ts'
 import { getOrSet, groupedBy } from '../../../base/cached.ts'
 import { stripControlCharacters } from '../../../base/plain-text.ts'
+import { wrapWords } from '../../../cli/help.ts'
+import { replaceTimes } from '../../../cli/terminal/time-format.ts'
+import { nodeCount } from '../../../rollout/public/state.ts'
 import type { Halt } from './decision-loop.ts'
 import { ASSUMED } from './durations.ts'
 import { isIncomplete, type Rehearsal } from './rehearse.ts'
 import type { RehearsedRelease } from './releases.ts'
-import { nodeCount } from '../../../rollout/reconcile/events.ts'
-import { replaceTimes } from '../../../cli/terminal/time-format.ts'
-import { wrapWords } from '../../../cli/help.ts'
-import { OPERATION_WORDS, type Operation } from '../../../api/state/rollback-request.ts'
 
 /** Further nodes are only counted. */
 const MAX_ROWS = 40

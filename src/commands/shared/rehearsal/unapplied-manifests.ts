@@ -1,11 +1,10 @@
 /** Substitutes Plans, RolloutPolicies and Secrets that are not applied yet for the cluster's. */
-import { decodePolicy } from '../../../api/policy/decode-policy.ts'
 import { ANNOTATION_MEMORY } from '../../../api/names.ts'
+import { decodePolicy } from '../../../api/policy/decode-policy.ts'
 import { CommandError } from '../../../base/errors.ts'
 import { isObject, type JsonObject } from '../../../base/json.ts'
-import { planView } from '../../../controller/watch/views.ts'
-import type { PlanView, ClusterState } from '../../../rollout/reconcile/cluster-state.ts'
-import { questionKey } from '../../../rollout/reconcile/questions.ts'
+import { planView } from '../../../controller/public/reads.ts'
+import { type ClusterState, type PlanView, questionKey } from '../../../rollout/public/state.ts'
 
 interface Metadata {
   readonly name?: string

@@ -1,5 +1,5 @@
 /** The clock of a rehearsal. Time passes only when `advance` is called. */
-import type { Moment } from '../../../rollout/reconcile/cluster-state.ts'
+import type { Moment } from '../../../rollout/public/state.ts'
 
 export class RehearsalClock {
   now: Moment

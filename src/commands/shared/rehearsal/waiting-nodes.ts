@@ -3,27 +3,25 @@
  * rehearsal, the view and `drover explain`.
  */
 import type { Blocker } from '../../../api/reasons/reasons.ts'
-import { requireDrainRetryDue } from '../../../rollout/guards/drain-timeouts.ts'
-import type { NodeGuard } from '../../../rollout/guards/guard.ts'
 import {
+  type NodeGuard,
+  queueOf,
+  requireDrainRetryDue,
+  requireEtcdUpgradePath,
   requireHostname,
   requireNodeNotOnHold,
-  requireNotDeleting,
-  requireReady,
-  requireReadableRecord,
-  requireTaintsTolerated,
-} from '../../../rollout/guards/node-eligibility.ts'
-import {
   requireNotBusy,
   requireNotCordonedByOthers,
+  requireNotDeleting,
   requireNotManagedElsewhere,
-} from '../../../rollout/guards/node-in-use.ts'
-import { queueOf, type Retries } from '../../../rollout/guards/queue.ts'
-import { requireEtcdUpgradePath, requireVersionAllowed } from '../../../rollout/guards/versions.ts'
-import type { Reconcile } from '../../../rollout/reconcile/reconcile.ts'
-import type { Rollout } from '../../../rollout/reconcile/rollout.ts'
-import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
-import { skipAlreadyDone } from '../../../rollout/stages/already-done.ts'
+  requireReadableRecord,
+  requireReady,
+  requireTaintsTolerated,
+  requireVersionAllowed,
+  type Retries,
+  skipAlreadyDone,
+} from '../../../rollout/public/decisions.ts'
+import type { NodeView, Reconcile, Rollout } from '../../../rollout/public/state.ts'
 
 /** The guards that are about the node itself, and do not depend on the RolloutPolicy. */
 const WITHOUT_POLICY: readonly NodeGuard[] = [

@@ -1,7 +1,7 @@
 /** Reads a Plan's withdrawn releases from its persisted state. Shared with the view. */
 import { toReleaseForm } from '../../../api/releases/version.ts'
 import { formatTime } from '../../../base/clock.ts'
-import type { PlanView } from '../../../rollout/reconcile/cluster-state.ts'
+import type { PlanView } from '../../../rollout/public/state.ts'
 
 export interface WithdrawnRelease {
   readonly version: string

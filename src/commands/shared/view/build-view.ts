@@ -2,18 +2,21 @@
  * Builds the view from the Plans and Nodes of a cluster. Blockers come from the Plans' status;
  * health.ts adds outages.
  */
-import { pluginPrefixes } from '../../../api/reasons/advice.ts'
 import type { NodeCounts } from '../../../api/plan/plan.ts'
+import { pluginPrefixes } from '../../../api/reasons/advice.ts'
 import { BLOCKER_REASONS, isRoutine } from '../../../api/reasons/reasons.ts'
 import { compareToTarget, compareVersionTexts, parseCore } from '../../../api/releases/version.ts'
 import { isRestartPlan } from '../../../api/state/restart.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { upToFive } from '../../../base/text.ts'
-import { workOn } from '../../../rollout/reconcile/node.ts'
-import type { Reconcile } from '../../../rollout/reconcile/reconcile.ts'
-import { isComplete } from '../../../rollout/reconcile/rollout.ts'
-import { nodesAwaitingLabel } from '../../../rollout/plans/rancher-labels.ts'
-import type { NodeView, PlanView } from '../../../rollout/reconcile/cluster-state.ts'
+import { nodesAwaitingLabel } from '../../../rollout/public/decisions.ts'
+import {
+  isComplete,
+  type NodeView,
+  type PlanView,
+  type Reconcile,
+  workOn,
+} from '../../../rollout/public/state.ts'
 import {
   involvesAny,
   isAfterCompletion,
@@ -24,17 +27,17 @@ import {
   summarizeRollout,
   withEarlierSteps,
 } from './current-rollout.ts'
-import { type Estimate, leftOutOf, scheduleOf, isDown } from './estimate.ts'
+import { type Estimate, isDown, leftOutOf, scheduleOf } from './estimate.ts'
+import { isHealthProblem, nodesOf } from './headline.ts'
 import { type HealthInput, healthNotices } from './health.ts'
+import { isInProgress, isOutdated, type ReadPlan, rowsOf, wavesOf, withPlus } from './node-rows.ts'
 import { urgencyOf } from './notices.ts'
 import { outlookOf } from './outlook.ts'
 import { outlookNotices } from './outlook-notices.ts'
-import { outdatedNotices, pausesOf, planNotices } from './plan-notices.ts'
-import { isInProgress, isOutdated, type ReadPlan, rowsOf, wavesOf, withPlus } from './node-rows.ts'
-import { isHealthProblem, nodesOf } from './headline.ts'
-import type { End, Group, NodeRow, Notice, PlanRow, SkippedNode, View } from './view.ts'
-import { withoutCommands } from './unreachable.ts'
 import { reconcileOf } from './pending-nodes.ts'
+import { outdatedNotices, pausesOf, planNotices } from './plan-notices.ts'
+import { withoutCommands } from './unreachable.ts'
+import type { End, Group, NodeRow, Notice, PlanRow, SkippedNode, View } from './view.ts'
 
 /** With more nodes, rows would not fit on a screen. */
 const MAX_ROWS = 40

@@ -4,9 +4,10 @@ import { toReleaseForm } from '../../../api/releases/version.ts'
 import {
   type ClusterRollout,
   clusterRolloutsOf,
-} from '../../../rollout/history/cluster-rollouts.ts'
-import type { NodeView, PlanView } from '../../../rollout/reconcile/cluster-state.ts'
-import { isComplete } from '../../../rollout/reconcile/rollout.ts'
+  isComplete,
+  type NodeView,
+  type PlanView,
+} from '../../../rollout/public/state.ts'
 import type { RolloutSummary } from './view.ts'
 
 /** Oldest first. */

@@ -4,32 +4,39 @@
  * are assumed to take as long as earlier ones.
  */
 import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_RETRY } from '../../../api/names.ts'
-import type { PlanKey } from '../../../api/state/record.ts'
 import { isRoutine } from '../../../api/reasons/reasons.ts'
+import type { PlanKey } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'
 import type { Process } from '../../../base/process.ts'
 import type { Settings } from '../../../base/settings.ts'
-import { STATIC_PODS, staticPodView } from '../../../controller/watch/static-pods.ts'
-import { jobView, namespaceView } from '../../../controller/watch/views.ts'
+import { withLeaderDefaults } from '../../../controller/public/installation.ts'
+import {
+  jobView,
+  namespaceView,
+  STATIC_PODS,
+  staticPodView,
+} from '../../../controller/public/reads.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { listReduced } from '../../../kube/client/list-reduced.ts'
 import { taintOutlook } from '../../../kube/objects/taints.ts'
+import {
+  type ClusterState,
+  type DrainPod,
+  type Fresh,
+  isServer,
+  type KuredView,
+  type NodeView,
+  type PlanView,
+  recordOf,
+  type SnapshotView,
+} from '../../../rollout/public/state.ts'
 import { listPolicies, named } from '../cluster/read.ts'
 import { clusterStateOf } from '../cluster/state.ts'
-import { durationsFor } from '../rehearsal/durations.ts'
 import { type LoopResult, runDecisionSteps } from '../rehearsal/decision-loop.ts'
+import { durationsFor } from '../rehearsal/durations.ts'
 import type { Snapshot } from '../rehearsal/snapshot.ts'
-import { isServer, recordOf } from '../../../rollout/reconcile/node.ts'
-import type { DrainPod, KuredView, SnapshotView } from '../../../rollout/reconcile/questions.ts'
-import type {
-  Fresh,
-  NodeView,
-  PlanView,
-  ClusterState,
-} from '../../../rollout/reconcile/cluster-state.ts'
 import { nodesOf } from './headline.ts'
 import type { End, NodeRow, Notice, SkippedNode, View } from './view.ts'
-import { withLeaderDefaults } from '../../../controller/setup/published-settings.ts'
 
 export interface Estimate {
   /** The estimate assumes that the current blockers have ended. */

@@ -3,27 +3,28 @@
  * static pods itself, because the controller reports only the nodes that it works on, and may be
  * down together with the server.
  */
-import { pluginPrefixes, type Prefixes } from '../../../api/reasons/advice.ts'
 import type { NodeStatus } from '../../../api/plan/plan.ts'
 import type { PolicyView } from '../../../api/policy/policy.ts'
+import { pluginPrefixes, type Prefixes } from '../../../api/reasons/advice.ts'
 import { isRoutine } from '../../../api/reasons/reasons.ts'
-import type { PlanKey, Work } from '../../../api/state/record.ts'
 import { compareToTarget } from '../../../api/releases/version.ts'
-import { OPERATION_WORDS, type Operation } from '../../../api/state/rollback-request.ts'
+import type { PlanKey, Work } from '../../../api/state/record.ts'
+import { type Operation, OPERATION_WORDS } from '../../../api/state/rollback-request.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { shortenLine } from '../../../base/log-excerpt.ts'
 import type { Settings } from '../../../base/settings.ts'
 import { shellCommand } from '../../../base/shell.ts'
-import { durationsFor, isMeasured, type Measurements } from '../rehearsal/durations.ts'
-import { componentDown } from '../../../rollout/reconcile/control-plane.ts'
-import { isServer, recordOf } from '../../../rollout/reconcile/node.ts'
-import type { PlanView } from '../../../rollout/reconcile/cluster-state.ts'
-import { defaultRules, rulesFor } from '../../../rollout/policy/rules.ts'
-import { requiredReadyMs } from '../../../rollout/stages/outcomes.ts'
-import { isStarted, type StartedUpgrade } from '../../../rollout/stages/stage.ts'
-import type { ObservedNode, ObservedStaticPod, UnmetCondition } from './observed.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
 import { formatSpan } from '../../../cli/terminal/time-format.ts'
+import {
+  isStarted,
+  requiredReadyMs,
+  type StartedUpgrade,
+} from '../../../rollout/public/decisions.ts'
+import { defaultRules, rulesFor } from '../../../rollout/public/policies.ts'
+import { componentDown, isServer, type PlanView, recordOf } from '../../../rollout/public/state.ts'
+import { durationsFor, isMeasured, type Measurements } from '../rehearsal/durations.ts'
+import type { ObservedNode, ObservedStaticPod, UnmetCondition } from './observed.ts'
 import { machineCommands, waitAdvice } from './repair-advice.ts'
 import type { Notice, ShownRole, Situation } from './view.ts'
 

@@ -8,15 +8,19 @@ import { isRoutine } from '../../../api/reasons/reasons.ts'
 import type { Work } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../../base/order.ts'
-import type { Phase } from '../../../rollout/reconcile/decision.ts'
-import { recordOf, workOn } from '../../../rollout/reconcile/node.ts'
-import type { NodeView, PlanView } from '../../../rollout/reconcile/cluster-state.ts'
-import type { Reconcile } from '../../../rollout/reconcile/reconcile.ts'
-import { hasOutdatedLabel } from '../../../rollout/reconcile/rollout.ts'
-import { selectNodes } from '../../../rollout/plans/node-selector.ts'
+import { selectNodes } from '../../../rollout/public/decisions.ts'
+import {
+  hasOutdatedLabel,
+  type NodeView,
+  type Phase,
+  type PlanView,
+  type Reconcile,
+  recordOf,
+  workOn,
+} from '../../../rollout/public/state.ts'
 import { currentUpgradesOf, recordedRollouts } from './current-rollout.ts'
-import type { NodeRow } from './view.ts'
 import { type Wait, waitsOf } from './pending-nodes.ts'
+import type { NodeRow } from './view.ts'
 
 /** A Plan that could be read. */
 export type ReadPlan = Extract<PlanView, { plan: Plan }>

@@ -1,5 +1,4 @@
 /** Turns the blockers in a Plan's status into notices. Messages are shown, but never parsed. */
-import { adviceFor, type Prefixes } from '../../../api/reasons/advice.ts'
 import {
   clusterLabel,
   failureCause,
@@ -8,6 +7,7 @@ import {
 } from '../../../api/messages/failure-line.ts'
 import { ANNOTATION_PAUSED } from '../../../api/names.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
+import { adviceFor, type Prefixes } from '../../../api/reasons/advice.ts'
 import {
   BLOCKER_REASONS,
   type BlockerReason,
@@ -15,16 +15,21 @@ import {
   type EndedBy,
   isRoutine,
 } from '../../../api/reasons/reasons.ts'
+import { toReleaseForm } from '../../../api/releases/version.ts'
 import type { FailureRecord } from '../../../api/state/record.ts'
 import { canUndo, operationOf } from '../../../api/state/rollback-request.ts'
-import { toReleaseForm } from '../../../api/releases/version.ts'
 import { shellCommand } from '../../../base/shell.ts'
-import { reasonGiven } from '../../../rollout/guards/guard.ts'
-import { wasHarmedByRelease, isServer, recordOf } from '../../../rollout/reconcile/node.ts'
-import type { NodeView, PlanView } from '../../../rollout/reconcile/cluster-state.ts'
-import { isStop, type Stops } from './stops.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
+import { reasonGiven } from '../../../rollout/public/decisions.ts'
+import {
+  isServer,
+  type NodeView,
+  type PlanView,
+  recordOf,
+  wasHarmedByRelease,
+} from '../../../rollout/public/state.ts'
 import { machineCommands } from './repair-advice.ts'
+import { isStop, type Stops } from './stops.ts'
 import type { Notice, View } from './view.ts'
 
 /** A Plan with 1,000 nodes may have hundreds of blockers. */

@@ -1,9 +1,8 @@
 /** Nodes and static pods with the details that the view shows and the controller does not keep. */
 import type { JsonObject } from '../../../base/json.ts'
-import { staticPodView } from '../../../controller/watch/static-pods.ts'
-import { nodeView } from '../../../controller/watch/views.ts'
+import { nodeView, staticPodView } from '../../../controller/public/reads.ts'
 import type { Node, Pod } from '../../../kube/objects/types.ts'
-import type { NodeView, StaticPodView } from '../../../rollout/reconcile/cluster-state.ts'
+import type { NodeView, StaticPodView } from '../../../rollout/public/state.ts'
 
 /** A condition that is not True. */
 export interface UnmetCondition {

@@ -1,16 +1,16 @@
 /** Turns the outlooks of Plans into notices. Plans that say the same share one. */
-import { undoAdvice } from '../../../api/reasons/advice.ts'
 import type { ComponentHealth } from '../../../api/plan/plan.ts'
-import { canUndo } from '../../../api/state/rollback-request.ts'
 import { SUPERVISED } from '../../../api/policy/supervision.ts'
+import { undoAdvice } from '../../../api/reasons/advice.ts'
+import { canUndo } from '../../../api/state/rollback-request.ts'
 import { groupedBy } from '../../../base/cached.ts'
 import { shellCommand } from '../../../base/shell.ts'
-import { componentsSummary } from '../../../rollout/health/cluster-health.ts'
-import { hasCompleteCondition } from '../../../rollout/reconcile/rollout.ts'
+import { endSentence } from '../../../cli/terminal/format.ts'
+import { componentsSummary } from '../../../rollout/public/decisions.ts'
+import { hasCompleteCondition } from '../../../rollout/public/state.ts'
 import { type ReadPlan, withPlus } from './node-rows.ts'
 import { capitalize } from './notices.ts'
 import { missingApplications, type Outlook, outlookOf, uncheckedNetwork } from './outlook.ts'
-import { endSentence } from '../../../cli/terminal/format.ts'
 import type { Notice, Topic } from './view.ts'
 
 interface Statement extends Pick<Notice, 'text' | 'more' | 'release' | 'since'> {

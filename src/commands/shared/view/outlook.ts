@@ -2,12 +2,12 @@
  * What a Plan records beside its rollout: the releases that are coming or were withdrawn, and how the
  * cluster has fared. `status`, `explain` and `report` print it as JSON, so its keys are released names.
  */
+import { type Rollback, rollbackOfPlan } from '../../../api/messages/rollback.ts'
 import type { MissingWorkload, Plan, PlanStatus, QualifiedVersion } from '../../../api/plan/plan.ts'
 import { NETWORK_CHECKED } from '../../../api/pods/probe.ts'
-import { type Rollback, rollbackOfPlan } from '../../../api/messages/rollback.ts'
 import { formatTime } from '../../../base/clock.ts'
+import type { PlanView } from '../../../rollout/public/state.ts'
 import { type WithdrawnRelease, withdrawnReleases } from '../rehearsal/withdrawn-releases.ts'
-import type { PlanView } from '../../../rollout/reconcile/cluster-state.ts'
 
 export interface Outlook
   extends Pick<PlanStatus, 'upcoming' | 'health' | 'workloads' | 'workloadsNotReturned'> {

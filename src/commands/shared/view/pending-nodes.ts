@@ -3,6 +3,7 @@
  * Plan itself is blocked, so the guards that need only Plans, Nodes and RolloutPolicies run here.
  */
 import type { NodeStatus } from '../../../api/plan/plan.ts'
+import { SUPERVISED } from '../../../api/policy/supervision.ts'
 import {
   blocker,
   type Blocker,
@@ -10,7 +11,16 @@ import {
   defaultEndedBy,
   type EndedBy,
 } from '../../../api/reasons/reasons.ts'
-import { SUPERVISED } from '../../../api/policy/supervision.ts'
+import { reconcileWithPlans, requireEarlierWavesDone } from '../../../rollout/public/decisions.ts'
+import {
+  isOrphaned,
+  type NodeView,
+  type Reconcile,
+  recordOf,
+  type Rollout,
+  slotName,
+  workOn,
+} from '../../../rollout/public/state.ts'
 import { clusterStateOf } from '../cluster/state.ts'
 import {
   checkWaiting,
@@ -18,15 +28,8 @@ import {
   type Waiting,
   waitingNodes,
 } from '../rehearsal/waiting-nodes.ts'
-import { requireEarlierWavesDone } from '../../../rollout/guards/waves.ts'
-import { recordOf, slotName, workOn } from '../../../rollout/reconcile/node.ts'
-import { isOrphaned } from '../../../rollout/reconcile/orphan.ts'
-import type { Reconcile } from '../../../rollout/reconcile/reconcile.ts'
-import type { Rollout } from '../../../rollout/reconcile/rollout.ts'
-import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
-import { reconcileWithPlans } from '../../../rollout/recheck.ts'
 import type { HealthInput } from './health.ts'
-import { stopsOf, type Stops } from './stops.ts'
+import { type Stops, stopsOf } from './stops.ts'
 import type { NodeRow } from './view.ts'
 
 export type Wait = Pick<NodeRow, 'reason' | 'endedBy' | 'message' | 'since' | 'skipped'>

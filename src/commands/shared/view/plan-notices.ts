@@ -1,9 +1,12 @@
 /** Collects the notices of several Plans. */
 import type { Prefixes } from '../../../api/reasons/advice.ts'
-import { waveToApprove } from '../../../rollout/guards/waves.ts'
-import type { NodeView, PlanView } from '../../../rollout/reconcile/cluster-state.ts'
-import type { Reconcile } from '../../../rollout/reconcile/reconcile.ts'
-import { isComplete } from '../../../rollout/reconcile/rollout.ts'
+import { waveToApprove } from '../../../rollout/public/decisions.ts'
+import {
+  isComplete,
+  type NodeView,
+  type PlanView,
+  type Reconcile,
+} from '../../../rollout/public/state.ts'
 import { isOutdated, type ReadPlan } from './node-rows.ts'
 import { noticesOf, unreadableNotice, urgencyOf } from './notices.ts'
 import { stopsOf } from './stops.ts'

@@ -1,10 +1,9 @@
 /** What to do about a node that is down, the gentlest step first. */
-import type { Plan } from '../../../api/plan/plan.ts'
 import { disabledIn } from '../../../api/messages/rollback.ts'
+import type { Plan } from '../../../api/plan/plan.ts'
 import { DEFAULT_MAX_WAIT_MS, runsOwnPayload } from '../../../api/policy/supervision.ts'
 import { formatTime } from '../../../base/clock.ts'
-import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
-import { isServer, recordOf } from '../../../rollout/reconcile/node.ts'
+import { isServer, type NodeView, recordOf } from '../../../rollout/public/state.ts'
 import { defaultUnitOf } from './unreachable.ts'
 import type { Notice } from './view.ts'
 

@@ -1,8 +1,7 @@
 /** Corrects a view whose Plans and Nodes are from before the API server stopped responding. */
-import type { NodeView, PlanView } from '../../../rollout/reconcile/cluster-state.ts'
-import { isServer, recordOf } from '../../../rollout/reconcile/node.ts'
-import { machineCommands, waitAdvice } from './repair-advice.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
+import { isServer, type NodeView, type PlanView, recordOf } from '../../../rollout/public/state.ts'
+import { machineCommands, waitAdvice } from './repair-advice.ts'
 import { restartingServer } from './unreachable.ts'
 import type { Notice, View } from './view.ts'
 

@@ -3,10 +3,12 @@
  * controller runs, and only one blocker of the Plan.
  */
 import type { Blocker } from '../../../api/reasons/reasons.ts'
-import { checkPlan } from '../../../rollout/guards/guard.ts'
-import { requireNotAborted, requireNotPaused } from '../../../rollout/guards/plan-eligibility.ts'
-import type { Reconcile } from '../../../rollout/reconcile/reconcile.ts'
-import type { Rollout } from '../../../rollout/reconcile/rollout.ts'
+import {
+  checkPlan,
+  requireNotAborted,
+  requireNotPaused,
+} from '../../../rollout/public/decisions.ts'
+import type { Reconcile, Rollout } from '../../../rollout/public/state.ts'
 
 export interface Stops {
   readonly current: readonly Blocker[]

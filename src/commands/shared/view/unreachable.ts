@@ -1,7 +1,6 @@
 /** What to say while the API server does not respond, from what was last known about the nodes. */
 import { formatTime } from '../../../base/clock.ts'
-import type { NodeView } from '../../../rollout/reconcile/cluster-state.ts'
-import { isServer, recordOf } from '../../../rollout/reconcile/node.ts'
+import { isServer, type NodeView, recordOf } from '../../../rollout/public/state.ts'
 import type { Notice } from './view.ts'
 
 /** The default name of the node's systemd unit. */

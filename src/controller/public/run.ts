@@ -1,0 +1,2 @@
+/** The whole controller, for the commands that run one. */
+export { newHealth, runController } from '../run.ts'

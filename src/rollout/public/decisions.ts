@@ -1,0 +1,86 @@
+/** The decision and its guards, so that commands predict and explain what the controller does. */
+export { decide } from '../decide.ts'
+export { allowsCrdLoss, crdOverride, crdRisksOf } from '../guards/bundled-crds.ts'
+export { requireDrainRetryDue, requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
+export { earlierPlans, isAwaitedBy, type Ordered, planOfPrepare } from '../guards/earlier-plans.ts'
+export { requireNoEtcdReset } from '../guards/etcd-restore.ts'
+export {
+  needsSnapshot,
+  newestSnapshot,
+  snapshotOverride,
+  takesSnapshot,
+} from '../guards/etcd-snapshot.ts'
+export { drainTimeoutOf, isRetryRequested } from '../guards/failures.ts'
+export { checkNode, checkPlan, type NodeGuard, reasonGiven } from '../guards/guard.ts'
+export {
+  optionRisks,
+  type OptionSeverity,
+  type RiskReport,
+  riskWarnings,
+} from '../guards/known-risks.ts'
+export {
+  requireHostname,
+  requireNodeNotOnHold,
+  requireNotDeleting,
+  requireReadableRecord,
+  requireReady,
+  requireTaintsTolerated,
+} from '../guards/node-eligibility.ts'
+export {
+  isCordonedByOthers,
+  requireNotBusy,
+  requireNotCordonedByOthers,
+  requireNotManagedElsewhere,
+} from '../guards/node-in-use.ts'
+export {
+  requireConcurrency,
+  requireImageMatchesVersion,
+  requireNotAborted,
+  requireNotPaused,
+  requireUsablePolicy,
+} from '../guards/plan-eligibility.ts'
+export { queueOf, type Retries } from '../guards/queue.ts'
+export { requireEtcdQuorum, requireOtherControlPlanesReady } from '../guards/quorum.ts'
+export { REFUSALS } from '../guards/refusal.ts'
+export { namesVersion, whyRestoreIsNeeded } from '../guards/rollback.ts'
+export { isApiServerTooOld, isKubeletTooOld } from '../guards/skew.ts'
+export {
+  isAllowedStep,
+  isOnlyMemberEver,
+  joinedAhead,
+  requireEtcdUpgradePath,
+  requireVersionAllowed,
+} from '../guards/versions.ts'
+export { requireEarlierWavesDone, waveIndex, waveToApprove } from '../guards/waves.ts'
+export {
+  leadOf,
+  openingsFor,
+  requireCalendarOpen,
+  requireEnoughWindowLeft,
+  requireWindowOpen,
+} from '../guards/windows.ts'
+export { isInScope } from '../health/add-on-faults.ts'
+export { componentsSummary } from '../health/cluster-health.ts'
+export { idOf } from '../health/ids.ts'
+export { ADD_ON_POLL_MS } from '../health/read-add-ons.ts'
+export { staticPodsDown } from '../health/static-pods-down.ts'
+export { channelOf, minorBehind } from '../plans/ask-channel.ts'
+export { isOvertaken } from '../plans/listed-steps.ts'
+export { selectNodes } from '../plans/node-selector.ts'
+export { startedVersion } from '../plans/peers.ts'
+export { nodesAwaitingLabel } from '../plans/rancher-labels.ts'
+export { readPlans, selectorError } from '../plans/read.ts'
+export { revisionFactsOf, serverVersions } from '../plans/revision-facts.ts'
+export { phaseIn } from '../plans/rollback.ts'
+export { openRequest } from '../plans/start-request.ts'
+export { isBelowMinor } from '../plans/stepping.ts'
+export { isVerifiedByKubelet } from '../plans/target-version.ts'
+export { allBlockers, reconcileWithPlans } from '../recheck.ts'
+export { advanceNodes } from '../stages/advance-nodes.ts'
+export { skipAlreadyDone } from '../stages/already-done.ts'
+export { isPullError } from '../stages/jobs/check-verdict.ts'
+export { requiredReadyMs } from '../stages/outcomes.ts'
+export { isClaimStale } from '../stages/preflight.ts'
+export { isStarted, type StartedUpgrade } from '../stages/stage.ts'
+export { ENGINE_WARNING } from '../status/policy.ts'
+export { expectsSupervision, knownObstacle, wantsSupervision } from '../supervision/obstacles.ts'
