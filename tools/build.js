@@ -41,7 +41,7 @@ export async function install() {
   const installed = at('node_modules', '.package-lock.json')
   if (
     existsSync(installed) &&
-    // `npm ci --omit=dev` leaves out every package.
+    // `npm ci --omit=dev` leaves out the build tools.
     existsSync(at('node_modules', 'esbuild')) &&
     statSync(installed).mtimeMs >= statSync(at('package-lock.json')).mtimeMs
   )

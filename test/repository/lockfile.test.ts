@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { findLocked } from '../support/shipped-packages.ts'
+import { findLocked, shippedPackages } from '../support/shipped-packages.ts'
 
 interface Locked {
   readonly version: string
+  readonly dev?: boolean
   readonly resolved?: string
   readonly hasInstallScript?: boolean
   readonly integrity?: string
@@ -54,6 +55,7 @@ test('package.json denies the install script of every package that has one', () 
   expect(allowScripts).toEqual(Object.fromEntries(denied))
 })
 
-test('package.json has no dependencies that npm would install beside the bundle', () => {
-  expect(JSON.parse(readFileSync('package.json', 'utf8'))).not.toHaveProperty('dependencies')
+test('an audit of production dependencies covers every package that can ship', () => {
+  expect(shippedPackages()).toContain('node_modules/zod')
+  expect(shippedPackages().filter((folder) => packages[folder]?.dev)).toEqual([])
 })

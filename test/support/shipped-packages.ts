@@ -1,21 +1,6 @@
 import { readFileSync } from 'node:fs'
 
-/**
- * The packages that src/ may import. package.json lists them as devDependencies, because they are
- * in the bundle and npm must not install them again.
- */
-const LIBRARIES = [
-  '@kubernetes/client-node',
-  'commander',
-  'js-yaml',
-  'p-limit',
-  'pino',
-  'prom-client',
-  'semver',
-  'socks',
-  'yaml',
-  'zod',
-]
+const LIBRARIES = Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).dependencies)
 
 interface Locked {
   readonly dependencies?: Readonly<Record<string, string>>
