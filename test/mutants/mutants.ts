@@ -116,8 +116,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'the upgrade begins before the drain is over',
     file: 'src/rollout/stages/drain/evict.ts',
-    find: 'if (left.length === 0) {',
-    replace: 'if (left.length <= 1) {',
+    find: 'if (round.left.length === 0) {',
+    replace: 'if (round.left.length <= 1) {',
     breaks: ['1 policy drain'],
     seeds: [1],
   },

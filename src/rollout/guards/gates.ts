@@ -73,7 +73,7 @@ function evaluateGate(
   const found = checkGate(gate, context, reconcile)
   if (found.met === true) return undefined
   const subject = `${context.plan} ${gate.name} ${context.at} ${context.about ?? ''} ${context.node?.uid ?? ''}`
-  reconcile.timers.since('gateUnmet', subject)
+  reconcile.timers.keepRunning('gateUnmet', subject)
   // The timeout does not apply until there is a first result; that request has its own deadline.
   if (
     gate.timeoutMs === undefined ||

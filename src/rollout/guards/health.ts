@@ -76,38 +76,48 @@ function gateFaults(
 const AWAITING_ADD_ONS = 'waiting for the state of the charts and workloads'
 
 export const requireClusterHealthy: PlanGuard = (rollout, reconcile) => {
-  const { rules, state, kubernetesUpgrade } = rollout
-  if (!kubernetesUpgrade || state.health?.target !== targetOf(rollout)) return undefined
-  const stops = rules.health.onDegraded === 'Stop'
+  const { health } = rollout.state
+  if (!rollout.kubernetesUpgrade || health?.target !== targetOf(rollout)) return undefined
   const isNextStep = beginsMinorStep(rollout, reconcile)
-  // Without a baseline, an add-on that was already broken would keep the version from qualifying.
-  const needsBaseline =
-    rules.release.soakMs !== undefined &&
-    state.health.baseline === undefined &&
-    !state.health.refused
-  if (!(stops || isNextStep || needsBaseline) || !wouldInstall(rollout)) return undefined
+  const dependsOnHealth = stopsIfDegraded(rollout) || isNextStep || needsBaseline(rollout)
+  if (!dependsOnHealth || !wouldInstall(rollout)) return undefined
+
   const { components, addOns } = healthFor(rollout, reconcile)
-  const isExcused = excusedIn(state.health.excused)
-  const holds = (component: Component): boolean => {
-    const { id } = component
-    if (component.state !== 'Down' && component.state !== 'Settling') return false
-    if (isGate(id) || isExcused(id)) return false
-    // A node can be stuck for hours, so it does not excuse an outage or an unfinished update.
-    const isRoutine =
-      component.reason === 'NodeInProgress' && (!isAddOn(id) || component.extent === 'Partial')
-    if (!isChart(id)) return stops && !isRoutine
-    if (isNextStep) return component.reason !== 'WaitingForServers'
-    return stops && isAgentNext(rollout)
-  }
-  return (
-    blockerOf(components.filter(holds)) ??
-    (isPending(addOns) ? blocker('ClusterSettling', AWAITING_ADD_ONS) : undefined)
-  )
+  const isExcused = excusedIn(health.excused)
+  const holding = components
+    .filter(isFaulty)
+    .filter(({ id }) => !isGate(id) && !isExcused(id))
+    .filter((component) => holdsRollout(component, rollout, isNextStep))
+  if (holding.length > 0) return blockerOf(holding)
+  return isPending(addOns) ? blocker('ClusterSettling', AWAITING_ADD_ONS) : undefined
+}
+
+const stopsIfDegraded = ({ rules }: Rollout): boolean => rules.health.onDegraded === 'Stop'
+
+/** Without a baseline, an add-on that was already broken would keep the version from qualifying. */
+const needsBaseline = ({ rules, state: { health } }: Rollout): boolean =>
+  rules.release.soakMs !== undefined && health?.baseline === undefined && !health?.refused
+
+type FaultyComponent = Extract<Component, { state: 'Down' | 'Settling' }>
+
+const isFaulty = (component: Component): component is FaultyComponent =>
+  component.state === 'Down' || component.state === 'Settling'
+
+function holdsRollout(
+  { id, reason, extent }: FaultyComponent,
+  rollout: Rollout,
+  isNextStep: boolean,
+): boolean {
+  if (isChart(id) && isNextStep) return reason !== 'WaitingForServers'
+  if (!stopsIfDegraded(rollout)) return false
+  if (isChart(id)) return isAgentNext(rollout)
+  if (reason !== 'NodeInProgress') return true
+  // A node can be stuck for hours, so it does not excuse an outage or an unfinished update.
+  return isAddOn(id) && extent !== 'Partial'
 }
 
 /** What is Settling holds too, or many nodes would start before a fault has lasted long enough. */
-function blockerOf(holding: readonly Component[]): Blocker | undefined {
-  if (holding.length === 0) return undefined
+function blockerOf(holding: readonly Component[]): Blocker {
   const hasNewCharts = holding.some(({ id }) => id === NEW_CHARTS)
   // A new release may be repairing a chart, which needs no operator.
   const down = holding

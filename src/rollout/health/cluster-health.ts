@@ -71,7 +71,7 @@ export function evaluateHealth(reconcile: Reconcile, gateFaults: GateFaults): He
     })
     .filter(({ state }) => state !== 'Up')
     .concat(awaited ?? [])
-  if (components.some(isAboutToChange)) reconcile.timers.since('unsettled', 'cluster')
+  if (components.some(isAboutToChange)) reconcile.timers.keepRunning('unsettled', 'cluster')
   const notReturned = addOns.is === 'Read' ? findNotReturned(addOns, record, reconcile) : undefined
   return {
     components,

@@ -34,7 +34,13 @@ export interface ComponentObservation {
  * kubelet's longest back-off for an outage, and less for single pods, which also lack while a
  * workload scales up.
  */
-const FORGET_MS: Readonly<Record<string, number>> = { Partial: 180_000, Outage: 600_000 }
+const FORGET_MS: Readonly<Record<Extent, number>> = {
+  Partial: 180_000,
+  Outage: 600_000,
+  // These are not failures.
+  AsBefore: 0,
+  Unfinished: 0,
+}
 
 /** One failure fewer keeps a component Settling. */
 const FLAPPING_FAILURES = 3
@@ -42,13 +48,27 @@ const FLAPPING_FAILURES = 3
 /** Failures within less time may all belong to one restart. */
 const FLAPPING_MS = 300_000
 
-/** By ID. The subject of each timer is `ID NUMBER EXTENT`. */
-export const recentFailures = (reconcile: Reconcile): ReadonlyMap<string, readonly string[]> =>
+/** A failure is remembered as a timer, whose subject holds these fields. */
+interface RecentFailure {
+  readonly id: string
+  /** Counts the component's failures from 1. */
+  readonly number: number
+  readonly extent: Extent
+}
+
+const subjectOf = ({ id, number, extent }: RecentFailure): string => `${id} ${number} ${extent}`
+
+function parseFailure(subject: string): RecentFailure {
+  const [id = '', number, extent] = subject.split(' ')
+  return { id, number: Number(number), extent: extent as Extent }
+}
+
+/** By ID, oldest first. */
+export const recentFailures = (
+  reconcile: Reconcile,
+): ReadonlyMap<string, readonly RecentFailure[]> =>
   reconcile.once('recent failures', () =>
-    groupedBy(
-      reconcile.timers.subjects('failure').toSorted(),
-      (subject) => subject.split(' ')[0] ?? '',
-    ),
+    groupedBy(reconcile.timers.subjects('failure').toSorted().map(parseFailure), ({ id }) => id),
   )
 
 export function evidenceOf(observation: ComponentObservation, reconcile: Reconcile): Evidence {
@@ -62,11 +82,11 @@ export function evidenceOf(observation: ComponentObservation, reconcile: Reconci
 function whileFailing(
   { id, at, isDisturbed }: ComponentObservation,
   fault: ComponentFault,
-  earlier: readonly string[],
+  earlier: readonly RecentFailure[],
   reconcile: Reconcile,
 ): Evidence {
   const { timers } = reconcile
-  const isNew = timers.isNew('faultSeen', id) && !isDisturbed && fault.extent in FORGET_MS
+  const isNew = timers.isNew('faultSeen', id) && !isDisturbed && FORGET_MS[fault.extent] > 0
   if (fault.explanation !== undefined) return { is: 'Explained', by: fault.explanation }
   const failures = isNew ? withFailure(earlier, fault, reconcile) : earlier
   const subject = `${id} ${fault.progress ?? ''}`
@@ -79,34 +99,37 @@ function whileFailing(
 }
 
 function withFailure(
-  failures: readonly string[],
+  failures: readonly RecentFailure[],
   { id, extent }: ComponentFault,
   { timers, now }: Reconcile,
-): readonly string[] {
-  const [first = ''] = failures
+): readonly RecentFailure[] {
+  const [first] = failures
   const number = failures.length + 1
-  const counts =
-    number < FLAPPING_FAILURES ||
-    (number === FLAPPING_FAILURES && now.mono - timers.since('failure', first).mono >= FLAPPING_MS)
-  return counts ? [...failures, `${id} ${number} ${extent}`] : failures
+  if (number > FLAPPING_FAILURES) return failures
+  if (number === FLAPPING_FAILURES && first !== undefined) {
+    const spanMs = now.mono - timers.since('failure', subjectOf(first)).mono
+    if (spanMs < FLAPPING_MS) return failures
+  }
+  return [...failures, { id, number, extent }]
 }
 
 /** Keeps their timers running, and returns true when they are too many. */
-function keepFailures(failures: readonly string[], { timers }: Reconcile): boolean {
-  for (const subject of failures) timers.since('failure', subject)
+function keepFailures(failures: readonly RecentFailure[], { timers }: Reconcile): boolean {
+  for (const failure of failures) timers.keepRunning('failure', subjectOf(failure))
   return failures.length >= FLAPPING_FAILURES
 }
 
 function whileWorking(
   { id, at, fault, recoveryMs }: ComponentObservation,
-  failures: readonly string[],
+  failures: readonly RecentFailure[],
   reconcile: Reconcile,
 ): Evidence {
   const { timers } = reconcile
   const isFlawless = fault === undefined
   const kind = isFlawless ? 'faultGone' : 'faultAsBefore'
   const since = timers.since(kind, id)
-  const forgetMs = FORGET_MS[failures.at(-1)?.split(' ')[2] ?? ''] ?? 0
+  const lastFailure = failures.at(-1)
+  const forgetMs = lastFailure === undefined ? 0 : FORGET_MS[lastFailure.extent]
   if (!timers.elapsed(kind, id, forgetMs)) {
     const hasLasted = keepFailures(failures, reconcile)
     if (failures.length > 1)
@@ -120,5 +143,6 @@ function whileWorking(
 /** A read that fails must not start the deadlines again. */
 export function keepEvidence(applies: (id: string) => boolean, { timers }: Reconcile): void {
   for (const kind of ['faultSeen', 'faultStep', 'faultUnexplained', 'failure'] as const)
-    for (const subject of timers.subjects(kind)) if (applies(subject)) timers.since(kind, subject)
+    for (const subject of timers.subjects(kind))
+      if (applies(subject)) timers.keepRunning(kind, subject)
 }

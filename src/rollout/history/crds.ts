@@ -60,7 +60,7 @@ export function crdsToRecord(rollout: Rollout, reconcile: Reconcile): ReleaseCrd
     if (seen?.refused !== true) reconcile.ask('crdInventory', subject, Infinity)
     return undefined
   }
-  reconcile.timers.since('crdsRead', subject)
+  reconcile.timers.keepRunning('crdsRead', subject)
   return Object.keys(seen.value).length === 0 ? undefined : { release, charts: seen.value }
 }
 

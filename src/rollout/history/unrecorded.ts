@@ -91,6 +91,9 @@ function startedUpgrades(
     .toSorted((a, b) => a.claimedAt.localeCompare(b.claimedAt))
 }
 
+const upgradeIn = (run: Run, { name }: NodeView): NodeUpgrade | undefined =>
+  run.find(({ node }) => node === name)
+
 function reconstruct(
   run: Run,
   plan: Plan,
@@ -100,33 +103,12 @@ function reconstruct(
   const [{ version, claimedAt }] = run
   const target = toReleaseForm(version)
   const isCurrent = isLast && plan.status.latestVersion === version
-  const upgradeOf = ({ name }: NodeView): NodeUpgrade | undefined =>
-    run.find(({ node }) => node === name)
   // Today's version says something about a node only if no other rollout has followed.
-  const known = nodes.filter((node) => isLast || upgradeOf(node) !== undefined)
-  const agents = known.filter((node) => !isCurrentServer(node))
-  const supervised = wasSupervised(run, plan, isCurrent) || undefined
-  const ofAgents = supervised ? 'All' : 'Unknown'
-  const details: RolloutDetails = {
-    servers: known.filter(isCurrentServer).map((node) => ({
-      ...serverOf(node, upgradeOf(node), plan),
-      supervised: upgradeOf(node) && supervised,
-    })),
-    agents: {
-      from: countByVersion(agents, (node) => upgradeOf(node)?.from ?? node.kubeletVersion),
-      supervised: agents.some(upgradeOf) ? ofAgents : 'NotStarted',
-    },
-    failures: [],
-  }
+  const known = isLast ? nodes : nodes.filter((node) => upgradeIn(run, node) !== undefined)
+  const details = detailsOf(run, plan, known, wasSupervised(run, plan, isCurrent))
   const from = replacedVersions(details, target)
-  const undoes = compareVersionTexts(from[0] ?? '', target) === 1 ? from[0] : undefined
-  const kind = undoes === undefined ? 'Upgrade' : 'Rollback'
-  const outcome = isCurrent ? currentOutcome(plan) : 'Superseded'
-  const lastDone = run
-    .flatMap(({ doneAt }) => doneAt ?? [])
-    .toSorted()
-    .at(-1)
-  const isComplete = !isCurrent && nodes.every((node) => upgradeOf(node)?.doneAt !== undefined)
+  const kind = compareVersionTexts(from[0] ?? '', target) === 1 ? 'Rollback' : 'Upgrade'
+  const outcome = isCurrent ? currentOutcome(plan) : pastOutcome(run, nodes)
   return {
     id: rolloutID(kind, target),
     kind,
@@ -134,16 +116,50 @@ function reconstruct(
     target,
     from,
     hash: isCurrent ? plan.status.latestHash : '',
-    undoes,
+    undoes: kind === 'Rollback' ? from[0] : undefined,
     startedAt: boundedTime(claimedAt),
-    outcome: isComplete ? 'Complete' : outcome,
-    endedAt: outcome === 'InProgress' ? undefined : lastDone && boundedTime(lastDone),
+    outcome,
+    endedAt: outcome === 'InProgress' ? undefined : lastDoneAt(run),
     closed: isCurrent ? undefined : true,
     nodes: known.length,
     failed: 0,
     reconstructed: true,
     details,
   }
+}
+
+function detailsOf(
+  run: Run,
+  plan: Plan,
+  nodes: readonly NodeView[],
+  isSupervised: boolean,
+): RolloutDetails {
+  const hasStarted = (node: NodeView): boolean => upgradeIn(run, node) !== undefined
+  const agents = nodes.filter((node) => !isCurrentServer(node))
+  const ofStartedAgents = isSupervised ? 'All' : 'Unknown'
+  return {
+    servers: nodes.filter(isCurrentServer).map((node) => ({
+      ...serverOf(node, upgradeIn(run, node), plan),
+      // Without evidence it is unknown, not false.
+      supervised: isSupervised && hasStarted(node) ? true : undefined,
+    })),
+    agents: {
+      from: countByVersion(agents, (node) => upgradeIn(run, node)?.from ?? node.kubeletVersion),
+      supervised: agents.some(hasStarted) ? ofStartedAgents : 'NotStarted',
+    },
+    failures: [],
+  }
+}
+
+const pastOutcome = (run: Run, nodes: readonly NodeView[]): RolloutRecord['outcome'] =>
+  nodes.every((node) => upgradeIn(run, node)?.doneAt !== undefined) ? 'Complete' : 'Superseded'
+
+function lastDoneAt(run: Run): string | undefined {
+  const last = run
+    .flatMap(({ doneAt }) => doneAt ?? [])
+    .toSorted()
+    .at(-1)
+  return last && boundedTime(last)
 }
 
 /** The condition turns false when a node falls back, so it is evidence only since its last change. */

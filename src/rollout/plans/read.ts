@@ -7,8 +7,8 @@ import type { PlanState } from '../../api/state/memory.ts'
 import { planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import type { PlanKey } from '../../api/state/record.ts'
-import { hasReleaseRules, isSameVersion } from '../../api/policy/release.ts'
-import { rollbackRequestError } from '../../api/state/rollback-request.ts'
+import { hasReleaseRules, isSameVersion, type StartRequest } from '../../api/policy/release.ts'
+import { type RollbackRequest, rollbackRequestError } from '../../api/state/rollback-request.ts'
 import { restartRequestError } from '../../api/state/restart.ts'
 import { pathError } from '../../api/state/upgrade-path.ts'
 import { scriptsIn } from '../../api/plan/secret-scripts.ts'
@@ -18,13 +18,19 @@ import type { Secret } from '../../kube/objects/types.ts'
 import { latestHash } from '../../suc/hash.ts'
 import { validatePlan } from '../../suc/validate.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, stillResolving, targetOf } from '../reconcile/rollout.ts'
+import {
+  type Rollout,
+  stillResolving,
+  targetOf,
+  type VersionProblem,
+} from '../reconcile/rollout.ts'
 import type { PlanView } from '../reconcile/cluster-state.ts'
 import { rollbackRules } from '../policy/rollback-rules.ts'
 import type { Rules } from '../policy/rules.ts'
 import { selectedBy } from './node-selector.ts'
 import { rollbackPhaseOf, rollbackInProgress, withRollbackTracked } from './rollback.ts'
 import { openRequest, withRequestTracked } from './start-request.ts'
+import type { Goal } from './stepping.ts'
 import { isVerifiedByKubelet, resolveVersion } from './target-version.ts'
 
 /**
@@ -53,78 +59,86 @@ export function readPlans(reconcile: Reconcile): ReadonlyMap<PlanKey, string> {
 type ReadablePlan = Extract<PlanView, { plan: Plan }>
 
 function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
-  const { plan } = view
-  const { spec, metadata } = plan
-  const rules = reconcile.rules(view.key)
-  const stateError = view.state.ok ? undefined : view.state.error
-  const state: PlanState = (view.state.ok ? view.state.memory : undefined) ?? { v: 1 }
-  const secrets = readSecrets(plan, reconcile)
-  const invalid =
-    validatePlan(plan, (name) => !secrets.missing.has(name)) ??
-    rollbackRequestError(plan) ??
-    pathError(plan) ??
-    restartRequestError(plan)
-  const { selected, leftOut } = selectedBy(plan, reconcile)
+  const { key, plan } = view
+  const rules = reconcile.rules(key)
+  const { state, stateError } = persistedStateOf(view)
   const writable = stateError === undefined
+  const secrets = readSecrets(plan, reconcile)
+  const invalid = whyInvalid(plan, secrets)
+  const { selected, leftOut } = selectedBy(plan, reconcile)
   const request = openRequest(plan, state)
-  const resolved = resolveVersion(
+  const goal = resolveVersion(
     { plan, rules, selected, state, writable, urgent: request?.version },
     reconcile,
   )
   const changed = writable
-    ? withRequestsTracked(plan, rules, resolved.state, state, reconcile)
-    : resolved.state
+    ? withRequestsTracked(plan, rules, goal.state, state, reconcile)
+    : goal.state
   const rollingBack = rollbackInProgress(
     rules.rollback,
-    { key: view.key, version: resolved.version, state },
+    { key, version: goal.version, state },
     selected,
   )
-  const isUrgentStart =
-    request?.inWindow === false &&
-    [targetOf(resolved), spec.version ?? ''].some((target) =>
-      isSameVersion(request.version, target),
-    )
-  const isUrgentRollback =
-    rollingBack?.inWindow === false && rollbackPhaseOf(rollingBack, state) === 'Urgent'
-  let hash = ''
-  if (resolved.version !== '') {
-    // Fails while a Secret is missing or has not been read.
-    const computed = latestHash({
-      plan: { ...plan, status: { ...plan.status, conditions: [] } },
-      latestVersion: resolved.version,
-      secrets: secrets.found,
-    })
-    if (computed.ok) hash = computed.hash
-  }
+  const hash = hashOf(plan, goal.version, secrets)
   return {
-    key: view.key,
+    key,
     plan,
     ref: { namespace: view.namespace, name: view.name, uid: view.uid },
     resourceVersion: view.resourceVersion,
-    label: planLabel(metadata.name),
+    label: planLabel(plan.metadata.name),
     invalid,
-    version: resolved.version,
-    versionProblem:
-      resolved.problem ??
-      (secrets.problem === undefined ? undefined : stillResolving(secrets.problem)),
+    version: goal.version,
+    versionProblem: goal.problem ?? secrets.problem,
     hash,
-    stepping: resolved.stepping,
-    chosen: resolved.chosen,
-    channel: resolved.channel,
-    urgent: isUrgentStart || isUrgentRollback,
+    stepping: goal.stepping,
+    chosen: goal.chosen,
+    channel: goal.channel,
+    urgent: isUrgentStart(request, plan, goal) || isUrgentRollback(rollingBack, state),
     rollingBack,
     state,
     stateError,
     newState: rememberPolicy(changed ?? state, rules, hash, writable) ?? changed,
-    ...classify(plan, resolved.version, [...secrets.found.values()].flatMap(scriptsIn)),
-    kubernetes: isVerifiedByKubelet(plan, resolved.version, rules),
-    cordons: spec.cordon === true || spec.drain !== undefined,
+    ...classify(plan, goal.version, [...secrets.found.values()].flatMap(scriptsIn)),
+    kubernetes: isVerifiedByKubelet(plan, goal.version, rules),
+    cordons: plan.spec.cordon === true || plan.spec.drain !== undefined,
     rules: rollingBack === undefined ? rules : rollbackRules(rules, rollingBack),
     selected,
     leftOut,
     unselectable: selectorError(plan),
   }
 }
+
+function persistedStateOf({ state }: ReadablePlan): Pick<Rollout, 'state' | 'stateError'> {
+  if (!state.ok) return { state: { v: 1 }, stateError: state.error }
+  return { state: state.memory ?? { v: 1 }, stateError: undefined }
+}
+
+const whyInvalid = (plan: Plan, { missing }: PlanSecrets): string | undefined =>
+  validatePlan(plan, (name) => !missing.has(name)) ??
+  rollbackRequestError(plan) ??
+  pathError(plan) ??
+  restartRequestError(plan)
+
+/** Empty while the version is unknown, or a Secret is missing or has not been read. */
+function hashOf(plan: Plan, version: string, secrets: PlanSecrets): string {
+  if (version === '') return ''
+  const computed = latestHash({
+    plan: { ...plan, status: { ...plan.status, conditions: [] } },
+    latestVersion: version,
+    secrets: secrets.found,
+  })
+  return computed.ok ? computed.hash : ''
+}
+
+function isUrgentStart(request: StartRequest | undefined, { spec }: Plan, goal: Goal): boolean {
+  if (request?.inWindow !== false) return false
+  return [targetOf(goal), spec.version ?? ''].some((target) =>
+    isSameVersion(request.version, target),
+  )
+}
+
+const isUrgentRollback = (request: RollbackRequest | undefined, state: PlanState): boolean =>
+  request?.inWindow === false && rollbackPhaseOf(request, state) === 'Urgent'
 
 /** Adds the progress of drover.io/start and drover.io/rollback. Undefined when nothing changes. */
 function withRequestsTracked(
@@ -166,10 +180,14 @@ function rememberPolicy(
   return { ...state, policy: { ...policy, hash, ...(release ? { release } : {}) } }
 }
 
-function readSecrets(
-  plan: Plan,
-  reconcile: Reconcile,
-): { found: Map<string, Secret>; missing: Set<string>; problem: string | undefined } {
+interface PlanSecrets {
+  readonly found: Map<string, Secret>
+  readonly missing: ReadonlySet<string>
+  /** Set while a Secret is neither found nor known to be missing. */
+  readonly problem: VersionProblem | undefined
+}
+
+function readSecrets(plan: Plan, reconcile: Reconcile): PlanSecrets {
   const found = new Map<string, Secret>()
   const missing = new Set<string>()
   let problem: string | undefined
@@ -182,5 +200,5 @@ function readSecrets(
     else if (seen.value === null) missing.add(name)
     else found.set(name, seen.value)
   }
-  return { found, missing, problem }
+  return { found, missing, problem: problem === undefined ? undefined : stillResolving(problem) }
 }

@@ -34,67 +34,164 @@ export interface ChannelFollower {
   readonly urgent: string | undefined
 }
 
+/** A Plan and its channel, before the channel is asked. */
+interface Subscription extends ChannelFollower {
+  readonly known: ChannelState
+  readonly peers: readonly Peer[]
+  readonly terms: Terms
+  /** Without its rules, or the ID that its stagger needs, a Plan cannot tell which release is due. */
+  readonly lacks: 'Nothing' | 'Rules' | 'ClusterID'
+}
+
 export function resolveChannel(follower: ChannelFollower, reconcile: Reconcile): Goal {
-  const { plan, rules, urgent } = follower
-  const url = plan.spec.channel
+  const url = follower.plan.spec.channel
   if (url === undefined || url === '')
     return { version: '', problem: cannotResolve('plan', 'missing channel and version') }
-  const peers = peersOn(url, reconcile)
-  const known = remembered(url, follower, reconcile)
-  const accepted = known.version
-  const lacksRules = areRulesMissing(follower, reconcile)
-  const clusterID = clusterIDFor(rules, known, reconcile)
-  const isFrozen = lacksRules || (rules.release.staggerMs > 0 && clusterID === undefined)
-  const keepsVersion = isFrozen && accepted !== undefined
-  // A change of `minorsBehind` drops releases, so it waits until the Plan can choose another.
-  const behind = lacksRules || keepsVersion ? (known.behind ?? 0) : rules.release.minorsBehind
-  const asker = { plan, latestVersion: accepted ?? '', track: known }
-  const asked = askChannel(url, behind, asker, reconcile)
-  const problem = asked.ok ? undefined : asked.problem
-  const silence = silenceOf(asked, follower, reconcile)
-  const prepared = asked.ok ? atDistance(known, behind, asked.version, peers) : known
-  const channel: ChannelState = { ...followed(prepared, asked, reconcile), url }
-  const { answer, candidate } = channel
-  if (answer === undefined) return { version: '', problem, ...stored(silence, follower) }
 
-  const terms = { spec: rules.release, clusterID, urgent }
-  const releases = releasesOf(channel, terms, peers, reconcile)
-  const version = keepsVersion
-    ? accepted
-    : chooseRelease({ plan, peers, releases, answer, accepted, floor: known.floor }, reconcile)
-  const started =
-    (version === accepted ? undefined : startedVersion(plan, reconcile)) ?? channel.floor
-  // A change of `minorsBehind` drops a version for which a node may have been claimed.
-  const floor = isLower(version, started ?? '') ? undefined : started
-  const { minors, unconfirmed } = lacksRules
-    ? { minors: known.minors, unconfirmed: undefined }
-    : followSteps({ ...channel, version }, follower, reconcile)
-  // The target's stagger has already spread the clusters.
-  const stepTerms = { ...terms, spec: { ...terms.spec, staggerMs: 0 } }
-  const steps = Object.values(minors ?? {})
-    .flatMap(({ seen = [] }) => seen)
-    .map((sighting) =>
-      releaseOf(
-        sighting,
-        isUrgent(version, terms) ? { ...stepTerms, urgent: sighting.version } : stepTerms,
-        reconcile,
-      ),
-    )
-  const next = { ...channel, ...trimmed(channel, version), version, floor, clusterID, minors }
-  const goal = { version, problem: problem?.failed === true ? problem : undefined }
+  const subscription = subscriptionTo(url, follower, reconcile)
+  const { asked, channel } = pollChannel(subscription, reconcile)
+  const silence = silenceOf(asked, follower, reconcile)
+  const problem = asked.ok ? undefined : asked.problem
+  if (channel.answer === undefined) return { version: '', problem, ...stored(silence, follower) }
+
+  const choice = chooseFrom(channel, channel.answer, subscription, reconcile)
+  const goal = { version: choice.version, problem: problem?.failed === true ? problem : undefined }
   // Each reconcile would see the releases for the first time. A guard blocks the Plan.
   if (!follower.writable) return goal
   return {
     ...goal,
     channel: {
-      releases,
-      steps,
-      withdrawnByPeers: withdrawnIn(peers),
-      lacksRules,
-      unconfirmed: whyUnconfirmed(version, asked, candidate) ?? unconfirmed,
+      releases: choice.releases,
+      steps: choice.steps,
+      withdrawnByPeers: withdrawnIn(subscription.peers),
+      lacksRules: subscription.lacks === 'Rules',
+      unconfirmed:
+        whyUnconfirmed(choice.version, asked, channel.candidate) ?? choice.unconfirmedStep,
     },
-    ...stored({ channel: next, ...silence }, follower),
+    ...stored({ channel: choice.channel, ...silence }, follower),
   }
+}
+
+function subscriptionTo(
+  url: string,
+  follower: ChannelFollower,
+  reconcile: Reconcile,
+): Subscription {
+  const { rules, urgent } = follower
+  const peers = peersOn(url, reconcile)
+  const known = remembered(url, follower, reconcile)
+  const terms = { spec: rules.release, clusterID: clusterIDFor(rules, known, reconcile), urgent }
+  return { ...follower, known, peers, terms, lacks: lackOf(follower, terms, reconcile) }
+}
+
+function lackOf(
+  follower: ChannelFollower,
+  terms: Terms,
+  reconcile: Reconcile,
+): Subscription['lacks'] {
+  if (areRulesMissing(follower, reconcile)) return 'Rules'
+  if (terms.spec.staggerMs > 0 && terms.clusterID === undefined) return 'ClusterID'
+  return 'Nothing'
+}
+
+/** The version that a Plan keeps because it cannot choose another. */
+const frozenVersion = ({ lacks, known }: Subscription): string | undefined =>
+  lacks === 'Nothing' ? undefined : known.version
+
+/** A change of `minorsBehind` drops releases, so it waits until the Plan can choose another. */
+function minorsBehindOf(subscription: Subscription): number {
+  const { lacks, known, rules } = subscription
+  if (lacks === 'Rules' || frozenVersion(subscription) !== undefined) return known.behind ?? 0
+  return rules.release.minorsBehind
+}
+
+/** Asks the channel, and adds its answer to what is known. */
+function pollChannel(
+  subscription: Subscription,
+  reconcile: Reconcile,
+): { readonly asked: Asked; readonly channel: ChannelState } {
+  const { plan, known, peers } = subscription
+  const behind = minorsBehindOf(subscription)
+  const asker = { plan, latestVersion: known.version ?? '', track: known }
+  const asked = askChannel(known.url, behind, asker, reconcile)
+  const prepared = asked.ok ? atDistance(known, behind, asked.version, peers) : known
+  return { asked, channel: { ...followed(prepared, asked, reconcile), url: known.url } }
+}
+
+interface ChannelChoice {
+  readonly version: string
+  readonly releases: readonly Release[]
+  /** The releases of the minor versions on the way to `version`. */
+  readonly steps: readonly Release[]
+  /** Why the step in progress may have been withdrawn. */
+  readonly unconfirmedStep: string | undefined
+  /** What to persist. */
+  readonly channel: ChannelState
+}
+
+function chooseFrom(
+  channel: ChannelState,
+  answer: string,
+  subscription: Subscription,
+  reconcile: Reconcile,
+): ChannelChoice {
+  const { plan, known, peers, terms } = subscription
+  const releases = releasesOf(channel, terms, peers, reconcile)
+  const version =
+    frozenVersion(subscription) ??
+    chooseRelease(
+      { plan, peers, releases, answer, accepted: known.version, floor: known.floor },
+      reconcile,
+    )
+  const floor = floorUnder(version, channel, subscription, reconcile)
+  const { minors, unconfirmed } =
+    subscription.lacks === 'Rules'
+      ? { minors: known.minors, unconfirmed: undefined }
+      : followSteps({ ...channel, version }, subscription, reconcile)
+  return {
+    version,
+    releases,
+    steps: stepReleases(minors, version, terms, reconcile),
+    unconfirmedStep: unconfirmed,
+    channel: {
+      ...channel,
+      ...trimmed(channel, version),
+      version,
+      floor,
+      clusterID: terms.clusterID,
+      minors,
+    },
+  }
+}
+
+/** The last version that the Plan began to install before it chose `version`. */
+function floorUnder(
+  version: string,
+  channel: ChannelState,
+  { plan, known }: Subscription,
+  reconcile: Reconcile,
+): string | undefined {
+  const replaced = version === known.version ? undefined : startedVersion(plan, reconcile)
+  const floor = replaced ?? channel.floor
+  // A change of `minorsBehind` drops a version for which a node may have been claimed.
+  return isLower(version, floor ?? '') ? undefined : floor
+}
+
+function stepReleases(
+  minors: ChannelState['minors'],
+  target: string,
+  terms: Terms,
+  reconcile: Reconcile,
+): readonly Release[] {
+  // The target's stagger has already spread the clusters.
+  const spec = { ...terms.spec, staggerMs: 0 }
+  return Object.values(minors ?? {})
+    .flatMap(({ seen = [] }) => seen)
+    .map((sighting) => {
+      // An urgent target would otherwise wait for its steps.
+      const urgent = isUrgent(target, terms) ? sighting.version : terms.urgent
+      return releaseOf(sighting, { ...terms, spec, urgent }, reconcile)
+    })
 }
 
 /** The state to persist, if it has changed. */

@@ -110,39 +110,82 @@ function stepOfServers(
   if (low === undefined || minorsBetween(low, target) < 0) return undefined
   const stored = currentStep(goal, context, target, (step) => minorsBetween(low, step) <= 1)
   const current = stored !== undefined && isBarred(stored, goal, context) ? undefined : stored
-  const begin = (step: Version): Goal => beginChosenStep(goal, step, context, reconcile)
-  if (current !== undefined && isStepInProgress(current, context))
-    return begin(parseVersion((goal.state ?? context.state).step?.insteadOf ?? '') ?? current)
-  const minors = minorsBetween(low, target)
-  const ahead = minors <= 1 ? target : { ...low, minor: low.minor + 1 }
-  const isReached = stored !== undefined && minorsBetween(low, stored) <= 0
-  const left = isReached ? context.otherBelow(low) : undefined
-  if (stored !== undefined && left !== undefined) {
-    // The agents follow the servers, which therefore need a version that the agents may install.
-    const instead =
-      current === undefined && minors > 0 ? newestOf(low, goal, context, reconcile) : undefined
-    if (instead?.ok === true && compareVersions(instead.version, stored) > 0)
-      return begin(highest(instead.version, servers))
-    return atStep(
-      goal,
-      stored,
-      `waiting for node ${left.name} (${left.kubeletVersion}) of another Plan to reach ` +
-        `${minorName(low)} before the servers are upgraded to ${minorName(ahead)}`,
-    )
+  const route: Route = { ...context, goal, target, servers, low, stored, current }
+  return (
+    continueStep(route, reconcile) ??
+    awaitOtherPlans(route, reconcile) ??
+    beginNextStep(route, reconcile)
+  )
+}
+
+/** Where the servers are on their way to the target. */
+interface Route extends StepContext {
+  readonly goal: Goal
+  readonly target: Version
+  readonly servers: readonly NodeView[]
+  /** The lowest version among the servers. */
+  readonly low: Version
+  /** The persisted step. */
+  readonly stored: Version | undefined
+  /** The same, unless it may no longer be installed. */
+  readonly current: Version | undefined
+}
+
+const isTargetNext = ({ low, target }: Route): boolean => minorsBetween(low, target) <= 1
+
+const nextMinor = (route: Route): Version =>
+  isTargetNext(route) ? route.target : { ...route.low, minor: route.low.minor + 1 }
+
+function continueStep(route: Route, reconcile: Reconcile): Goal | undefined {
+  const { goal, current } = route
+  if (current === undefined || !isStepInProgress(current, route)) return undefined
+  // The revision that was chosen first may have an image by now.
+  const firstChoice = parseVersion((goal.state ?? route.state).step?.insteadOf ?? '')
+  return beginChosenStep(firstChoice ?? current, route, reconcile)
+}
+
+/** Servers that have reached a step stay there until the agents have followed. */
+function awaitOtherPlans(route: Route, reconcile: Reconcile): Goal | undefined {
+  const { goal, low, stored } = route
+  if (stored === undefined || minorsBetween(low, stored) > 0) return undefined
+  const behind = route.otherBelow(low)
+  if (behind === undefined) return undefined
+  // The agents follow the servers, which therefore need a version that the agents may install.
+  if (route.current === undefined && minorsBetween(low, route.target) > 0) {
+    const instead = newestOf(low, route, reconcile)
+    if (instead.ok && compareVersions(instead.version, stored) > 0)
+      return beginChosenStep(highest(instead.version, route.servers), route, reconcile)
   }
-  const next =
-    minors <= 1 ? { ok: true as const, version: target } : newestOf(ahead, goal, context, reconcile)
-  if (!next.ok) return unresolved(goal, current, next.error)
-  const risk = servers.some(({ etcd }) => etcd) ? skippedEtcd(low, next.version) : undefined
-  if (risk !== undefined) {
-    const newest = newestOf(low, goal, context, reconcile)
-    if (!newest.ok) return unresolved(goal, current, newest.error)
-    // The channel may have moved on to a release with the new etcd.
-    const [known] = risk.severity === 'Blocks' ? preparingReleases(risk, low) : []
-    const step = prepares(risk, newest.version) ? newest.version : known
-    if (step?.minor === low.minor) return begin(step)
-  }
-  return minors <= 1 ? undefined : begin(highest(next.version, servers))
+  return atStep(
+    goal,
+    stored,
+    `waiting for node ${behind.name} (${behind.kubeletVersion}) of another Plan to reach ` +
+      `${minorName(low)} before the servers are upgraded to ${minorName(nextMinor(route))}`,
+  )
+}
+
+function beginNextStep(route: Route, reconcile: Reconcile): Goal | undefined {
+  if (isTargetNext(route)) return prepareEtcdFor(route.target, route, reconcile)
+  const next = newestOf(nextMinor(route), route, reconcile)
+  if (!next.ok) return unresolved(route, next.error)
+  return (
+    prepareEtcdFor(next.version, route, reconcile) ??
+    beginChosenStep(highest(next.version, route.servers), route, reconcile)
+  )
+}
+
+/** Adds a step within the servers' minor version if `next` would skip a version of etcd. */
+function prepareEtcdFor(next: Version, route: Route, reconcile: Reconcile): Goal | undefined {
+  const { servers, low } = route
+  if (!servers.some(({ etcd }) => etcd)) return undefined
+  const risk = skippedEtcd(low, next)
+  if (risk === undefined) return undefined
+  const newest = newestOf(low, route, reconcile)
+  if (!newest.ok) return unresolved(route, newest.error)
+  // The channel may have moved on to a release with the new etcd.
+  const [known] = risk.severity === 'Blocks' ? preparingReleases(risk, low) : []
+  const step = prepares(risk, newest.version) ? newest.version : known
+  return step?.minor === low.minor ? beginChosenStep(step, route, reconcile) : undefined
 }
 
 /**
@@ -252,15 +295,10 @@ const atStep = (goal: Goal, step: Version, waits: string | undefined): Goal => (
 })
 
 /** Takes a lower revision if the chosen one has no image. */
-function beginChosenStep(
-  goal: Goal,
-  chosen: Version,
-  context: StepContext,
-  reconcile: Reconcile,
-): Goal {
+function beginChosenStep(chosen: Version, route: Route, reconcile: Reconcile): Goal {
   const step = revisionWithImage(chosen, revisionFacts(reconcile))
   const replaced = step === chosen ? {} : { insteadOf: toTagForm(chosen.text) }
-  return { ...beginStep(goal, step, context, replaced), chosen }
+  return { ...beginStep(route.goal, step, route, replaced), chosen }
 }
 
 function beginStep(
@@ -279,7 +317,7 @@ function beginStep(
   }
 }
 
-function unresolved(goal: Goal, current: Version | undefined, problem: VersionProblem): Goal {
+function unresolved({ goal, current }: Route, problem: VersionProblem): Goal {
   return current === undefined
     ? { ...goal, version: '', problem }
     : atStep(goal, current, problem.message)
@@ -293,7 +331,7 @@ type Newest =
  * The newest release of a minor, from its channel. A Plan that follows a channel itself takes the
  * newest one that is old enough, or else waits for the oldest.
  */
-function newestOf(minor: Version, goal: Goal, { plan }: StepContext, reconcile: Reconcile): Newest {
+function newestOf(minor: Version, { goal, plan }: Route, reconcile: Reconcile): Newest {
   const name = minorName(minor)
   const seen = (goal.channel?.steps ?? []).filter(({ version }) => version.startsWith(`${name}.`))
   const usable = seen.filter(isUsable)

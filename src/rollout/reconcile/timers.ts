@@ -150,6 +150,8 @@ const LASTING = [
 export type TimerKind = (typeof CONTINUOUS | typeof LASTING)[number][number]
 
 export interface Timers {
+  /** Starts the timer unless it runs, for code that reads it elsewhere or in a later reconcile. */
+  keepRunning(kind: TimerKind, subject: string): void
   /** Starts the timer unless it runs, and returns when it was started. */
   since(kind: TimerKind, subject: string): Moment
   /**
@@ -198,6 +200,9 @@ export function createTimers(
     },
     since: (kind, subject) =>
       (timers.isNew(kind, subject) ? undefined : timers.peek(kind, subject)) ?? now,
+    keepRunning(kind, subject) {
+      timers.since(kind, subject)
+    },
     elapsed(kind, subject, ms) {
       const end = timers.since(kind, subject).mono + ms
       if (now.mono < end && Number.isFinite(end)) wakeAt(end)

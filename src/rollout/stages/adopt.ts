@@ -40,78 +40,109 @@ const JOB_DELETION_MS = 120_000
  * verifies the node like any other.
  */
 export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): SlotResult {
-  const { now } = reconcile
   if (rollout.hash === '') {
     const message = rollout.versionProblem?.message ?? 'the version is not resolved yet'
-    return { slot: 'keep', progress: inPhase('Pending', blocker('VersionUnresolved', message)) }
+    return pending(blocker('VersionUnresolved', message))
   }
-  const record = recordOf(node)
-  const isNoted = isListedForAdoption(rollout, node)
   const job = sucJobOn(rollout, node, reconcile)
   const replacing = job && replaceWaitingJob(rollout, node, job, reconcile)
-  if (replacing !== undefined) return { slot: 'keep', progress: inPhase('Pending', replacing) }
-  const isOfSuc = isNoted && (job === undefined || !isPreparing(job, reconcile.podsOf(job.uid)))
-  const adoptsCordon =
-    rollout.cordons && node.unschedulable && record.cordon === undefined && isOfSuc
-  const cordoned = adoptsCordon ? withCordonOfSuc(rollout, node, reconcile) : record
-  const idle = job !== undefined && job.parallelism === 0 && job.active === 0
-  const atTarget =
-    rollout.kubernetes &&
-    rollout.kubernetesUpgrade &&
-    compareToTarget(node.kubeletVersion, rollout.version) === 0
-  // The time for verification starts now: the Job may be older than any of Drover's deadlines.
-  const started = {
+  if (replacing !== undefined) return pending(replacing)
+  if (job !== undefined && isIdle(job) && !job.deleting)
+    reconcile.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job) }])
+
+  const left: LeftBySuc = { rollout, node, job }
+  return (
+    adoptUpgrade(left, reconcile) ?? adoptCordonOnly(left, reconcile) ?? requeue(left, reconcile)
+  )
+}
+
+interface LeftBySuc {
+  readonly rollout: Rollout
+  readonly node: NodeView
+  readonly job: JobView | undefined
+}
+
+const pending = (...blockers: Blocker[]): SlotResult => ({
+  slot: 'keep',
+  progress: inPhase('Pending', ...blockers),
+})
+
+const isIdle = (job: JobView): boolean => job.parallelism === 0 && job.active === 0
+
+function adoptUpgrade(left: LeftBySuc, reconcile: Reconcile): SlotResult | undefined {
+  const { rollout, node, job } = left
+  const upgrade = upgradeToVerify(left)
+  if (upgrade === undefined) return undefined
+  const record = hasUnrecordedCordon(left, reconcile)
+    ? withCordonOfSuc(rollout, node, reconcile)
+    : recordOf(node)
+  const work: Work = {
     ...newWork(rollout, node, reconcile),
     ...expectedReboot(rollout, node),
     adopted: true,
-    startedAt: formatTime(now.wall),
+    // The time for verification starts now: the Job may be older than any of Drover's deadlines.
+    startedAt: formatTime(reconcile.now.wall),
+    ...upgrade,
   }
-  const found: Work | undefined =
-    job !== undefined && !idle
-      ? { ...started, ...targetOfJob(rollout, job), jobUID: job.uid }
-      : atTarget
-        ? { ...started, jobUID: 'none' }
-        : undefined
-  if (idle && !job.deleting)
-    reconcile.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job) }])
-  if (found !== undefined) {
-    const message =
-      'took over an upgrade that another controller started' +
-      (job === undefined ? '' : ` (Job ${job.name})`)
-    reconcile.step(node.name, [
-      // After Drover's writes to the Plan, SUC, if started again, would consider the Job outdated
-      // and replace it.
-      ...(job === undefined || hasEnded(job)
-        ? []
-        : [{ do: 'shieldJob', job: jobRef(job) } as const]),
-      patchNode(node, { ...cordoned, work: found }),
-      nodeEvent(node, rollout.key, 'Normal', 'Adopted', message),
-    ])
-    return { slot: 'keep', progress: inPhase('Upgrading') }
-  }
-  if (adoptsCordon) {
-    reconcile.step(node.name, [patchNode(node, cordoned)])
-    return { slot: 'keep', progress: inPhase('Pending') }
+  const message =
+    'took over an upgrade that another controller started' +
+    (job === undefined ? '' : ` (Job ${job.name})`)
+  reconcile.step(node.name, [
+    // After Drover's writes to the Plan, SUC, if started again, would consider the Job outdated
+    // and replace it.
+    ...(job === undefined || hasEnded(job) ? [] : [{ do: 'shieldJob', job: jobRef(job) } as const]),
+    patchNode(node, { ...record, work }),
+    nodeEvent(node, rollout.key, 'Normal', 'Adopted', message),
+  ])
+  return { slot: 'keep', progress: inPhase('Upgrading') }
+}
+
+/** Returns undefined if neither a Job nor the kubelet shows that SUC has started the upgrade. */
+function upgradeToVerify({ rollout, node, job }: LeftBySuc): Partial<Work> | undefined {
+  if (job !== undefined && !isIdle(job)) return { ...targetOfJob(rollout, job), jobUID: job.uid }
+  if (!rollout.kubernetes || !rollout.kubernetesUpgrade) return undefined
+  const isAtTarget = compareToTarget(node.kubeletVersion, rollout.version) === 0
+  return isAtTarget ? { jobUID: 'none' } : undefined
+}
+
+/** SUC has cordoned the node, and the node record does not say so yet. */
+function hasUnrecordedCordon({ rollout, node, job }: LeftBySuc, reconcile: Reconcile): boolean {
+  if (!node.unschedulable || recordOf(node).cordon !== undefined) return false
+  if (!rollout.cordons || !isListedForAdoption(rollout, node)) return false
+  return job === undefined || !isPreparing(job, reconcile.podsOf(job.uid))
+}
+
+function adoptCordonOnly(left: LeftBySuc, reconcile: Reconcile): SlotResult | undefined {
+  const { rollout, node } = left
+  if (hasUnrecordedCordon(left, reconcile)) {
+    reconcile.step(node.name, [patchNode(node, withCordonOfSuc(rollout, node, reconcile))])
+    return pending()
   }
   // Wait until the persisted state no longer lists the node as left by SUC. After the uncordon, no
   // leader may mistake an operator's cordon for SUC's.
-  if (hasCordonOfSuc(node, rollout) && isNoted)
-    return { slot: 'keep', progress: inPhase('Pending') }
-  // Of the nodes that SUC left cordoned, one keeps its slot and is upgraded first. The others are
-  // uncordoned and wait in the queue.
-  const left = rollout.plan.status.applying
+  if (hasCordonOfSuc(node, rollout) && isListedForAdoption(rollout, node)) return pending()
+  return undefined
+}
+
+/**
+ * Of the nodes that SUC left cordoned, one keeps its slot and is upgraded first. The others are
+ * uncordoned and wait in the queue.
+ */
+function requeue({ rollout, node }: LeftBySuc, reconcile: Reconcile): SlotResult {
+  if (!rollout.selected.has(node.name)) return { slot: 'release' }
+  const [first] = rollout.plan.status.applying
     .flatMap((hostname) => reconcile.nodeAt(hostname) ?? [])
     .filter((candidate) => hasCordonOfSuc(candidate, rollout))
-  if (!rollout.selected.has(node.name) || left.map(slotName).toSorted()[0] !== node.hostname)
-    return { slot: 'release' }
+    .map(slotName)
+    .toSorted()
+  if (first !== node.hostname) return { slot: 'release' }
   if (checkPlan(PLAN_GUARDS, rollout, reconcile).length > 0) return { slot: 'release' }
   const precheck = precheckDrain(rollout, node, reconcile)
   const blockers = everyBlocker(NODE_GUARDS, rollout, node, reconcile).concat(
     precheck.drains === 'no' ? precheck.blocker : [],
   )
-  return {
-    slot: reasonToRelease(rollout, node, blockers, reconcile) === undefined ? 'again' : 'release',
-  }
+  if (reasonToRelease(rollout, node, blockers, reconcile) !== undefined) return { slot: 'release' }
+  return { slot: 'again' }
 }
 
 /**
@@ -197,7 +228,7 @@ export const adoptSucCordon: Stage<StartedUpgrade> = (
   // The pod watch may lag behind the node watch.
   const { mono: since } = reconcile.timers.peek('cordonedBeforeJob', job.uid) ?? reconcile.now
   if (isPreparing(job, pods) || reconcile.now.mono - since > STALE_MS) {
-    reconcile.timers.since('cordonedBeforeJob', job.uid)
+    reconcile.timers.keepRunning('cordonedBeforeJob', job.uid)
     return undefined
   }
   reconcile.step(node.name, [patchNode(node, withCordonOfSuc(rollout, node, reconcile))])

@@ -255,7 +255,7 @@ function advanceBeforeStart(
     applyJobName(rollout.plan.metadata.name, node.name, work.hash),
   )
   // The Job's deadline runs regardless of what the node is waiting for.
-  if (job !== undefined) reconcile.timers.since('jobCreated', job.uid)
+  if (job !== undefined) reconcile.timers.keepRunning('jobCreated', job.uid)
   const claimSeenAt = reconcile.timers.since('claimed', claimOf(node, work))
   return runStages(BEFORE_START, { rollout, node, work, job, claimSeenAt }, reconcile)
 }

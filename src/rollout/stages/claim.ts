@@ -84,7 +84,7 @@ export function recordClaim(rollout: Rollout, node: NodeView, reconcile: Reconci
       slot: precheck.drains === 'unknown' ? 'keep' : 'release',
       progress: inPhase('Pending', precheck.blocker),
     }
-  reconcile.timers.since('recordWritten', claimKey(rollout, node))
+  reconcile.timers.keepRunning('recordWritten', claimKey(rollout, node))
   const work = {
     ...newWork(rollout, node, reconcile),
     ...(skipsDrain(rollout, node, reconcile) ? { drainSkipped: true } : {}),

@@ -75,71 +75,114 @@ export function requireImageOnNode(
   pulls: Pulls,
   reconcile: Reconcile,
 ): Blocker | undefined {
-  const name = podNameOf(rollout, node)
-  const pod = pulls.pods.get(name)
-  const byPod = { blockedBy: `Pod/${rollout.ref.namespace}/${name}` }
-  // A pod from before the machine was reinstalled has pulled onto another disk. It is not marked as
-  // wanted, so it is deleted.
-  if (pod !== undefined && pod.createdAt < node.createdAt)
-    return blocker(
-      'Pulling',
-      `recreating the image pull pod on node ${node.name} ` +
-        'because the pod was created before the current Node object',
-      byPod,
-    )
-  const owner = pod?.labels[LABEL_OUR_NODE]
-  if (pod !== undefined && owner !== safeName(node.name))
-    return sharedJobName(node.name, owner ?? '')
-  const actualMark = pod?.labels[LABEL_PULLS]
-  const expectedMark = () =>
-    reconcile.once(`pulls ${rollout.key} ${isWindowsNode(node)}`, () =>
-      pullMark(jobInputOf(rollout, node, reconcile)),
-    )
-  if (actualMark !== undefined && actualMark !== expectedMark())
-    return blocker(
-      'Pulling',
-      `recreating the image pull pod on node ${node.name} because the Plan has changed`,
-      byPod,
-    )
-  const image = () => withDefaultTag(rollout.plan.spec.upgrade.image, rollout.version)
-  const problem = pod === undefined ? undefined : pullProblem(pod, reconcile)
-  if (problem !== undefined) {
-    pulls.failed++
-    if (!problem.recreate) reconcile.wantedPulls.add(name)
+  const pull: Pull = { rollout, node, pulls, podName: podNameOf(rollout, node) }
+  const pod = pulls.pods.get(pull.podName)
+  if (pod === undefined) return reasonNotToPull(pull, reconcile) ?? beginPull(pull, reconcile)
+  return (
+    rejectUnfitPod(pull, pod, reconcile) ??
+    countFailedPull(pull, pod, reconcile) ??
+    followPull(pull, pod, reconcile)
+  )
+}
+
+/** The pull of one node. */
+interface Pull {
+  readonly rollout: Rollout
+  readonly node: NodeView
+  readonly pulls: Pulls
+  readonly podName: string
+}
+
+const imageOf = ({ plan, version }: Rollout): string =>
+  withDefaultTag(plan.spec.upgrade.image, version)
+
+/** The subject of the timers that measure a rollout's first pull. */
+const runOf = ({ key, hash }: Rollout): string => `${key} ${hash}`
+
+const expectedMark = ({ rollout, node }: Pull, reconcile: Reconcile): string =>
+  reconcile.once(`pulls ${rollout.key} ${isWindowsNode(node)}`, () =>
+    pullMark(jobInputOf(rollout, node, reconcile)),
+  )
+
+const blockedByPod = ({ rollout, podName }: Pull, message: string): Blocker =>
+  blocker('Pulling', message, { blockedBy: `Pod/${rollout.ref.namespace}/${podName}` })
+
+function waitingForPull(pull: Pull, waiting?: PodView['waiting']): Blocker {
+  const detail = waiting === undefined ? '' : `: ${waiting.reason} ${waiting.message}`
+  return blockedByPod(
+    pull,
+    `waiting for pod ${pull.podName} to pull the upgrade image on node ${pull.node.name}${detail}`,
+  )
+}
+
+function reasonNotToPull(
+  { rollout, node, pulls }: Pull,
+  reconcile: Reconcile,
+): Blocker | undefined {
+  if (hasTooManyFailedPulls(rollout, pulls, reconcile))
     return blocker(
       'ImageUnavailable',
-      `node ${node.name} cannot pull ${image()}: ${problem.message}${diskPressureNote(node)}`,
-    )
-  }
-  if (pod === undefined && hasTooManyFailedPulls(rollout, pulls, reconcile))
-    return blocker(
-      'ImageUnavailable',
-      `${pulls.failed} nodes cannot pull ${image()}; ` +
+      `${pulls.failed} nodes cannot pull ${imageOf(rollout)}; ` +
         'pulls on other nodes are postponed until one of these nodes succeeds',
     )
-  if (pod === undefined && node.ready === 'Unknown')
+  if (node.ready === 'Unknown')
     return blocker('NodeNotReady', `node ${node.name} has stopped reporting its status`)
-  reconcile.wantedPulls.add(name)
-  if (pod === undefined || !isPullStuck(pod, node, pulls, reconcile)) pulls.left--
-  if (pod === undefined)
-    reconcile.step(`pull ${name}`, [
-      { do: 'createPod', pod: pullPod(jobInputOf(rollout, node, reconcile), expectedMark()) },
-    ])
-  const run = `${rollout.key} ${rollout.hash}`
-  if (pod?.pulled === true) {
-    if (reconcile.timers.peek('pullBegun', run) !== undefined)
-      reconcile.timers.since('pullEnded', run)
+  return undefined
+}
+
+function beginPull(pull: Pull, reconcile: Reconcile): Blocker {
+  const { rollout, node, pulls, podName } = pull
+  reconcile.wantedPulls.add(podName)
+  pulls.left--
+  const pod = pullPod(jobInputOf(rollout, node, reconcile), expectedMark(pull, reconcile))
+  reconcile.step(`pull ${podName}`, [{ do: 'createPod', pod }])
+  reconcile.timers.keepRunning('pullBegun', runOf(rollout))
+  return waitingForPull(pull)
+}
+
+/** Such a pod is not marked as wanted, so it is deleted unless another node wants it. */
+function rejectUnfitPod(pull: Pull, pod: PodView, reconcile: Reconcile): Blocker | undefined {
+  const { node } = pull
+  const recreating = (why: string): Blocker =>
+    blockedByPod(pull, `recreating the image pull pod on node ${node.name} because ${why}`)
+  // A pod from before the machine was reinstalled has pulled onto another disk.
+  if (pod.createdAt < node.createdAt)
+    return recreating('the pod was created before the current Node object')
+  const owner = pod.labels[LABEL_OUR_NODE]
+  if (owner !== safeName(node.name)) return sharedJobName(node.name, owner ?? '')
+  const mark = pod.labels[LABEL_PULLS]
+  if (mark !== undefined && mark !== expectedMark(pull, reconcile))
+    return recreating('the Plan has changed')
+  return undefined
+}
+
+function countFailedPull(
+  { rollout, node, pulls, podName }: Pull,
+  pod: PodView,
+  reconcile: Reconcile,
+): Blocker | undefined {
+  const problem = pullProblem(pod, reconcile)
+  if (problem === undefined) return undefined
+  pulls.failed++
+  if (!problem.recreate) reconcile.wantedPulls.add(podName)
+  return blocker(
+    'ImageUnavailable',
+    `node ${node.name} cannot pull ${imageOf(rollout)}: ${problem.message}${diskPressureNote(node)}`,
+  )
+}
+
+function followPull(pull: Pull, pod: PodView, reconcile: Reconcile): Blocker | undefined {
+  const { rollout, node, pulls } = pull
+  const { timers } = reconcile
+  reconcile.wantedPulls.add(pull.podName)
+  if (!isPullStuck(pod, node, pulls, reconcile)) pulls.left--
+  const run = runOf(rollout)
+  if (pod.pulled) {
+    if (timers.peek('pullBegun', run) !== undefined) timers.keepRunning('pullEnded', run)
     return undefined
   }
-  reconcile.timers.since('pullBegun', run)
-  const stuck = pod && whyPullPodWaits(rollout, node, pod, reconcile)
-  if (stuck !== undefined) return stuck
-  const detail = pod?.waiting === undefined ? '' : `: ${pod.waiting.reason} ${pod.waiting.message}`
-  return blocker(
-    'Pulling',
-    `waiting for pod ${name} to pull the upgrade image on node ${node.name}${detail}`,
-    byPod,
-  )
+  timers.keepRunning('pullBegun', run)
+  return whyPullPodWaits(rollout, node, pod, reconcile) ?? waitingForPull(pull, pod.waiting)
 }
 
 function whyPullPodWaits(

@@ -14,7 +14,7 @@ export function watchReadiness(
   reconcile: Reconcile,
 ): void {
   if (node.ready === 'True' && componentDown(node, reconcile) === undefined)
-    reconcile.timers.since('nodeReady', subject)
+    reconcile.timers.keepRunning('nodeReady', subject)
 }
 
 /**

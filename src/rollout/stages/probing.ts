@@ -93,7 +93,7 @@ export const requireNetworkVerified: Stage<StartedUpgrade> = (started, reconcile
     return inPhase('Verifying')
   }
   if (verdict.is === 'Pending') {
-    reconcile.timers.since('waitsForEnd', key)
+    reconcile.timers.keepRunning('waitsForEnd', key)
     return inPhase('Verifying', blocker('Verifying', verdict.message))
   }
   const override = `${ANNOTATION_SKIP_PROBE}=${toReleaseForm(work.target)}`

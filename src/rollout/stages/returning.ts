@@ -51,6 +51,6 @@ function hasReturned(id: WorkloadID, { node, key }: StartedUpgrade, reconcile: R
       (isCordonedByOthers(node) || reconcile.recorded.some(isLeftCordoned))
     if (replacements !== 'NotNeeded' && !waitsForOtherCordon) return false
   }
-  timers.since('workloadReturned', `${key} ${id}`)
+  timers.keepRunning('workloadReturned', `${key} ${id}`)
   return true
 }

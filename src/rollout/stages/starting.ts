@@ -17,7 +17,7 @@ import { serverBeforeUpgrade } from '../reconcile/control-plane.ts'
 import { nodeEvent, planWarning } from '../reconcile/events.ts'
 import { isActive, jobRef } from '../reconcile/job.ts'
 import { isServer, patchWork, withoutStart } from '../reconcile/node.ts'
-import type { NodeReport } from '../reconcile/decision.ts'
+import type { Action, NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { staticPodsBeforeUpgrade } from '../reconcile/static-pods.ts'
@@ -43,69 +43,88 @@ const PAUSED_MAX_MS = 60_000
  * started.
  */
 export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
-  const { rollout, node, work, job } = visit
+  const { rollout, node, job } = visit
   const refused = [reconcile.cluster.observed.rechecks.get(node.name) ?? []].flat()
   if (job === undefined) return createUpgradeJob(visit, refused, reconcile)
-  const { name } = job
-  const owner = job.labels[LABEL_NODE]
-  if (owner !== node.name) {
-    if (owner !== undefined && reconcile.nodeNamed(owner) !== undefined)
-      return inPhase('Preflight', jobNameConflict(node, job, owner, rollout.key, reconcile))
-    const message =
-      `cannot create the upgrade Job: Job ${job.namespace}/${name} already exists for node ` +
-      `${owner ?? '(none)'}; delete it to continue`
-    return inPhase(
-      'Preflight',
-      blocker('JobNameConflict', message, { blockedBy: `Job/${job.namespace}/${name}` }),
-    )
-  }
-  const removing = inPhase(
-    'Preflight',
-    blocker('WaitingForPods', `waiting for Job ${name} of an earlier attempt to be deleted`),
-  )
-  if (job.deleting) return removing
-  if (!hasOwnJob(visit) || !isUnstarted(job)) {
-    if (job.active > 0) {
-      const blockedBy = `Job/${job.namespace}/${name}`
-      return inPhase(
-        'Preflight',
-        blocker('WaitingForPods', `Job ${name} of an earlier attempt still has pods`, {
-          blockedBy,
-        }),
-      )
-    }
-    // The record is written before its Job starts, so another leader has done both, and the node
-    // watch lags.
-    if (
-      hasJobOfClaim(visit) &&
-      job.parallelism > 0 &&
-      !reconcile.timers.elapsed('jobStartedElsewhere', job.uid, STALE_MS)
-    )
-      return inPhase(
-        'Preflight',
-        blocker(
-          'WaitingForPods',
-          `Job ${name} has already started; ` +
-            `waiting for the controller's cached copy of node ${node.name} to catch up`,
-        ),
-      )
-    reconcile.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
-    return removing
-  }
+  const inTheWay = jobOfOtherNode(visit, job, reconcile) ?? removeEarlierJob(visit, job, reconcile)
+  if (inTheWay !== undefined) return inPhase('Preflight', inTheWay)
+
   const blockers = startBlockers(rollout, node, reconcile)
   // The deadline of a paused Job runs too, so a Job that has waited is recreated.
-  if (
-    blockers.length > 0 ||
-    reconcile.now.mono - reconcile.timers.since('jobCreated', job.uid).mono > PAUSED_MAX_MS
-  ) {
+  if (blockers.length > 0 || pausedMs(job, reconcile) > PAUSED_MAX_MS) {
     reconcile.step(node.name, [
       { do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion },
     ])
     return inPhase('Preflight', ...blockers)
   }
+
+  reconcile.step(node.name, [
+    { do: 'recheck', plan: rollout.key, node: node.name, job: jobRef(job), quorum: isServer(node) },
+    patchWork(node, startedWork(visit, job, reconcile)),
+    { do: 'startJob', job: jobRef(job) },
+    ...quorumWarnings(visit, reconcile),
+    nodeEvent(node, rollout.key, 'Normal', 'UpgradeStarted', startText(visit, job)),
+  ])
+  return inPhase('Preflight', ...refused)
+}
+
+const pausedMs = (job: JobView, { now, timers }: Reconcile): number =>
+  now.mono - timers.since('jobCreated', job.uid).mono
+
+function jobOfOtherNode(
+  { rollout, node }: ClaimedNode,
+  job: JobView,
+  reconcile: Reconcile,
+): Blocker | undefined {
+  const owner = job.labels[LABEL_NODE]
+  if (owner === node.name) return undefined
+  if (owner !== undefined && reconcile.nodeNamed(owner) !== undefined)
+    return jobNameConflict(node, job, owner, rollout.key, reconcile)
+  const message =
+    `cannot create the upgrade Job: Job ${job.namespace}/${job.name} already exists for node ` +
+    `${owner ?? '(none)'}; delete it to continue`
+  return blocker('JobNameConflict', message, { blockedBy: `Job/${job.namespace}/${job.name}` })
+}
+
+/** Returns undefined if the Job is the paused one of this attempt. */
+function removeEarlierJob(
+  visit: ClaimedNode,
+  job: JobView,
+  reconcile: Reconcile,
+): Blocker | undefined {
+  const { name } = job
+  const removing = blocker(
+    'WaitingForPods',
+    `waiting for Job ${name} of an earlier attempt to be deleted`,
+  )
+  if (job.deleting) return removing
+  if (hasOwnJob(visit) && isUnstarted(job)) return undefined
+  if (job.active > 0)
+    return blocker('WaitingForPods', `Job ${name} of an earlier attempt still has pods`, {
+      blockedBy: `Job/${job.namespace}/${name}`,
+    })
+  // The record is written before its Job starts, so another leader has done both, and the node
+  // watch lags.
+  const isStartedElsewhere = hasJobOfClaim(visit) && job.parallelism > 0
+  if (isStartedElsewhere && !reconcile.timers.elapsed('jobStartedElsewhere', job.uid, STALE_MS))
+    return blocker(
+      'WaitingForPods',
+      `Job ${name} has already started; ` +
+        `waiting for the controller's cached copy of node ${visit.node.name} to catch up`,
+    )
+  reconcile.step(visit.node.name, [{ do: 'deleteJob', job: jobRef(job) }])
+  return removing
+}
+
+/** Records the start, and the state with which verification will compare the node. */
+function startedWork(
+  { rollout, node, work }: ClaimedNode,
+  job: JobView,
+  reconcile: Reconcile,
+): Work {
   const cleared = reconcile.timers.peek('cleared', node.uid)
   const staticPods = staticPodsBeforeUpgrade(node, work, reconcile)
-  const recorded: Work = {
+  return {
     ...withoutKubectlCordon(work),
     // An earlier attempt may have upgraded the node since the claim, which says nothing about this
     // attempt.
@@ -122,30 +141,33 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
     ...(isServer(node) ? { server: serverBeforeUpgrade(node, reconcile) } : {}),
     ...(staticPods === undefined ? {} : { staticPods }),
   }
+}
+
+function quorumWarnings({ rollout, node }: ClaimedNode, reconcile: Reconcile): Action[] {
   const members = reconcile.etcdMembers.length
   const losesQuorum = node.etcd && rollout.disruptive && members < 3
-  const seconds = job.deadlineSeconds
-  const deadline = seconds === undefined ? 'no deadline' : `deadline ${seconds} s`
-  const snapshot = work.snapshot === undefined ? '' : `, etcd snapshot ${work.snapshot}`
-  const verb = rollout.rollingBack === undefined ? 'upgrade' : 'roll back'
-  const purpose =
-    work.restart === true
-      ? 'restart the service'
-      : `${verb} from ${node.kubeletVersion} to ${work.target}`
+  if (!losesQuorum) return []
   const message =
-    `started Job ${name} to ${purpose}, ` +
-    `${deadline}${snapshot}${work.supervision?.state === 'Supervised' ? ', supervised' : ''}`
-  const quorumWarning =
     `etcd has only ${plural(members, 'member')}, ` +
     'so etcd will be unavailable while this node is upgraded'
-  reconcile.step(node.name, [
-    { do: 'recheck', plan: rollout.key, node: node.name, job: jobRef(job), quorum: isServer(node) },
-    patchWork(node, recorded),
-    { do: 'startJob', job: jobRef(job) },
-    ...(losesQuorum ? [planWarning(rollout.ref, node, 'EtcdNotRedundant', quorumWarning)] : []),
-    nodeEvent(node, rollout.key, 'Normal', 'UpgradeStarted', message),
-  ])
-  return inPhase('Preflight', ...refused)
+  return [planWarning(rollout.ref, node, 'EtcdNotRedundant', message)]
+}
+
+function startText(visit: ClaimedNode, { name, deadlineSeconds }: JobView): string {
+  const { snapshot, supervision } = visit.work
+  const parts = [
+    `started Job ${name} to ${purposeOf(visit)}`,
+    deadlineSeconds === undefined ? 'no deadline' : `deadline ${deadlineSeconds} s`,
+  ]
+  if (snapshot !== undefined) parts.push(`etcd snapshot ${snapshot}`)
+  if (supervision?.state === 'Supervised') parts.push('supervised')
+  return parts.join(', ')
+}
+
+function purposeOf({ rollout, node, work }: ClaimedNode): string {
+  if (work.restart === true) return 'restart the service'
+  const verb = rollout.rollingBack === undefined ? 'upgrade' : 'roll back'
+  return `${verb} from ${node.kubeletVersion} to ${work.target}`
 }
 
 function createUpgradeJob(

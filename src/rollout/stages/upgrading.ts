@@ -19,6 +19,7 @@ import {
   failIfLeftNotReady,
   failIfOverdue,
   hasReachedTarget,
+  kubeletIsAtTarget,
   staysNotReady,
 } from './verification-rules.ts'
 import { pendingRebootMs } from './reboot.ts'
@@ -29,67 +30,80 @@ import { triggersOf } from './claim.ts'
 const MAX_DELETIONS = 3
 
 export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
-  const { node, work, job, pods } = started
-  if (job !== undefined) reconcile.timers.since('jobSeen', started.key)
-  if (work.provenAt !== undefined || hasReachedTarget(started)) return undefined
-  const active = job !== undefined && isActive(job)
-  if (active && job.parallelism === 0) {
-    // The leader that recorded the start exited before starting the Job.
-    reconcile.step(node.name, [{ do: 'startJob', job: jobRef(job) }])
-    return inPhase('Upgrading', blocker('Upgrading', 'starting the upgrade Job'))
-  }
+  if (started.job !== undefined) reconcile.timers.keepRunning('jobSeen', started.key)
+  if (started.work.provenAt !== undefined || hasReachedTarget(started)) return undefined
+  return (
+    startIfPaused(started, reconcile) ??
+    failIfPayloadGaveUp(started, reconcile) ??
+    suspendIfNodeWentSilent(started, reconcile) ??
+    failIfOverdue(started, reconcile) ??
+    failIfLeftNotReady(started, reconcile) ??
+    followJob(started, reconcile)
+  )
+}
+
+/** The leader that recorded the start exited before starting the Job. */
+const startIfPaused: Stage<StartedUpgrade> = ({ node, job }, reconcile) => {
+  if (job?.parallelism !== 0 || !isActive(job)) return undefined
+  reconcile.step(node.name, [{ do: 'startJob', job: jobRef(job) }])
+  return inPhase('Upgrading', blocker('Upgrading', 'starting the upgrade Job'))
+}
+
+const failIfPayloadGaveUp: Stage<StartedUpgrade> = (started, reconcile) => {
+  const { node, work, pods } = started
   const refusal = finalRefusal(pods)
+  if (refusal === undefined) return undefined
   // Only a live kubelet reports how a container ended. A silent node may still come back; its
   // deadlines run.
-  if (refusal !== undefined && (node.ready === 'True' || staysNotReady(started, reconcile))) {
-    const { verb } = OPERATION_WORDS[operationOf(started.rollout?.plan, work)]
-    const message = `cannot ${verb} node ${node.name}: ${refusalText(refusal)}`
-    return fail(
-      started,
-      {
-        reason: 'JobFailed',
-        message,
-        cause: refusal.message,
-        log: refusal.log,
-        intact: false,
-        isRolledBack: refusal.result === 'RolledBack',
-      },
-      reconcile,
-    )
-  }
-  const ran = pods.some((pod) => pod.ranContainer) || (job !== undefined && job.failedPods > 0)
+  if (node.ready !== 'True' && !staysNotReady(started, reconcile)) return undefined
+  const { verb } = OPERATION_WORDS[operationOf(started.rollout?.plan, work)]
+  return fail(
+    started,
+    {
+      reason: 'JobFailed',
+      message: `cannot ${verb} node ${node.name}: ${refusalText(refusal)}`,
+      cause: refusal.message,
+      log: refusal.log,
+      intact: false,
+      isRolledBack: refusal.result === 'RolledBack',
+    },
+    reconcile,
+  )
+}
+
+/** Otherwise the Job's next pod would install the bad release again on a machine under repair. */
+const suspendIfNodeWentSilent: Stage<StartedUpgrade> = ({ node, work, job, pods }, reconcile) => {
+  if (node.ready !== 'Unknown') return undefined
+  if (job === undefined || !isActive(job)) return undefined
+  const hasRun = pods.some((pod) => pod.ranContainer) || job.failedPods > 0
+  if (!hasRun) return undefined
   // Drover's own payload may be rolling back on the silent node, and must finish to report that.
-  const ownPayload = pods.some(({ payloadImage }) => payloadImage !== undefined)
+  if (pods.some(({ payloadImage }) => payloadImage !== undefined)) return undefined
   // A Job that runs again at the same version installs no new release, and only its success can
   // verify the node.
-  const newRelease = work.kubernetes && compareToTarget(work.from, work.target) !== 0
-  if (newRelease && node.ready === 'Unknown' && ran && !ownPayload && active) {
-    // Otherwise its next pod would install the bad release again on a machine under repair.
-    reconcile.step(node.name, [{ do: 'suspendJob', job: jobRef(job) }])
-    return inPhase(
-      'Verifying',
-      blocker(
-        'Verifying',
-        'the node stopped reporting its status after the upgrade pod ran; ' +
-          'suspending the upgrade Job',
-      ),
-    )
-  }
-  const end = failIfOverdue(started, reconcile) ?? failIfLeftNotReady(started, reconcile)
-  if (end !== undefined) return end
+  if (!work.kubernetes || compareToTarget(work.from, work.target) === 0) return undefined
+  reconcile.step(node.name, [{ do: 'suspendJob', job: jobRef(job) }])
+  const message =
+    'the node stopped reporting its status after the upgrade pod ran; suspending the upgrade Job'
+  return inPhase('Verifying', blocker('Verifying', message))
+}
+
+function followJob(started: StartedUpgrade, reconcile: Reconcile): NodeReport {
+  const { job } = started
   if (job === undefined)
     return awaitJobInWatch(started, reconcile) ?? handleDeletedJob(started, reconcile)
   if (job.ending !== undefined) return handleEndingJob(started, job.ending, reconcile)
   if (job.complete || job.suspend) return inPhase('Verifying', stoppedBlocker(started))
-  // A failed Job fails its node at the next heartbeat. Until then, its pods say why.
   limitToJobDeadline(started, reconcile)
-  const usual = active ? runningBlocker(started) : stoppedBlocker(started)
-  return inPhase(
-    active ? 'Upgrading' : 'Verifying',
-    unscheduledBlocker(usual.reason, started, reconcile) ??
-      withPodFailures(usual, { ...started, role: 'upgrade' }, reconcile),
-  )
+  if (isActive(job))
+    return inPhase('Upgrading', explainedByPods(runningBlocker(started), started, reconcile))
+  // A failed Job fails its node at the next heartbeat. Until then, its pods say why.
+  return inPhase('Verifying', explainedByPods(stoppedBlocker(started), started, reconcile))
 }
+
+const explainedByPods = (usual: Blocker, started: StartedUpgrade, reconcile: Reconcile): Blocker =>
+  unscheduledBlocker(usual.reason, started, reconcile) ??
+  withPodFailures(usual, { ...started, role: 'upgrade' }, reconcile)
 
 function stoppedBlocker({ node, work }: StartedUpgrade): Blocker {
   const state =
@@ -100,9 +114,8 @@ function stoppedBlocker({ node, work }: StartedUpgrade): Blocker {
 
 /** A Ready node that is not at the target fails with its Job, without any time for verification. */
 function limitToJobDeadline(started: StartedUpgrade, { now }: Reconcile): void {
-  const { node, work, failsAt = Number.POSITIVE_INFINITY } = started
-  const atTarget = work.kubernetes && compareToTarget(node.kubeletVersion, work.target) === 0
-  if (node.ready !== 'True' || atTarget) return
+  const { node, failsAt = Number.POSITIVE_INFINITY } = started
+  if (node.ready !== 'True' || kubeletIsAtTarget(started)) return
   const limit = now.mono + deadlineOf(started) + AFTER_DEADLINE_MS - now.wall
   if (limit > now.mono && limit < failsAt) started.failsAt = limit
 }

@@ -80,102 +80,203 @@ export function failIfOverdue(
   started: StartedUpgrade,
   reconcile: Reconcile,
 ): NodeReport | undefined {
-  const { node, work, job, pods, key } = started
-  const { now, timers } = reconcile
-  const { timeoutMs: timeout, minReadyMs, verify } = reconcile.rules(work.plan)
-  const ran =
-    pods.some((pod) => pod.ranContainer) ||
-    (job !== undefined && (job.failedPods > 0 || job.active > 0))
-  const atTarget = work.kubernetes && compareToTarget(node.kubeletVersion, work.target) === 0
-  const ended = job === undefined || !isActive(job)
-  const deadline = now.mono + deadlineOf(started) - now.wall
-  // A Job that does not upgrade Kubernetes may keep the machine down until its deadline, for
-  // example to install firmware.
-  const isDown = !work.kubernetes && work.restart !== true && node.ready !== 'True'
-  const endedSince = ended && !isDown ? timers.since('jobEnded', key).mono : undefined
-  // Ready Unknown: the API server has had no heartbeat for a while.
-  const silentSince =
-    isDown || node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined
+  // These keep their timers running, whichever rule applies below.
+  const waits = trackWaits(started, reconcile)
   const lost = lostBeforeStart(started, reconcile)
-  const failWith = (reason: FailureReason, message: string) =>
-    failWithCause(started, { reason, message, intact: !ran, lost }, reconcile)
-  if (job?.failed !== undefined && !atTarget) {
-    const text =
+  const verdict =
+    failedJob(started, reconcile) ??
+    backAtOtherVersion(started, waits, reconcile) ??
+    timedOut(started, waits, reconcile)
+  if (verdict === undefined) return undefined
+  return failWithCause(started, { ...verdict, intact: !mayHaveRun(started), lost }, reconcile)
+}
+
+interface Verdict {
+  readonly reason: FailureReason
+  readonly message: string
+}
+
+/** Monotonic times from which the timeout counts. */
+interface Waits {
+  readonly jobEndedSince: number | undefined
+  readonly silentSince: number | undefined
+}
+
+const NEVER = Number.POSITIVE_INFINITY
+
+export const kubeletIsAtTarget = ({ node, work }: StartedUpgrade): boolean =>
+  work.kubernetes && compareToTarget(node.kubeletVersion, work.target) === 0
+
+const hasActiveJob = ({ job }: StartedUpgrade): boolean => job !== undefined && isActive(job)
+
+function mayHaveRun({ job, pods }: StartedUpgrade): boolean {
+  if (pods.some((pod) => pod.ranContainer)) return true
+  return job !== undefined && (job.failedPods > 0 || job.active > 0)
+}
+
+/**
+ * A Job that does not upgrade Kubernetes may keep the machine down until its deadline, for example
+ * to install firmware.
+ */
+const isDownForMaintenance = ({ node, work }: StartedUpgrade): boolean =>
+  !work.kubernetes && work.restart !== true && node.ready !== 'True'
+
+function trackWaits(started: StartedUpgrade, { timers }: Reconcile): Waits {
+  const { node, key } = started
+  if (isDownForMaintenance(started))
+    return { jobEndedSince: undefined, silentSince: timers.since('silent', key).mono }
+  return {
+    jobEndedSince: hasActiveJob(started) ? undefined : timers.since('jobEnded', key).mono,
+    // Ready Unknown: the API server has had no heartbeat for a while.
+    silentSince: node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined,
+  }
+}
+
+function failedJob(started: StartedUpgrade, reconcile: Reconcile): Verdict | undefined {
+  const { node, work, job, key } = started
+  if (job?.failed === undefined || kubeletIsAtTarget(started)) return undefined
+  // The upgrade may have failed the Job by restarting the kubelet, so wait for a heartbeat from
+  // after the Job's end.
+  if (work.kubernetes) {
+    if (node.ready !== 'True') return undefined
+    const endedAt = reconcile.timers.since('jobEnded', key).mono
+    if (!hasHeartbeatSince(node, reconcile, endedAt)) return undefined
+  }
+  return {
+    reason: 'JobFailed',
+    message:
       `Job ${job.namespace}/${job.name} failed on Node ${node.name}: ` +
-      `${job.failed.reason}: ${job.failed.message}`
-    if (!work.kubernetes) return failWith('JobFailed', text)
-    // The upgrade may have failed the Job by restarting the kubelet, so wait for a heartbeat from
-    // after the Job's end.
-    if (
-      node.ready === 'True' &&
-      hasHeartbeatSince(node, reconcile, timers.since('jobEnded', key).mono)
-    )
-      return failWith('JobFailed', text)
+      `${job.failed.reason}: ${job.failed.message}`,
   }
-  if (job === undefined && node.ready === 'True' && !atTarget) return undefined
-  const lagMs = versionLagMs(started, minReadyMs)
-  if (
-    lagMs !== undefined &&
-    !atTarget &&
-    node.ready === 'True' &&
-    work.kubernetes &&
-    hasHeartbeatSince(node, reconcile, endedSince ?? now.mono) &&
-    timers.elapsed('back', key, lagMs)
-  )
-    return failWith(
-      'VersionMismatch',
-      `after the upgrade, the node runs ${node.kubeletVersion} instead of ${work.target}`,
-    )
-  const rebootMs = (work.reboot?.seconds ?? 0) * 1000
-  const silenceEnds = (since: number): number => {
-    if (!isDown) return since + timeout
-    if (Number.isFinite(deadline)) return Math.max(since + timeout, deadline)
-    // Without a deadline, only a policy limits the time of a Job that is still active.
-    if (verify.timeoutMs !== undefined) return since + timeout
-    return ended || job.ending !== undefined
-      ? since + Math.max(timeout, FALLBACK_DEADLINE_MS)
-      : Number.POSITIVE_INFINITY
+}
+
+/** The node is alive and no restart is pending, so waiting for the timeout would change nothing. */
+function backAtOtherVersion(
+  started: StartedUpgrade,
+  { jobEndedSince }: Waits,
+  reconcile: Reconcile,
+): Verdict | undefined {
+  const { node, work, key } = started
+  if (!work.kubernetes || kubeletIsAtTarget(started)) return undefined
+  if (node.ready !== 'True') return undefined
+  const lagMs = versionLagMs(started, reconcile.rules(work.plan).minReadyMs)
+  if (lagMs === undefined) return undefined
+  if (!hasHeartbeatSince(node, reconcile, jobEndedSince ?? reconcile.now.mono)) return undefined
+  if (!reconcile.timers.elapsed('back', key, lagMs)) return undefined
+  return {
+    reason: 'VersionMismatch',
+    message: `after the upgrade, the node runs ${node.kubeletVersion} instead of ${work.target}`,
   }
+}
+
+function timedOut(
+  started: StartedUpgrade,
+  waits: Waits,
+  reconcile: Reconcile,
+): Verdict | undefined {
+  const { node, job } = started
+  // A Ready node whose Job was deleted gets another Job.
+  if (job === undefined && node.ready === 'True' && !kubeletIsAtTarget(started)) return undefined
   const problem = node.ready === 'True' ? controlPlaneProblem(started, reconcile) : undefined
-  // Without a controller manager or a scheduler, the Job never ends.
-  const isStranded =
-    atTarget && problem?.state === 'Down' && !pods.some(({ phase }) => phase === 'Running')
   const limit = Math.min(
-    ...(isStranded && changedVersion(work)
-      ? [timers.since('staticPodDown', key).mono + timeout]
-      : []),
-    ...(endedSince === undefined
-      ? []
-      : [endedSince + (work.reboot?.bootID === node.bootID ? rebootMs : 0) + timeout]),
-    ...(silentSince === undefined ? [] : [silenceEnds(silentSince)]),
-    Math.max(deadline + rebootMs + 2 * timeout, started.since + NEW_LEADER_GRACE_MS),
+    limitWhileStranded(started, problem, reconcile),
+    limitAfterJob(started, waits, reconcile),
+    limitWhileSilent(started, waits, reconcile),
+    overallLimit(started, reconcile),
   )
   if (hasTimeLeft(started, limit, reconcile)) return undefined
-  if (node.ready === 'Unknown')
-    return failWith(
-      'NodeLost',
-      `node ${node.name} sent no heartbeat for ${timeout / 1000} s after the ${work.restart === true ? 'restart' : 'upgrade'} started`,
-    )
+  return explainTimeout(started, problem, reconcile)
+}
+
+const timeoutOf = ({ work }: StartedUpgrade, reconcile: Reconcile): number =>
+  reconcile.rules(work.plan).timeoutMs
+
+const monotonicDeadlineOf = (started: StartedUpgrade, { now }: Reconcile): number =>
+  now.mono + deadlineOf(started) - now.wall
+
+const announcedRebootMs = ({ work }: StartedUpgrade): number => (work.reboot?.seconds ?? 0) * 1000
+
+/** Without a controller manager or a scheduler, the Job never ends. */
+function limitWhileStranded(
+  started: StartedUpgrade,
+  problem: StaticPodProblem | undefined,
+  reconcile: Reconcile,
+): number {
+  if (problem?.state !== 'Down') return NEVER
+  if (!kubeletIsAtTarget(started) || !changedVersion(started.work)) return NEVER
+  if (started.pods.some(({ phase }) => phase === 'Running')) return NEVER
+  return reconcile.timers.since('staticPodDown', started.key).mono + timeoutOf(started, reconcile)
+}
+
+function limitAfterJob(
+  started: StartedUpgrade,
+  { jobEndedSince }: Waits,
+  reconcile: Reconcile,
+): number {
+  if (jobEndedSince === undefined) return NEVER
+  const awaitsReboot = started.work.reboot?.bootID === started.node.bootID
+  const rebootMs = awaitsReboot ? announcedRebootMs(started) : 0
+  return jobEndedSince + rebootMs + timeoutOf(started, reconcile)
+}
+
+function limitWhileSilent(
+  started: StartedUpgrade,
+  { silentSince }: Waits,
+  reconcile: Reconcile,
+): number {
+  if (silentSince === undefined) return NEVER
+  const { timeoutMs, verify } = reconcile.rules(started.work.plan)
+  if (!isDownForMaintenance(started)) return silentSince + timeoutMs
+  const deadline = monotonicDeadlineOf(started, reconcile)
+  if (Number.isFinite(deadline)) return Math.max(silentSince + timeoutMs, deadline)
+  // Without a deadline, only a policy limits the time of a Job that is still active.
+  if (verify.timeoutMs !== undefined) return silentSince + timeoutMs
+  if (hasActiveJob(started) && started.job?.ending === undefined) return NEVER
+  return silentSince + Math.max(timeoutMs, FALLBACK_DEADLINE_MS)
+}
+
+/** Holds even if changes of leader keep restarting the timers. */
+function overallLimit(started: StartedUpgrade, reconcile: Reconcile): number {
+  const backBy = monotonicDeadlineOf(started, reconcile) + announcedRebootMs(started)
+  return Math.max(backBy + 2 * timeoutOf(started, reconcile), started.since + NEW_LEADER_GRACE_MS)
+}
+
+function explainTimeout(
+  started: StartedUpgrade,
+  problem: StaticPodProblem | undefined,
+  reconcile: Reconcile,
+): Verdict {
+  const { node, work } = started
+  if (node.ready === 'Unknown') {
+    const seconds = timeoutOf(started, reconcile) / 1000
+    const operation = work.restart === true ? 'restart' : 'upgrade'
+    return {
+      reason: 'NodeLost',
+      message: `node ${node.name} sent no heartbeat for ${seconds} s after the ${operation} started`,
+    }
+  }
   if (node.ready === 'False')
-    return failWith('NodeNotReady', `node ${node.name} did not become Ready in time`)
-  if (work.kubernetes && !atTarget)
-    return failWith(
-      'VersionMismatch',
-      'the upgrade Job has finished, ' +
+    return { reason: 'NodeNotReady', message: `node ${node.name} did not become Ready in time` }
+  if (work.kubernetes && !kubeletIsAtTarget(started))
+    return {
+      reason: 'VersionMismatch',
+      message:
+        'the upgrade Job has finished, ' +
         `but node ${node.name} still reports ${node.kubeletVersion} instead of ${work.target}`,
-    )
+    }
   if (!hasBooted(node, work))
-    return failWith(
-      'NotRebooted',
-      `node ${node.name} did not reboot during its upgrade, ` +
+    return {
+      reason: 'NotRebooted',
+      message:
+        `node ${node.name} did not reboot during its upgrade, ` +
         'but the RolloutPolicy requires a reboot',
-    )
+    }
   if (problem !== undefined)
-    return failWith(
-      'ControlPlaneAway',
-      `${isServer(node) ? 'server' : 'node'} ${node.name} runs ${node.kubeletVersion}, but ${problem.message}`,
-    )
-  return failWith('JobFailed', `timed out verifying the upgrade of node ${node.name}`)
+    return {
+      reason: 'ControlPlaneAway',
+      message: `${isServer(node) ? 'server' : 'node'} ${node.name} runs ${node.kubeletVersion}, but ${problem.message}`,
+    }
+  return { reason: 'JobFailed', message: `timed out verifying the upgrade of node ${node.name}` }
 }
 
 /** A node that has just restarted is NotReady until its network plugin is up. */
@@ -248,7 +349,7 @@ function lostBeforeStart(
   { node, work, pods, key }: StartedUpgrade,
   reconcile: Reconcile,
 ): Failure['lost'] {
-  if (node.ready === 'Unknown') reconcile.timers.since('lost', key)
+  if (node.ready === 'Unknown') reconcile.timers.keepRunning('lost', key)
   else if (reconcile.timers.peek('lost', key) === undefined) return undefined
   // An earlier Job of the attempt was deleted, and may have changed the machine.
   if (work.deletions !== undefined || pods.some((pod) => pod.ranContainer)) return undefined

@@ -45,86 +45,135 @@ const hasAllItsPods = (job: JobView, pods: readonly PodView[]): boolean =>
   pods.some((pod) => pod.phase === 'Succeeded' && !pod.deleting) ||
   (job.deleting && pods.length >= Math.max(1, job.active + job.failedPods))
 
+/** An unschedulable pod does not count once the kubelet shows that an earlier one did the work. */
+const runningPods = ({ pods, work }: StartedUpgrade): readonly PodView[] =>
+  pods.filter((pod) => mayRun(pod) && !(isUnschedulable(pod) && changedVersion(work)))
+
+/**
+ * The subject of the timers that a reboot starts again. A machine may boot so quickly that the node
+ * is never seen NotReady.
+ */
+const bootOf = ({ node, work, key }: StartedUpgrade, reconcile: Reconcile): string =>
+  reconcile.rules(work.plan).reboot === 'Off' ? key : `${key} ${node.bootID}`
+
 export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
-  const { node, work, job, pods, key } = started
-  if (work.provenAt !== undefined) return undefined
-  const { now, timers } = reconcile
-  const unfinished = job !== undefined && !hasEnded(job)
-  // The kubelet's new version shows that an earlier pod has done the work.
-  const running = pods.filter(
-    (pod) => mayRun(pod) && !(isUnschedulable(pod) && changedVersion(work)),
-  )
-  const { reboot } = reconcile.rules(work.plan)
-  // A machine may boot so quickly that the node is never seen NotReady.
-  const boot = reboot === 'Off' ? key : `${key} ${node.bootID}`
+  if (started.work.provenAt !== undefined) return undefined
+  const boot = bootOf(started, reconcile)
   watchReadiness(started, boot, reconcile)
-  const problem = node.ready === 'True' ? controlPlaneProblem(started, reconcile) : undefined
-  if (problem?.state === 'MayBeReplaced') return waiting(problem.message)
-  const unavailable =
-    node.ready === 'True' ? problem?.message : `the node is not Ready (Ready=${node.ready})`
-  if (unavailable !== undefined) {
-    const end =
-      timers.peek('waitsForEnd', key) === undefined
-        ? failIfOverdue(started, reconcile)
-        : failIfUnavailableAgain(started, unavailable, reconcile)
-    return (
-      end ??
-      releaseIfStillNotReady(started, reconcile) ??
-      failIfLeftNotReady(started, reconcile) ??
-      waitingForRecovery(started, unavailable, reconcile)
-    )
-  }
-  if (!changedVersion(work) && !hasHeartbeatSince(node, reconcile, started.since))
-    return failIfOverdue(started, reconcile) ?? waiting('waiting for a new heartbeat from the node')
-  timers.since('readyAtTarget', boot)
-  // The wait starts when the node is first seen upgraded with no pod running. A later pod of the
-  // Job finds nothing to do, and does not restart the timer.
-  if (running.length > 0 && timers.peek('verified', boot) === undefined)
-    return (
-      stopOverdueJob(started, reconcile) ??
-      failIfOverdue(started, reconcile) ??
-      waitingForPod(started, running, reconcile)
-    )
+  const away = awaitAvailability(started, reconcile) ?? awaitFirstHeartbeat(started, reconcile)
+  if (away !== undefined) return away
+  reconcile.timers.keepRunning('readyAtTarget', boot)
+  const busy = awaitUpgradePod(started, reconcile)
+  if (busy !== undefined) return busy
   // The next stage needs the result, which arrives during the wait below.
   probeUpgradedNode(started, reconcile)
-  const reboots = pendingRebootMs(started) > 0
-  const standbyMs = pendingStandbyMs(started)
-  const stable = Math.max(requiredReadyMs(started, reconcile), standbyMs)
+  return awaitStability(started, reconcile) ?? windDownJob(started, reconcile)
+}
+
+const awaitAvailability: Stage<StartedUpgrade> = (started, reconcile) => {
+  const { ready } = started.node
+  if (ready !== 'True')
+    return handleUnavailable(started, `the node is not Ready (Ready=${ready})`, reconcile)
+  const problem = controlPlaneProblem(started, reconcile)
+  if (problem === undefined) return undefined
+  if (problem.state === 'MayBeReplaced') return waiting(problem.message)
+  return handleUnavailable(started, problem.message, reconcile)
+}
+
+function handleUnavailable(started: StartedUpgrade, why: string, reconcile: Reconcile): NodeReport {
+  const wasVerified = reconcile.timers.peek('waitsForEnd', started.key) !== undefined
+  const overdue = wasVerified
+    ? failIfUnavailableAgain(started, why, reconcile)
+    : failIfOverdue(started, reconcile)
+  return (
+    overdue ??
+    releaseIfStillNotReady(started, reconcile) ??
+    failIfLeftNotReady(started, reconcile) ??
+    waitingForRecovery(started, why, reconcile)
+  )
+}
+
+const awaitFirstHeartbeat: Stage<StartedUpgrade> = (started, reconcile) => {
+  if (changedVersion(started.work)) return undefined
+  if (hasHeartbeatSince(started.node, reconcile, started.since)) return undefined
+  return failIfOverdue(started, reconcile) ?? waiting('waiting for a new heartbeat from the node')
+}
+
+/** The time to stay Ready starts when the node is first seen upgraded with no pod running. */
+const awaitUpgradePod: Stage<StartedUpgrade> = (started, reconcile) => {
+  const running = runningPods(started)
+  if (running.length === 0) return undefined
+  // A later pod of the Job finds nothing to do, and does not restart the timer.
+  if (reconcile.timers.peek('verified', bootOf(started, reconcile)) !== undefined) return undefined
+  return (
+    stopOverdueJob(started, reconcile) ??
+    failIfOverdue(started, reconcile) ??
+    waitingForPod(started, running, reconcile)
+  )
+}
+
+const awaitStability: Stage<StartedUpgrade> = (started, reconcile) => {
+  const { now, timers } = reconcile
+  const boot = bootOf(started, reconcile)
+  const stableMs = Math.max(requiredReadyMs(started, reconcile), pendingStandbyMs(started))
   const podsEndedAt = timers.since('verified', boot).mono
-  const observedMs = reboots ? 0 : observedByPayloadMs(started, boot, reconcile)
-  const ready = podsEndedAt + stable - observedMs
-  if (!timers.elapsed('verified', boot, stable - observedMs)) {
-    const message =
-      `the node runs ${node.kubeletVersion} and must stay Ready for ${stable / 1000} s` +
-      (reboots ? ', because the upgrade Job may have scheduled a reboot' : '') +
-      (standbyMs > 0 ? ', unless the payload reports that it will not roll back' : '')
-    const usual = blocker('Verifying', message, { retryAt: now.wall + ready - now.mono })
+  const observedMs =
+    pendingRebootMs(started) > 0 ? 0 : observedByPayloadMs(started, boot, reconcile)
+  const stableAt = podsEndedAt + stableMs - observedMs
+  if (!timers.elapsed('verified', boot, stableMs - observedMs)) {
+    const retryAt = now.wall + stableAt - now.mono
+    const usual = blocker('Verifying', stayReadyText(started, stableMs), { retryAt })
     return inPhase('Verifying', withPodObstacle(usual, started, reconcile))
   }
-  // A machine that has just gone down still shows Ready, and any script may end with a reboot.
-  const mayBeDown = reboots || standbyMs > 0 || (!work.kubernetes && work.disruptive)
-  if (mayBeDown && !hasHeartbeatSince(node, reconcile, ready))
+  // A machine that has just gone down still shows Ready.
+  if (mayGoDown(started) && !hasHeartbeatSince(started.node, reconcile, stableAt))
     return waiting('waiting for a new heartbeat from the node')
-  if (running.some((pod) => pod.phase === 'Running' && !pod.deleting) && unfinished)
-    return stopOverdueJob(started, reconcile) ?? waitingForPod(started, running, reconcile)
-  if (unfinished && running.length === 0 && hasAllItsPods(job, pods)) return undefined
-  if (unfinished && !job.suspend && !job.deleting) {
-    // The node is verified, so the Job's next pod would have nothing to do. A suspended Job would
-    // look like a failure.
-    reconcile.step(node.name, [
-      changedVersion(work)
-        ? { do: 'endJob', job: jobRef(job) }
-        : { do: 'suspendJob', job: jobRef(job), unshield: true },
-    ])
-    return waiting('the node is upgraded; stopping the upgrade Job')
-  }
-  if (running.length > 0 || (unfinished && !job.suspended))
-    return (
-      failIfOverdue(started, reconcile) ??
-      waiting('waiting for the last pod of the upgrade Job to finish')
-    )
   return undefined
 }
+
+const stayReadyText = (started: StartedUpgrade, stableMs: number): string =>
+  `the node runs ${started.node.kubeletVersion} and must stay Ready for ${stableMs / 1000} s` +
+  (pendingRebootMs(started) > 0 ? ', because the upgrade Job may have scheduled a reboot' : '') +
+  (pendingStandbyMs(started) > 0 ? ', unless the payload reports that it will not roll back' : '')
+
+function mayGoDown(started: StartedUpgrade): boolean {
+  if (pendingRebootMs(started) > 0 || pendingStandbyMs(started) > 0) return true
+  // Any script may end with a reboot.
+  return !started.work.kubernetes && started.work.disruptive
+}
+
+/** The node is verified, but is not done while its Job could still run something on it. */
+const windDownJob: Stage<StartedUpgrade> = (started, reconcile) => {
+  const { job, pods } = started
+  const running = runningPods(started)
+  const isIdle = running.length === 0
+  if (job === undefined || hasEnded(job))
+    return isIdle ? undefined : awaitLastPod(started, reconcile)
+  if (running.some((pod) => pod.phase === 'Running' && !pod.deleting))
+    return stopOverdueJob(started, reconcile) ?? waitingForPod(started, running, reconcile)
+  if (isIdle && hasAllItsPods(job, pods)) return undefined
+  if (!job.suspend && !job.deleting) return stopNeedlessJob(started, job, reconcile)
+  if (isIdle && job.suspended) return undefined
+  return awaitLastPod(started, reconcile)
+}
+
+/** The Job's next pod would have nothing to do. A suspended Job would look like a failure. */
+function stopNeedlessJob(
+  { node, work }: StartedUpgrade,
+  job: JobView,
+  reconcile: Reconcile,
+): NodeReport {
+  reconcile.step(node.name, [
+    changedVersion(work)
+      ? { do: 'endJob', job: jobRef(job) }
+      : { do: 'suspendJob', job: jobRef(job), unshield: true },
+  ])
+  return waiting('the node is upgraded; stopping the upgrade Job')
+}
+
+const awaitLastPod = (started: StartedUpgrade, reconcile: Reconcile): NodeReport =>
+  failIfOverdue(started, reconcile) ??
+  waiting('waiting for the last pod of the upgrade Job to finish')
 
 /** Time for a network plugin to recover, also if its chart has to go back first. */
 const RECOVERY_MS = 180_000
@@ -181,7 +230,7 @@ export const requireEndGatesAndHooks: Stage<StartedUpgrade> = (started, reconcil
   // The policy required neither at the claim. An edit applies from the next node on.
   if (work.provenAt !== undefined || work.gated !== true) return undefined
   const progress = requireNodeEndGates(started, reconcile) ?? requireAfterHooks(started, reconcile)
-  if (progress !== undefined) reconcile.timers.since('waitsForEnd', started.key)
+  if (progress !== undefined) reconcile.timers.keepRunning('waitsForEnd', started.key)
   return progress
 }
 

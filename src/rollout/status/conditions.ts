@@ -258,45 +258,44 @@ function waitsForOpening(first: Blocker | undefined, { rollouts }: Reconcile): b
 }
 
 function kstatusConditions(
-  { rollout, stalled, counts, failure, report, upcoming }: Progress,
+  progress: Progress,
   complete: WantedCondition,
   reconcile: Reconcile,
 ): WantedCondition[] {
-  const done = complete.status === 'True'
-  const unready = done ? (heldWithoutPolicy(upcoming) ?? unreadyOf(rollout)) : undefined
-  if (unready !== undefined) return unreadyConditions(unready, nodesDone(counts, rollout))
-  const doneReason = counts.selected === 0 ? 'NoMatchingNodes' : complete.reason
-  const stuck = !done && (stalled !== undefined || failure !== undefined)
+  const { rollout, counts, report, upcoming } = progress
+  const tally = nodesDone(counts, rollout)
+  if (complete.status === 'True') {
+    const unready = heldWithoutPolicy(upcoming) ?? unreadyOf(rollout)
+    if (unready !== undefined) return unreadyConditions(unready, tally)
+    return readyConditions(counts.selected === 0 ? 'NoMatchingNodes' : complete.reason, tally)
+  }
+  const stuck = whyStuck(progress)
+  if (stuck !== undefined) return unreadyConditions(stuck, tally)
   // Without the conditions kstatus reports the Plan as current. Otherwise tools such as Flux would
   // wait for it until the window opens. With a soak, that is what they should do.
-  const isIdle = !done && !stuck && counts.inFlight === 0
+  const isIdle = counts.inFlight === 0
   if (isIdle && !hasSoak(rollout) && waitsForOpening(report.blockers[0], reconcile)) return []
-  // A stop by the policy is more informative than the last failure.
-  const exceeded = stalled?.reason === 'MaxFailuresExceeded'
-  const reason = failure !== undefined && !exceeded ? 'NodeFailed' : (stalled?.reason ?? 'Stalled')
-  const why = (exceeded ? undefined : failure) ?? stalled?.message ?? ''
-  const progress = nodesDone(counts, rollout)
-  return [
-    {
-      type: 'Ready',
-      status: done ? 'True' : 'False',
-      reason: done ? doneReason : stuck ? reason : complete.reason,
-      message: done ? progress : stuck ? why : complete.message,
-    },
-    {
-      type: 'Reconciling',
-      status: done || stuck ? 'False' : 'True',
-      reason: done ? doneReason : stuck ? reason : 'Progressing',
-      message: progress,
-    },
-    {
-      type: 'Stalled',
-      status: stuck ? 'True' : 'False',
-      reason: stuck ? reason : done ? doneReason : 'Progressing',
-      message: stuck ? why : '',
-    },
-  ]
+  return progressingConditions(complete, tally)
 }
+
+function whyStuck({ stalled, failure }: Progress): Unready | undefined {
+  // A stop by the policy is more informative than the last failure.
+  if (failure !== undefined && stalled?.reason !== 'MaxFailuresExceeded')
+    return { reason: 'NodeFailed', message: failure, isStuck: true }
+  return stalled && { reason: stalled.reason, message: stalled.message, isStuck: true }
+}
+
+const readyConditions = (reason: string, progress: string): WantedCondition[] => [
+  { type: 'Ready', status: 'True', reason, message: progress },
+  { type: 'Reconciling', status: 'False', reason, message: progress },
+  { type: 'Stalled', status: 'False', reason, message: '' },
+]
+
+const progressingConditions = (complete: WantedCondition, progress: string): WantedCondition[] => [
+  { type: 'Ready', status: 'False', reason: complete.reason, message: complete.message },
+  { type: 'Reconciling', status: 'True', reason: 'Progressing', message: progress },
+  { type: 'Stalled', status: 'False', reason: 'Progressing', message: '' },
+]
 
 /** The Plan has stopped following its channel, and has no policy whose webhooks could be told. */
 function heldWithoutPolicy(upcoming: Progress['upcoming']): Unready | undefined {

@@ -141,71 +141,112 @@ function notificationsOf(
   stall: Progress['stalled'],
   reconcile: Reconcile,
 ): readonly Occurrence[] {
-  const { rollout, counts, awaitingLabel } = progress
-  const found: Occurrence[] = []
-  const { done, selected, inFlight, failed } = counts
-  const { version, stepping } = rollout
+  const { rollout } = progress
   // The request may count as served before the last notification is delivered.
   const isRollback = rollout.rollingBack !== undefined || delivered.rollback === true
-  const subject = isRollback ? `rollback to ${version}` : `rollout of ${version}`
-  const change = isRestartPlan(rollout.plan) ? 'restarted' : 'upgraded'
-  const tally = `${done} of ${selected} nodes ${isRollback ? 'done' : change}`
-  if (done + inFlight + failed > 0)
-    found.push({
-      key: 'RolloutStarted',
-      event: 'RolloutStarted',
-      text:
-        `${subject}${stepping === undefined ? '' : ` (an intermediate version, target ${stepping.target})`} ` +
-        `started, ${tally}`,
-    })
-  for (const wave of wavesDone(rollout))
-    found.push({
-      key: `WaveDone/${wave}`,
-      event: 'WaveDone',
-      text: `wave "${wave}" is complete, ${tally}`,
-      about: { wave },
-    })
-  const approval = waveToApprove(rollout, reconcile)
-  if (approval !== undefined) {
-    const { wave, found: cause } = approval
-    const { message } = cause
-    found.push({
-      key: `ApprovalNeeded/${wave}`,
-      event: 'ApprovalNeeded',
-      text: message,
-      about: { wave, message },
-      blocker: cause,
-    })
-  }
-  found.push(...failuresOf(rollout, reconcile))
-  // The blocker of a stalled rollout may change with each drain. After the first notification,
-  // report only blockers that need manual action.
-  const isSent =
-    delivered.stall !== undefined &&
-    (stall?.reason === delivered.stall || stall?.endedBy !== 'person')
-  if (stall !== undefined && !isSent) {
-    const { reason, message } = stall
-    found.push({
-      key: `RolloutStalled/${delivered.stalls + 1}`,
-      event: 'RolloutStalled',
-      text: `${isRollback ? 'rollback' : 'rollout'} is stalled with ${tally}: ${reason}: ${message}`,
-      about: { reason, message },
-      failedNode: failedNodeBehind(stall),
-      blocker: stall,
-    })
-  }
-  // An intermediate version does not complete the rollout.
-  if (selected > 0 && done === selected && stepping === undefined && awaitingLabel.length === 0)
-    found.push({
-      key: 'RolloutComplete',
-      event: 'RolloutComplete',
-      text: `${subject} is complete, ${tally}`,
-    })
+  const wording = isRollback ? rollbackWording(progress) : rolloutWording(progress)
+  const found = [
+    startOf(progress, wording),
+    ...wavesDone(rollout).map((wave) => endOfWave(wave, wording)),
+    approvalNeeded(rollout, reconcile),
+    ...failuresOf(rollout, reconcile),
+    unreportedStall(stall, delivered, wording),
+    completionOf(progress, wording),
+  ].filter((occurrence) => occurrence !== undefined)
   if (!isRollback) return found
   return found.map((occurrence) => ({
     ...occurrence,
     about: { ...occurrence.about, rollback: true },
   }))
+}
+
+interface Wording {
+  readonly noun: 'rollout' | 'rollback'
+  readonly subject: string
+  readonly tally: string
+}
+
+const rollbackWording = ({ rollout, counts }: Progress): Wording => ({
+  noun: 'rollback',
+  subject: `rollback to ${rollout.version}`,
+  tally: `${counts.done} of ${counts.selected} nodes done`,
+})
+
+function rolloutWording({ rollout, counts }: Progress): Wording {
+  const change = isRestartPlan(rollout.plan) ? 'restarted' : 'upgraded'
+  return {
+    noun: 'rollout',
+    subject: `rollout of ${rollout.version}`,
+    tally: `${counts.done} of ${counts.selected} nodes ${change}`,
+  }
+}
+
+function startOf(
+  { rollout: { stepping }, counts }: Progress,
+  { subject, tally }: Wording,
+): Occurrence | undefined {
+  if (counts.done + counts.inFlight + counts.failed === 0) return undefined
+  const step = stepping === undefined ? '' : ` (an intermediate version, target ${stepping.target})`
+  return {
+    key: 'RolloutStarted',
+    event: 'RolloutStarted',
+    text: `${subject}${step} started, ${tally}`,
+  }
+}
+
+const endOfWave = (wave: string, { tally }: Wording): Occurrence => ({
+  key: `WaveDone/${wave}`,
+  event: 'WaveDone',
+  text: `wave "${wave}" is complete, ${tally}`,
+  about: { wave },
+})
+
+function approvalNeeded(rollout: Rollout, reconcile: Reconcile): Occurrence | undefined {
+  const approval = waveToApprove(rollout, reconcile)
+  if (approval === undefined) return undefined
+  const { wave, found } = approval
+  return {
+    key: `ApprovalNeeded/${wave}`,
+    event: 'ApprovalNeeded',
+    text: found.message,
+    about: { wave, message: found.message },
+    blocker: found,
+  }
+}
+
+function unreportedStall(
+  stall: Progress['stalled'],
+  delivered: Delivered,
+  { noun, tally }: Wording,
+): Occurrence | undefined {
+  if (stall === undefined || stall.reason === delivered.stall) return undefined
+  // The blocker of a stalled rollout may change with each drain. After the first notification,
+  // report only blockers that need manual action.
+  if (delivered.stall !== undefined && stall.endedBy !== 'person') return undefined
+  const { reason, message } = stall
+  return {
+    key: `RolloutStalled/${delivered.stalls + 1}`,
+    event: 'RolloutStalled',
+    text: `${noun} is stalled with ${tally}: ${reason}: ${message}`,
+    about: { reason, message },
+    failedNode: failedNodeBehind(stall),
+    blocker: stall,
+  }
+}
+
+function completionOf(
+  { rollout, counts, awaitingLabel }: Progress,
+  { subject, tally }: Wording,
+): Occurrence | undefined {
+  if (counts.selected === 0 || counts.done !== counts.selected) return undefined
+  if (awaitingLabel.length > 0) return undefined
+  // An intermediate version does not complete the rollout.
+  if (rollout.stepping !== undefined) return undefined
+  return {
+    key: 'RolloutComplete',
+    event: 'RolloutComplete',
+    text: `${subject} is complete, ${tally}`,
+  }
 }
 
 function failedNodeBehind(stall: NonNullable<Progress['stalled']>): string | undefined {

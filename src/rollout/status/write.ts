@@ -3,7 +3,7 @@
  * changed. Not called while the persisted state has to be written first (`plan-state.ts`).
  */
 import { isDeepStrictEqual } from 'node:util'
-import { ADDED_STATUS_FIELDS, type PlanStatus } from '../../api/plan/plan.ts'
+import { ADDED_STATUS_FIELDS, type PlanCondition, type PlanStatus } from '../../api/plan/plan.ts'
 import { isSystemAgentPlan } from '../../api/plan/rancher.ts'
 import { overnightWarning } from '../../suc/window.ts'
 import type { Action } from '../reconcile/decision.ts'
@@ -150,57 +150,89 @@ const leadingKey = (leading: PlanStatus['leadingHold']) => [
 
 /** SUC's events, with our own messages. */
 function eventsOf(rollout: Rollout, status: PlanStatus): Action[] {
-  const events: Action[] = []
-  const add = (type: 'Normal' | 'Warning', reason: string, message: string) =>
-    events.push(planEvent(rollout.ref, type, reason, message))
-  const { generation } = rollout.plan.metadata
-  const overnight =
-    rollout.plan.spec.window === undefined ? undefined : overnightWarning(rollout.plan.spec.window)
-  if (overnight !== undefined && rollout.plan.status.observedGeneration !== generation)
-    add('Warning', 'OvernightWindow', overnight)
-  for (const type of ['Validated', 'LatestResolved', 'Complete']) {
-    const condition = status.conditions.find((candidate) => candidate.type === type)
-    if (condition === undefined) continue
-    const before = rollout.plan.status.conditions.find((other) => other.type === condition.type)
-    const changed =
-      before?.status !== condition.status || (before.reason ?? '') !== (condition.reason ?? '')
-    const message = condition.message ?? ''
-    if (condition.type === 'Validated' && changed) {
-      if (condition.status === 'True') add('Normal', 'Validated', 'Plan is valid')
-      else add('Warning', 'ValidateFailed', `Failed to validate plan: ${message}`)
-    }
-    if (condition.type === 'LatestResolved') {
-      if (condition.status === 'True' && rollout.plan.status.latestVersion !== rollout.version)
-        add(
-          'Normal',
-          'Resolved',
-          `Resolved latest version from Spec.${condition.reason}: ${rollout.version}`,
-        )
-      if (rollout.versionProblem?.failed === true && before?.message !== condition.message)
-        add('Warning', 'ResolveFailed', message)
-    }
-    // If no node needs an upgrade, a Plan stays complete when its version changes.
-    const done =
-      condition.reason === 'Complete' && rollout.plan.status.latestVersion !== rollout.version
-    if (condition.type === 'Complete' && (changed || done)) {
-      if (condition.reason === 'Complete')
-        add(
-          'Normal',
-          'Complete',
-          `Jobs complete for version ${rollout.version}. Hash: ${rollout.hash}`,
-        )
-      const isOver = condition.reason === 'Complete' || condition.reason === 'DisabledByRancher'
-      if (isOver && rollout.selected.size + rollout.leftOut.length === 0)
-        add(isSystemAgentPlan(rollout.plan) ? 'Normal' : 'Warning', 'NoMatchingNodes', message)
-      if (condition.reason === 'SyncJob')
-        add(
-          'Normal',
-          'SyncJob',
-          `Jobs synced for version ${rollout.version}. Hash: ${rollout.hash}`,
-        )
-      else if (!['Complete', 'NotReady', 'JobFailed'].includes(condition.reason ?? ''))
-        add('Normal', 'Waiting', `${condition.reason}: ${message}`)
-    }
+  const eventsFor = (type: string, events: ConditionEvents): Action[] => {
+    const condition = conditionIn(status, type)
+    if (condition === undefined) return []
+    return events(rollout, condition, conditionIn(rollout.plan.status, type))
   }
+  return [
+    ...windowEvents(rollout),
+    ...eventsFor('Validated', validationEvents),
+    ...eventsFor('LatestResolved', resolutionEvents),
+    ...eventsFor('Complete', completionEvents),
+  ]
+}
+
+type ConditionEvents = (
+  rollout: Rollout,
+  condition: PlanCondition,
+  before: PlanCondition | undefined,
+) => Action[]
+
+const conditionIn = ({ conditions }: PlanStatus, type: string): PlanCondition | undefined =>
+  conditions.find((condition) => condition.type === type)
+
+const meansTheSame = (condition: PlanCondition, before: PlanCondition | undefined): boolean =>
+  before?.status === condition.status && (before.reason ?? '') === (condition.reason ?? '')
+
+const hasNewVersion = ({ plan, version }: Rollout): boolean => plan.status.latestVersion !== version
+
+/** Warns once for each edit of the Plan. */
+function windowEvents({ plan, ref }: Rollout): Action[] {
+  if (plan.spec.window === undefined) return []
+  const warning = overnightWarning(plan.spec.window)
+  if (warning === undefined) return []
+  if (plan.status.observedGeneration === plan.metadata.generation) return []
+  return [planEvent(ref, 'Warning', 'OvernightWindow', warning)]
+}
+
+const validationEvents: ConditionEvents = ({ ref }, condition, before) => {
+  if (meansTheSame(condition, before)) return []
+  if (condition.status === 'True') return [planEvent(ref, 'Normal', 'Validated', 'Plan is valid')]
+  const message = `Failed to validate plan: ${condition.message ?? ''}`
+  return [planEvent(ref, 'Warning', 'ValidateFailed', message)]
+}
+
+const resolutionEvents: ConditionEvents = (rollout, condition, before) => {
+  const events: Action[] = []
+  if (condition.status === 'True' && hasNewVersion(rollout)) {
+    const message = `Resolved latest version from Spec.${condition.reason}: ${rollout.version}`
+    events.push(planEvent(rollout.ref, 'Normal', 'Resolved', message))
+  }
+  if (rollout.versionProblem?.failed === true && before?.message !== condition.message)
+    events.push(planEvent(rollout.ref, 'Warning', 'ResolveFailed', condition.message ?? ''))
   return events
+}
+
+const completionEvents: ConditionEvents = (rollout, condition, before) => {
+  const { ref, version, hash } = rollout
+  const { reason, message = '' } = condition
+  // If no node needs an upgrade, a Plan stays complete when its version changes.
+  const isCompleteAgain = reason === 'Complete' && hasNewVersion(rollout)
+  if (meansTheSame(condition, before) && !isCompleteAgain) return []
+  const waiting = planEvent(ref, 'Normal', 'Waiting', `${reason}: ${message}`)
+  switch (reason) {
+    case 'NotReady':
+    case 'JobFailed':
+      return []
+    case 'SyncJob':
+      return [
+        planEvent(ref, 'Normal', 'SyncJob', `Jobs synced for version ${version}. Hash: ${hash}`),
+      ]
+    case 'Complete':
+      return [
+        planEvent(ref, 'Normal', 'Complete', `Jobs complete for version ${version}. Hash: ${hash}`),
+        ...noNodesEvents(rollout, message),
+      ]
+    case 'DisabledByRancher':
+      return [...noNodesEvents(rollout, message), waiting]
+    default:
+      return [waiting]
+  }
+}
+
+function noNodesEvents({ ref, plan, selected, leftOut }: Rollout, message: string): Action[] {
+  if (selected.size + leftOut.length > 0) return []
+  const type = isSystemAgentPlan(plan) ? 'Normal' : 'Warning'
+  return [planEvent(ref, type, 'NoMatchingNodes', message)]
 }

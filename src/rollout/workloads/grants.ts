@@ -20,7 +20,7 @@ const allGrants = (reconcile: Reconcile): Map<WorkloadID, Grants> =>
       const [id = '', uid = ''] = subject.split(' ')
       const at = timers.peek('evictionGranted', subject)?.mono ?? now.mono
       getOrSet(all, id, () => new Map()).set(uid, at)
-      if (now.mono - at < GRANT_MS) timers.since('evictionGranted', subject)
+      if (now.mono - at < GRANT_MS) timers.keepRunning('evictionGranted', subject)
     }
     return all
   })

@@ -69,7 +69,7 @@ export function recordMoves(
 ): void {
   const before = work.moved ?? { at: stampNow(reconcile), ready: {} }
   const moved = { ...before, ready: { ...before.ready, ...ready } }
-  reconcile.timers.since('recordingMoves', node.name)
+  reconcile.timers.keepRunning('recordingMoves', node.name)
   reconcile.step(node.name, [patchWork(node, { ...work, moved })])
 }
 

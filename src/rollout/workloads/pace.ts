@@ -201,7 +201,7 @@ function paceWithoutReplacement(
   const hasBudget = own.some((candidate) => budgetsFor(candidate, budgets).length > 0)
   if (pod?.isDetached !== true || another !== undefined || !hasBudget)
     return { next: 'Interrupt', pods: own, why }
-  timers.since('detachedInVain', pod.uid)
+  timers.keepRunning('detachedInVain', pod.uid)
   return { next: 'Reattach', pod }
 }
 

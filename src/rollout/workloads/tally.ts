@@ -84,41 +84,69 @@ const seenForMs = (
   { timers }: Reconcile,
 ): number => at - timers.since(kind, subject).mono
 
-function replacementsOf(counts: Omit<Tally, 'replacements'>, reconcile: Reconcile): Replacements {
-  const { id, pods, steady, unlisted } = counts
-  const missing = counts.expected - counts.ready
-  if (missing <= 0) return { are: 'NotNeeded' }
-  const moves = movesOf(id, reconcile)
-  const alive = pods.filter(
-    ({ isDetached, condition }) => !isDetached && condition.is !== 'Terminating',
-  )
-  const unready = alive.filter((pod) => !steady.includes(pod))
-  // Creation times are rounded down, and the stamp is only close to the API server's clock.
-  const since = crashesOnTarget(id, reconcile) ? 0 : (moves[0]?.at ?? 0) - CLOCK_MARGIN_MS
+type Counts = Omit<Tally, 'replacements'>
+
+function replacementsOf(counts: Counts, reconcile: Reconcile): Replacements {
+  if (counts.ready >= counts.expected) return { are: 'NotNeeded' }
+  const unready = counts.pods.filter((pod) => isReplica(pod) && !counts.steady.includes(pod))
+  const since = replacedSince(counts.id, reconcile)
   const created = unready.filter(({ createdAt }) => createdAt >= since)
-  const failing = created.filter(({ condition }) => condition.is === 'Failing')
-  const unschedulable = created.filter(({ condition }) => condition.is === 'Unschedulable')
-  const waiting: Replacements =
-    failing.length > 0
-      ? { are: 'Failing', pods: failing }
-      : { are: 'Starting', pods: created.length > 0 ? created : unready }
 
-  const isStarting = created.length > failing.length + unschedulable.length
-  // A pod that is terminating still uses its quota, and its place under an anti-affinity.
-  const isMakingRoom = pods.some(
-    (pod) => pod.condition.is === 'Terminating' && moves.some(({ node }) => node.name === pod.node),
-  )
-  if (isStarting || isMakingRoom || counts.serving.length > steady.length) return waiting
+  const why = whyUnplaced(counts, created, reconcile)
+  if (why !== undefined) return { are: 'Unplaced', why }
+  if (created.some(isFailing)) return { are: 'Failing', pods: created.filter(isFailing) }
+  return { are: 'Starting', pods: created.length > 0 ? created : unready }
+}
 
-  const existing = alive.length + (unlisted?.ready ?? 0) + (unlisted?.starting ?? 0)
-  const uncreated = Math.max(0, counts.desired - existing)
+/** The workload's controller counts the pod. */
+const isReplica = ({ isDetached, condition }: WorkloadPod): boolean =>
+  !isDetached && condition.is !== 'Terminating'
+
+const isFailing = ({ condition }: WorkloadPod): boolean => condition.is === 'Failing'
+
+const isUnschedulable = ({ condition }: WorkloadPod): boolean => condition.is === 'Unschedulable'
+
+/** Pods that were created since this time count as replacements. */
+function replacedSince(id: WorkloadID, reconcile: Reconcile): number {
+  if (crashesOnTarget(id, reconcile)) return 0
+  // Creation times are rounded down, and the stamp is only close to the API server's clock.
+  return (movesOf(id, reconcile)[0]?.at ?? 0) - CLOCK_MARGIN_MS
+}
+
+/** Returns undefined while a missing pod may still find a place. */
+function whyUnplaced(
+  counts: Counts,
+  created: readonly WorkloadPod[],
+  reconcile: Reconcile,
+): string | undefined {
+  const isStarting = created.some((pod) => !isFailing(pod) && !isUnschedulable(pod))
+  const isSettling = counts.serving.length > counts.steady.length
+  if (isStarting || isSettling || isMakingRoom(counts, reconcile)) return undefined
+
+  const unschedulable = created.filter(isUnschedulable)
   // A StatefulSet creates no pod while an earlier one fails.
-  const unplaced = unschedulable.length + (failing.length > 0 ? 0 : uncreated)
-  if (unplaced < missing) return waiting
+  const uncreated = created.some(isFailing) ? 0 : countUncreated(counts)
+  if (unschedulable.length + uncreated < counts.expected - counts.ready) return undefined
+
   const [first] = unschedulable
   const neededMs = first === undefined ? UNCREATED_MS : UNSCHEDULABLE_MS
-  if (seenForMs('unplaced', `${id} ${neededMs}`, counts, reconcile) < neededMs) return waiting
-  return { are: 'Unplaced', why: first === undefined ? 'no new pod is created' : podText(first) }
+  if (seenForMs('unplaced', `${counts.id} ${neededMs}`, counts, reconcile) < neededMs)
+    return undefined
+  return first === undefined ? 'no new pod is created' : podText(first)
+}
+
+/** A pod that is terminating still uses its quota, and its place under an anti-affinity. */
+function isMakingRoom({ id, pods }: Counts, reconcile: Reconcile): boolean {
+  const moves = movesOf(id, reconcile)
+  return pods.some(
+    (pod) => pod.condition.is === 'Terminating' && moves.some(({ node }) => node.name === pod.node),
+  )
+}
+
+function countUncreated({ desired, pods, unlisted }: Counts): number {
+  const existing =
+    pods.filter(isReplica).length + (unlisted?.ready ?? 0) + (unlisted?.starting ?? 0)
+  return Math.max(0, desired - existing)
 }
 
 function podText({ name, node, condition }: WorkloadPod): string {

@@ -6,7 +6,6 @@ import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import type { Work } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { plural, upToFive } from '../../../base/text.ts'
-import { evictionGraceSeconds } from '../../../suc/drain.ts'
 import { upToThree } from '../../reconcile/events.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
@@ -14,21 +13,19 @@ import type { DrainPod } from '../../reconcile/questions.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { isDetachedPod } from '../../workloads/identity.ts'
 import { podName } from './filters.ts'
-import { endedBy, findEvictionObstacles, isLasting, type EvictionObstacle } from './obstacles.ts'
-import { askForPods, drainOptionsOf, listDrainPods } from './list-pods.ts'
+import { findEvictionObstacles, isLasting, type EvictionObstacle } from './obstacles.ts'
+import {
+  askForPods,
+  drainOptionsOf,
+  listDrainPods,
+  type ListedPods,
+  type UnlistedPods,
+} from './list-pods.ts'
 import { type Protection, protectWorkloads } from './protect.ts'
-import type { Completing } from './rules.ts'
+import type { Completing, RuledVerdict } from './rules.ts'
+import { EVICTION_RETRY_MS, evictPods, lastAnswerFor } from './send-evictions.ts'
 import { longGracePeriod, stuckPod } from './terminating.ts'
 import { drainLimitMs } from './time-limit.ts'
-
-/** kubectl waits this long after a refused eviction. */
-const EVICTION_RETRY_MS = 5000
-
-/**
- * While a budget's status allows no disruption, an eviction is refused. It is still retried at this
- * interval.
- */
-const EVICTION_BLOCKED_RETRY_MS = 60_000
 
 const VIEW_POLL_MS = 2000
 
@@ -46,8 +43,6 @@ const DONE_MAX_AGE_MS = 60_000
  * the pods are read less often.
  */
 const LONG_DRAIN_MS = 300_000
-
-const MAX_EVICTIONS_PER_RECONCILE = 20
 
 /**
  * A timed-out drain fails when its pods could not be read for this long. An API server that
@@ -75,113 +70,169 @@ export type DrainProgress =
   /** The drain has timed out, and pods remain. */
   | { readonly is: 'overdue'; readonly message: string }
 
+/** What the drain's time limit means now. With `drain.onTimeout: Proceed`, it fails no drain. */
+type Timeout = 'NotReached' | 'Fails' | 'Proceeds'
+
+/** The pods that remain in this reconcile, and what happens to them. */
+interface Round {
+  readonly left: readonly DrainPod[]
+  /** They are next in order, and their workloads can spare them. */
+  readonly evictable: readonly DrainPod[]
+  /** They are next in order, and may run to completion. */
+  readonly completing: readonly Completing[]
+  /** No other pod is next in order. */
+  readonly isOnlyCompleting: boolean
+  readonly obstacles: readonly EvictionObstacle[]
+  readonly protection: Protection
+  readonly budgetsUnread: string | undefined
+}
+
+const inProgress = (...blockers: Blocker[]): DrainProgress => ({ is: 'inProgress', blockers })
+
 export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgress {
-  const { rollout, node, since } = draining
-  const { cluster, now } = reconcile
-  const options = drainOptionsOf(rollout, node)
-  const inProgress = (...blockers: Blocker[]): DrainProgress => ({ is: 'inProgress', blockers })
-  const proceeds = rollout.rules.drain.onTimeout === 'Proceed'
-  const over = hasTimedOut(draining, reconcile)
-  const listing = listDrainPods(
-    rollout,
-    node,
-    { since, startedAtMs: draining.startedAtMs, over },
-    reconcile,
-  )
-  if (!listing.ok) {
-    const lost =
-      listing.failed &&
-      reconcile.timers.elapsed('podsUnreadable', `${rollout.key} ${node.uid}`, UNREADABLE_MS)
-    if (lost && over && !proceeds)
-      return { is: 'overdue', message: `the drain timed out; ${listing.blocker.message}` }
-    return inProgress((listing.failed ? undefined : lastReported(rollout, node)) ?? listing.blocker)
-  }
-  const { verdicts, refused, budgets, budgetsUnread } = listing
-  if (refused.length > 0) {
+  const { rollout, node, since, startedAtMs } = draining
+  const timeout = timeoutOf(draining, reconcile)
+  const over = timeout !== 'NotReached'
+  const listing = listDrainPods(rollout, node, { since, startedAtMs, over }, reconcile)
+  if (!listing.ok) return awaitListing(draining, listing, timeout, reconcile)
+  if (listing.refused.length > 0) {
     askForPods(node, EVICTION_RETRY_MS, reconcile)
-    if (over && !proceeds)
-      return { is: 'overdue', message: `the drain timed out; ${refused.join('; ')}` }
-    return inProgress(blocker('DrainImpossible', refused.join('; ')))
+    const why = listing.refused.join('; ')
+    if (timeout === 'Fails') return { is: 'overdue', message: `the drain timed out; ${why}` }
+    return inProgress(blocker('DrainImpossible', why))
   }
-  const remaining = verdicts.filter(
-    ({ action }) => action === 'evict' || action === 'wait' || action === 'complete',
-  )
+
+  const round = prepareRound(draining, listing, timeout, reconcile)
+  if (round.left.length === 0) {
+    askForPods(node, DONE_MAX_AGE_MS, reconcile)
+    return { is: 'done' }
+  }
+  askForPods(node, pollIntervalMs(draining, round, reconcile), reconcile)
+  const names = upToFive(round.left.map(podName))
+  if (timeout === 'Fails')
+    return { is: 'overdue', message: `the drain timed out with pods remaining: ${names}` }
+  if (timeout === 'Proceeds' && mustAllStay(draining, round, reconcile))
+    return { is: 'done', left: names }
+  return inProgress(...evictRound(draining, round, reconcile))
+}
+
+function timeoutOf(draining: Draining, reconcile: Reconcile): Timeout {
+  if (!hasTimedOut(draining, reconcile)) return 'NotReached'
+  return draining.rollout.rules.drain.onTimeout === 'Proceed' ? 'Proceeds' : 'Fails'
+}
+
+function awaitListing(
+  { rollout, node }: Draining,
+  listing: UnlistedPods,
+  timeout: Timeout,
+  reconcile: Reconcile,
+): DrainProgress {
+  if (!listing.failed) return inProgress(lastReported(rollout, node) ?? listing.blocker)
+  // The timer has to run before the timeout too.
+  const subject = `${rollout.key} ${node.uid}`
+  const hasLasted = reconcile.timers.elapsed('podsUnreadable', subject, UNREADABLE_MS)
+  if (hasLasted && timeout === 'Fails')
+    return { is: 'overdue', message: `the drain timed out; ${listing.blocker.message}` }
+  return inProgress(listing.blocker)
+}
+
+/** Sorts the remaining pods, and begins to move the workloads of those that are next. */
+function prepareRound(
+  draining: Draining,
+  { verdicts, budgets, budgetsUnread }: ListedPods,
+  timeout: Timeout,
+  reconcile: Reconcile,
+): Round {
+  const { rollout, node, work } = draining
+  const bypassesBudgets = drainOptionsOf(rollout, node).disableEviction === true
+  const remaining = verdicts.filter(hasToLeave)
   const left = remaining.map(({ pod }) => pod)
-  const names = left.map(podName)
   // After the timeout, the order in the policy's rules no longer applies.
-  const first = Math.min(...remaining.map(({ order }) => order))
-  const current = remaining.filter(({ order }) => over || order === first)
-  const due = current.flatMap(({ action, pod }) => (action === 'evict' ? [pod] : []))
+  const next = timeout === 'NotReached' ? firstInOrder(remaining) : remaining
+  const due = next.filter(({ action }) => action === 'evict').map(({ pod }) => pod)
   const protection = protectWorkloads(
     {
       ...draining,
       remaining: left,
       budgets: budgetsUnread === undefined ? budgets : undefined,
-      bypassesBudgets: options.disableEviction === true,
+      bypassesBudgets,
     },
     due,
     reconcile,
   )
-  const evict = due.filter((pod) => !protection.held.has(pod))
-  const completing = current.flatMap((verdict) => (verdict.action === 'complete' ? [verdict] : []))
-  const obstacles =
-    options.disableEviction === true
-      ? []
-      : findEvictionObstacles(evict, budgets, rollout.rules.drain.freedByOperator)
-  if (draining.work.moved !== undefined && !obstacles.every(isLasting))
-    reconcile.timers.since('evictionsBlocked', node.uid)
-  const blocked = obstacles.map((obstacle) => withoutReplacement(obstacle, protection))
-  if (left.length === 0) {
-    askForPods(node, DONE_MAX_AGE_MS, reconcile)
-    return { is: 'done' }
+  const evictable = due.filter((pod) => !protection.held.has(pod))
+  const obstacles = bypassesBudgets
+    ? []
+    : findEvictionObstacles(evictable, budgets, rollout.rules.drain.freedByOperator)
+  if (work.moved !== undefined && !obstacles.every(isLasting))
+    reconcile.timers.keepRunning('evictionsBlocked', node.uid)
+  return {
+    left,
+    evictable,
+    completing: next.filter((verdict) => verdict.action === 'complete'),
+    isOnlyCompleting: next.every(({ action }) => action === 'complete'),
+    obstacles: obstacles.map((obstacle) => withoutReplacement(obstacle, protection)),
+    protection,
+    budgetsUnread,
   }
-  const stuck =
-    evict.length > 0 &&
-    evict.every((pod) => cluster.observed.evictions.get(pod.metadata?.uid ?? '')?.sent === false)
-  const blockedLong = blocked.length === evict.length && now.mono - since > LONG_DRAIN_MS
-  const onlyCompleting = completing.length === current.length
-  askForPods(
-    node,
-    onlyCompleting || blockedLong ? COMPLETION_POLL_MS : stuck ? EVICTION_RETRY_MS : VIEW_POLL_MS,
-    reconcile,
-  )
-  if (over) {
-    if (!proceeds)
-      return {
-        is: 'overdue',
-        message: `the drain timed out with pods remaining: ${upToFive(names)}`,
-      }
-    if (left.every((pod) => protection.held.has(pod) || isRefused(pod, since, reconcile)))
-      return { is: 'done', left: upToFive(names) }
-  }
-  const terminating = left.filter((pod) => pod.metadata?.deletionTimestamp !== undefined)
+}
+
+const hasToLeave = ({ action }: RuledVerdict): boolean =>
+  action === 'evict' || action === 'wait' || action === 'complete'
+
+function firstInOrder(verdicts: readonly RuledVerdict[]): readonly RuledVerdict[] {
+  const first = Math.min(...verdicts.map(({ order }) => order))
+  return verdicts.filter(({ order }) => order === first)
+}
+
+function pollIntervalMs(
+  { since }: Draining,
+  { evictable, obstacles, isOnlyCompleting }: Round,
+  reconcile: Reconcile,
+): number {
+  if (isOnlyCompleting) return COMPLETION_POLL_MS
+  const areAllBlocked = obstacles.length === evictable.length
+  if (areAllBlocked && reconcile.now.mono - since > LONG_DRAIN_MS) return COMPLETION_POLL_MS
+  const wereAllRefused = evictable.every((pod) => lastAnswerFor(pod, reconcile)?.sent === false)
+  if (evictable.length > 0 && wereAllRefused) return EVICTION_RETRY_MS
+  return VIEW_POLL_MS
+}
+
+const mustAllStay = (
+  { since }: Draining,
+  { left, protection }: Round,
+  reconcile: Reconcile,
+): boolean => left.every((pod) => protection.held.has(pod) || isRefused(pod, since, reconcile))
+
+/** Sends the round's evictions, and returns all that the drain waits for. */
+function evictRound({ rollout, node }: Draining, round: Round, reconcile: Reconcile): Blocker[] {
+  const drain = drainOptionsOf(rollout, node)
   const reportedStuck = lastReported(rollout, node)?.endedBy === 'person'
-  const stuckTerminating = stuckPod(
-    { pods: terminating, node, drain: options, reportedStuck },
+  const terminating = round.left.filter((pod) => pod.metadata?.deletionTimestamp !== undefined)
+  const stuck = stuckPod({ pods: terminating, node, drain, reportedStuck }, reconcile)
+  const waits = round.completing
+    .slice(0, 1)
+    .map((verdict) => completionBlocker(verdict, round.completing.length, node, reconcile))
+  const { blockers, inDeletedNamespace } = evictPods(
+    { pods: round.evictable, obstacles: round.obstacles, node, drain, reportedStuck },
     reconcile,
   )
-  const waits: Blocker[] = completing
-    .slice(0, 1)
-    .map((verdict) => completionBlocker(verdict, completing.length, node, reconcile))
-  const { blockers, inDeletedNamespace } = evictPods(draining, evict, blocked, reconcile)
-  waits.push(...blockers, ...protection.blockers)
+  waits.push(...blockers, ...round.protection.blockers)
   // Pods that have their own time limit for completing are not late.
-  if (onlyCompleting && completing.every(({ untilMs }) => untilMs !== undefined))
-    return inProgress(...waits)
+  if (round.isOnlyCompleting && round.completing.every(({ untilMs }) => untilMs !== undefined))
+    return waits
+  if (stuck !== undefined) waits.push(stuck)
+  return [
+    ...waits,
+    withDelay(remainingText(round, node), terminating, inDeletedNamespace, reconcile),
+  ]
+}
+
+function remainingText({ left, budgetsUnread }: Round, node: NodeView): string {
   const count = `${plural(left.length, 'pod')} left on node ${node.name}`
   const unread =
     budgetsUnread === undefined ? '' : `; cannot read the PodDisruptionBudgets: ${budgetsUnread}`
-  const summary = withDelay(
-    `${count}: ${upToThree(names)}${unread}`,
-    terminating,
-    inDeletedNamespace,
-    reconcile,
-  )
-  return inProgress(
-    ...waits,
-    ...(stuckTerminating === undefined ? [] : [stuckTerminating]),
-    summary,
-  )
+  return `${count}: ${upToThree(left.map(podName))}${unread}`
 }
 
 /** The budget counts the replacement of a detached pod, and so seems to be only exhausted. */
@@ -192,79 +243,6 @@ function withoutReplacement(
   const why = unreplaced.get(obstacle.pod)
   if (why === undefined || !isDetachedPod(obstacle.pod)) return obstacle
   return { ...obstacle, cause: 'NeverAllows', message: `${obstacle.message}, and ${why}` }
-}
-
-/** Evicts the pods that are due for a first or another try, and returns what blocks the others. */
-function evictPods(
-  draining: Draining,
-  pods: readonly DrainPod[],
-  obstacles: readonly EvictionObstacle[],
-  reconcile: Reconcile,
-): { blockers: Blocker[]; inDeletedNamespace: DrainPod | undefined } {
-  const { rollout, node } = draining
-  const { cluster, now } = reconcile
-  const options = rollout.plan.spec.drain ?? {}
-  const grace = evictionGraceSeconds(options)
-  const blockers: Blocker[] = []
-  let sent = 0
-  let inDeletedNamespace: DrainPod | undefined
-  for (const pod of pods) {
-    const uid = pod.metadata?.uid ?? ''
-    if (pod.metadata?.deletionTimestamp !== undefined) continue
-    const answer = cluster.observed.evictions.get(uid)
-    // Already evicted; the next list will show it.
-    if (answer?.sent === true && now.mono < answer.at + EVICTION_RETRY_MS) continue
-    const obstacle = obstacles.find((candidate) => candidate.pod === pod)
-    const refused = answer?.sent === false ? answer : undefined
-    if (refused?.namespaceTerminating === true) {
-      // No eviction can succeed there. Like kubectl, keep trying until the namespace controller has
-      // deleted the pod.
-      inDeletedNamespace ??= pod
-      if (now.mono < refused.at + EVICTION_RETRY_MS) continue
-    } else if (refused !== undefined || obstacle !== undefined) {
-      const budget = obstacle?.budgets[0]?.metadata
-      const retryAt =
-        refused === undefined
-          ? undefined
-          : refused.at + (obstacle === undefined ? EVICTION_RETRY_MS : EVICTION_BLOCKED_RETRY_MS)
-      const forbidden = refused?.forbidden === true
-      const answered =
-        refused?.byBudget === true
-          ? `a PodDisruptionBudget refused the eviction of pod ${podName(pod)}; retrying`
-          : `the eviction of pod ${podName(pod)} was refused (${refused?.message})`
-      const why = (forbidden ? undefined : obstacle?.message) ?? answered
-      const message = `on node ${node.name}, ${why}`
-      blockers.push(
-        blocker(forbidden ? 'Refused' : 'DrainBlocked', message, {
-          ...(obstacle === undefined || forbidden
-            ? {}
-            : {
-                endedBy:
-                  isLasting(obstacle) && lastReported(rollout, node)?.endedBy === 'person'
-                    ? 'person'
-                    : endedBy(obstacle, reconcile),
-              }),
-          ...(budget === undefined
-            ? {}
-            : { blockedBy: `PodDisruptionBudget/${budget.namespace ?? ''}/${budget.name ?? ''}` }),
-          ...(retryAt === undefined ? {} : { retryAt: now.wall + retryAt - now.mono }),
-        }),
-      )
-      if (retryAt !== undefined && now.mono < retryAt) {
-        reconcile.wakeAt(retryAt)
-        continue
-      }
-    }
-    if (sent++ >= MAX_EVICTIONS_PER_RECONCILE) break
-    const ref = { namespace: pod.metadata?.namespace ?? '', name: pod.metadata?.name ?? '', uid }
-    const more = grace === undefined ? {} : { graceSeconds: grace }
-    reconcile.step(`pod ${uid}`, [
-      options.disableEviction === true
-        ? { do: 'deletePod', pod: ref, ...more }
-        : { do: 'evict', pod: ref, ...more },
-    ])
-  }
-  return { blockers, inDeletedNamespace }
 }
 
 /**
@@ -342,8 +320,8 @@ function completionBlocker(
  * A budget or a webhook has refused the eviction during this drain. A refusal from an earlier drain
  * may no longer apply, and a missing permission or an API server error says nothing about the pod.
  */
-function isRefused(pod: DrainPod, since: number, { cluster }: Reconcile): boolean {
-  const answer = cluster.observed.evictions.get(pod.metadata?.uid ?? '')
+function isRefused(pod: DrainPod, since: number, reconcile: Reconcile): boolean {
+  const answer = lastAnswerFor(pod, reconcile)
   const isDecided =
     answer?.sent === false &&
     answer.at >= since &&

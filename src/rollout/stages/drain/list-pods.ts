@@ -9,7 +9,7 @@ import type { PodDisruptionBudget, Taint } from '../../../kube/objects/types.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import { repairsUnready } from '../../reconcile/unready.ts'
-import type { DrainPod } from '../../reconcile/questions.ts'
+import type { Answer, DrainPod, DrainView } from '../../reconcile/questions.ts'
 import type { Moment, NodeView } from '../../reconcile/cluster-state.ts'
 import { controllerOf, filterPods, refusals } from './filters.ts'
 import { applyRules, type RuledVerdict } from './rules.ts'
@@ -19,21 +19,27 @@ const VIEW_POLL_MS = 2000
 /** Budgets that are older than the pods by more than this are read again first. */
 const BUDGETS_MAX_LAG_MS = 60_000
 
-export type PodListing =
-  | {
-      readonly ok: true
-      readonly verdicts: readonly RuledVerdict[]
-      /** Why the drain is impossible; empty when it is possible. */
-      readonly refused: readonly string[]
-      readonly budgets: readonly PodDisruptionBudget[]
-      /** Why `budgets` is empty, if they could not be read. */
-      readonly budgetsUnread?: string
-    }
-  /**
-   * The pods are unknown, or known only from before `since`, and have been requested. `failed` is
-   * set when they could not be read.
-   */
-  | { readonly ok: false; readonly blocker: Blocker; readonly failed: boolean }
+export type PodListing = ListedPods | UnlistedPods
+
+export interface ListedPods {
+  readonly ok: true
+  readonly verdicts: readonly RuledVerdict[]
+  /** Why the drain is impossible; empty when it is possible. */
+  readonly refused: readonly string[]
+  readonly budgets: readonly PodDisruptionBudget[]
+  /** Why `budgets` is empty, if they could not be read. */
+  readonly budgetsUnread?: string | undefined
+}
+
+/**
+ * The pods are unknown, or known only from before `since`, and have been requested. `failed` is
+ * set when they could not be read.
+ */
+export interface UnlistedPods {
+  readonly ok: false
+  readonly blocker: Blocker
+  readonly failed: boolean
+}
 
 /** A drain in progress. */
 export interface ActiveDrain {
@@ -67,46 +73,12 @@ export function listDrainPods(
   drain: ActiveDrain | undefined,
   reconcile: Reconcile,
 ): PodListing {
-  const view = reconcile.answer('drain', node.name)
-  const limits = reconcile.answer('budgets', 'all')
-  // A list from the cache may lack pods that arrived after the last consistent list, so that one
-  // must be from after the cordon.
-  const consistentAt = view?.ok === true ? view.value.consistentAt : undefined
-  const stale =
-    view === undefined || (drain !== undefined && (consistentAt ?? view.at) < drain.since)
-  if (
-    stale ||
-    !view.ok ||
-    limits === undefined ||
-    (limits.ok && limits.at < view.at - BUDGETS_MAX_LAG_MS)
-  ) {
-    askForPods(node, stale ? 0 : VIEW_POLL_MS, reconcile)
-    if (view?.ok !== false)
-      return {
-        ok: false,
-        failed: false,
-        blocker: blocker('Draining', `listing the pods on node ${node.name}`),
-      }
-    const reason = view.refused === true ? 'Refused' : 'Draining'
-    return {
-      ok: false,
-      failed: true,
-      blocker: blocker(reason, `cannot list the pods on node ${node.name}: ${view.error}`),
-    }
-  }
-  // An operator has to grant a missing permission. It must not silently turn the precheck off.
-  if (!limits.ok && limits.refused === true) {
-    askForPods(node, VIEW_POLL_MS, reconcile)
-    return {
-      ok: false,
-      failed: true,
-      blocker: blocker('Refused', `cannot read the PodDisruptionBudgets: ${limits.error}`),
-    }
-  }
-  const { pods, daemonSets } = view.value
+  const read = readPodsAndBudgets(node, drain, reconcile)
+  if (!read.ok) return read
+  const { pods, daemonSets } = read.view
   // There may be too many budgets to read, or they may be too large. The Eviction API checks them
   // in any case.
-  const budgets = limits.ok ? limits.value : []
+  const budgets = read.budgets.ok ? read.budgets.value : []
   const found = filterPods({
     pods:
       drain === undefined ? pods : withoutReturned(pods, `${rollout.key} ${node.uid}`, reconcile),
@@ -117,16 +89,59 @@ export function listDrainPods(
   if (!found.ok) return { ok: true, verdicts: [], refused: [found.error], budgets }
   const clock = drain === undefined ? undefined : { ...drain, nowMs: reconcile.now.wall }
   const verdicts = applyRules(found.verdicts, rollout.rules.drain.rules, clock)
-  const refused = refusals(
-    verdicts.flatMap((verdict) => (verdict.action === 'complete' ? [] : [verdict])),
-  )
   return {
     ok: true,
     verdicts,
-    refused,
+    refused: refusals(verdicts.filter((verdict) => verdict.action !== 'complete')),
     budgets,
-    ...(limits.ok ? {} : { budgetsUnread: limits.error }),
+    budgetsUnread: read.budgets.ok ? undefined : read.budgets.error,
   }
+}
+
+interface PodsAndBudgets {
+  readonly ok: true
+  readonly view: DrainView
+  readonly budgets: Answer<'budgets'>
+}
+
+/** Requests both again unless the last answers can be used. */
+function readPodsAndBudgets(
+  node: NodeView,
+  drain: ActiveDrain | undefined,
+  reconcile: Reconcile,
+): PodsAndBudgets | UnlistedPods {
+  const pods = reconcile.answer('drain', node.name)
+  const budgets = reconcile.answer('budgets', 'all')
+  const isStale = pods === undefined || isFromBefore(drain, pods)
+  const askAgain = (failure?: Blocker): UnlistedPods => {
+    askForPods(node, isStale ? 0 : VIEW_POLL_MS, reconcile)
+    if (failure !== undefined) return { ok: false, failed: true, blocker: failure }
+    return {
+      ok: false,
+      failed: false,
+      blocker: blocker('Draining', `listing the pods on node ${node.name}`),
+    }
+  }
+  if (pods?.ok === false) {
+    const reason = pods.refused === true ? 'Refused' : 'Draining'
+    return askAgain(blocker(reason, `cannot list the pods on node ${node.name}: ${pods.error}`))
+  }
+  if (isStale || budgets === undefined) return askAgain()
+  if (budgets.ok && budgets.at < pods.at - BUDGETS_MAX_LAG_MS) return askAgain()
+  // An operator has to grant a missing permission. It must not silently turn the precheck off.
+  if (!budgets.ok && budgets.refused === true)
+    return askAgain(blocker('Refused', `cannot read the PodDisruptionBudgets: ${budgets.error}`))
+  return { ok: true, view: pods.value, budgets }
+}
+
+/**
+ * A list from the cache may lack pods that arrived after the last consistent list, so that one must
+ * be from after the cordon.
+ */
+function isFromBefore(drain: ActiveDrain | undefined, pods: Answer<'drain'>): boolean {
+  if (drain === undefined) return false
+  const consistentAt = pods.ok ? pods.value.consistentAt : undefined
+  return (consistentAt ?? pods.at) < drain.since
 }
 
 /** The taint that keeps pods off a cordoned node. */

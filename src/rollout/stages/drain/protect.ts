@@ -50,17 +50,17 @@ interface PacedGroup extends Group {
   readonly pace: NextMove
 }
 
+/** A group whose `pace.pods` are evicted now. */
+interface LeavingGroup extends Group {
+  readonly pace: Extract<NextMove, { next: 'Evict' | 'Interrupt' }>
+}
+
 export function protectWorkloads(
   drain: ProtectedDrain,
   due: readonly DrainPod[],
   reconcile: Reconcile,
 ): Protection {
   const { rollout, node, work } = drain
-  const holdAll = (...blockers: Blocker[]): Protection => ({
-    held: new Set(due),
-    unreplaced: new Map(),
-    blockers,
-  })
   if (rollout.rules.workloads !== 'Protect')
     return { held: new Set(), unreplaced: new Map(), blockers: [] }
 
@@ -70,10 +70,9 @@ export function protectWorkloads(
   const awaitReads = unread.map((id) => awaitWorkload(id, `${node.uid} read`, rollout, reconcile))
   const unrecorded = groups.filter(({ tally }) => work.moved?.ready[tally.id] === undefined)
   if (unrecorded.length > 0) {
-    const counts = unrecorded.map(({ tally }) => [tally.id, baselineOf(tally, reconcile)] as const)
     // One write for all workloads of the node.
-    if (unread.length === 0) recordMoves(drain, Object.fromEntries(counts), reconcile)
-    return holdAll(...awaitReads)
+    if (unread.length === 0) recordBaselines(drain, unrecorded, reconcile)
+    return { held: new Set(due), unreplaced: new Map(), blockers: awaitReads }
   }
 
   const paced = groups
@@ -81,43 +80,73 @@ export function protectWorkloads(
     .map((group) => ({ ...group, pace: paceOf(drain, group.tally, group.pods, reconcile) }))
   // With many workloads, their reads are never all recent at once. Each moves when its own is.
   const current = paced.filter(({ tally }) => reconcile.now.mono - tally.at <= MAX_WORKLOAD_AGE_MS)
-  const wanted = current.flatMap(({ tally, pace }) =>
-    pace.next === 'Detach' ? { tally, pod: pace.pod } : [],
-  )
-  detachPods(node, wanted, reconcile)
-  for (const { tally, pace } of current) {
-    if (pace.next === 'Retire') retirePod(tally, pace.pod, reconcile)
-    if (pace.next === 'Reattach') returnPod(tally.id, pace.pod, reconcile)
-  }
+  advanceReplacements(drain, current, reconcile)
 
   // What will be down goes last: it is down for less time, and the replacements may need it.
   const othersGoFirst = unread.length > 0 || paced.some(isStillMoving)
-  const held = new Set([
+  const leaving = current
+    .filter(isReadyToLeave)
+    .filter((group) => !(othersGoFirst && willBeDown(group)))
+  const granted = new Set(leaving.flatMap((group) => grantEvictions(drain, group, reconcile)))
+  const needGrant = [
     ...paced.flatMap(({ pods }) => pods),
     ...due.filter((pod) => unread.includes(workloadOfPod(pod) ?? '')),
     ...due.filter((pod) => othersGoFirst && podReady(pod) && hasClaims(pod)),
-  ])
-  const unreplaced = new Map<DrainPod, string>()
-  for (const { tally, pace, pods } of current) {
-    if (pace.next !== 'Evict' && pace.next !== 'Interrupt') continue
-    if (othersGoFirst && (pace.next === 'Interrupt' || pods.some(hasClaims))) continue
-    for (const pod of pace.pods) {
-      grantEviction(tally.id, uidOfPod(pod), reconcile)
-      held.delete(pod)
-      if (pace.next === 'Interrupt') unreplaced.set(pod, pace.why)
-    }
-    if (pace.next === 'Interrupt' && tally.ready <= pods.length)
-      warnOnce(
-        drain,
-        'WorkloadInterrupted',
-        tally.id,
-        `loses its last Ready pod in this drain, because ${pace.why}`,
-        reconcile,
-      )
+  ]
+  return {
+    held: new Set(needGrant.filter((pod) => !granted.has(pod))),
+    unreplaced: new Map(leaving.flatMap(unreplacedIn)),
+    blockers: [...paced.flatMap((group) => waitOf(group, drain, reconcile) ?? []), ...awaitReads],
   }
-  const waits = paced.flatMap((group) => waitOf(group, drain, reconcile) ?? [])
-  return { held, unreplaced, blockers: [...waits, ...awaitReads] }
 }
+
+function recordBaselines(
+  drain: ProtectedDrain,
+  groups: readonly Group[],
+  reconcile: Reconcile,
+): void {
+  const counts = groups.map(({ tally }) => [tally.id, baselineOf(tally, reconcile)] as const)
+  recordMoves(drain, Object.fromEntries(counts), reconcile)
+}
+
+/** Takes the next step for each pod that is replaced before it is removed. */
+function advanceReplacements(
+  { node }: ProtectedDrain,
+  groups: readonly PacedGroup[],
+  reconcile: Reconcile,
+): void {
+  const wanted = groups.flatMap(({ tally, pace }) =>
+    pace.next === 'Detach' ? { tally, pod: pace.pod } : [],
+  )
+  detachPods(node, wanted, reconcile)
+  for (const { tally, pace } of groups) {
+    if (pace.next === 'Retire') retirePod(tally, pace.pod, reconcile)
+    if (pace.next === 'Reattach') returnPod(tally.id, pace.pod, reconcile)
+  }
+}
+
+const isReadyToLeave = (group: PacedGroup): group is LeavingGroup =>
+  group.pace.next === 'Evict' || group.pace.next === 'Interrupt'
+
+const willBeDown = ({ pace, pods }: LeavingGroup): boolean =>
+  pace.next === 'Interrupt' || pods.some(hasClaims)
+
+/** Returns the pods that may go. */
+function grantEvictions(
+  drain: ProtectedDrain,
+  { tally, pace, pods }: LeavingGroup,
+  reconcile: Reconcile,
+): readonly DrainPod[] {
+  for (const pod of pace.pods) grantEviction(tally.id, uidOfPod(pod), reconcile)
+  if (pace.next === 'Interrupt' && tally.ready <= pods.length) {
+    const what = `loses its last Ready pod in this drain, because ${pace.why}`
+    warnOnce(drain, 'WorkloadInterrupted', tally.id, what, reconcile)
+  }
+  return pace.pods
+}
+
+const unreplacedIn = ({ pace }: LeavingGroup): [pod: DrainPod, why: string][] =>
+  pace.next === 'Interrupt' ? pace.pods.map((pod) => [pod, pace.why]) : []
 
 const hasClaims = (pod: DrainPod): boolean => volumeClaimsOf(pod).length > 0
 
