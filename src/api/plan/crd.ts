@@ -11,10 +11,10 @@ import {
   integer,
   list,
   object,
-  type Schema,
   text,
   textMap,
 } from '../schema/crd-parts.ts'
+import { statusInCRD } from './status.ts'
 
 const DAYS = (
   '0 su sun sunday 1 mo mon monday 2 tu tue tuesday 3 we wed wednesday ' +
@@ -203,222 +203,6 @@ const spec = object(
   { required: ['upgrade'] },
 )
 
-const condition = object(
-  '',
-  {
-    type: text(
-      'Type of the condition: Validated, LatestResolved, Complete, Ready, Reconciling, ' +
-        'Stalled or Queued. Queued is present while the node listed in status.applying is ' +
-        'next in line but has not started its upgrade.',
-    ),
-    status: text('Status of the condition: True, False or Unknown.'),
-    reason: text("Machine-readable reason for the condition's status, in CamelCase."),
-    message: text('Human-readable details about the condition.'),
-    lastUpdateTime: text('Time at which the condition was last updated.'),
-    lastTransitionTime: text("Time at which the condition's status last changed."),
-  },
-  { required: ['status', 'type'] },
-)
-
-const sucStatus: Readonly<Record<string, Schema>> = {
-  conditions: list(
-    'Conditions that report whether the Plan is valid, in progress, stalled or complete.',
-    condition,
-    {
-      'x-kubernetes-list-type': 'map',
-      'x-kubernetes-list-map-keys': ['type'],
-    },
-  ),
-  latestVersion: text(
-    'Version that is being rolled out, with "+" replaced by "-" as in image tags.',
-  ),
-  latestHash: text(
-    "Hash of the Plan's version, ServiceAccount and Secrets, which identifies the current " +
-      'rollout. A node is up to date when its label plan.upgrade.cattle.io/<plan name> has ' +
-      'this value.',
-  ),
-  applying: list(
-    'Hostnames of the nodes whose upgrade is in progress or has failed. These nodes count ' +
-      'against spec.concurrency. While the Plan has the Queued condition, this field ' +
-      'instead lists the node that will be upgraded next.',
-    text(),
-  ),
-}
-
-const ENDED_BY =
-  'What resolves the wait: "time" (it ends by itself), "cluster" (something in the cluster ' +
-  'must change) or "person" (it needs manual action).'
-
-/** Added by Drover for users and tools. Drover itself does not base decisions on them. */
-const addedStatus: Readonly<Record<string, Schema>> = {
-  observedGeneration: integer(
-    "The Plan's metadata.generation that this status is based on. -1 until the " +
-      'controller has processed the Plan.',
-    'int64',
-  ),
-  nodeCounts: object(
-    'Number of nodes in each state of the current rollout.',
-    {
-      selected: integer('Number of nodes that the Plan selects.'),
-      done: integer('Number of nodes that have completed the current rollout.'),
-      inFlight: integer('Number of nodes that are being upgraded.'),
-      failed: integer('Number of nodes whose upgrade failed in the current rollout.'),
-      held: integer('Number of nodes that are waiting for their upgrade to start, for any reason.'),
-    },
-    { required: ['selected', 'done', 'inFlight', 'failed', 'held'] },
-  ),
-  nodeStatuses: list(
-    'Status of up to 20 nodes: those that have failed or are being upgraded, ' +
-      'followed by those that are waiting.',
-    object(
-      '',
-      {
-        name: text('Name of the node.'),
-        phase: text(
-          "Phase of the node's upgrade: Pending, Preflight, Draining, " +
-            'Upgrading, Verifying, Soaking, Done or Failed.',
-        ),
-        since: text('Time at which the node started waiting for the current reason.'),
-        reason: text(
-          "Machine-readable reason why the node is waiting. Drover's runbook explains each reason.",
-        ),
-        message: text(
-          'Human-readable explanation of what the node is waiting for, or why its upgrade failed.',
-        ),
-        endedBy: text(ENDED_BY),
-        blockedBy: text("Object that blocks the node's upgrade, as kind/namespace/name."),
-        failsAt: text(
-          "Time by which the node's upgrade will be marked as failed if nothing changes.",
-        ),
-      },
-      { required: ['name', 'phase'] },
-    ),
-    { 'x-kubernetes-list-type': 'atomic' },
-  ),
-  leadingHold: object(
-    'Main reason why the rollout is waiting. Absent if it is not waiting.',
-    {
-      reason: text(
-        "Machine-readable reason why the rollout is waiting. Drover's runbook " +
-          'explains each reason.',
-      ),
-      message: text('Human-readable explanation of what the rollout is waiting for.'),
-      since: text('Time at which the rollout started waiting for this reason.'),
-      node: text(
-        'Name of the node that the rollout is waiting on. Absent if the reason applies to the ' +
-          'whole Plan.',
-      ),
-      endedBy: text(ENDED_BY),
-      blockedBy: text('Object that blocks the rollout, as kind/namespace/name.'),
-      retryAt: text('Time at which the wait is expected to end, if known.'),
-    },
-    { required: ['reason', 'message', 'since', 'endedBy'] },
-  ),
-  history: list(
-    'History of up to 40 node upgrades: those in progress, those that failed, and the ' +
-      'most recent successful ones.',
-    object(
-      '',
-      {
-        node: text('Name of the node.'),
-        from: text('Version of the kubelet before the upgrade.'),
-        version: text('Target version of the node\'s upgrade, with "+" replaced by "-".'),
-        claimedAt: text(
-          'Time at which the node was picked for upgrade, before it was cordoned and drained.',
-        ),
-        startedAt: text('Time at which the upgrade started on the node, after any drain.'),
-        drainSkipped: trueOrFalse(
-          'True if the node was cordoned but not drained, because no other ' +
-            'node could run its pods, a rollback kept them off the bad release, or the node was not Ready.',
-        ),
-        doneAt: text('Time at which the upgraded node returned to service.'),
-      },
-      { required: ['node', 'version', 'claimedAt'] },
-    ),
-    { 'x-kubernetes-list-type': 'atomic' },
-  ),
-  upcoming: list(
-    "Up to 5 releases of the channel that wait under the RolloutPolicy's spec.release, " +
-      'oldest first.',
-    object(
-      '',
-      {
-        version: text('Version of the release.'),
-        firstSeen: text('Time at which this cluster first saw the release in the channel.'),
-        startsAt: text(
-          'Time at which the release is expected to start. Absent if it will not start as ' +
-            'things are.',
-        ),
-        reason: text('Machine-readable reason why the release is waiting or will not start.'),
-        message: text('Human-readable summary of the other fields.'),
-      },
-      { required: ['version', 'firstSeen', 'reason', 'message'] },
-    ),
-    { 'x-kubernetes-list-type': 'atomic' },
-  ),
-  health: object(
-    'How the cluster compares with its state before the rollout. Present during and after a ' +
-      'rollout.',
-    {
-      state: text('State of the cluster: Healthy, Degraded or Unknown.'),
-      since: text('Time at which the cluster entered this state.'),
-      message: text('What is wrong, or what cannot be checked.'),
-      qualifiesAt: text('Time at which the version is qualified if the cluster stays healthy.'),
-      components: list(
-        'Up to 10 nodes, static pods, charts, workloads and gates that are not up, the worst first.',
-        object(
-          '',
-          {
-            name: text('Name of the component, such as Deployment/coredns or Node/agent-1.'),
-            state: text('State of the component: Down, Settling or AlreadyDown.'),
-            reason: text('Machine-readable reason why it is down or settling.'),
-            message: text('Human-readable description of what is wrong.'),
-            deadline: text(
-              'Time at which it stops settling. Absent while a node in progress or an older ' +
-                'server explains the fault.',
-            ),
-          },
-          { required: ['name', 'state', 'message'] },
-        ),
-        { 'x-kubernetes-list-type': 'atomic' },
-      ),
-    },
-    { required: ['state', 'since'] },
-  ),
-  workloads: text('Protect if the rollouts of this Plan protect workloads. Absent under Report.'),
-  workloadsNotReturned: list(
-    'Up to 20 workloads of any namespace that lack more pods than before the rollout.',
-    object(
-      '',
-      {
-        name: text('Name of the workload, such as Deployment/shop/web.'),
-        message: text('Human-readable description of what it lacks.'),
-      },
-      { required: ['name', 'message'] },
-    ),
-    { 'x-kubernetes-list-type': 'atomic' },
-  ),
-  qualified: list(
-    "The last versions with which the cluster stayed healthy for the RolloutPolicy's " +
-      'spec.release.soak, oldest first.',
-    object(
-      '',
-      {
-        version: text('Version that was qualified.'),
-        from: text('Version that the nodes ran before, if they were upgraded.'),
-        healthySince: text('Time at which the successful soak began.'),
-        qualifiedAt: text('Time at which the version was qualified.'),
-        revoked: text(
-          'Set if the version turned out to be bad after it was qualified: ClusterDegraded, ' +
-            'ReleaseWithdrawn, ReleaseBlocked or RolledBack.',
-        ),
-      },
-      { required: ['version', 'healthySince', 'qualifiedAt'] },
-    ),
-    { 'x-kubernetes-list-type': 'atomic' },
-  ),
-}
-
 const column = (name: string, jsonPath: string, type: 'string' | 'integer' = 'string') => ({
   name,
   type,
@@ -458,13 +242,7 @@ export const planCRD = {
               kind: text('Kind of this object: Plan.'),
               metadata: { type: 'object' },
               spec,
-              // With this default, tools that understand kstatus show a new Plan as in progress
-              // until a controller has processed it.
-              status: object(
-                "Progress of the Plan's rollout. Written by the controller.",
-                { ...sucStatus, ...addedStatus },
-                { default: { observedGeneration: -1 } },
-              ),
+              status: statusInCRD,
             },
           ),
         },

@@ -14,12 +14,8 @@ import {
   type PlanSpec,
   type PlanStatus,
 } from './plan.ts'
-import {
-  planMetadataSchema,
-  planSpecSchema,
-  planStatusSchema,
-  sucStatusSchema,
-} from './plan-schema.ts'
+import { planMetadataSchema, planSpecSchema } from './plan-schema.ts'
+import { planStatusSchema, sucStatusSchema } from './status.ts'
 
 export type DecodedPlan =
   | { readonly ok: true; readonly plan: Plan }
@@ -107,7 +103,7 @@ function toMetadata(metadata: z.output<typeof planMetadataSchema>): PlanMetadata
   }
 }
 
-function toStatus(status: Partial<z.output<typeof planStatusSchema>>): PlanStatus {
+function toStatus(status: z.output<typeof planStatusSchema>): PlanStatus {
   const { conditions, latestVersion, latestHash, applying } = status
   const added = Object.fromEntries(ADDED_STATUS_FIELDS.map((field) => [field, status[field]]))
   return {

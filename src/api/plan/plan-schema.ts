@@ -12,7 +12,7 @@ import { canonicalQuantity } from '../../kube/objects/quantity.ts'
 const expected = (what: string) => (issue: { readonly input?: unknown }) =>
   `must be ${what}, got ${describeType(issue.input)}`
 
-const text = z.string({ error: expected('a string') })
+export const text = z.string({ error: expected('a string') })
 const flag = z.boolean({ error: expected('true or false') })
 /** Any int64. Some fields of SUC are only int32; larger values are accepted here. */
 const INT64 = 'a 64-bit integer'
@@ -29,11 +29,11 @@ const int64 = z.union(
 )
 
 /** Null means missing in every field, as in Go. */
-const pointer = <T extends z.ZodType>(schema: T) =>
+export const pointer = <T extends z.ZodType>(schema: T) =>
   schema.nullish().transform((value) => value ?? undefined)
-const keptText = text.nullish().transform((value) => value ?? '')
-const omitText = text.nullish().transform((value) => (value ? value : undefined))
-const omitFlag = flag.nullish().transform((value) => (value ? true : undefined))
+export const keptText = text.nullish().transform((value) => value ?? '')
+export const omitText = text.nullish().transform((value) => (value ? value : undefined))
+export const omitFlag = flag.nullish().transform((value) => (value ? true : undefined))
 const omitInt64 = int64
   .nullish()
   .transform((value) =>
@@ -43,15 +43,15 @@ const omitMap = z
   .record(z.string(), keptText, { error: expected('a map of strings') })
   .nullish()
   .transform((value) => (value && Object.keys(value).length > 0 ? value : undefined))
-const omitList = <T extends z.ZodType>(element: T) =>
+export const omitList = <T extends z.ZodType>(element: T) =>
   z
     .array(element, { error: expected('a list') })
     .nullish()
     .transform((value) => (value && value.length > 0 ? value : undefined))
-const object = <T extends z.ZodRawShape>(shape: T) =>
+export const object = <T extends z.ZodRawShape>(shape: T) =>
   z.object(shape, { error: expected('an object') })
 /** An element of a list. Null is read as the type's zero value. */
-const element = <T extends z.ZodRawShape>(shape: T) => {
+export const element = <T extends z.ZodRawShape>(shape: T) => {
   const schema = object(shape)
   return schema.nullable().transform((value) => value ?? schema.parse({}))
 }
@@ -194,98 +194,6 @@ export const planSpecSchema = object({
   postCompleteDelay: pointer(duration),
   priorityClassName: omitText,
   postCompleteLabels: omitMap,
-})
-
-/** The fields of SUC's status type. */
-const sucStatusShape = {
-  conditions: omitList(
-    element({
-      type: keptText,
-      status: keptText,
-      lastUpdateTime: omitText,
-      lastTransitionTime: omitText,
-      reason: omitText,
-      message: omitText,
-    }),
-  ),
-  latestVersion: omitText,
-  latestHash: omitText,
-  applying: omitList(keptText),
-}
-
-export const sucStatusSchema = object(sucStatusShape)
-
-const count = z.int().nonnegative()
-
-/**
- * Drover adds these fields for users and does not depend on them, so a field that cannot be read
- * counts as missing.
- */
-export const planStatusSchema = object({
-  ...sucStatusShape,
-  observedGeneration: pointer(z.int()).catch(undefined),
-  nodeCounts: pointer(
-    object({ selected: count, done: count, inFlight: count, failed: count, held: count }),
-  ).catch(undefined),
-  nodeStatuses: omitList(
-    object({
-      name: text,
-      phase: text,
-      since: omitText,
-      reason: omitText,
-      message: omitText,
-      endedBy: omitText,
-      blockedBy: omitText,
-      failsAt: omitText,
-    }),
-  ).catch(undefined),
-  leadingHold: pointer(
-    object({
-      reason: text,
-      message: text,
-      since: text,
-      node: omitText,
-      endedBy: text,
-      blockedBy: omitText,
-      retryAt: omitText,
-    }),
-  ).catch(undefined),
-  history: omitList(
-    object({
-      node: text,
-      from: omitText,
-      version: text,
-      claimedAt: text,
-      startedAt: omitText,
-      drainSkipped: omitFlag,
-      doneAt: omitText,
-    }),
-  ).catch(undefined),
-  upcoming: omitList(
-    object({ version: text, firstSeen: text, startsAt: omitText, reason: text, message: text }),
-  ).catch(undefined),
-  health: pointer(
-    object({
-      state: text,
-      since: text,
-      message: omitText,
-      qualifiesAt: omitText,
-      components: omitList(
-        object({ name: text, state: text, reason: omitText, message: text, deadline: omitText }),
-      ),
-    }),
-  ).catch(undefined),
-  workloads: omitText.catch(undefined),
-  workloadsNotReturned: omitList(object({ name: text, message: text })).catch(undefined),
-  qualified: omitList(
-    object({
-      version: text,
-      from: omitText,
-      healthySince: text,
-      qualifiedAt: text,
-      revoked: omitText,
-    }),
-  ).catch(undefined),
 })
 
 export const planMetadataSchema = object({

@@ -11,6 +11,10 @@ import type {
   SecurityContext,
   Toleration,
 } from '../../kube/objects/types.ts'
+import type { PlanStatus } from './status.ts'
+
+export type * from './status.ts'
+export { ADDED_STATUS_FIELDS } from './status.ts'
 
 export interface Plan {
   readonly metadata: PlanMetadata
@@ -111,158 +115,6 @@ export interface DrainSpec {
   readonly podSelector?: LabelSelector
 }
 
-export interface PlanStatus {
-  readonly conditions: readonly PlanCondition[]
-  readonly latestVersion: string
-  readonly latestHash: string
-  /** Hostname labels of the nodes that occupy a slot. */
-  readonly applying: readonly string[]
-  /**
-   * Hostname of the node that is next in line while no node occupies a slot. Stored as part of
-   * `applying`; see queued.ts.
-   */
-  readonly queued?: string | undefined
-  readonly observedGeneration?: number
-  readonly nodeCounts?: NodeCounts
-  readonly nodeStatuses?: readonly NodeStatus[]
-  readonly leadingHold?: LeadingBlocker
-  readonly history?: readonly NodeUpgrade[]
-  readonly upcoming?: readonly UpcomingRelease[]
-  readonly health?: ClusterHealth
-  readonly qualified?: readonly QualifiedVersion[]
-  /** `Protect`, or missing under `Report`. */
-  readonly workloads?: string
-  readonly workloadsNotReturned?: readonly MissingWorkload[]
-}
-
-/** A workload that lacks more pods than before the rollout. For users. */
-export interface MissingWorkload {
-  /** As in the policy's `health.ignore`. */
-  readonly name: string
-  readonly message: string
-}
-
-/** A release that the channel has returned and the Plan has not started. For users. */
-export interface UpcomingRelease {
-  /** With `+`, as the release is named. */
-  readonly version: string
-  readonly firstSeen: string
-  /** Missing if the release will not start as things are. */
-  readonly startsAt?: string
-  /** One of BLOCKER_REASONS, `ReleaseSoaking` or `Superseded`. */
-  readonly reason: string
-  readonly message: string
-}
-
-/** How the cluster compares with its state before the rollout. For users. */
-export interface ClusterHealth {
-  /** `Healthy`, `Degraded` or `Unknown`. */
-  readonly state: string
-  readonly since: string
-  /** What is wrong, or what cannot be checked. */
-  readonly message?: string
-  /** When the soak ends if the cluster stays healthy. */
-  readonly qualifiesAt?: string
-  /** Those that are not Up, the worst first. */
-  readonly components?: readonly ComponentHealth[]
-}
-
-export interface ComponentHealth {
-  /** As in the policy's `health.ignore`. */
-  readonly name: string
-  /** `Down`, `Settling` or `AlreadyDown`. */
-  readonly state: string
-  readonly reason?: string
-  readonly message: string
-  /** When Settling ends. Missing while a node in progress or an older server explains it. */
-  readonly deadline?: string
-}
-
-/** A version with which the cluster has stayed healthy for the policy's `release.soak`. */
-export interface QualifiedVersion {
-  /** With `+`, as the release is named. */
-  readonly version: string
-  /** What the nodes ran before; missing if unknown, or if they were installed with this version. */
-  readonly from?: string
-  readonly healthySince: string
-  readonly qualifiedAt: string
-  /** Why it turned out to be bad later, such as `ClusterDegraded`. */
-  readonly revoked?: string
-}
-
-/**
- * The main reason why the Plan is waiting; missing if it is not. For users; no decision depends on
- * it.
- */
-export interface LeadingBlocker {
-  /** One of BLOCKER_REASONS. */
-  readonly reason: string
-  readonly message: string
-  readonly since: string
-  /** Missing if the whole Plan is blocked. */
-  readonly node?: string
-  /** What can resolve the blocker: `time`, `cluster` or `person`. */
-  readonly endedBy: string
-  /** The blocking object, as `kind/namespace/name`. */
-  readonly blockedBy?: string
-  /** When the wait ends, if it ends by itself. */
-  readonly retryAt?: string
-}
-
-export interface PlanCondition {
-  readonly type: string
-  readonly status: 'True' | 'False' | 'Unknown'
-  readonly reason?: string
-  readonly message?: string
-  readonly lastUpdateTime?: string
-  readonly lastTransitionTime?: string
-}
-
-/** For users. Only `failed` is read back, by queued.ts. */
-export interface NodeCounts {
-  readonly selected: number
-  readonly done: number
-  readonly inFlight: number
-  readonly failed: number
-  readonly held: number
-}
-
-/**
- * For users; no decision depends on it. At most 20 entries: nodes that have failed or are in
- * progress, then waiting ones.
- */
-export interface NodeStatus {
-  readonly name: string
-  readonly phase: string
-  /** When it began to wait for `reason`. */
-  readonly since?: string
-  /** One of BLOCKER_REASONS. */
-  readonly reason?: string
-  readonly message?: string
-  /** Unblocked by `time`, `cluster` or `person`. */
-  readonly endedBy?: string
-  /** The object that blocks the node, as `kind/namespace/name`. */
-  readonly blockedBy?: string
-  /** Latest time at which the upgrade is marked as failed if nothing changes. */
-  readonly failsAt?: string
-}
-
-/** An upgrade of a node that is in progress, has failed, or has succeeded. */
-export interface NodeUpgrade {
-  /** Name of the node. */
-  readonly node: string
-  /** The kubelet's version before the upgrade. */
-  readonly from?: string
-  readonly version: string
-  /** When the node was claimed. It is cordoned and drained between this time and `startedAt`. */
-  readonly claimedAt: string
-  readonly startedAt?: string
-  /** The Plan's drain was skipped, because the pods had no other node, or no safe one. */
-  readonly drainSkipped?: boolean
-  /** When the node was back in service. */
-  readonly doneAt?: string
-}
-
 export const KSTATUS_CONDITIONS: ReadonlySet<string> = new Set(['Ready', 'Reconciling', 'Stalled'])
 
 /** Conditions that SUC does not know. */
@@ -271,17 +123,3 @@ export const ADDED_CONDITIONS: ReadonlySet<string> = new Set([
   'Supervised',
   'NetworkChecked',
 ])
-
-/** Status fields that SUC does not know. */
-export const ADDED_STATUS_FIELDS = [
-  'observedGeneration',
-  'nodeCounts',
-  'nodeStatuses',
-  'leadingHold',
-  'history',
-  'upcoming',
-  'health',
-  'qualified',
-  'workloads',
-  'workloadsNotReturned',
-] as const

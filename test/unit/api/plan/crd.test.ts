@@ -4,7 +4,8 @@ import { parse } from 'yaml'
 import { z } from 'zod'
 import type { JsonObject } from '../../../../src/base/json.ts'
 import { planCRD } from '../../../../src/api/plan/crd.ts'
-import { planSpecSchema, planStatusSchema } from '../../../../src/api/plan/plan-schema.ts'
+import { planSpecSchema } from '../../../../src/api/plan/plan-schema.ts'
+import { planStatusSchema } from '../../../../src/api/plan/status.ts'
 import { bareFields, outline, type Tree } from '../outline.ts'
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8')
