@@ -1,163 +1,86 @@
 /**
- * Reasons why a Plan or a node does not proceed. docs/runbook.md documents each of them, and a test
- * compares it with this table. Each reason has what can resolve the blocker: time alone, the
- * cluster, or an operator (`person`).
+ * Reasons why a Plan or a node does not proceed. Each has one entry in table/, with the traits that
+ * traits.ts explains. docs/runbook.md documents each of them, and a test compares the two.
  */
 import { bounded } from '../../base/plain-text.ts'
+import { DRAIN_REASONS } from './table/drain.ts'
+import { HEALTH_REASONS } from './table/health.ts'
+import { NODE_REASONS } from './table/node.ts'
+import { PLAN_REASONS } from './table/plan.ts'
+import { RELEASE_REASONS } from './table/release.ts'
+import { SCHEDULE_REASONS } from './table/schedule.ts'
+import { UPGRADE_REASONS } from './table/upgrade.ts'
+import type { EndedBy, Traits } from './traits.ts'
 
-export const BLOCKER_REASONS = {
-  // A whole Plan
-  PlanUnreadable: 'person',
-  PlanInvalid: 'person',
-  DisabledByRancher: 'person',
-  NotLabeledByRancher: 'person',
-  VersionUnresolved: 'cluster',
-  MemoryUnreadable: 'person',
-  Paused: 'person',
-  Aborted: 'person',
-  NamespaceHeld: 'person',
-  Uninstalling: 'cluster',
-  PolicyUnreadable: 'person',
-  PolicyConflict: 'person',
-  PolicyGone: 'person',
-  WavesTooLarge: 'person',
-  Stepping: 'cluster',
-  ReleasePending: 'time',
-  ReleaseWithdrawn: 'person',
-  ReleaseBlocked: 'person',
-  ClusterDegraded: 'person',
-  ClusterSettling: 'cluster',
-  WorkloadsFailing: 'person',
-  Excluded: 'time',
-  OutsideWindow: 'time',
-  WindowTooShort: 'time',
-  WaitingForPlan: 'cluster',
-  ImageVersionMismatch: 'person',
-  ConcurrencyZero: 'person',
-  PodRejected: 'person',
-  DryRunPending: 'cluster',
-  Refused: 'person',
-  AnotherController: 'person',
-  InternalError: 'person',
-  // A node that has not been claimed yet
-  NodeHeld: 'person',
-  NodeDeleting: 'cluster',
-  RecordUnreadable: 'person',
-  HostnameMissing: 'person',
-  HostnameDuplicate: 'person',
-  NodeBusy: 'cluster',
-  NodeNotReady: 'cluster',
-  CordonedByOthers: 'person',
-  UntoleratedTaint: 'person',
-  CannotRollBack: 'person',
-  Downgrade: 'person',
-  SkippedMinor: 'person',
-  VersionSkew: 'person',
-  OptionRejected: 'person',
-  CheckingCrds: 'cluster',
-  CrdsAtRisk: 'person',
-  EtcdTooOld: 'person',
-  UnsupportedDistribution: 'person',
-  ManagedElsewhere: 'person',
-  AheadOfServers: 'cluster',
-  VersionUnknown: 'person',
-  NoRecentEtcdSnapshot: 'cluster',
-  ControlPlaneBusy: 'cluster',
-  ControlPlaneAway: 'cluster',
-  EtcdQuorum: 'cluster',
-  BudgetReached: 'cluster',
-  KuredLocked: 'cluster',
-  ConcurrencyReached: 'cluster',
-  WavePending: 'cluster',
-  WaveSoaking: 'time',
-  AwaitingApproval: 'person',
-  DrainForecastBlocked: 'cluster',
-  DrainPutOff: 'time',
-  Quarantined: 'person',
-  TooManyBlockedNodes: 'person',
-  GatePending: 'cluster',
-  GateFailed: 'person',
-  RestartStopped: 'person',
-  MaxFailuresExceeded: 'person',
-  BackingOff: 'time',
-  PreviousFailure: 'person',
-  Pulling: 'cluster',
-  ImageUnavailable: 'cluster',
-  CheckingImages: 'cluster',
-  ImagesMissing: 'person',
-  CannotSupervise: 'person',
-  ClaimWithdrawn: 'time',
-  // A claimed node
-  Preparing: 'cluster',
-  DrainImpossible: 'person',
-  HookPending: 'cluster',
-  HookOverdue: 'person',
-  Draining: 'cluster',
-  WaitingForCompletion: 'cluster',
-  WaitingForWorkload: 'cluster',
-  WorkloadNotReady: 'person',
-  VolumesAttached: 'cluster',
-  DrainBlocked: 'cluster',
-  JobNameConflict: 'person',
-  WaitingForPods: 'cluster',
-  RestoredState: 'person',
-  ConfirmingQuorum: 'cluster',
-  HeartbeatMissing: 'cluster',
-  Upgrading: 'cluster',
-  PodsFailing: 'cluster',
-  Verifying: 'cluster',
-  Soaking: 'time',
-} as const satisfies Record<string, EndedBy>
+export type { EndedBy }
 
-export type EndedBy = 'time' | 'cluster' | 'person'
-export type BlockerReason = keyof typeof BLOCKER_REASONS
+const TABLE = {
+  ...PLAN_REASONS,
+  ...RELEASE_REASONS,
+  ...SCHEDULE_REASONS,
+  ...NODE_REASONS,
+  ...HEALTH_REASONS,
+  ...DRAIN_REASONS,
+  ...UPGRADE_REASONS,
+}
+
+export type BlockerReason = keyof typeof TABLE
+
+const TRAITS: ReadonlyMap<string | undefined, Traits> = new Map(Object.entries(TABLE))
 
 /** Undefined for other reasons, such as those that a later release has written into a status. */
-export const defaultEndedBy = (reason: string): EndedBy | undefined =>
-  Object.hasOwn(BLOCKER_REASONS, reason) ? BLOCKER_REASONS[reason as BlockerReason] : undefined
+export const traitsOf = (reason: string | undefined): Traits | undefined => TRAITS.get(reason)
+
+/** All reasons, each with what resolves it by default. */
+export const BLOCKER_REASONS = Object.fromEntries(
+  Object.entries(TABLE).map(([reason, { endedBy }]) => [reason, endedBy]),
+) as Readonly<Record<BlockerReason, EndedBy>>
+
+export const defaultEndedBy = (reason: string): EndedBy | undefined => traitsOf(reason)?.endedBy
+
+export const isRoutine = (reason: string): boolean => traitsOf(reason)?.wait === 'Routine'
+
+export const refusesRelease = (reason: string): boolean => traitsOf(reason)?.release === 'Refused'
+
+/** Returns true if the reason has one of these causes. */
+export function hasCause(
+  reason: string | undefined,
+  ...causes: readonly Traits['cause'][]
+): boolean {
+  const traits = traitsOf(reason)
+  return traits !== undefined && causes.includes(traits.cause)
+}
+
+export const obstructsDrain = (reason: string): boolean =>
+  hasCause(reason, 'DrainPrecheck', 'Eviction') && !isRoutine(reason)
 
 /**
- * Reasons that every upgrade goes through and that indicate no problem: the work itself, and
- * waiting in the queue.
+ * Why an attempt failed; stored in the node record. `Unavailable` only means that the machine was
+ * away for too long, so the upgrade itself may have worked.
  */
-const ROUTINE_REASONS: ReadonlySet<string> = new Set<BlockerReason>([
-  'WaitingForPlan',
-  'ConcurrencyReached',
-  'ControlPlaneBusy',
-  'WavePending',
-  'ClusterSettling',
-  'CheckingCrds',
-  'CheckingImages',
-  'Pulling',
-  'Preparing',
-  'Draining',
-  'WaitingForWorkload',
-  'ConfirmingQuorum',
-  'Upgrading',
-  'Verifying',
-  'Soaking',
-])
-export const isRoutine = (reason: string): boolean => ROUTINE_REASONS.has(reason)
+const FAILURES = {
+  JobFailed: 'Fault',
+  PrepareFailed: 'Fault',
+  DrainTimeout: 'Fault',
+  NodeLost: 'Unavailable',
+  NodeNotReady: 'Unavailable',
+  VersionMismatch: 'Fault',
+  ControlPlaneAway: 'Unavailable',
+  NotRebooted: 'Fault',
+  GateFailed: 'Fault',
+  JobDeleted: 'Fault',
+  NetworkBroken: 'Fault',
+} satisfies Record<string, 'Unavailable' | 'Fault'>
 
-/** Why an attempt failed; stored in the node record. */
-export const FAILURE_REASONS = [
-  'JobFailed',
-  'PrepareFailed',
-  'DrainTimeout',
-  'NodeLost',
-  'NodeNotReady',
-  'VersionMismatch',
-  'ControlPlaneAway',
-  'NotRebooted',
-  'GateFailed',
-  'JobDeleted',
-  'NetworkBroken',
-] as const
+export type FailureReason = keyof typeof FAILURES
 
-export type FailureReason = (typeof FAILURE_REASONS)[number]
+export const FAILURE_REASONS = Object.keys(FAILURES) as readonly FailureReason[]
 
 export const isFailureReason = (reason: string): reason is FailureReason =>
-  FAILURE_REASONS.some((known) => known === reason)
+  Object.hasOwn(FAILURES, reason)
+
+export const wasOnlyUnavailable = (reason: string): boolean =>
+  isFailureReason(reason) && FAILURES[reason] === 'Unavailable'
 
 /** A reason for waiting, with the details that an operator needs. */
 export interface Blocker {

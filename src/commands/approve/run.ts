@@ -1,6 +1,6 @@
 /** `drover approve`: lets a rollout continue after a wave. */
 import { ANNOTATION_APPROVE, ANNOTATION_MEMORY } from '../../api/names.ts'
-import type { PlanStatus } from '../../api/plan/plan.ts'
+import type { PlanStatus } from '../../api/plan/status.ts'
 import type { PolicyView } from '../../api/policy/policy.ts'
 import { parseMemory } from '../../api/state/memory.ts'
 import type { Settings } from '../../base/settings.ts'

@@ -3,7 +3,7 @@
  * All keys are released names. A value that is not recorded is undefined, and never estimated.
  */
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
-import type { NodeUpgrade } from '../../api/plan/plan.ts'
+import type { NodeUpgrade } from '../../api/plan/status.ts'
 import { isAtListedStep } from '../../api/state/upgrade-path.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Settings } from '../../base/settings.ts'

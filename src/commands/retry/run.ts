@@ -1,6 +1,7 @@
 /** `drover retry`: retries a Plan's failed nodes and gates. */
 import { ANNOTATION_RETRY } from '../../api/names.ts'
-import type { PlanStatus } from '../../api/plan/plan.ts'
+import type { PlanStatus } from '../../api/plan/status.ts'
+import { hasCause } from '../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
 import { flagHint } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
@@ -60,7 +61,7 @@ function retryEffect(name: string, status: Partial<PlanStatus>): string {
     return `Plan ${name} will resume upgrading nodes to ${toReleaseForm(status.latestVersion ?? '')}, even though the cluster may have been restored from an etcd snapshot.`
   if (status.leadingHold?.reason === 'ClusterDegraded')
     return `Plan ${name} will resume upgrading nodes to ${toReleaseForm(status.latestVersion ?? '')}, even though the cluster is degraded. Any failed nodes will be retried.`
-  if (['WorkloadNotReady', 'WorkloadsFailing'].includes(status.leadingHold?.reason ?? ''))
+  if (hasCause(status.leadingHold?.reason, 'Workloads'))
     return `Plan ${name} will continue without protecting the workloads that have not recovered. Its drains may evict their last working pods. Any failed nodes will be retried.`
   const failed = status.nodeCounts?.failed ?? 0
   if (failed === 0)

@@ -5,7 +5,7 @@ import {
   isSameVersion,
   type StartRequest,
 } from '../../api/policy/release.ts'
-import type { Blocker, BlockerReason } from '../../api/reasons/reasons.ts'
+import { type Blocker, traitsOf } from '../../api/reasons/reasons.ts'
 import { toReleaseForm, toTagForm } from '../../api/releases/version.ts'
 import { plural } from '../../base/text.ts'
 import {
@@ -98,15 +98,8 @@ export function comesAfter(
 }
 
 /** The status may report these although they have ended, or the request ends them. */
-const CHECKED_HERE: ReadonlySet<string> = new Set<BlockerReason>([
-  'Paused',
-  'Aborted',
-  'PolicyGone',
-  'NamespaceHeld',
-  'NodeHeld',
-  'OutsideWindow',
-  'WindowTooShort',
-])
+const isCheckedHere = (reason: string): boolean =>
+  traitsOf(reason)?.recheck === 'FromPlan' || reason === 'NodeHeld'
 
 /** What is known now to delay the release on this Plan despite the request, as sentences. */
 export function delaysOf(current: Rollout, request: StartRequest, reconcile: Reconcile): string[] {
@@ -142,7 +135,7 @@ export function delaysOf(current: Rollout, request: StartRequest, reconcile: Rec
     blockers.length === 0 &&
     isTarget &&
     leadingHold?.endedBy === 'person' &&
-    !CHECKED_HERE.has(leadingHold.reason)
+    !isCheckedHere(leadingHold.reason)
   )
     blockers.push(leadingHold)
   const nodes = [...rollout.selected.values()]

@@ -1,10 +1,10 @@
 /** Checks and rehearses the Plans that `drover upgrade` or `drover rollback` would write. */
+import { refusesRelease } from '../../api/reasons/reasons.ts'
 import type { PathRelease } from '../../api/state/upgrade-path.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Session } from '../../cli/connect.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
 import { bullets } from '../../cli/terminal/terminal.ts'
-import { REFUSALS } from '../../rollout/public/decisions.ts'
 import type { ClusterState, PlanView } from '../../rollout/public/state.ts'
 import { checkCluster } from '../check/check.ts'
 import type { CheckResult } from '../check/result.ts'
@@ -49,7 +49,7 @@ function refusalOfController(
 ): string | undefined {
   const isRefused = findings.some(
     ({ code, severity }) =>
-      severity === 'error' && (REFUSALS.has(code) || code === 'ReleaseBlocked'),
+      severity === 'error' && (refusesRelease(code) || code === 'ReleaseBlocked'),
   )
   if (!isRefused) return undefined
   const other = steps.length > 0 ? ' To take other steps, add --via.' : ''

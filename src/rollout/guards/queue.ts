@@ -11,7 +11,7 @@
  * for its turn or for a claim that precedes it, or when it has been blocked for five minutes. So
  * waits cannot form a cycle.
  */
-import type { Blocker, BlockerReason } from '../../api/reasons/reasons.ts'
+import { type Blocker, hasCause } from '../../api/reasons/reasons.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
 import { hasKnownDamage } from '../health/known-damage.ts'
@@ -117,13 +117,6 @@ export function overtakes(
   )
 }
 
-/** The reasons with which guards make a node wait for its turn. */
-const TURNS: ReadonlySet<BlockerReason> = new Set([
-  'WaitingForPlan',
-  'AheadOfServers',
-  'WavePending',
-])
-
 /**
  * Of a node's blockers, the one that lets another Plan or node go first. That one may need the
  * node's slot, or its place in a budget.
@@ -137,7 +130,7 @@ export const outrankedBy = (
     if (blockedBy === undefined) return false
     const other = reconcile.nodeNamed(blockedBy.replace('Node//', ''))
     return (
-      TURNS.has(reason) ||
+      hasCause(reason, 'EarlierPlan', 'EarlierWave') ||
       (other !== undefined && reconcile.disrupted(other) && precedes(other, node))
     )
   })

@@ -1,5 +1,5 @@
 /** Finds out early whether the version guards will refuse a release when its time comes. */
-import type { Blocker, BlockerReason } from '../../api/reasons/reasons.ts'
+import { type Blocker, refusesRelease } from '../../api/reasons/reasons.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -7,14 +7,6 @@ import { hasStepsAhead, type Rollout, targetOf, unfinishedOf } from '../reconcil
 import { requireOptionsAccepted } from './known-risks.ts'
 import { requireNodeNotOnHold } from './node-eligibility.ts'
 import { joinedAhead, requireEtcdUpgradePath, requireVersionAllowed } from './versions.ts'
-
-export const REFUSALS: ReadonlySet<string> = new Set<BlockerReason>([
-  'Downgrade',
-  'SkippedMinor',
-  'VersionSkew',
-  'EtcdTooOld',
-  'OptionRejected',
-])
 
 /** @param version the Plan's target, or the release that follows it */
 export function refusalOf(
@@ -38,7 +30,7 @@ export function refusalOf(
     if (isHeld || node.ready !== 'True' || joinedAhead(planned, node, reconcile)) continue
     const refusal = guards
       .map((guard) => guard(planned, node, reconcile))
-      .find((found) => found?.endedBy === 'person' && REFUSALS.has(found.reason))
+      .find((found) => found?.endedBy === 'person' && refusesRelease(found.reason))
     if (refusal !== undefined) return refusal
   }
   return undefined

@@ -41,7 +41,6 @@ export {
 } from '../guards/plan-eligibility.ts'
 export { queueOf, type Retries } from '../guards/queue.ts'
 export { requireEtcdQuorum, requireOtherControlPlanesReady } from '../guards/quorum.ts'
-export { REFUSALS } from '../guards/refusal.ts'
 export { namesVersion, whyRestoreIsNeeded } from '../guards/rollback.ts'
 export { isApiServerTooOld, isKubeletTooOld } from '../guards/skew.ts'
 export {

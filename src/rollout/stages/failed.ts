@@ -1,5 +1,5 @@
 /** Failed: the node is retried, turns out to be upgraded after all, or needs manual action. */
-import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { type Blocker, blocker, wasOnlyUnavailable } from '../../api/reasons/reasons.ts'
 import type { FailureRecord } from '../../api/state/record.ts'
 import { compareToTarget } from '../../api/releases/version.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
@@ -89,13 +89,6 @@ const isGivenUp = (rollout: Rollout, node: NodeView, reconcile: Reconcile): bool
   requireNotAborted(rollout, reconcile) !== undefined &&
   isHealthy(rollout, node, reconcile)
 
-/** Failures that only mean that the machine was unavailable for too long. */
-const UNAVAILABLE_REASONS: ReadonlySet<string> = new Set([
-  'NodeLost',
-  'NodeNotReady',
-  'ControlPlaneAway',
-])
-
 /**
  * The kubelet has changed to the target, or the Job succeeded and the machine came back later than
  * Drover waits by default, for example after installing firmware. A reboot that the policy required
@@ -114,7 +107,7 @@ function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: FailureR
     return (
       past.jobSucceeded === true &&
       booted &&
-      UNAVAILABLE_REASONS.has(reason) &&
+      wasOnlyUnavailable(reason) &&
       rules.verify.timeoutMs === undefined
     )
   return (

@@ -2,7 +2,7 @@
  * Pending: selects the nodes to claim next. A candidate must pass the guards and then the claim
  * checks. All selected nodes are claimed in one status write.
  */
-import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { type Blocker, blocker, hasCause } from '../../api/reasons/reasons.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
 import { NODE_GUARDS } from '../guards/all-guards.ts'
 import { requireFailuresWithinLimits, failureLimitBlockers } from '../guards/drain-timeouts.ts'
@@ -50,13 +50,6 @@ const MAX_REPORTED = 50
  */
 const AWAITED_MS = 120_000
 
-/** These blockers end soon, so the node keeps its pull pod. */
-const SHORT_LIVED_BLOCKERS: ReadonlySet<string> = new Set([
-  'ControlPlaneBusy',
-  'EtcdQuorum',
-  'BudgetReached',
-])
-
 /** The capacity that is left for the candidates of a Plan in this reconcile. */
 interface Selection {
   readonly rollout: Rollout
@@ -88,7 +81,8 @@ const requireGuardsPassed: ClaimCheck = (node, { rollout }, reconcile) => {
   const found =
     checkNode(NODE_GUARDS, rollout, node, reconcile) ??
     requireFailuresWithinLimits(rollout, node, reconcile)
-  if (SHORT_LIVED_BLOCKERS.has(found?.reason ?? '')) {
+  if (hasCause(found?.reason, 'DisruptionLimit')) {
+    // This blocker ends soon, so the node keeps its pull pod.
     keepPull(rollout, node, reconcile)
     // Keep the timer running, so that other nodes do not wait for this one all over again.
     reconcile.timers.peek('awaited', claimKey(rollout, node))

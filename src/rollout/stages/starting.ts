@@ -3,7 +3,7 @@
  * recorded on the node, and then the Job runs.
  */
 import { LABEL_NODE } from '../../api/names.ts'
-import { blocker, type Blocker } from '../../api/reasons/reasons.ts'
+import { blocker, type Blocker, hasCause } from '../../api/reasons/reasons.ts'
 import type { Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
@@ -219,12 +219,6 @@ export function guardBlockers(rollout: Rollout, node: NodeView, reconcile: Recon
 }
 
 /**
- * A program that acknowledges hooks may have caused these, and would do so again after each
- * release.
- */
-const CAUSED_BY_HOOKS: ReadonlySet<string> = new Set(['CordonedByOthers', 'UntoleratedTaint'])
-
-/**
  * Applies the release rule to a claim that guards block. Hooks, `prepare` and a drain count as
  * progress, and have their own limits.
  */
@@ -236,8 +230,10 @@ export function releaseIfBlocked(
   // A Job that was deleted may have broken the node, and its slot keeps the Plan from breaking the
   // next.
   if (work.deletions !== undefined && node.ready !== 'True') return undefined
+  // A program that acknowledges hooks may have cordoned or tainted the node, and would do so again
+  // after each release.
   const counted = blockers.filter(
-    ({ reason }) => rollout.rules.hooks.before.length === 0 || !CAUSED_BY_HOOKS.has(reason),
+    ({ reason }) => rollout.rules.hooks.before.length === 0 || !hasCause(reason, 'Unschedulable'),
   )
   const found = reasonToRelease(rollout, node, counted, reconcile)
   return found && releaseUnstarted(node, work, found.message, reconcile)

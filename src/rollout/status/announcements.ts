@@ -3,11 +3,11 @@
  * Each is recorded once as an event, and sent once to the policy's webhooks. They are derived in
  * every reconcile, and the persisted state lists those that were made.
  */
+import { hasCause, refusesRelease } from '../../api/reasons/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
 import { withoutPassword } from '../../base/url.ts'
 import { warningTexts } from '../guards/known-risks.ts'
-import { REFUSALS } from '../guards/refusal.ts'
 import { planEvent } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { targetOf } from '../reconcile/rollout.ts'
@@ -73,7 +73,7 @@ function upcomingReleases(
         { ...common, key: `${event}/${version}`, type: 'Normal', about: { ...about, startsAt } },
       ]
     // The Plan may be complete, so that nothing else says that it has stopped following its channel.
-    return reason.startsWith('Policy') || REFUSALS.has(reason)
+    return hasCause(reason, 'UnusablePolicy') || refusesRelease(reason)
       ? [{ ...common, key: `${event}/${version}/${reason}`, type: 'Warning', about }]
       : []
   })

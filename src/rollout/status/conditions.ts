@@ -12,7 +12,7 @@ import {
   type PlanStatus,
 } from '../../api/plan/plan.ts'
 import { isSystemAgentPlan } from '../../api/plan/rancher.ts'
-import { type Blocker, type BlockerReason, isRoutine } from '../../api/reasons/reasons.ts'
+import { type Blocker, isRoutine, hasCause } from '../../api/reasons/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { ascending, inOrder } from '../../base/order.ts'
 import { plural, upToFive } from '../../base/text.ts'
@@ -238,16 +238,9 @@ function leftOut({ leftOut: nodes }: Rollout): string {
 const inProgressText = (applying: readonly string[]): string =>
   `in progress: ${[...applying].sort().slice(0, 5).join(', ')}`
 
-const CLOSED: ReadonlySet<string> = new Set<BlockerReason>([
-  'OutsideWindow',
-  'Excluded',
-  'WindowTooShort',
-  'ReleasePending',
-])
-
 /** The Plan waits for its window or its release, or for a Plan that does. */
 function waitsForOpening(first: Blocker | undefined, { rollouts }: Reconcile): boolean {
-  if (first?.reason !== 'WaitingForPlan') return CLOSED.has(first?.reason ?? '')
+  if (first?.reason !== 'WaitingForPlan') return hasCause(first?.reason, 'Schedule')
   const other =
     rollouts.get(first.blockedBy?.replace('Plan/', '') ?? '')?.plan.status.conditions ?? []
   // A Plan that waits for its window has no kstatus conditions itself.
@@ -299,7 +292,7 @@ const progressingConditions = (complete: WantedCondition, progress: string): Wan
 
 /** The Plan has stopped following its channel, and has no policy whose webhooks could be told. */
 function heldWithoutPolicy(upcoming: Progress['upcoming']): Unready | undefined {
-  const held = upcoming.findLast(({ reason }) => reason.startsWith('Policy'))
+  const held = upcoming.findLast(({ reason }) => hasCause(reason, 'UnusablePolicy'))
   return held && { reason: held.reason, message: held.message, isStuck: true }
 }
 

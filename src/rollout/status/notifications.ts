@@ -14,7 +14,7 @@ import type { PlanState } from '../../api/state/memory.ts'
 import { slackText } from '../../api/messages/notify-formats.ts'
 import { MAX_TEXT, summaryOf } from '../../api/messages/notify-summary.ts'
 import type { NotifyEvent, NotifyMessage } from '../../api/policy/notify.ts'
-import type { Blocker } from '../../api/reasons/reasons.ts'
+import { type Blocker, hasCause, traitsOf } from '../../api/reasons/reasons.ts'
 import { canUndo, operationOf } from '../../api/state/rollback-request.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
 import { createTextMask } from '../../base/mask-text.ts'
@@ -279,9 +279,7 @@ function failuresOf({ key, hash, plan }: Rollout, reconcile: Reconcile): readonl
     const { reason, message, at, attempts } = past
     const cause = report.nodes
       .get(node.name)
-      ?.blockers.find(
-        (blocker) => blocker.reason === 'PreviousFailure' || blocker.reason === 'BackingOff',
-      )
+      ?.blockers.find((blocker) => hasCause(blocker.reason, 'FailedAttempt'))
     found.push({
       key: `NodeFailed/${node.name}/${at}`,
       event: 'NodeFailed',
@@ -297,12 +295,9 @@ function failuresOf({ key, hash, plan }: Rollout, reconcile: Reconcile): readonl
 const isInProgress = ({ rollout, counts }: Progress): boolean =>
   rollout.hash !== '' && counts.done < counts.selected
 
-/** With these, the nodes that need the upgrade are not among the selected ones. */
-const ABOUT_UNSELECTED: ReadonlySet<string> = new Set(['DisabledByRancher', 'NotLabeledByRancher'])
-
 /** What stalls the Plan, unless all nodes are done. */
 const stallOf = ({ stalled, counts }: Progress): Progress['stalled'] =>
-  counts.done === counts.selected && !ABOUT_UNSELECTED.has(stalled?.reason ?? '')
+  counts.done === counts.selected && traitsOf(stalled?.reason)?.scope !== 'UnselectedNodes'
     ? undefined
     : stalled
 

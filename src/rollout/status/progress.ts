@@ -1,6 +1,6 @@
 /** Counts the nodes of a Plan, and finds what it waits for and whether it is stalled. */
 import type { NodeCounts, UpcomingRelease } from '../../api/plan/plan.ts'
-import { type Blocker, blocker, isRoutine } from '../../api/reasons/reasons.ts'
+import { type Blocker, blocker, isRoutine, hasCause, traitsOf } from '../../api/reasons/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { planOfPrepare } from '../guards/earlier-plans.ts'
 import { checkNode, checkPlan } from '../guards/guard.ts'
@@ -189,9 +189,6 @@ function noProgressBlocker(
   }
 }
 
-/** These also end after a time, but can recur indefinitely. */
-const RECURRING: ReadonlySet<string> = new Set(['ClaimWithdrawn', 'DrainPutOff'])
-
 /**
  * Returns true for a window, an exclusion, a soak, an approval, or another Plan that is in progress
  * and reports its own stalls.
@@ -207,7 +204,9 @@ function isIntended(
     const coming = findRelease(other, version)
     return other.version === version || (coming?.dueAt ?? coming?.soakEndsAt) !== undefined
   }
-  return reason === 'AwaitingApproval' || (endedBy === 'time' && !RECURRING.has(reason))
+  return (
+    reason === 'AwaitingApproval' || (endedBy === 'time' && traitsOf(reason)?.wait !== 'Recurring')
+  )
 }
 
 function failureText(node: string, past: { reason: string; message: string } | undefined): string {
@@ -255,7 +254,7 @@ function stalledBy(
     const stuck = blockers.find(
       (entry) =>
         needsOperator(entry) ||
-        (DRAIN.has(entry.reason) &&
+        (hasCause(entry.reason, 'Eviction') &&
           reconcile.now.wall - (entry.since ?? reconcile.now.wall) > stalledAfterMs),
     )
     if (stuck !== undefined) return { ...stuck, node }
@@ -266,8 +265,6 @@ function stalledBy(
   const stuck = first?.[1].blockers.find(needsOperator)
   return stuck && { ...stuck, node: first?.[0] }
 }
-
-const DRAIN: ReadonlySet<string> = new Set(['DrainBlocked', 'Draining'])
 
 interface Leading {
   readonly blocker: Blocker

@@ -1,11 +1,11 @@
 /** `status.upcoming`: the releases that wait under a policy's `release`, and when each starts. */
 import type { UpcomingRelease } from '../../api/plan/plan.ts'
-import type { Blocker } from '../../api/reasons/reasons.ts'
+import { type Blocker, traitsOf } from '../../api/reasons/reasons.ts'
 import { hasReleaseRules } from '../../api/policy/release.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
-import { REFUSALS, refusalOf } from '../guards/refusal.ts'
+import { refusalOf } from '../guards/refusal.ts'
 import { hasStartedVersion } from '../guards/release.ts'
 import { leadOf, openingsFor } from '../guards/windows.ts'
 import { isLower } from '../plans/sightings.ts'
@@ -79,7 +79,7 @@ function outlookOf(
   const stop = reconcile
     .report(rollout.key)
     .blockers.find(
-      ({ reason, endedBy }) => endedBy === 'person' && !(isNewer && ENDED_BY_RELEASE.has(reason)),
+      ({ reason, endedBy }) => endedBy === 'person' && !(isNewer && endsWithNewerRelease(reason)),
     )
   if (stop !== undefined) return stoppedBy(stop)
   // Maintenance windows go by the controller's own clock, and the status by the API server's.
@@ -104,16 +104,10 @@ function outlookOf(
   }
 }
 
-/** These concern the Plan's current version, so a newer release ends them. */
-const ENDED_BY_RELEASE: ReadonlySet<string> = new Set([
-  'ReleaseWithdrawn',
-  'ReleaseBlocked',
-  'ClusterDegraded',
-  'Aborted',
-  'GateFailed',
-  'MaxFailuresExceeded',
-  ...REFUSALS,
-])
+function endsWithNewerRelease(reason: string): boolean {
+  const release = traitsOf(reason)?.release
+  return release === 'Refused' || release === 'Stopped'
+}
 
 /** Searching a calendar is slow, and each reconcile asks about the same future times. */
 const openingsAhead = cachedByObject((_plan: Rollout['plan']) =>

@@ -1,6 +1,6 @@
 /** What the commands that set or remove annotations of Plans or nodes have in common. */
 import { ANNOTATION_POLICY } from '../../../api/names.ts'
-import type { PlanStatus } from '../../../api/plan/plan.ts'
+import type { PlanStatus } from '../../../api/plan/status.ts'
 import { DroverError } from '../../../base/errors.ts'
 import type { Settings } from '../../../base/settings.ts'
 import type { Client } from '../../../kube/client/client.ts'

@@ -1,6 +1,6 @@
 /** Reads the Plans or nodes of an action, with what the action has to know about them. */
 import { plansPath } from '../../../api/names.ts'
-import type { PlanStatus } from '../../../api/plan/plan.ts'
+import type { PlanStatus } from '../../../api/plan/status.ts'
 import { CommandError, notFound } from '../../../base/errors.ts'
 import type { JsonObject } from '../../../base/json.ts'
 import type { Settings } from '../../../base/settings.ts'

@@ -1,6 +1,7 @@
 /** What `drover upgrade` says about the cluster once all nodes are upgraded, and when it says it. */
 import { ANNOTATION_MEMORY } from '../../../api/names.ts'
-import type { ComponentHealth, MissingWorkload, Plan } from '../../../api/plan/plan.ts'
+import type { Plan } from '../../../api/plan/plan.ts'
+import type { ComponentHealth, MissingWorkload } from '../../../api/plan/status.ts'
 import { FAILING_WORKLOADS, WORKLOADS_FAILING_MS } from '../../../api/policy/workloads.ts'
 import { parseMemory } from '../../../api/state/memory.ts'
 import { ADD_ON_POLL_MS, componentsSummary } from '../../../rollout/public/decisions.ts'

@@ -1,5 +1,6 @@
 /** What `drover rollback` says about the nodes when its watch ends. */
-import type { NodeCounts, Plan } from '../../../api/plan/plan.ts'
+import type { Plan } from '../../../api/plan/plan.ts'
+import type { NodeCounts } from '../../../api/plan/status.ts'
 import { runsExactly } from '../../../api/releases/version.ts'
 import { releasesLeftBy } from '../../../api/state/record.ts'
 import { releaseUndoneBy, type RollbackStep } from '../../../api/state/rollback-request.ts'

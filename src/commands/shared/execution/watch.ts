@@ -1,8 +1,9 @@
 /** Watches the rollout until it has ended, or cannot continue without manual action. */
 import { ANNOTATION_MEMORY, plansPath } from '../../../api/names.ts'
-import type { ComponentHealth, MissingWorkload, Plan } from '../../../api/plan/plan.ts'
+import type { Plan } from '../../../api/plan/plan.ts'
+import type { ComponentHealth, MissingWorkload } from '../../../api/plan/status.ts'
 import { isSameVersion } from '../../../api/policy/release.ts'
-import type { BlockerReason } from '../../../api/reasons/reasons.ts'
+import { hasCause, traitsOf } from '../../../api/reasons/reasons.ts'
 import {
   compareToTarget,
   compareVersionTexts,
@@ -289,11 +290,11 @@ function withdrawal(plans: readonly Plan[], { version }: Target): Verdict {
 /** A release may wait for weeks under the policy, while the Plans are complete at an older one. */
 function delayOf(plans: readonly Plan[], target: Target): Verdict | undefined {
   const { reason, message, startsAt } = postponedIn(plans, target) ?? {}
-  if (reason === undefined || (AWAITED.has(reason) && !plans.every(isDone))) return undefined
+  if (reason === undefined || (isAwaited(reason) && !plans.every(isDone))) return undefined
   const [outcome, state] =
     reason === 'Superseded'
       ? (['Superseded', 'was superseded'] as const)
-      : startsAt !== undefined || AWAITED.has(reason)
+      : startsAt !== undefined || isAwaited(reason)
         ? (['Scheduled', "waits under the RolloutPolicy's spec.release"] as const)
         : (['Stalled', 'is stalled'] as const)
   return { outcome, message: `The upgrade ${state}: ${message}`, afterMs: SETTLE_MS }
@@ -390,11 +391,10 @@ async function verifyNodes(client: Client, target: Target): Promise<Verdict> {
 }
 
 /** Waits that an operator is expected to end. A node may stay on hold for weeks. */
-const AWAITED: ReadonlySet<string | undefined> = new Set<BlockerReason>([
-  'Paused',
-  'NamespaceHeld',
-  'AwaitingApproval',
-])
+function isAwaited(reason: string | undefined): boolean {
+  const traits = traitsOf(reason)
+  return traits?.wait === 'Requested' && traits.scope !== 'Node'
+}
 
 /** Why the Plan cannot continue. */
 function stallOf({ status }: Plan): { reason?: string; message?: string } | undefined {
@@ -405,11 +405,11 @@ function stallOf({ status }: Plan): { reason?: string; message?: string } | unde
     stalled === undefined
       ? leadingHold?.endedBy === 'person' && leadingHold
       : stalled.status === 'True' && stalled
-  return stall && !AWAITED.has(stall.reason) ? stall : undefined
+  return stall && !isAwaited(stall.reason) ? stall : undefined
 }
 
 const waitsOnPurpose = ({ status: { leadingHold } }: Plan): boolean =>
-  leadingHold?.endedBy === 'time' || AWAITED.has(leadingHold?.reason)
+  leadingHold?.endedBy === 'time' || isAwaited(leadingHold?.reason)
 
 export function troubleOf(
   plans: readonly Plan[],
@@ -425,7 +425,7 @@ export function troubleOf(
   if (plans.some(isWorking)) return undefined
   // Agents report a stall after hours behind the servers, even if those wait on purpose.
   const isExcused = (reason: string | undefined): boolean =>
-    (reason === 'AheadOfServers' || reason === 'WaitingForPlan') && plans.some(waitsOnPurpose)
+    hasCause(reason, 'EarlierPlan') && plans.some(waitsOnPurpose)
   const stuck = plans.find((plan) => {
     const stall = stallOf(plan)
     return stall !== undefined && !isExcused(stall.reason)

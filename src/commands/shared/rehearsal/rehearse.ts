@@ -1,5 +1,5 @@
 /** Predicts the rollouts of a cluster: their order, their duration, and what will block them. */
-import { type Blocker, isRoutine } from '../../../api/reasons/reasons.ts'
+import { type Blocker, isRoutine, hasCause, obstructsDrain } from '../../../api/reasons/reasons.ts'
 import type { PlanKey } from '../../../api/state/record.ts'
 import type { RehearsedRelease } from './releases.ts'
 import { failedChannels, type Snapshot } from './snapshot.ts'
@@ -49,22 +49,9 @@ const MANY = 100
 /** A shorter refusal is normal: it ends when the pods that were evicted earlier are Ready again. */
 const REFUSED_MS = 60_000
 
-const DRAINS: ReadonlySet<string> = new Set([
-  'DrainBlocked',
-  'DrainForecastBlocked',
-  'DrainImpossible',
-])
-
 /** Waits that affect a whole Plan. The timed waits of one node count as part of its upgrade. */
-const STOPS: ReadonlySet<string> = new Set([
-  'OutsideWindow',
-  'WindowTooShort',
-  'Excluded',
-  'ReleasePending',
-  'ReleaseSoaking',
-  'WaveSoaking',
-  'AwaitingApproval',
-])
+const stopsPlan = (reason: string): boolean =>
+  hasCause(reason, 'Schedule', 'EndOfWave') || reason === 'ReleaseSoaking'
 
 /** Whether the rollouts end before all selected nodes are upgraded, or a Plan is invalid. */
 export const isIncomplete = ({ left, blockers }: Rehearsal): boolean =>
@@ -79,7 +66,7 @@ export function rehearse(snapshot: Snapshot, only: readonly PlanKey[] = []): Reh
   // The upgrade of a node that never gets past its drain cannot fail.
   const first = upgrades.find(({ startedAt }) => startedAt !== undefined && startedAt >= fromMs)
   const rounds = roundsOf(usual)
-  const stops = distinct(halts.filter(({ reason }) => STOPS.has(reason)))
+  const stops = distinct(halts.filter(({ reason }) => stopsPlan(reason)))
   const batched = all.upgrades.length > MANY
   const again = (durations: Durations, failingNode?: string): LoopResult =>
     restricted(runDecisions(snapshot, durations, { batched, failingNode }), only)
@@ -105,7 +92,7 @@ export function rehearse(snapshot: Snapshot, only: readonly PlanKey[] = []): Reh
     stops,
     refused: halts.filter(
       ({ reason, fromMs: since, untilMs = Infinity }) =>
-        DRAINS.has(reason) && untilMs - since >= REFUSED_MS,
+        obstructsDrain(reason) && untilMs - since >= REFUSED_MS,
     ),
     left: leftOf(usual, blockers),
     blockers,
@@ -155,12 +142,11 @@ function distinct(halts: readonly Halt[]): readonly Halt[] {
 
 const ENDS: readonly Blocker['endedBy'][] = ['person', 'cluster', 'time']
 
-const INVALID: ReadonlySet<string> = new Set(['PlanUnreadable', 'PlanInvalid'])
-
 /** The most important first. A node's wait in the queue counts only if nothing else blocks. */
 function blockersOf({ left, halts }: LoopResult): readonly Halt[] {
   const open = halts.filter(
-    ({ plan, reason, untilMs }) => untilMs === undefined && (left.has(plan) || INVALID.has(reason)),
+    ({ plan, reason, untilMs }) =>
+      untilMs === undefined && (left.has(plan) || hasCause(reason, 'InvalidPlan')),
   )
   const explained = new Set(open.flatMap(({ plan, reason }) => (isRoutine(reason) ? [] : [plan])))
   return open

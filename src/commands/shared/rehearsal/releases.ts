@@ -1,5 +1,5 @@
 /** Records what becomes of the Plans' releases during a rehearsal. */
-import type { UpcomingRelease } from '../../../api/plan/plan.ts'
+import type { UpcomingRelease } from '../../../api/plan/status.ts'
 import { toReleaseForm } from '../../../api/releases/version.ts'
 import type { PlanKey } from '../../../api/state/record.ts'
 import { type ClusterState, type PlanView, wallOf } from '../../../rollout/public/state.ts'

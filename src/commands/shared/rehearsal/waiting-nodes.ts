@@ -2,7 +2,7 @@
  * A Plan's queue, with the blocker that would make the Plan skip each node. Shared by the
  * rehearsal, the view and `drover explain`.
  */
-import type { Blocker } from '../../../api/reasons/reasons.ts'
+import { type Blocker, traitsOf } from '../../../api/reasons/reasons.ts'
 import {
   type NodeGuard,
   queueOf,
@@ -46,15 +46,8 @@ const WITH_POLICY: readonly NodeGuard[] = [
 /**
  * Blockers of a single node that only a full reconcile finds, because they depend on pods or Jobs.
  */
-const FOUND_BY_RECONCILE: ReadonlySet<string> = new Set([
-  'ImageUnavailable',
-  'DrainForecastBlocked',
-  'DrainImpossible',
-  'JobNameConflict',
-])
-
 export const isFoundByReconcile = ({ reason }: { readonly reason: string }): boolean =>
-  FOUND_BY_RECONCILE.has(reason)
+  traitsOf(reason)?.recheck === 'NeedsReconcile'
 
 export interface Waiting {
   readonly node: NodeView

@@ -2,7 +2,7 @@
  * Builds the view from the Plans and Nodes of a cluster. Blockers come from the Plans' status;
  * health.ts adds outages.
  */
-import type { NodeCounts } from '../../../api/plan/plan.ts'
+import type { NodeCounts } from '../../../api/plan/status.ts'
 import { pluginPrefixes } from '../../../api/reasons/advice.ts'
 import { BLOCKER_REASONS, isRoutine } from '../../../api/reasons/reasons.ts'
 import { compareToTarget, compareVersionTexts, parseCore } from '../../../api/releases/version.ts'

@@ -1,5 +1,6 @@
 /** Finds the recorded rollout that a Plan's status is about, and the times that belong to it. */
-import type { NodeUpgrade, Plan } from '../../../api/plan/plan.ts'
+import type { Plan } from '../../../api/plan/plan.ts'
+import type { NodeUpgrade } from '../../../api/plan/status.ts'
 import { toReleaseForm } from '../../../api/releases/version.ts'
 import {
   type ClusterRollout,

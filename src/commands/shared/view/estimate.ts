@@ -4,7 +4,7 @@
  * are assumed to take as long as earlier ones.
  */
 import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_RETRY } from '../../../api/names.ts'
-import { isRoutine } from '../../../api/reasons/reasons.ts'
+import { hasCause, isRoutine, traitsOf } from '../../../api/reasons/reasons.ts'
 import type { PlanKey } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'
 import type { Process } from '../../../base/process.ts'
@@ -180,15 +180,17 @@ function unattended(
 ): readonly SkippedNode[] {
   const named = cleared ? namedIn(say) : NONE
   const retries =
-    cleared &&
-    say.some(
-      ({ reason, failed }) =>
-        failed === true || reason === 'Quarantined' || reason === 'TooManyBlockedNodes',
-    )
+    cleared && say.some(({ reason, failed }) => failed === true || hasCause(reason, 'Quarantine'))
   return skipped.filter(
     ({ name, reason, endedBy }) =>
       endedBy === 'person' && !named.has(name) && !(retries && reason === 'Quarantined'),
   )
+}
+
+function isUndrainable(reason: string | undefined): boolean {
+  const traits = traitsOf(reason)
+  const nodeNeedsOperator = traits?.scope === 'Node' && traits.endedBy === 'person'
+  return nodeNeedsOperator && hasCause(reason, 'Quarantine', 'DrainPrecheck')
 }
 
 /** Puts undrainable nodes on hold. This rehearsal has no real pods, so it would drain them. */
@@ -197,9 +199,7 @@ function withUndrainableOnHold(
   shown: EstimateInput['shown'],
   cleared: boolean,
 ): ClusterState {
-  const undrainable = unattended(shown, cleared).filter(
-    ({ reason }) => reason === 'Quarantined' || reason === 'DrainImpossible',
-  )
+  const undrainable = unattended(shown, cleared).filter(({ reason }) => isUndrainable(reason))
   const names = new Set(undrainable.map(({ name }) => name))
   return {
     ...state,

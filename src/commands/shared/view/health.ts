@@ -3,7 +3,7 @@
  * static pods itself, because the controller reports only the nodes that it works on, and may be
  * down together with the server.
  */
-import type { NodeStatus } from '../../../api/plan/plan.ts'
+import type { NodeStatus } from '../../../api/plan/status.ts'
 import type { PolicyView } from '../../../api/policy/policy.ts'
 import { pluginPrefixes, type Prefixes } from '../../../api/reasons/advice.ts'
 import { isRoutine } from '../../../api/reasons/reasons.ts'

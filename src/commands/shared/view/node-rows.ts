@@ -3,7 +3,8 @@
  * ones in the order of the queue.
  */
 import { planLabel } from '../../../api/names.ts'
-import type { NodeStatus, NodeUpgrade, Plan } from '../../../api/plan/plan.ts'
+import type { Plan } from '../../../api/plan/plan.ts'
+import type { NodeStatus, NodeUpgrade } from '../../../api/plan/status.ts'
 import { isRoutine } from '../../../api/reasons/reasons.ts'
 import type { Work } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'

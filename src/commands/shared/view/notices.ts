@@ -13,7 +13,9 @@ import {
   type BlockerReason,
   defaultEndedBy,
   type EndedBy,
+  hasCause,
   isRoutine,
+  traitsOf,
 } from '../../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../../api/releases/version.ts'
 import type { FailureRecord } from '../../../api/state/record.ts'
@@ -46,44 +48,6 @@ interface StatusBlocker {
   readonly blockedBy?: string
   readonly retryAt?: string
 }
-
-/**
- * Reasons that are specific to one node. With any other reason, such as an approval or a budget,
- * the pending node in `leadingHold` is merely the first of all the nodes that are waiting.
- */
-const NODE_REASONS: ReadonlySet<string> = new Set<BlockerReason>([
-  'BackingOff',
-  'ClaimWithdrawn',
-  'CordonedByOthers',
-  'Downgrade',
-  'DrainBlocked',
-  'DrainForecastBlocked',
-  'DrainImpossible',
-  'DrainPutOff',
-  'EtcdQuorum',
-  'HookOverdue',
-  'HookPending',
-  'HostnameDuplicate',
-  'HostnameMissing',
-  'ImageUnavailable',
-  'JobNameConflict',
-  'ManagedElsewhere',
-  'NodeBusy',
-  'NodeDeleting',
-  'NodeHeld',
-  'NodeNotReady',
-  'PreviousFailure',
-  'Quarantined',
-  'RecordUnreadable',
-  'SkippedMinor',
-  'UnsupportedDistribution',
-  'UntoleratedTaint',
-  'VersionSkew',
-  'VersionUnknown',
-  'VolumesAttached',
-  'WaitingForCompletion',
-  'WaitingForPods',
-])
 
 /** What is known besides the Plan's status. */
 export interface NoticeContext {
@@ -182,7 +146,7 @@ const claimedIn = ({ status }: Plan) =>
 
 /** False when the blocker applies to all waiting nodes, or to the whole Plan. */
 const concernsItsNode = ({ reason, node, blockedBy }: StatusBlocker, plan: Plan): boolean =>
-  NODE_REASONS.has(reason) ||
+  traitsOf(reason)?.scope === 'Node' ||
   blockedBy === `Node//${node}` ||
   claimedIn(plan).some(({ name }) => name === node)
 
@@ -246,12 +210,6 @@ function noticeOf(
   }
 }
 
-const SAID_BY_HEADING: ReadonlySet<string> = new Set<BlockerReason>([
-  'Aborted',
-  'ConcurrencyZero',
-  'OutsideWindow',
-])
-
 /**
  * What the heading and the command leave unsaid. The controller's messages for these reasons repeat
  * the heading, or end with the same remedy as the command, in the form of an annotation or a field.
@@ -266,7 +224,7 @@ function causeOf(
   if (reason === 'Paused')
     return blockedBy === undefined ? given(metadata.annotations[ANNOTATION_PAUSED]) : ''
   if (reason === 'NodeHeld' && node?.hold !== undefined) return given(node.hold)
-  if (SAID_BY_HEADING.has(reason)) return ''
+  if (traitsOf(reason)?.message === 'RepeatsAdvice') return ''
   if (reason === 'ReleaseWithdrawn')
     return (
       `no more nodes are upgraded to ${toReleaseForm(status.latestVersion)}, ` +
@@ -284,7 +242,7 @@ function causeOf(
 }
 
 const isAboutFailure = ({ reason }: Pick<Notice, 'reason'>): boolean =>
-  reason === 'PreviousFailure' || reason === 'BackingOff'
+  hasCause(reason, 'FailedAttempt')
 
 /** A failure's line is read and passed on by itself, without the heading of the view. */
 export function withClusterInFailures(view: View, nodes: readonly NodeView[]): View {

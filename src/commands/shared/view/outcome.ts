@@ -1,5 +1,5 @@
 /** Sums up a view in one word, for exit codes. docs/reference/cli.md lists the states that count. */
-import type { BlockerReason } from '../../../api/reasons/reasons.ts'
+import { traitsOf } from '../../../api/reasons/reasons.ts'
 import { mainRolloutNotice } from './headline.ts'
 import type { Notice, PlanRow, View } from './view.ts'
 
@@ -14,14 +14,7 @@ import type { Notice, PlanRow, View } from './view.ts'
 export type Outcome = 'complete' | 'progressing' | 'waiting' | 'failed' | 'stalled'
 
 /** Waits that an operator has asked for. */
-const INTENDED: ReadonlySet<string> = new Set<BlockerReason>([
-  'Paused',
-  'NodeHeld',
-  'NamespaceHeld',
-  'AwaitingApproval',
-])
-
-export const isIntended = (reason: string): boolean => INTENDED.has(reason)
+export const isIntended = (reason: string): boolean => traitsOf(reason)?.wait === 'Requested'
 
 export const isTrouble = (outcome: Outcome): boolean =>
   outcome === 'failed' || outcome === 'stalled'

@@ -1,5 +1,5 @@
 /** Turns the outlooks of Plans into notices. Plans that say the same share one. */
-import type { ComponentHealth } from '../../../api/plan/plan.ts'
+import type { ComponentHealth } from '../../../api/plan/status.ts'
 import { SUPERVISED } from '../../../api/policy/supervision.ts'
 import { undoAdvice } from '../../../api/reasons/advice.ts'
 import { canUndo } from '../../../api/state/rollback-request.ts'

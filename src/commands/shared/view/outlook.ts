@@ -3,7 +3,8 @@
  * cluster has fared. `status`, `explain` and `report` print it as JSON, so its keys are released names.
  */
 import { type Rollback, rollbackOfPlan } from '../../../api/messages/rollback.ts'
-import type { MissingWorkload, Plan, PlanStatus, QualifiedVersion } from '../../../api/plan/plan.ts'
+import type { Plan } from '../../../api/plan/plan.ts'
+import type { MissingWorkload, PlanStatus, QualifiedVersion } from '../../../api/plan/status.ts'
 import { NETWORK_CHECKED } from '../../../api/pods/probe.ts'
 import { formatTime } from '../../../base/clock.ts'
 import type { PlanView } from '../../../rollout/public/state.ts'

@@ -2,14 +2,14 @@
  * What each pending node waits for. The Plan's status names 20 nodes at most, and none while the
  * Plan itself is blocked, so the guards that need only Plans, Nodes and RolloutPolicies run here.
  */
-import type { NodeStatus } from '../../../api/plan/plan.ts'
+import type { NodeStatus } from '../../../api/plan/status.ts'
 import { SUPERVISED } from '../../../api/policy/supervision.ts'
 import {
   blocker,
   type Blocker,
-  type BlockerReason,
   defaultEndedBy,
   type EndedBy,
+  traitsOf,
 } from '../../../api/reasons/reasons.ts'
 import { reconcileWithPlans, requireEarlierWavesDone } from '../../../rollout/public/decisions.ts'
 import {
@@ -121,7 +121,7 @@ function waitOf(
   const turn = reported ?? waveBlocker(rollout, node, reconcile) ?? ofPlan ?? servers
   if (turn === undefined) return {}
   const { since, ...fields } = fieldsOf(turn)
-  const message = isOwnPull(turn) ? undefined : TURN_MESSAGES[turn.reason]
+  const message = isOwnPull(turn) ? undefined : turnMessage(turn.reason)
   return {
     ...fields,
     ...(message === undefined ? {} : { message }),
@@ -146,13 +146,7 @@ function fieldsOf({ reason, message, endedBy, since }: ReportedBlocker): Wait {
 function hasEnded(reason: string, node: NodeView): boolean {
   if (reason === 'NodeNotReady') return node.ready === 'True'
   if (reason === 'CordonedByOthers') return !node.unschedulable
-  return [
-    'NodeHeld',
-    'UntoleratedTaint',
-    'RecordUnreadable',
-    'HostnameMissing',
-    'HostnameDuplicate',
-  ].includes(reason)
+  return traitsOf(reason)?.recheck === 'FromNode'
 }
 
 /** The blocker of a deleted Plan's node depends on pods, which the view does not read. */
@@ -180,16 +174,8 @@ function waveBlocker(rollout: Rollout, node: NodeView, reconcile: Reconcile): Bl
 const isOwnPull = ({ reason, blockedBy }: ReportedBlocker): boolean =>
   reason === 'Pulling' && blockedBy?.startsWith('Pod/') === true
 
-/** The controller's messages for these reasons name other nodes. */
-const TURN_MESSAGES: Readonly<Record<string, string>> = {
-  WaitingForPlan: 'waiting for an earlier Plan to complete',
-  AheadOfServers: 'waiting for the servers to be upgraded',
-  WavePending: 'waiting for an earlier wave to complete',
-  ControlPlaneBusy:
-    'waiting for another server to finish upgrading; servers are upgraded one at a time',
-  ControlPlaneAway: 'waiting for the control plane of another server to become Ready',
-  BudgetReached: 'waiting until fewer nodes are unavailable',
-  Pulling: 'waiting for the nodes that are ahead in the upgrade queue',
-  MaxFailuresExceeded: 'the rollout is stopped because too many nodes have failed',
-  TooManyBlockedNodes: 'the rollout is stopped because too many nodes could not be drained',
-} satisfies Partial<Record<BlockerReason, string>>
+/** Replaces a message of the controller that names other nodes. */
+function turnMessage(reason: string): string | undefined {
+  const message = traitsOf(reason)?.message
+  return typeof message === 'object' ? message.forPendingNode : undefined
+}

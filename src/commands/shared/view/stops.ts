@@ -2,7 +2,7 @@
  * Pauses and aborts, read from the Plan and its policy. The status reports them only while a
  * controller runs, and only one blocker of the Plan.
  */
-import type { Blocker } from '../../../api/reasons/reasons.ts'
+import { type Blocker, hasCause } from '../../../api/reasons/reasons.ts'
 import {
   checkPlan,
   requireNotAborted,
@@ -16,8 +16,7 @@ export interface Stops {
   hasEnded(reported: { readonly reason?: string; readonly blockedBy?: string }): boolean
 }
 
-export const isStop = (reason: string | undefined): boolean =>
-  reason === 'Paused' || reason === 'Aborted'
+export const isStop = (reason: string | undefined): boolean => hasCause(reason, 'Stop')
 
 /** @param rollout undefined for a Plan that is being deleted */
 export function stopsOf(rollout: Rollout | undefined, reconcile: Reconcile): Stops {

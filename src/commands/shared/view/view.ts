@@ -2,7 +2,7 @@
  * The state of a cluster's rollouts, as `drover status -o json` prints it. The terminal and the
  * page draw this and nothing else. All keys are released names. Times are RFC 3339, in UTC.
  */
-import type { NodeCounts } from '../../../api/plan/plan.ts'
+import type { NodeCounts } from '../../../api/plan/status.ts'
 import type { EndedBy } from '../../../api/reasons/reasons.ts'
 import type { RolloutRecord } from '../../../api/state/history.ts'
 import type { Phase } from '../../../rollout/public/state.ts'
