@@ -8,6 +8,7 @@ ARG RUNTIME_IMAGE=runtime
 # The bundle is plain JavaScript, so it is built once, on the builder's own platform, for all platforms.
 FROM --platform=$BUILDPLATFORM ${NODE_IMAGE} AS build
 WORKDIR /drover
+COPY src/package.json src/
 COPY package.json package-lock.json tsconfig.json .npmrc LICENSE ./
 RUN npm ci --ignore-scripts
 COPY tools tools

@@ -16,6 +16,7 @@ ARG DEBIAN_IMAGE=debian:trixie-slim@sha256:a72b4433de1cf7d6bae0c4cee74d0547f5860
 
 FROM --platform=$BUILDPLATFORM ${NODE_IMAGE} AS bundle
 WORKDIR /drover
+COPY src/package.json src/
 COPY package.json package-lock.json tsconfig.json .npmrc LICENSE ./
 RUN npm ci --ignore-scripts
 COPY tools tools

@@ -6,7 +6,6 @@ import { build, install, PRODUCT, program } from './build.js'
 import { at, bin, exec, refuse, root, say } from './checkout.js'
 import { undoLinkToClone } from './git-install.js'
 import { imageCommand } from './image.js'
-import { hideDependencies, isAboutToPack, restoreDependencies } from './packed-manifest.js'
 import { V8_OPTIONS } from './v8-options.js'
 
 const KUBECTL_TESTS = 'test/e2e/kubectl/'
@@ -29,11 +28,7 @@ const tasks = {
   },
   prepare: {
     help: 'build for `npm pack` or an installation from Git; npm runs this by itself',
-    run: prepare,
-  },
-  postpack: {
-    help: 'restore package.json after `npm pack`, as every task does; npm runs this by itself',
-    run: () => 0,
+    run: () => build(PRODUCT, { force: true }).then(() => 0),
   },
   image: {
     help: 'build the container image with docker, podman or buildah: image -- [DOCKERFILE] [OPTIONS]',
@@ -119,13 +114,6 @@ const tasks = {
     // Measures the product itself, as a separate process.
     run: (args) => build(PRODUCT).then(() => start(program('bench/main.ts', 'bench'), args)),
   },
-}
-
-/** @returns {Promise<number>} */
-async function prepare() {
-  await build(PRODUCT, { force: true })
-  if (isAboutToPack(root, process.env)) hideDependencies(root)
-  return 0
 }
 
 function image(args) {
@@ -287,7 +275,5 @@ if (Number(process.versions.node.split('.')[0]) < 20)
   refuse(`Node 20.20 or newer is needed; this is ${process.version}`)
 // npm runs `prepare` once more before it packs the clone.
 if (name === 'prepare' && undoLinkToClone(root, process.env)) process.exit(0)
-// A failed `npm pack` does not run `postpack`.
-restoreDependencies(root)
 await install()
 process.exit(await tasks[name].run(args))

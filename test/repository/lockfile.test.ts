@@ -16,6 +16,9 @@ const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as {
   packages: Readonly<Record<string, Locked>>
 }
 
+/** The checkout itself, its workspace, and the link to that. */
+const OWN = ['', 'src', 'node_modules/drover-source']
+
 test('every dependency is locked, including binaries for other platforms, because npm ci refuses an incomplete lock file', () => {
   const missing = Object.entries(packages).flatMap(([path, locked]) =>
     Object.keys({ ...locked.dependencies, ...locked.optionalDependencies }).flatMap((name) =>
@@ -28,21 +31,20 @@ test('every dependency is locked, including binaries for other platforms, becaus
 })
 
 test('dependencies have exact versions, and the lock file contains no registry address', () => {
-  const { dependencies, devDependencies } = JSON.parse(
-    readFileSync('package.json', 'utf8'),
-  ) as Record<string, Record<string, string>>
+  const { devDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
+  const { dependencies } = JSON.parse(readFileSync('src/package.json', 'utf8'))
 
   for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies })) {
     expect([name, version]).toEqual([name, expect.stringMatching(/^\d+\.\d+\.\d+(-\w+\.\d+)?$/)])
     expect([name, packages[`node_modules/${name}`]?.version]).toEqual([name, version])
   }
-  expect(Object.entries(packages).filter(([, locked]) => locked.resolved !== undefined)).toEqual([])
+  expect(Object.values(packages).flatMap(({ resolved }) => resolved ?? [])).toEqual(['src'])
 })
 
 test('every package is locked with its checksum, so that no registry can serve another one', () => {
   expect(
     Object.entries(packages).flatMap(([path, { integrity }]) =>
-      path === '' || integrity?.startsWith('sha512-') ? [] : [path],
+      OWN.includes(path) || integrity?.startsWith('sha512-') ? [] : [path],
     ),
   ).toEqual([])
 })
@@ -58,4 +60,8 @@ test('package.json denies the install script of every package that has one', () 
 test('an audit of production dependencies covers every package that can ship', () => {
   expect(shippedPackages()).toContain('node_modules/zod')
   expect(shippedPackages().filter((folder) => packages[folder]?.dev)).toEqual([])
+})
+
+test('package.json has no dependencies that npm would install beside the bundle', () => {
+  expect(JSON.parse(readFileSync('package.json', 'utf8'))).not.toHaveProperty('dependencies')
 })

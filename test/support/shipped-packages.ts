@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 
-const LIBRARIES = Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).dependencies)
+const LIBRARIES = Object.keys(JSON.parse(readFileSync('src/package.json', 'utf8')).dependencies)
 
 interface Locked {
   readonly dependencies?: Readonly<Record<string, string>>

@@ -13,7 +13,6 @@ import {
 import { join } from 'node:path'
 import { toTagForm } from '../../../src/api/releases/version.ts'
 import { CONTROLLER_COMMAND, CONTROLLER_ENV } from '../../../src/commands/install/runtime.ts'
-import { hideDependencies, restoreDependencies } from '../../../tools/packed-manifest.js'
 import { buildRelease } from '../../compatibility/build-release.ts'
 import { installFromGit, runIn } from '../install/install.ts'
 import { root } from '../../support/root.ts'
@@ -64,13 +63,7 @@ export async function prepareDistributions(
 
 async function installCommand(paths: Layout, checkout: string): Promise<void> {
   if (process.env['DROVER_TEST_FROM_GIT']) return void (await installFromGit(npmPrefix(paths)))
-  // `prepare` would delete dist/, from which this program runs.
-  hideDependencies(checkout)
-  try {
-    await runIn(checkout, 'npm', 'pack', '--ignore-scripts', '--pack-destination', paths.folder)
-  } finally {
-    restoreDependencies(checkout)
-  }
+  await runIn(checkout, 'npm', 'pack', '--ignore-scripts', '--pack-destination', paths.folder)
   const tarball = readdirSync(paths.folder).find((name) => name.endsWith('.tgz'))
   const prefix = npmPrefix(paths)
   await runIn(paths.folder, 'npm', 'install', '--global', '--prefix', prefix, `./${tarball}`)

@@ -57,8 +57,6 @@ async function installGlobally(prefix: string, source: string): Promise<string> 
 export const installTarball = (prefix: string): Promise<string> =>
   withClone(async (clone) => {
     await runIn(clone, 'npm', 'pack')
-    // Fails if packing has left package.json changed.
-    await runIn(clone, 'git', 'diff', '--exit-code')
     const tarball = readdirSync(clone).find((name) => name.endsWith('.tgz'))
     if (tarball === undefined) throw new Error('npm pack wrote no tarball')
     return installGlobally(prefix, join(clone, tarball))
