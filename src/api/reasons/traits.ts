@@ -61,7 +61,7 @@ type Cause =
 
 /** How the blocker depends on the release that the Plan rolls out. */
 type Release =
-  /** A guard refuses this release, which is announced ahead of time. A newer one ends it. */
+  /** A guard in `refusalGuards` refuses this release ahead of time. A newer one ends it. */
   | 'Refused'
   /** The rollout of this release has stopped. A newer one ends it. */
   | 'Stopped'
@@ -70,9 +70,9 @@ type Release =
 
 /** The status can lag behind the cluster. Whether a command checks for itself instead. */
 type Recheck =
-  /** `drover start` runs the guard (see `delaysOf`), and ignores the status. */
+  /** `drover start` runs the guard from `requestedStartGuards`, and ignores the status. */
   | 'FromPlan'
-  /** The view runs the guard (see `checkWaiting`), and ignores the status of a pending node. */
+  /** The view runs the guard from `VIEW_GUARDS`, and ignores the status of a pending node. */
   | 'FromNode'
   /** The Plan skips the node, which only a full reconcile finds, from pods or Jobs. */
   | 'NeedsReconcile'

@@ -13,15 +13,9 @@ import {
   checkPlan,
   earlierPlans,
   isVerifiedByKubelet,
-  requireCalendarOpen,
-  requireConcurrency,
-  requireEnoughWindowLeft,
+  requestedStartGuards,
   requireEtcdUpgradePath,
-  requireNotAborted,
-  requireNotPaused,
-  requireUsablePolicy,
   requireVersionAllowed,
-  requireWindowOpen,
 } from '../../rollout/public/decisions.ts'
 import { isRolledBack } from '../../rollout/public/policies.ts'
 import {
@@ -112,22 +106,9 @@ export function delaysOf(current: Rollout, request: StartRequest, reconcile: Rec
     kubernetes: isVerifiedByKubelet(plan, version, rules),
     urgent: !request.inWindow,
   }
-  const blockers: Pick<Blocker, 'message'>[] = [
-    ...checkPlan(
-      [
-        requireNotPaused,
-        // Another version is another rollout.
-        ...(isTarget ? [requireNotAborted] : []),
-        ...(reconcile.cluster.policies === undefined ? [] : [requireUsablePolicy]),
-        requireConcurrency,
-        requireWindowOpen,
-        requireCalendarOpen,
-        requireEnoughWindowLeft,
-      ],
-      rollout,
-      reconcile,
-    ),
-  ]
+  const canReadPolicies = reconcile.cluster.policies !== undefined
+  const guards = requestedStartGuards({ isTarget, canReadPolicies })
+  const blockers: Pick<Blocker, 'message'>[] = [...checkPlan(guards, rollout, reconcile)]
   const { leadingHold } = plan.status
   if (blockers.length === 0 && missesPolicy({ ...plan.metadata, status: plan.status }))
     blockers.push({ message: 'its RolloutPolicy was deleted; restore it, or resume the Plan' })

@@ -4,9 +4,9 @@ import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasStepsAhead, type Rollout, targetOf, unfinishedOf } from '../reconcile/rollout.ts'
-import { requireOptionsAccepted } from './known-risks.ts'
+import { refusalGuards } from './all-guards.ts'
 import { requireNodeNotOnHold } from './node-eligibility.ts'
-import { joinedAhead, requireEtcdUpgradePath, requireVersionAllowed } from './versions.ts'
+import { joinedAhead } from './versions.ts'
 
 /** @param version the Plan's target, or the release that follows it */
 export function refusalOf(
@@ -17,10 +17,7 @@ export function refusalOf(
   if (!rollout.kubernetes || rollout.hash === '') return undefined
   const isTarget = version === targetOf(rollout)
   const nodes = isTarget ? unfinishedOf(rollout) : [...rollout.selected.values()]
-  // Steps avoid what the other guards refuse.
-  const guards = hasStepsAhead(rollout)
-    ? [requireOptionsAccepted]
-    : [requireVersionAllowed, requireEtcdUpgradePath, requireOptionsAccepted]
+  const guards = refusalGuards(hasStepsAhead(rollout))
   const planned = { ...rollout, version }
   // A large Plan asks this in every reconcile for days, and one plain agent speaks for the others.
   const isTelling = (node: NodeView, index: number): boolean =>

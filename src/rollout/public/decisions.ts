@@ -1,7 +1,12 @@
 /** The decision and its guards, so that commands predict and explain what the controller does. */
 export { decide } from '../decide.ts'
+export {
+  requestedStartGuards,
+  VIEW_GUARDS,
+  VIEW_GUARDS_WITHOUT_POLICY,
+} from '../guards/all-guards.ts'
 export { allowsCrdLoss, crdOverride, crdRisksOf } from '../guards/bundled-crds.ts'
-export { requireDrainRetryDue, requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
+export { requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
 export { earlierPlans, isAwaitedBy, type Ordered, planOfPrepare } from '../guards/earlier-plans.ts'
 export { requireNoEtcdReset } from '../guards/etcd-restore.ts'
 export {
@@ -21,14 +26,10 @@ export {
 export {
   requireHostname,
   requireNodeNotOnHold,
-  requireNotDeleting,
-  requireReadableRecord,
-  requireReady,
   requireTaintsTolerated,
 } from '../guards/node-eligibility.ts'
 export {
   isCordonedByOthers,
-  requireNotBusy,
   requireNotCordonedByOthers,
   requireNotManagedElsewhere,
 } from '../guards/node-in-use.ts'
@@ -37,7 +38,6 @@ export {
   requireImageMatchesVersion,
   requireNotAborted,
   requireNotPaused,
-  requireUsablePolicy,
 } from '../guards/plan-eligibility.ts'
 export { queueOf, type Retries } from '../guards/queue.ts'
 export { requireEtcdQuorum, requireOtherControlPlanesReady } from '../guards/quorum.ts'
@@ -51,13 +51,7 @@ export {
   requireVersionAllowed,
 } from '../guards/versions.ts'
 export { requireEarlierWavesDone, waveIndex, waveToApprove } from '../guards/waves.ts'
-export {
-  leadOf,
-  openingsFor,
-  requireCalendarOpen,
-  requireEnoughWindowLeft,
-  requireWindowOpen,
-} from '../guards/windows.ts'
+export { leadOf, openingsFor } from '../guards/windows.ts'
 export { isInScope } from '../health/add-on-faults.ts'
 export { componentsSummary } from '../health/cluster-health.ts'
 export { idOf } from '../health/ids.ts'

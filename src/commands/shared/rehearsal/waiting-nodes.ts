@@ -4,44 +4,13 @@
  */
 import { type Blocker, traitsOf } from '../../../api/reasons/reasons.ts'
 import {
-  type NodeGuard,
   queueOf,
-  requireDrainRetryDue,
-  requireEtcdUpgradePath,
-  requireHostname,
-  requireNodeNotOnHold,
-  requireNotBusy,
-  requireNotCordonedByOthers,
-  requireNotDeleting,
-  requireNotManagedElsewhere,
-  requireReadableRecord,
-  requireReady,
-  requireTaintsTolerated,
-  requireVersionAllowed,
   type Retries,
   skipAlreadyDone,
+  VIEW_GUARDS,
+  VIEW_GUARDS_WITHOUT_POLICY,
 } from '../../../rollout/public/decisions.ts'
 import type { NodeView, Reconcile, Rollout } from '../../../rollout/public/state.ts'
-
-/** The guards that are about the node itself, and do not depend on the RolloutPolicy. */
-const WITHOUT_POLICY: readonly NodeGuard[] = [
-  requireReadableRecord,
-  requireNodeNotOnHold,
-  requireNotDeleting,
-  requireHostname,
-  requireNotBusy,
-  requireReady,
-  requireTaintsTolerated,
-]
-
-const WITH_POLICY: readonly NodeGuard[] = [
-  ...WITHOUT_POLICY,
-  requireDrainRetryDue,
-  requireNotManagedElsewhere,
-  requireVersionAllowed,
-  requireEtcdUpgradePath,
-  requireNotCordonedByOthers,
-]
 
 /**
  * Blockers of a single node that only a full reconcile finds, because they depend on pods or Jobs.
@@ -79,7 +48,9 @@ export const waitingNodes = (
 export function checkWaiting(rollout: Rollout, node: NodeView, reconcile: Reconcile): Waiting {
   let blocker: Blocker | undefined
   let servers: Blocker | undefined
-  for (const guard of rollout.rules.problem === undefined ? WITH_POLICY : WITHOUT_POLICY) {
+  for (const guard of rollout.rules.problem === undefined
+    ? VIEW_GUARDS
+    : VIEW_GUARDS_WITHOUT_POLICY) {
     const found = guard(rollout, node, reconcile)
     if (found?.endedBy === 'person') return { node, blocker: found, servers }
     if (found?.reason === 'AheadOfServers') servers = found

@@ -5,11 +5,19 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from '@jest/globals'
-import { BLOCKER_REASONS, type BlockerReason } from '../../../../src/api/reasons/reasons.ts'
+import {
+  BLOCKER_REASONS,
+  type BlockerReason,
+  refusesRelease,
+  traitsOf,
+} from '../../../../src/api/reasons/reasons.ts'
 import { formatTime } from '../../../../src/base/clock.ts'
+import { refusalGuards, VIEW_GUARDS } from '../../../../src/rollout/guards/all-guards.ts'
+import { reconcileWithPlans } from '../../../../src/rollout/recheck.ts'
+import { NOW } from '../../../support/rollout/build.ts'
+import { OF_TAKEN_NODES } from './of-claimed-nodes.ts'
 import { OF_NODES } from './of-nodes.ts'
 import { OF_PLANS } from './of-plans.ts'
-import { OF_TAKEN_NODES } from './of-claimed-nodes.ts'
 import { type Cases, stands, watch } from './run.ts'
 
 const CASES: Cases = { ...OF_PLANS, ...OF_NODES, ...OF_TAKEN_NODES }
@@ -60,3 +68,15 @@ test.each(Object.entries(FOUND_WHEN_CARRIED_OUT))(
     expect(readFileSync(path, 'utf8')).toContain(`test('${title}'`)
   },
 )
+
+describe.each([
+  ['VIEW_GUARDS', VIEW_GUARDS, (reason: string) => traitsOf(reason)?.recheck === 'FromNode'],
+  ['refusalGuards', refusalGuards(false), refusesRelease],
+] as const)('%s finds each reason whose traits rely on it', (_list, guards, hasTrait) => {
+  test.each(Object.entries(CASES).filter(([reason]) => hasTrait(reason)))('%s', (reason, found) => {
+    const reconcile = reconcileWithPlans(found.world(NOW))
+    const rollout = reconcile.rollouts.get(found.plan ?? 'system-upgrade/p')!
+    const node = rollout.selected.get(found.node!)!
+    expect(guards.map((guard) => guard(rollout, node, reconcile)?.reason)).toContain(reason)
+  })
+})
