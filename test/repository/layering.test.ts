@@ -155,6 +155,8 @@ describe('forbidden imports', () => {
     ['src/controller/a.ts', '../rollout/public/state.ts', 'that module is for commands'],
     ['src/cli/a.ts', '../commands/check/run.ts', 'cli may not import commands/check'],
     ['src/commands/new/a.ts', '../check/run.ts', 'commands/new may not import commands/check'],
+    ['src/commands/validate/a.ts', '../../cli/connect.ts', 'commands/validate may not import cli'],
+    ['src/kube/objects/types.ts', 'prom-client', 'only observability may'],
     ['src/commands/new/a.ts', 'node:fs', 'commands/new does no I/O'],
     [
       'src/commands/shared/view/a.ts',

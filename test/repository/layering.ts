@@ -180,7 +180,12 @@ function importViolation(
   // The named import adds half a megabyte of translations to every start of the controller.
   if (specifier === 'zod' && names.includes('z')) return 'take it as a namespace: import * as z'
   // Names the official client's types, and loads none of its code.
-  if (path === 'src/kube/objects/types.ts' && names.length === 0) return undefined
+  if (
+    path === 'src/kube/objects/types.ts' &&
+    specifier === '@kubernetes/client-node' &&
+    names.length === 0
+  )
+    return undefined
   const owner = Object.entries(LIBRARY_OWNERS).find(
     ([name]) => specifier === name || specifier.startsWith(`${name}/`),
   )?.[1]

@@ -2,7 +2,7 @@
 
 /** What the files in a folder of src/ may use. */
 export interface Rules {
-  /** Other folders that they may import, with everything below them. */
+  /** Other files and folders that they may import. */
   readonly imports: readonly string[]
   /** Node modules: only those without I/O, or any. */
   readonly node: 'pure' | 'any'
@@ -11,15 +11,27 @@ export interface Rules {
 }
 
 const OFFLINE = ['api', 'base', 'kube/objects', 'suc', 'rollout/public']
-const FOR_COMMANDS = [...OFFLINE, 'kube/client', 'controller/public', 'cli']
+const FOR_COMMANDS = [...OFFLINE, 'kube/client', 'controller/public']
+
+/** The parts of cli that cannot connect to a cluster. */
+const OFFLINE_CLI = [
+  'cli/command-line.ts',
+  'cli/command.ts',
+  'cli/default-signals.ts',
+  'cli/flag.ts',
+  'cli/help.ts',
+  'cli/output.ts',
+  'cli/shared-flags.ts',
+  'cli/terminal',
+]
 
 const shared = (...others: readonly string[]): Rules => ({
-  imports: [...FOR_COMMANDS, ...others.map((name) => `commands/shared/${name}`)],
+  imports: [...FOR_COMMANDS, ...OFFLINE_CLI, ...others],
   node: 'pure',
 })
 
 const command = (...others: readonly string[]): Rules => ({
-  imports: [...FOR_COMMANDS, 'commands/shared', ...others],
+  imports: [...FOR_COMMANDS, 'cli', 'commands/shared', ...others],
   node: 'pure',
 })
 
@@ -42,20 +54,37 @@ const PACKAGES: Readonly<Record<string, Rules>> = {
   },
   sandbox: { imports: ['base', 'kube/objects'], node: 'pure' },
   payload: { imports: ['api', 'base'], node: 'pure' },
-  cli: { imports: [...OFFLINE, 'kube/client', 'controller/public'], node: 'any' },
+  cli: { imports: FOR_COMMANDS, node: 'any' },
 
-  'commands/shared/files': { imports: ['api', 'base', 'kube/objects', 'cli'], node: 'pure' },
+  'commands/shared/files': {
+    imports: ['api', 'base', 'kube/objects', 'cli/nearest-name.ts'],
+    node: 'pure',
+  },
   'commands/shared/cluster': shared(),
-  'commands/shared/rehearsal': shared('cluster'),
-  'commands/shared/view': shared('cluster', 'rehearsal'),
-  'commands/shared/fleet': shared('view'),
-  'commands/shared/actions': shared('cluster', 'fleet', 'view'),
-  'commands/shared/planning': shared('cluster', 'view'),
-  'commands/shared/execution': shared('cluster', 'planning', 'rehearsal', 'view'),
+  'commands/shared/rehearsal': shared('commands/shared/cluster'),
+  'commands/shared/view': shared('cli', 'commands/shared/cluster', 'commands/shared/rehearsal'),
+  'commands/shared/fleet': shared('cli', 'commands/shared/view'),
+  'commands/shared/actions': shared(
+    'cli',
+    'commands/shared/cluster',
+    'commands/shared/fleet',
+    'commands/shared/view',
+  ),
+  'commands/shared/planning': shared('commands/shared/cluster', 'commands/shared/view'),
+  'commands/shared/execution': shared(
+    'cli',
+    'commands/shared/cluster',
+    'commands/shared/planning',
+    'commands/shared/rehearsal',
+    'commands/shared/view',
+  ),
 
   // A command that is not listed has the rules of `command()`.
   'commands/channel': command('observability'),
-  'commands/check': command('commands/install'),
+  'commands/check': command(
+    'commands/install/needed-images.ts',
+    'commands/install/read-shipped.ts',
+  ),
   'commands/controller': command('observability'),
   'commands/demo': command(
     'commands/channel',
@@ -72,7 +101,10 @@ const PACKAGES: Readonly<Record<string, Rules>> = {
   'commands/sandbox': command('commands/install', 'sandbox'),
   'commands/uninstall': command('commands/install'),
   'commands/upgrade': command('commands/check', 'commands/install'),
-  'commands/validate': { imports: [...OFFLINE, 'cli', 'commands/shared/files'], node: 'pure' },
+  'commands/validate': {
+    imports: [...OFFLINE, ...OFFLINE_CLI, 'commands/shared/files'],
+    node: 'pure',
+  },
   'commands/version': command('commands/install'),
   // Runs in a browser.
   'commands/view/page': { imports: ['commands/shared/fleet'], node: 'pure', hasSystemAccess: true },

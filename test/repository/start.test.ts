@@ -35,3 +35,26 @@ test('a controller in a pod loads neither a YAML parser nor the official client'
   expect(packages).not.toContain('yaml')
   expect(packages).not.toContain('@kubernetes/client-node')
 })
+
+test('the list of commands loads only their definitions', async () => {
+  const { metafile } = await build({
+    entryPoints: ['src/commands/all-commands.ts'],
+    bundle: true,
+    platform: 'node',
+    write: false,
+    metafile: true,
+    plugins: [
+      {
+        name: 'without lazy imports',
+        setup: (plugin) =>
+          plugin.onResolve({ filter: /run\.ts$/ }, ({ kind }) =>
+            kind === 'dynamic-import' ? { external: true } : undefined,
+          ),
+      },
+    ],
+  })
+  const others = Object.keys(metafile.inputs).filter(
+    (path) => !/(definition|flags?)\.ts$/.test(path),
+  )
+  expect(others).toEqual(['src/commands/all-commands.ts'])
+})
