@@ -53,7 +53,7 @@ export const LABEL_RANCHER_UPGRADE = 'upgrade.cattle.io/kubernetes-upgrade'
 
 /** On kured's DaemonSet: kured's lock. */
 export const ANNOTATION_KURED = 'weave.works/kured-node-lock'
-/** On Nodes: the node record, see api/record.ts. */
+/** On Nodes: the node record, see api/state/record.ts. */
 export const ANNOTATION_RECORD = 'drover.io/node-upgrade'
 /**
  * On Nodes: the request that the policy's hooks acknowledge by writing the same value into their
@@ -62,9 +62,9 @@ export const ANNOTATION_RECORD = 'drover.io/node-upgrade'
 export const ANNOTATION_HOOK = 'drover.io/hook-request'
 /** On Nodes that are being upgraded, so that a quorum read can list them cheaply. */
 export const LABEL_IN_FLIGHT = 'drover.io/in-flight'
-/** On Plans: the persisted state (api/memory.ts). */
+/** On Plans: the persisted state (api/state/memory.ts). */
 export const ANNOTATION_MEMORY = 'drover.io/rollout'
-/** On Plans: the records of their rollouts (api/history.ts). */
+/** On Plans: the records of their rollouts (api/state/history.ts). */
 export const ANNOTATION_HISTORY = 'drover.io/history'
 /**
  * On Jobs and their pods: `<planUID>/<attempt>/<retry value>`. A Job without it does not belong to
@@ -108,7 +108,7 @@ export const ANNOTATION_REBOOTS = 'drover.io/reboots'
  * `/window`, it still waits for a maintenance window.
  */
 export const ANNOTATION_START = 'drover.io/start'
-/** Set by operators on a Plan to go back by one release: see api/rollback-request.ts. */
+/** Set by operators on a Plan to go back by one release: see api/state/rollback-request.ts. */
 export const ANNOTATION_ROLLBACK = 'drover.io/rollback'
 /**
  * With the request's `FROM>TO`, it also takes back the releases between them. It is no option of the
@@ -121,15 +121,15 @@ export const ANNOTATION_ROLLBACK_ALL = 'drover.io/rollback-all'
  */
 export const ANNOTATION_ALLOW_VERSION = 'rollback.drover.io/allow-version'
 /**
- * On a Plan: the releases on the way to its version (api/upgrade-path.ts). It decides what nodes
+ * On a Plan: the releases on the way to its version (api/state/upgrade-path.ts). It decides what nodes
  * install, so it has a prefix of its own too.
  */
 export const ANNOTATION_PATH = 'upgrade.drover.io/path'
-/** On the Plan of `drover restart`: its nodes (api/restart.ts). The prefix has the same purpose. */
+/** On the Plan of `drover restart`: its nodes (api/state/restart.ts). The prefix has the same purpose. */
 export const ANNOTATION_RESTART = 'restart.drover.io/request'
 /** On a Plan: a version that is installed even if Helm then deletes CRDs that have objects. */
 export const ANNOTATION_ALLOW_CRD_LOSS = 'drover.io/allow-crd-loss'
-/** On a Plan: a version, and the images that every node needs for it (api/image-list.ts). */
+/** On a Plan: a version, and the images that every node needs for it (api/state/image-list.ts). */
 export const ANNOTATION_IMAGES = 'drover.io/images'
 /** On a Plan: a version that is installed without the network probe. */
 export const ANNOTATION_SKIP_PROBE = 'drover.io/skip-network-probe'

@@ -33,7 +33,8 @@ export function flag<Spelling extends `${string}--${string}`>(
   description: string,
 ): Spelled<Spelling>
 export function flag(spelling: string, description: string): Flag {
-  const [, short, name = '', value] = /^(?:-(\w), )?--(\S+)(?: (\S+))?$/.exec(spelling) ?? []
+  const [, short, name, value] = /^(?:-(\w), )?--(\S+)(?: (\S+))?$/.exec(spelling) ?? []
+  if (name === undefined) throw new TypeError(`invalid spelling of a flag: ${spelling}`)
   return { name, short, value, description }
 }
 

@@ -12,7 +12,7 @@ import { canonicalQuantity } from '../../kube/objects/quantity.ts'
 const expected = (what: string) => (issue: { readonly input?: unknown }) =>
   `must be ${what}, got ${describeType(issue.input)}`
 
-export const text = z.string({ error: expected('a string') })
+const text = z.string({ error: expected('a string') })
 const flag = z.boolean({ error: expected('true or false') })
 /** Any int64. Some fields of SUC are only int32; larger values are accepted here. */
 const INT64 = 'a 64-bit integer'
@@ -31,6 +31,7 @@ const int64 = z.union(
 /** Null means missing in every field, as in Go. */
 export const pointer = <T extends z.ZodType>(schema: T) =>
   schema.nullish().transform((value) => value ?? undefined)
+export const presentText = text
 export const keptText = text.nullish().transform((value) => value ?? '')
 export const omitText = text.nullish().transform((value) => (value ? value : undefined))
 export const omitFlag = flag.nullish().transform((value) => (value ? true : undefined))
@@ -48,11 +49,11 @@ export const omitList = <T extends z.ZodType>(element: T) =>
     .array(element, { error: expected('a list') })
     .nullish()
     .transform((value) => (value && value.length > 0 ? value : undefined))
-export const object = <T extends z.ZodRawShape>(shape: T) =>
+export const struct = <T extends z.ZodRawShape>(shape: T) =>
   z.object(shape, { error: expected('an object') })
 /** An element of a list. Null is read as the type's zero value. */
 export const element = <T extends z.ZodRawShape>(shape: T) => {
-  const schema = object(shape)
+  const schema = struct(shape)
   return schema.nullable().transform((value) => value ?? schema.parse({}))
 }
 
@@ -73,44 +74,44 @@ const quantity = z
     return z.NEVER
   })
 
-const labelSelector = object({
+const labelSelector = struct({
   matchLabels: omitMap,
   matchExpressions: omitList(
     element({ key: keptText, operator: keptText, values: omitList(keptText) }),
   ),
 })
 
-const sourceRef = object({ name: omitText, optional: pointer(flag) })
-const keyRef = object({ name: omitText, key: keptText, optional: pointer(flag) })
+const sourceRef = struct({ name: omitText, optional: pointer(flag) })
+const keyRef = struct({ name: omitText, key: keptText, optional: pointer(flag) })
 
 const envVar = element({
   name: keptText,
   value: omitText,
   valueFrom: pointer(
-    object({
-      fieldRef: pointer(object({ apiVersion: omitText, fieldPath: keptText })),
+    struct({
+      fieldRef: pointer(struct({ apiVersion: omitText, fieldPath: keptText })),
       resourceFieldRef: pointer(
-        object({ containerName: omitText, resource: keptText, divisor: quantity }),
+        struct({ containerName: omitText, resource: keptText, divisor: quantity }),
       ),
       configMapKeyRef: pointer(keyRef),
       secretKeyRef: pointer(keyRef),
       fileKeyRef: pointer(
-        object({ volumeName: keptText, path: keptText, key: keptText, optional: pointer(flag) }),
+        struct({ volumeName: keptText, path: keptText, key: keptText, optional: pointer(flag) }),
       ),
     }),
   ),
 })
 
-const profile = object({ type: keptText, localhostProfile: pointer(text) })
+const profile = struct({ type: keptText, localhostProfile: pointer(text) })
 
-const securityContext = object({
-  capabilities: pointer(object({ add: omitList(keptText), drop: omitList(keptText) })),
+const securityContext = struct({
+  capabilities: pointer(struct({ add: omitList(keptText), drop: omitList(keptText) })),
   privileged: pointer(flag),
   seLinuxOptions: pointer(
-    object({ user: omitText, role: omitText, type: omitText, level: omitText }),
+    struct({ user: omitText, role: omitText, type: omitText, level: omitText }),
   ),
   windowsOptions: pointer(
-    object({
+    struct({
       gmsaCredentialSpecName: pointer(text),
       gmsaCredentialSpec: pointer(text),
       runAsUserName: pointer(text),
@@ -127,7 +128,7 @@ const securityContext = object({
   appArmorProfile: pointer(profile),
 })
 
-const container = object({
+const container = struct({
   image: keptText,
   command: omitList(keptText),
   args: omitList(keptText),
@@ -139,7 +140,7 @@ const container = object({
   securityContext: pointer(securityContext),
 })
 
-export const planSpecSchema = object({
+export const planSpecSchema = struct({
   concurrency: omitInt64,
   jobActiveDeadlineSecs: pointer(int64),
   nodeSelector: pointer(labelSelector),
@@ -165,7 +166,7 @@ export const planSpecSchema = object({
   ),
   exclusive: omitFlag,
   window: pointer(
-    object({
+    struct({
       days: omitList(keptText),
       startTime: omitText,
       endTime: omitText,
@@ -176,7 +177,7 @@ export const planSpecSchema = object({
   upgrade: container,
   cordon: omitFlag,
   drain: pointer(
-    object({
+    struct({
       timeout: pointer(
         z.union([int64, text], { error: expected('a duration or an integer in nanoseconds') }),
       ),
@@ -196,7 +197,7 @@ export const planSpecSchema = object({
   postCompleteLabels: omitMap,
 })
 
-export const planMetadataSchema = object({
+export const planMetadataSchema = struct({
   name: text.min(1, { error: 'must not be empty' }),
   namespace: keptText,
   uid: keptText,

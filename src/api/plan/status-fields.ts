@@ -32,20 +32,20 @@ function optional<T>(schema: crd.Schema, read: z.ZodType<T | undefined>): Field<
   return { presence: 'Optional', schema, read }
 }
 
-export const text = (description: string): Field<string, 'Optional'> =>
+export const textField = (description: string): Field<string, 'Optional'> =>
   optional(crd.text(description), decode.omitText)
 
 export const requiredText = (description: string): Field<string, 'Required'> =>
-  required(crd.text(description), decode.text)
+  required(crd.text(description), decode.presentText)
 
 /** The API server requires it, but the decoder reads a missing one as empty. */
 export const textOrEmpty = (description: string): Field<string, 'Required'> =>
   required(crd.text(description), decode.keptText)
 
-export const flag = (description: string): Field<boolean, 'Optional'> =>
+export const flagField = (description: string): Field<boolean, 'Optional'> =>
   optional(crd.trueOrFalse(description), decode.omitFlag)
 
-export const integer = (description: string): Field<number, 'Optional'> =>
+export const integerField = (description: string): Field<number, 'Optional'> =>
   optional(crd.integer(description, 'int64'), decode.pointer(z.int()))
 
 export const requiredCount = (description: string): Field<number, 'Required'> =>
@@ -54,7 +54,7 @@ export const requiredCount = (description: string): Field<number, 'Required'> =>
 export const textList = (description: string): Field<readonly string[], 'Optional'> =>
   optional(crd.list(description, crd.text()), decode.omitList(decode.keptText))
 
-export function object<F extends Fields>(
+export function objectField<F extends Fields>(
   description: string,
   fields: F,
 ): Field<Decoded<F>, 'Optional'> {
@@ -62,7 +62,7 @@ export function object<F extends Fields>(
 }
 
 /** A list of objects, which server-side apply replaces as a whole. */
-export function list<F extends Fields>(
+export function listField<F extends Fields>(
   description: string,
   fields: F,
 ): Field<readonly Decoded<F>[], 'Optional'> {
@@ -115,7 +115,7 @@ export function schemaOf<F extends Fields>(
 }
 
 export function decoderOf<F extends Fields>(fields: F): z.ZodType<Decoded<F>> {
-  const decoder: z.ZodType = decode.object(mapFields(fields, ({ read }) => read))
+  const decoder: z.ZodType = decode.struct(mapFields(fields, ({ read }) => read))
   return decoder as z.ZodType<Decoded<F>>
 }
 

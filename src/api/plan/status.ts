@@ -6,16 +6,16 @@ import type { Schema } from '../schema/crd-parts.ts'
 import {
   type Decoded,
   decoderOf,
-  flag,
-  integer,
-  list,
+  flagField,
+  integerField,
   listByType,
+  listField,
   missingIfInvalid,
-  object,
+  objectField,
   requiredCount,
   requiredText,
   schemaOf,
-  text,
+  textField,
   textList,
   textOrEmpty,
 } from './status-fields.ts'
@@ -27,10 +27,10 @@ const condition = {
       'but has not started its upgrade.',
   ),
   status: textOrEmpty('Status of the condition: True, False or Unknown.'),
-  lastUpdateTime: text('Time at which the condition was last updated.'),
-  lastTransitionTime: text("Time at which the condition's status last changed."),
-  reason: text("Machine-readable reason for the condition's status, in CamelCase."),
-  message: text('Human-readable details about the condition.'),
+  lastUpdateTime: textField('Time at which the condition was last updated.'),
+  lastTransitionTime: textField("Time at which the condition's status last changed."),
+  reason: textField("Machine-readable reason for the condition's status, in CamelCase."),
+  message: textField('Human-readable details about the condition.'),
 }
 
 export interface PlanCondition extends Decoded<typeof condition> {
@@ -44,10 +44,10 @@ const sucFields = {
     condition,
     { last: ['lastUpdateTime', 'lastTransitionTime'], required: ['status', 'type'] },
   ),
-  latestVersion: text(
+  latestVersion: textField(
     'Version that is being rolled out, with "+" replaced by "-" as in image tags.',
   ),
-  latestHash: text(
+  latestHash: textField(
     "Hash of the Plan's version, ServiceAccount and Secrets, which identifies the current " +
       'rollout. A node is up to date when its label plan.upgrade.cattle.io/<plan name> has this ' +
       'value.',
@@ -81,17 +81,19 @@ const nodeStatus = {
     "Phase of the node's upgrade: Pending, Preflight, Draining, Upgrading, Verifying, " +
       'Soaking, Done or Failed.',
   ),
-  since: text('Time at which the node started waiting for the current reason.'),
+  since: textField('Time at which the node started waiting for the current reason.'),
   /** One of BLOCKER_REASONS. */
-  reason: text(
+  reason: textField(
     "Machine-readable reason why the node is waiting. Drover's runbook explains each reason.",
   ),
-  message: text(
+  message: textField(
     'Human-readable explanation of what the node is waiting for, or why its upgrade failed.',
   ),
-  endedBy: text(ENDED_BY),
-  blockedBy: text("Object that blocks the node's upgrade, as kind/namespace/name."),
-  failsAt: text("Time by which the node's upgrade will be marked as failed if nothing changes."),
+  endedBy: textField(ENDED_BY),
+  blockedBy: textField("Object that blocks the node's upgrade, as kind/namespace/name."),
+  failsAt: textField(
+    "Time by which the node's upgrade will be marked as failed if nothing changes.",
+  ),
 }
 export type NodeStatus = Decoded<typeof nodeStatus>
 
@@ -103,29 +105,29 @@ const leadingBlocker = {
   ),
   message: requiredText('Human-readable explanation of what the rollout is waiting for.'),
   since: requiredText('Time at which the rollout started waiting for this reason.'),
-  node: text(
+  node: textField(
     'Name of the node that the rollout is waiting on. Absent if the reason applies to the ' +
       'whole Plan.',
   ),
   endedBy: requiredText(ENDED_BY),
-  blockedBy: text('Object that blocks the rollout, as kind/namespace/name.'),
-  retryAt: text('Time at which the wait is expected to end, if known.'),
+  blockedBy: textField('Object that blocks the rollout, as kind/namespace/name.'),
+  retryAt: textField('Time at which the wait is expected to end, if known.'),
 }
 export type LeadingBlocker = Decoded<typeof leadingBlocker>
 
 const nodeUpgrade = {
   node: requiredText('Name of the node.'),
-  from: text('Version of the kubelet before the upgrade.'),
+  from: textField('Version of the kubelet before the upgrade.'),
   version: requiredText('Target version of the node\'s upgrade, with "+" replaced by "-".'),
   claimedAt: requiredText(
     'Time at which the node was picked for upgrade, before it was cordoned and drained.',
   ),
-  startedAt: text('Time at which the upgrade started on the node, after any drain.'),
-  drainSkipped: flag(
+  startedAt: textField('Time at which the upgrade started on the node, after any drain.'),
+  drainSkipped: flagField(
     'True if the node was cordoned but not drained, because no other node could run its pods, ' +
       'a rollback kept them off the bad release, or the node was not Ready.',
   ),
-  doneAt: text('Time at which the upgraded node returned to service.'),
+  doneAt: textField('Time at which the upgraded node returned to service.'),
 }
 export type NodeUpgrade = Decoded<typeof nodeUpgrade>
 
@@ -133,7 +135,7 @@ const upcomingRelease = {
   /** With `+`, as the release is named. */
   version: requiredText('Version of the release.'),
   firstSeen: requiredText('Time at which this cluster first saw the release in the channel.'),
-  startsAt: text(
+  startsAt: textField(
     'Time at which the release is expected to start. Absent if it will not start as things ' +
       'are.',
   ),
@@ -147,9 +149,9 @@ const componentHealth = {
   /** As in the policy's `health.ignore`. */
   name: requiredText('Name of the component, such as Deployment/coredns or Node/agent-1.'),
   state: requiredText('State of the component: Down, Settling or AlreadyDown.'),
-  reason: text('Machine-readable reason why it is down or settling.'),
+  reason: textField('Machine-readable reason why it is down or settling.'),
   message: requiredText('Human-readable description of what is wrong.'),
-  deadline: text(
+  deadline: textField(
     'Time at which it stops settling. Absent while a node in progress or an older server ' +
       'explains the fault.',
   ),
@@ -159,9 +161,9 @@ export type ComponentHealth = Decoded<typeof componentHealth>
 const clusterHealth = {
   state: requiredText('State of the cluster: Healthy, Degraded or Unknown.'),
   since: requiredText('Time at which the cluster entered this state.'),
-  message: text('What is wrong, or what cannot be checked.'),
-  qualifiesAt: text('Time at which the version is qualified if the cluster stays healthy.'),
-  components: list(
+  message: textField('What is wrong, or what cannot be checked.'),
+  qualifiesAt: textField('Time at which the version is qualified if the cluster stays healthy.'),
+  components: listField(
     'Up to 10 nodes, static pods, charts, workloads and gates that are not up, the worst ' +
       'first.',
     componentHealth,
@@ -172,10 +174,10 @@ export type ClusterHealth = Decoded<typeof clusterHealth>
 const qualifiedVersion = {
   /** With `+`, as the release is named. */
   version: requiredText('Version that was qualified.'),
-  from: text('Version that the nodes ran before, if they were upgraded.'),
+  from: textField('Version that the nodes ran before, if they were upgraded.'),
   healthySince: requiredText('Time at which the successful soak began.'),
   qualifiedAt: requiredText('Time at which the version was qualified.'),
-  revoked: text(
+  revoked: textField(
     'Set if the version turned out to be bad after it was qualified: ClusterDegraded, ' +
       'ReleaseWithdrawn, ReleaseBlocked or RolledBack.',
   ),
@@ -191,42 +193,44 @@ export type MissingWorkload = Decoded<typeof missingWorkload>
 
 /** Drover adds these for users and tools, so an invalid one does not make the Plan unreadable. */
 const addedFields = missingIfInvalid({
-  observedGeneration: integer(
+  observedGeneration: integerField(
     "The Plan's metadata.generation that this status is based on. -1 until the controller has " +
       'processed the Plan.',
   ),
-  nodeCounts: object('Number of nodes in each state of the current rollout.', nodeCounts),
-  nodeStatuses: list(
+  nodeCounts: objectField('Number of nodes in each state of the current rollout.', nodeCounts),
+  nodeStatuses: listField(
     'Status of up to 20 nodes: those that have failed or are being upgraded, followed by ' +
       'those that are waiting.',
     nodeStatus,
   ),
-  leadingHold: object(
+  leadingHold: objectField(
     'Main reason why the rollout is waiting. Absent if it is not waiting.',
     leadingBlocker,
   ),
-  history: list(
+  history: listField(
     'History of up to 40 node upgrades: those in progress, those that failed, and the most ' +
       'recent successful ones.',
     nodeUpgrade,
   ),
-  upcoming: list(
+  upcoming: listField(
     "Up to 5 releases of the channel that wait under the RolloutPolicy's spec.release, oldest " +
       'first.',
     upcomingRelease,
   ),
-  health: object(
+  health: objectField(
     'How the cluster compares with its state before the rollout. Present during and after a ' +
       'rollout.',
     clusterHealth,
   ),
-  qualified: list(
+  qualified: listField(
     "The last versions with which the cluster stayed healthy for the RolloutPolicy's " +
       'spec.release.soak, oldest first.',
     qualifiedVersion,
   ),
-  workloads: text('Protect if the rollouts of this Plan protect workloads. Absent under Report.'),
-  workloadsNotReturned: list(
+  workloads: textField(
+    'Protect if the rollouts of this Plan protect workloads. Absent under Report.',
+  ),
+  workloadsNotReturned: listField(
     'Up to 20 workloads of any namespace that lack more pods than before the rollout.',
     missingWorkload,
   ),

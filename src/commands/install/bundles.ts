@@ -1,4 +1,4 @@
-/** The ConfigMaps that hold a bundle. See api/bundle.ts for how pods use them. */
+/** The ConfigMaps that hold a bundle. See api/pods/bundle.ts for how pods use them. */
 import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import { type Bundle, bundleIn, PART_PREFIX } from '../../api/pods/bundle.ts'

@@ -1,4 +1,4 @@
-/** `drover install`: shows the changes, asks, writes them and waits. See src/commands/install. */
+/** `drover install`: shows the changes, asks, writes them and waits. */
 import type { CommandLine } from '../../cli/command-line.ts'
 import { namespaceIn, openSession, type Session } from '../../cli/connect.ts'
 import { DEFAULT_NAMESPACE } from '../../cli/find-namespace.ts'

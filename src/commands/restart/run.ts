@@ -1,4 +1,4 @@
-/** `drover restart`: rehearses, asks, writes the Plan and watches. See src/commands/restart. */
+/** `drover restart`: rehearses, asks, writes the Plan and watches. */
 import { RESTART_PLAN } from '../../api/state/restart.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import { shellCommand } from '../../base/shell.ts'

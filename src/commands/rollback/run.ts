@@ -1,4 +1,4 @@
-/** `drover rollback`: checks, rehearses, asks, sets the Plans back and watches. See src/commands/upgrade. */
+/** `drover rollback`: checks, rehearses, asks, sets the Plans back and watches. */
 import type { Version } from '../../api/releases/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import type { CommandLine } from '../../cli/command-line.ts'

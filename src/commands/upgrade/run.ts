@@ -1,4 +1,4 @@
-/** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. See src/commands/upgrade. */
+/** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. */
 import { DroverError } from '../../base/errors.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'

@@ -1,6 +1,6 @@
 /**
  * Recognizes commands that take a server down. This only causes a warning. What the controller
- * treats as disruptive is decided in api/classify.ts.
+ * treats as disruptive is decided in api/plan/classify.ts.
  */
 import type { Words } from './shell-words.ts'
 

@@ -3,14 +3,15 @@
  * changed. Not called while the persisted state has to be written first (`plan-state.ts`).
  */
 import { isDeepStrictEqual } from 'node:util'
-import { ADDED_STATUS_FIELDS, type PlanCondition, type PlanStatus } from '../../api/plan/plan.ts'
+import { ADDED_STATUS_FIELDS } from '../../api/plan/plan.ts'
 import { isSystemAgentPlan } from '../../api/plan/rancher.ts'
+import type { PlanCondition, PlanStatus } from '../../api/plan/status.ts'
 import { overnightWarning } from '../../suc/window.ts'
 import type { Action } from '../reconcile/decision.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout } from '../reconcile/rollout.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
 import type { Admission } from '../stages/stage.ts'
 import { planStatus } from './conditions.ts'
 import type { Progress } from './progress.ts'
@@ -233,6 +234,7 @@ const completionEvents: ConditionEvents = (rollout, condition, before) => {
 
 function noNodesEvents({ ref, plan, selected, leftOut }: Rollout, message: string): Action[] {
   if (selected.size + leftOut.length > 0) return []
-  const type = isSystemAgentPlan(plan) ? 'Normal' : 'Warning'
-  return [planEvent(ref, type, 'NoMatchingNodes', message)]
+  return [
+    planEvent(ref, isSystemAgentPlan(plan) ? 'Normal' : 'Warning', 'NoMatchingNodes', message),
+  ]
 }

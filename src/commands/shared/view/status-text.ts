@@ -3,10 +3,20 @@
  * comes last, with the command to run.
  *
  * The headlines are in headline.ts. The texts of notices come from notices.ts (blockers, with
- * api/advice.ts), health.ts (outages), leader.ts and build-view.ts (the summary).
+ * api/reasons/advice.ts), health.ts (outages), leader.ts and build-view.ts (the summary).
  */
 import { excerptOf, severityOf, shortenLine } from '../../../base/log-excerpt.ts'
 import { plural } from '../../../base/text.ts'
+import {
+  columns,
+  endSentence,
+  fit,
+  type Piece,
+  renderLine,
+  type TerminalFormat,
+  wrap,
+} from '../../../cli/terminal/format.ts'
+import { formatSpan, type TimeFormat, timeFormatAt } from '../../../cli/terminal/time-format.ts'
 import { breakCommand } from '../../../cli/terminal/wrap-command.ts'
 import {
   type Block,
@@ -15,20 +25,10 @@ import {
   type MainNotice,
   type OtherNotice,
 } from './fit-notices.ts'
+import { changeInWords, headlineOf, HEADLINES, headlineWords } from './headline.ts'
 import { mergeOutages } from './merge-outages.ts'
-import { drawTimeline, MIN_TIMELINE_HEIGHT } from './timeline.ts'
 import { drawSkipped } from './skipped-nodes.ts'
-import {
-  columns,
-  endSentence,
-  fit,
-  type TerminalFormat,
-  type Piece,
-  renderLine,
-  wrap,
-} from '../../../cli/terminal/format.ts'
-import { formatSpan, type TimeFormat, timeFormatAt } from '../../../cli/terminal/time-format.ts'
-import { changeInWords, HEADLINES, headlineOf, headlineWords } from './headline.ts'
+import { drawTimeline, MIN_TIMELINE_HEIGHT } from './timeline.ts'
 import type { Notice, View } from './view.ts'
 
 export interface StatusFormat extends TerminalFormat {
