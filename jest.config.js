@@ -10,9 +10,16 @@ const shared = {
   transform: {
     '\\.ts$': [
       '@swc/jest',
-      { jsc: { parser: { syntax: 'typescript' }, target: 'es2022' }, module: { type: 'es6' } },
+      {
+        jsc: { parser: { syntax: 'typescript' }, target: 'es2022' },
+        module: { type: 'es6' },
+        // By default the maps are inside the code, where V8 reads them again for each test file.
+        sourceMaps: true,
+      },
     ],
   },
+  // zod imports its messages in over 60 languages, a module each. Drover uses only English.
+  moduleNameMapper: { '^\\.\\./locales/index\\.js$': '<rootDir>/node_modules/zod/v4/locales/en.js' },
 }
 
 export default {
