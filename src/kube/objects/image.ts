@@ -66,8 +66,13 @@ export function familiarImage({ domain, path, tag, digest }: ImageReference): st
  * text.
  */
 export function imageBasename(text: string): string {
-  const name = text.split('@', 1)[0] ?? ''
-  return (name.split('/').at(-1) ?? '').split(':', 1)[0] ?? ''
+  const name = upTo('@', text)
+  return upTo(':', name.slice(name.lastIndexOf('/') + 1))
+}
+
+function upTo(separator: string, text: string): string {
+  const end = text.indexOf(separator)
+  return end === -1 ? text : text.slice(0, end)
 }
 
 /**

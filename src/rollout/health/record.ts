@@ -22,7 +22,8 @@ export const listed = (ids: readonly string[]): string[] | undefined =>
 
 /** Ignores the order of keys, and undefined members. */
 export const isSameWhenStored = (a: unknown, b: unknown): boolean =>
-  isDeepStrictEqual(asStored(a), asStored(b))
+  // Each reconcile asks, and the texts are usually equal.
+  JSON.stringify(a) === JSON.stringify(b) || isDeepStrictEqual(asStored(a), asStored(b))
 
 /** Names every member, so that spreading the result replaces an earlier copy. */
 export const copyOf = (record: HealthRecord): HealthRecord =>
