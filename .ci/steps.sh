@@ -1,7 +1,7 @@
 # Selects, runs and counts the steps of the scripts in this folder, which source this file.
 set -u -o pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
-unset UPDATE_DOCS DROVER_TEST_KUBECONFIG DROVER_TEST_KUBERNETES DROVER_TEST_SEED DROVER_TEST_FULL_YEAR DROVER_TEST_ALL_RELEASES DROVER_BENCH_MEASURE_ONLY
+unset UPDATE_DOCS DROVER_TEST_KUBECONFIG DROVER_TEST_KUBERNETES DROVER_TEST_SEED DROVER_TEST_TIER DROVER_TEST_FULL_YEAR DROVER_TEST_ALL_RELEASES DROVER_BENCH_MEASURE_ONLY
 
 script=$(basename "$0")
 cache=$PWD/.cache/ci
@@ -58,7 +58,7 @@ choose_steps() { # [--resume | STEP…]
     if [ $# -eq 0 ] || contains "$name" "$@"; then chosen+=("$name"); fi
   done
   grep -qsxF -- "$tree" "$results/tree" || rm -rf "$results"
-  for name in "${chosen[@]}"; do rm -f "$results/$name".{count,json,log,seconds}; done
+  for name in "${chosen[@]}"; do rm -f "$results/$name".{count,json,log,seconds,cpu}; done
   mkdir -p "$results"
   echo "$tree" >"$results/tree"
 }
@@ -74,22 +74,26 @@ is_due() { contains "$1" "${chosen[@]}" && ! has_passed "$1"; }
 # Runs a step if it is due, and writes what COUNTER prints, `PASSED FAILED`, to NAME.count. The output goes
 # to a file, because a pipe would stay open while processes that a killed step left behind still run.
 execute() { # COUNTER NAME COMMAND…
-  local counter=$1 name=$2 started=$SECONDS code
+  local counter=$1 name=$2 started=$SECONDS code TIMEFORMAT='%0U %0S'
   shift 2
   # This may be a background job, whose exit would not fail the run.
   contains "$name" "${steps[@]}" || echo "$name" >>"$results/unlisted"
   is_due "$name" || return 0
   rm -f "$results/$name.json"
   note "$name: $*"
-  timeout --kill-after=15 "$HANG_SECONDS" "$@" </dev/null >"$results/$name.log" 2>&1 9>&-
+  # In a subshell, because `time` would also count the background jobs that end meanwhile.
+  (time timeout --kill-after=15 "$HANG_SECONDS" "$@" </dev/null >"$results/$name.log" 2>&1) 2>"$results/$name.cpu" 9>&-
   code=$?
   cat "$results/$name.log"
   [ "$code" -eq 124 ] && echo "$name did not end within $HANG_SECONDS s"
-  echo "=== $name: exit code $code after $((SECONDS - started)) s"
+  echo "=== $name: exit code $code after $((SECONDS - started)) s and $(cpu_seconds "$name") CPU s"
   echo "$((SECONDS - started))" >"$results/$name.seconds"
   "$counter" "$name" "$code" >"$results/$name.count" || echo 0 1 >"$results/$name.count"
   has_passed "$name"
 }
+
+# User and system time. The shell's report of a killed command may precede them.
+cpu_seconds() { tail -n 1 "$results/$1.cpu" | awk '{ print $1 + $2 }'; } # NAME
 
 # A step that counts as one test.
 step() { execute count_exit_code "$@"; } # NAME COMMAND…
@@ -127,9 +131,12 @@ use_spare_time() {
   HANG_SECONDS=$((2 * HANG_SECONDS))
 }
 
-# Prints the time of each chosen step, the failures, and `N passed, N failed`. Fails if a step failed or left no result.
+# Halves the share of the processor for the rest of a background job, whose tests have time limits and must not starve.
+lower_priority() { renice -n $(($(nice) + 3)) -p "$BASHPID" >/dev/null; }
+
+# Prints the times of each chosen step, the failures, and `N passed, N failed`. Fails if a step failed or left no result.
 summarize() {
-  local name passed=0 failed=0 good bad
+  local name passed=0 failed=0 cpu=0 good bad
   note "summary after $SECONDS s"
   for name in "${chosen[@]}"; do
     if [ ! -s "$results/$name.count" ]; then
@@ -140,12 +147,14 @@ summarize() {
     read -r good bad <"$results/$name.count"
     passed=$((passed + good))
     failed=$((failed + bad))
-    printf '%-22s %5s s %6s ok\n' "$name" "$(<"$results/$name.seconds")" "$good"
+    cpu=$((cpu + $(cpu_seconds "$name")))
+    printf '%-22s %5s s %5s CPU s %6s ok\n' "$name" "$(<"$results/$name.seconds")" "$(cpu_seconds "$name")" "$good"
     [ "$bad" -eq 0 ] && continue
     # For readers who see only the end of a long log.
     echo "FAILED $name ($bad)"
     grep -E 'EXCEEDED|^ *(✕|●)|FAILED|SURVIVED|^STALE|^ *replay:' "$results/$name.log" | sort -u | head -6
   done
+  echo "The steps took $cpu CPU s."
   if [ -f "$results/unlisted" ]; then
     echo "FAILED: missing from the list of steps in .ci/$script: $(sort -u "$results/unlisted" | xargs)"
     failed=$((failed + 1))

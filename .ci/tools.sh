@@ -18,16 +18,22 @@ install_test_programs() {
 # Has the major version of the images.
 SHIPPED_NODE=26.10.0
 
+install_shipped_node() {
+  [ -x "$cache/node-$SHIPPED_NODE/bin/node" ] || install_from_conda_forge "node-$SHIPPED_NODE" "nodejs=$SHIPPED_NODE"
+}
+
 # If that Node.js cannot be installed, the step does not run, which fails the run.
 on_shipped_node() { # KIND-OF-STEP NAME …
   local node=$cache/node-$SHIPPED_NODE/bin/node
   is_due "$2" || return 0
-  [ -x "$node" ] || install_from_conda_forge "node-$SHIPPED_NODE" "nodejs=$SHIPPED_NODE"
   "$node" --version && PATH=${node%/*}:$PATH "$@"
 }
 
 # Every task installs missing npm packages, but two cannot do that at the same time.
 install_npm_packages() { node --input-type=module -e "import { install } from './tools/build.js'; await install()"; }
+
+# Steps that start together would each replace an outdated bundle, while the others use it.
+build_product() { node --input-type=module -e "import { build, PRODUCT } from './tools/build.js'; await build(PRODUCT)"; }
 
 # On a machine that never ran `apt-get update`, no packages are known.
 apt_get() { DEBIAN_FRONTEND=noninteractive apt-get -q "$@" || { apt-get -q update && DEBIAN_FRONTEND=noninteractive apt-get -q "$@"; }; }

@@ -28,7 +28,7 @@ export const PROMISES = {
  *
  * @type {Readonly<Record<string, readonly string[]>>}
  */
-const PATHS = {
+export const PATHS = {
   // These need other programs, and have their own npm scripts.
   kubectl: ['e2e/kubectl/'],
   promtool: ['e2e/promtool/'],
@@ -41,12 +41,50 @@ const PATHS = {
   distributions: ['e2e/distributions/'],
   qemu: ['e2e/qemu/'],
 
-  compatibility: ['compatibility/'],
   promises: Object.values(PROMISES),
-  // Whole rollouts, mostly on virtual time.
-  scenarios: ['scenarios/', 'simulation/found.', 'simulation/harmful-releases.', 'simulation/run.'],
+  scenarios: [
+    // Whole rollouts, mostly on virtual time.
+    'scenarios/',
+    'compatibility/behavior.',
+    'compatibility/lifecycle.',
+    'compatibility/rollback.',
+    // The tests of the sandbox, the checkers and the benchmarks.
+    'unit/sandbox/',
+    'simulation/',
+    'repository/bench/',
+    // Unit tests that run a whole cluster, or many whole upgrades of a machine.
+    'unit/commands/check/check.',
+    'unit/commands/logs/node-logs.',
+    'unit/commands/report/report.',
+    'unit/commands/shared/actions/subjects.',
+    'unit/controller/setup/install-crds.',
+    'unit/controller/setup/rbac.',
+    'unit/controller/stop.',
+    'unit/controller/uninstall-hints.',
+    'unit/payload/backup/',
+    'unit/payload/contract/',
+    'unit/payload/layouts/',
+    'unit/payload/restart/',
+    'unit/payload/rollback/',
+    'unit/payload/verify/',
+  ],
   // These start many child processes, or wait in real time.
-  process: ['process/'],
+  process: [
+    'process/',
+    'compatibility/surface.',
+    'repository/start.',
+    'unit/cli/hostile-text.',
+    'unit/commands/logs/run.',
+    'unit/commands/shared/view/status-text.',
+    'unit/commands/validate/run.',
+    'unit/commands/view/run.',
+    'unit/kube/client/config.',
+    'unit/kube/client/https-transport.',
+    'unit/kube/client/kubeconfig-limits.',
+    'unit/kube/client/outside.',
+    'unit/payload/machine/linux-host.',
+  ],
+  compatibility: ['compatibility/'],
   unit: [''],
 }
 

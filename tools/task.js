@@ -48,10 +48,10 @@ const tasks = {
   },
   test: {
     help: 'the unit and compatibility tests, and a rollout for each promise; needs nothing but Node',
-    run: (args) => jestProjects(args, QUICK, SLOW),
+    run: testQuickly,
   },
   'test:scenarios': {
-    help: 'all other rollouts, and the tests of whole processes',
+    help: 'all other rollouts, the slow unit tests, and the tests of whole processes',
     run: (args) => jestProjects(args, SLOW, QUICK),
   },
   'test:kubectl': {
@@ -156,6 +156,12 @@ async function jest(args) {
 function jestProjects(args, projects, others = []) {
   const named = args.some((arg) => !arg.startsWith('-'))
   return jest([...args, '--selectProjects', ...projects, ...(named ? others : [])])
+}
+
+function testQuickly(args) {
+  // See test/support/tiers.ts.
+  if (args.every((arg) => arg.startsWith('-'))) process.env.DROVER_TEST_TIER ??= 'quick'
+  return jestProjects(args, QUICK, SLOW)
 }
 
 async function testKubectl(args, folder = KUBECTL_TESTS) {

@@ -6,6 +6,7 @@ import { readJournal } from '../../src/payload/journal/journal.ts'
 import { readPrevious } from '../../src/payload/swap/replace.ts'
 import { BINARY, OLD, run } from '../support/payload/kit.ts'
 import { type Machine, program } from '../support/payload/machine.ts'
+import { oneIn, sampleInQuickTests } from '../support/tiers.ts'
 import { FOLDERS, IMAGES, NEXT_POD_MS, restoreMachine, UPGRADES } from './journals/machines.ts'
 import { type KilledPayload, readStates } from './journals/states.ts'
 import { unreadKeys } from './keys.ts'
@@ -44,7 +45,10 @@ const READERS = {
 describe.each(recordedReleases())('files of the payload of $commit', ({ folder }) => {
   const states = readStates(join(folder, 'journals.jsonl'))
   const statesOf = (...upgrades: string[]) =>
-    states.filter(({ upgrade }) => upgrades.includes(upgrade))
+    sampleInQuickTests(
+      states.filter(({ upgrade }) => upgrades.includes(upgrade)),
+      oneIn(5),
+    )
 
   test('every upgrade and every phase of the journal is recorded', () => {
     expect(new Set(states.map(({ upgrade }) => upgrade))).toEqual(new Set(Object.keys(UPGRADES)))

@@ -11,6 +11,7 @@ import { parseRecord } from '../../src/api/state/record.ts'
 import { leaseAnnotations } from '../../src/controller/setup/published-settings.ts'
 import { settingsFor } from '../support/controller/harness.ts'
 import { HOUR, MINUTE, NEW, type Story, storyOf } from '../support/controller/story.ts'
+import { oneIn, sampleInQuickTests } from '../support/tiers.ts'
 import { type Reader, unreadKeys } from './keys.ts'
 import { readLines, recordedReleases } from './recordings.ts'
 import { lifecycleOf } from './stored/lifecycle.ts'
@@ -74,7 +75,7 @@ describe.each(recordedReleases())('objects that $commit stored', ({ commit, fold
     expect(marks.filter((mark) => parseAttemptMark(mark) === undefined)).toEqual([])
   })
 
-  test.each(phases)(
+  test.each(sampleInQuickTests(phases, oneIn(10)))(
     '$name: the rollout finishes, no node is upgraded twice, and no cordon is left',
     async ({ phase, snapshot }) => {
       const observed = structuredClone(snapshot.observed)

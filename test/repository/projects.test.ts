@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { PROJECTS, PROMISES } from '../projects.js'
+import { PATHS, PROJECTS, PROMISES } from '../projects.js'
 
 const files = readdirSync('test', { recursive: true, encoding: 'utf8' }).filter((file) =>
   file.endsWith('.test.ts'),
@@ -13,6 +13,12 @@ const projectsOf = (file: string, root = '/drover') =>
 test('every test file is in exactly one project, and no project is empty', () => {
   expect(files.filter((file) => projectsOf(file).length !== 1)).toEqual([])
   expect(new Set(files.flatMap((file) => projectsOf(file))).size).toBe(PROJECTS.length)
+})
+
+test('every path of a project leads to a test file', () => {
+  const paths = Object.values(PATHS).flat()
+
+  expect(paths.filter((path) => !files.some((file) => file.startsWith(path)))).toEqual([])
 })
 
 test.each(['/drover (1)', '/c++/drover', '/test', '/test/e2e/helm'])(

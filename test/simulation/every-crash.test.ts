@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { runController } from '../../src/controller/run.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
+import { sampleInQuickTests } from '../support/tiers.ts'
 import { crashPoints, crashWorld } from './every-crash.ts'
 import { type ControllerUnderTest, runScenario } from './run.ts'
 import type { Scenario } from './scenario.ts'
@@ -15,7 +16,7 @@ test('a controller that dies at a write breaks no promise: the first, the last, 
   // An odd step, so that all four kinds of crashes come up.
   const step = 2 * Math.floor(seeds.length / 8) + 1
   const some = [...seeds.filter((_, i) => i % step === 0), ...seeds.slice(-1)]
-  for (const seed of some) {
+  for (const seed of sampleInQuickTests(some, (_, index) => index === 1)) {
     const { violations, counters } = await play(crashWorld(seed))
     expect([seed, violations]).toEqual([seed, []])
     expect([

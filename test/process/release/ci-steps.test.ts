@@ -29,7 +29,7 @@ function runScript(names: string, steps: string, args: string[], env: Record<str
     env: { PATH: `${folder}/bin:${process.env['PATH']}`, ...env },
   })
   const ran = [...stdout.matchAll(/^=== (\w+): exit code/gm)].map(([, name]) => name)
-  return { ran, last: stdout.trim().split('\n').at(-1), status, stderr }
+  return { ran, last: stdout.trim().split('\n').at(-1), status, stdout, stderr }
 }
 
 function run(names: string, steps: string, env: Record<string, string> = {}) {
@@ -46,6 +46,15 @@ test.each([
   ['a', 'step a true; step b true & wait', '1 passed, 1 failed', 1],
 ])('steps %s: %s', (names, steps, line, code) => {
   expect(run(names, steps)).toEqual([line, code])
+})
+
+test('a step is charged its own CPU time, not that of a step beside it', () => {
+  const busy = `node -e 'while (process.cpuUsage().user < 1.1e6) for (let i = 0; i < 1e6; i++);'`
+  const idle = 'tail --pid=$! -f /dev/null'
+  const { stdout } = runScript('a b', `step a ${busy} & step b ${idle}`, [], {})
+
+  expect(stdout).toMatch(/^a +\d+ s +1 CPU s +1 ok\nb +\d+ s +0 CPU s +1 ok$/m)
+  expect(stdout).toContain('The steps took 1 CPU s.')
 })
 
 describe('choosing steps', () => {

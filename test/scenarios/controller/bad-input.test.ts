@@ -6,6 +6,7 @@ import { describe, expect } from '@jest/globals'
 import { planCRD } from '../../../src/api/plan/crd.ts'
 import { sucPlan } from '../../support/controller/suc.ts'
 import { agents, HOUR, MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
+import { sampleInQuickTests } from '../../support/tiers.ts'
 
 const onAgent1 = { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } }
 const notAgent1 = {
@@ -107,7 +108,8 @@ function requests(s: Story): number {
 }
 
 describe('a bad Plan beside a good one', () => {
-  for (const { name, spec, condition, says, event } of CASES) {
+  const cases = sampleInQuickTests(CASES, ({ name }) => name === 'no concurrency')
+  for (const { name, spec, condition, says, event } of cases) {
     story(name, {}, async (s) => {
       const run = await s.begin()
       await s.apply(agents({ nodeSelector: notAgent1, ...spec }, {}, 'bad'))

@@ -12,6 +12,7 @@ import { listen } from '../../../src/sandbox/listen.ts'
 import { folderWith } from '../../support/cli/folder.ts'
 import { agentPlan, createWorld, NEW, OLD, type World } from '../../support/controller/harness.ts'
 import { expectPlain, hostileTexts, PASSWORD, splitBy } from '../../support/hostile-text.ts'
+import { isFirst, sampleInGate } from '../../support/tiers.ts'
 
 const MINUTE = 60_000
 const CHANNEL = `http://user:${PASSWORD}@127.0.0.1:1/v1-release/channels/stable`
@@ -119,32 +120,35 @@ async function outputs(): Promise<Map<string, string>> {
   return results
 }
 
-test.each([1, 2])('seed %i: no command prints it raw, or suggests running it', async (seed) => {
-  const next = hostileTexts(seed)
-  const budget = `ledger;echo INJECTED${next()}\u001b[2J`
-  const odd = `${OLD}\u001b]0;T\u0007${next()}`
-  const versions: Record<string, string> = { 'server-1': NEW, 'agent-1': OLD, 'agent-2': odd }
-  const answers = [
-    { status: 302, headers: { location: `${CHANNEL}${next()}\u202e` } },
-    { status: 503, statusLine: next(), body: `{"message":"\u009b${next()}"}` },
-  ]
-  const logged = await start(
-    (name) => versions[name]!,
-    () => answers[seed % 2]!,
-  )
-  await attack(next, budget)
+test.each(sampleInGate([1, 2], isFirst))(
+  'seed %i: no command prints it raw, or suggests running it',
+  async (seed) => {
+    const next = hostileTexts(seed)
+    const budget = `ledger;echo INJECTED${next()}\u001b[2J`
+    const odd = `${OLD}\u001b]0;T\u0007${next()}`
+    const versions: Record<string, string> = { 'server-1': NEW, 'agent-1': OLD, 'agent-2': odd }
+    const answers = [
+      { status: 302, headers: { location: `${CHANNEL}${next()}\u202e` } },
+      { status: 503, statusLine: next(), body: `{"message":"\u009b${next()}"}` },
+    ]
+    const logged = await start(
+      (name) => versions[name]!,
+      () => answers[seed % 2]!,
+    )
+    await attack(next, budget)
 
-  const results = await outputs()
+    const results = await outputs()
 
-  for (const [line, text] of results) expectPlain(text, line)
-  expectPlain(logged.join(''), 'the log')
-  expect(stored()).not.toContain(PASSWORD)
-  expect(results.get('explain node agent-2')).toContain(']0;T')
-  const { say } = JSON.parse(results.get('status -o json')!)
-  const suggested = say.flatMap(({ run = [] }) => run.map(([, command]: string[]) => command))
-  const edit = ['kubectl', '-n', 'default', 'edit', 'poddisruptionbudget', budget]
-  expect(splitBy('sh', suggested)).toContainEqual(edit)
-})
+    for (const [line, text] of results) expectPlain(text, line)
+    expectPlain(logged.join(''), 'the log')
+    expect(stored()).not.toContain(PASSWORD)
+    expect(results.get('explain node agent-2')).toContain(']0;T')
+    const { say } = JSON.parse(results.get('status -o json')!)
+    const suggested = say.flatMap(({ run = [] }) => run.map(([, command]: string[]) => command))
+    const edit = ['kubectl', '-n', 'default', 'edit', 'poddisruptionbudget', budget]
+    expect(splitBy('sh', suggested)).toContainEqual(edit)
+  },
+)
 
 test('long text from a node or a tenant does not swell what the controller stores', async () => {
   await start(

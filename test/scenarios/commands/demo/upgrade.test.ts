@@ -12,6 +12,7 @@ import {
 import { drawStatus } from '../../../../src/commands/shared/view/status-text.ts'
 import type { Pod } from '../../../../src/kube/objects/types.ts'
 import { playDemo } from '../../../support/demo.ts'
+import { isFirst, sampleInGate } from '../../../support/tiers.ts'
 import { terminalSvg } from './terminal-svg.ts'
 
 const PICTURE = new URL('../../../../docs/images/demo.svg', import.meta.url)
@@ -20,11 +21,13 @@ const DESCRIPTION =
 
 const LOOK = { width: 88, color: true, mainNoticeFirst: true, timeZone: 'Europe/Berlin' }
 
-test.each([
+const SEEDS_AND_YEARS: [number, number][] = [
   [SEED, 2026],
   [2, 2027],
   [3, 2040],
-])(
+]
+
+test.each(sampleInGate(SEEDS_AND_YEARS, isFirst))(
   'with seed %d in %d, one node rolls back, and then the applications stay up',
   async (seed, year) => {
     const { code, text, sandbox } = await playDemo({ seed, startWallMs: Date.UTC(year, 11, 31) })

@@ -6,6 +6,7 @@ import {
   RKE2_CHANNELS,
   RKE2_MINORS,
 } from '../../../support/published-releases.ts'
+import { sampleInGate } from '../../../support/tiers.ts'
 import { cordoned, MINUTE } from './rollback-kit.ts'
 import { clusterAt, releasesOn } from './steps-kit.ts'
 
@@ -34,7 +35,7 @@ const CHOSEN = process.env['DROVER_TEST_ALL_RELEASES']
   ? STARTS
   : STARTS.filter(({ from }, index) => index === 0 || from in FOR_ETCD)
 
-test.each(CHOSEN)(
+test.each(sampleInGate(CHOSEN, ({ from }) => from.startsWith('v1.33.0+')))(
   'three servers and an agent on $from reach the newest release with one command',
   async ({ from, steps }) => {
     const machine = <T>(spec: T) => ({ ...spec, lateReplaceMs: 1000 })
