@@ -19,7 +19,9 @@ const shared = {
     ],
   },
   // zod imports its messages in over 60 languages, a module each. Drover uses only English.
-  moduleNameMapper: { '^\\.\\./locales/index\\.js$': '<rootDir>/node_modules/zod/v4/locales/en.js' },
+  moduleNameMapper: {
+    '^\\.\\./locales/index\\.js$': '<rootDir>/node_modules/zod/v4/locales/en.js',
+  },
 }
 
 export default {

@@ -77,10 +77,14 @@ export async function runWorkload({ host, sigterm, sigkill }: ContainerRun): Pro
   return 0
 }
 
-export function whenKilled({ sigkill }: ContainerRun): Promise<number> {
+/** Stops listening once the container has exited, because all runs in a pod share the signal. */
+export function whenKilled({ sigkill }: ContainerRun, exited: Promise<number>): Promise<number> {
   return new Promise((resolve) => {
-    if (sigkill.aborted) resolve(KILLED)
-    else sigkill.addEventListener('abort', () => resolve(KILLED), { once: true })
+    const onKill = (): void => resolve(KILLED)
+    const stopListening = (): void => sigkill.removeEventListener('abort', onKill)
+    if (sigkill.aborted) onKill()
+    else sigkill.addEventListener('abort', onKill, { once: true })
+    exited.then(stopListening, stopListening)
   })
 }
 

@@ -301,7 +301,7 @@ class RunningPod implements PodRunner {
         : program === undefined
           ? runWorkload(run)
           : runContainerProgram(run, program)
-    const code = await Promise.race([exited, whenKilled(run)])
+    const code = await Promise.race([exited, whenKilled(run, exited)])
     cancel?.()
     this.running--
     view.ready = false
