@@ -91,6 +91,13 @@ const CHUNK = 23
 const SHORT_LIFE_MS = 9000
 const KUBELET_MS = 2000
 const ROOTS_OWN = { user: 0, group: 0, mode: 0o755 }
+/** The folders of the operating system that the payload writes to. */
+const SYSTEM_FOLDERS = [
+  '/run',
+  '/etc/systemd/system/multi-user.target.wants',
+  '/etc/init.d',
+  '/etc/runlevels/default',
+]
 export const BOOT = 1_700_000_000
 
 /** A program file: an ELF header, then the rest as JSON, then what its linker added. */
@@ -285,6 +292,8 @@ export function createMachine() {
     for (let folder = path; folder !== '/'; folder = posix.dirname(folder)) folders.add(folder)
   }
 
+  for (const folder of SYSTEM_FOLDERS) makeFolders(folder)
+
   function real(path: string): string {
     let resolved = '/'
     const waiting = path.split('/').filter((part) => part !== '')
@@ -391,12 +400,18 @@ export function createMachine() {
     makeFolders(posix.dirname(path))
   }
 
+  /** Unlike the machine's own programs, the payload has to create the folder first. */
+  function putInExistingFolder(path: string, entry: Entry): void {
+    if (!folders.has(real(posix.dirname(path)))) throw failure('ENOENT')
+    put(path, entry)
+  }
+
   function copyData(data: string | undefined, path: string): string {
     if (data === undefined) throw failure('ENOENT')
     if (entries.has(path)) throw failure('EEXIST')
     step(`create ${path}`)
     const inode = { ...inodeOf(''), onDisk: '', attributes: 'root 0600' }
-    put(path, { inode })
+    putInExistingFolder(path, { inode })
     inode.data = data.slice(0, data.length / 2)
     step(`half of ${path}`)
     inode.data = data
@@ -479,13 +494,13 @@ export function createMachine() {
     symlink(target, path) {
       step(`symlink ${path}`)
       if (entries.has(path)) throw failure('EEXIST')
-      put(path, { link: target })
+      putInExistingFolder(path, { link: target })
     },
     write(path, text) {
       step(`write ${path}`)
       const existing = inodeAt(path)
       const inode = existing ?? { ...inodeOf(''), onDisk: '', attributes: 'root 0600' }
-      put(path, { inode })
+      putInExistingFolder(path, { inode })
       inode.data = ''
       step(`emptied ${path}`)
       Object.assign(inode, { data: text, onDisk: text })
@@ -526,7 +541,7 @@ export function createMachine() {
         there.inode.id === entry.inode.id
       )
         return
-      put(to, entry)
+      putInExistingFolder(to, entry)
       entries.delete(from)
     },
     hardLink(from, to) {
@@ -534,7 +549,7 @@ export function createMachine() {
       const inode = inodeAt(from)
       if (inode === undefined) throw failure('ENOENT')
       if (entries.has(to)) throw failure('EEXIST')
-      put(to, { inode })
+      putInExistingFolder(to, { inode })
     },
     remove(path) {
       alive()
@@ -544,9 +559,9 @@ export function createMachine() {
     },
     makeDirectory(path) {
       alive()
-      if (folders.has(path)) return
+      if (folders.has(real(path))) return
       step(`folder ${path}`)
-      makeFolders(path)
+      makeFolders(real(path))
     },
     removeIfEmpty(folder) {
       if (machine.list(folder)?.length === 0) folders.delete(folder)
@@ -876,8 +891,9 @@ export function createMachine() {
     },
     machine,
     image,
-    async lock(_path, owner) {
+    async lock(path, owner) {
       alive()
+      makeFolders(posix.dirname(path))
       if (state.lockedBy !== undefined) return { owner: state.lockedBy }
       state.lockedBy = owner
       return {

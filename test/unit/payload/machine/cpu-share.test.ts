@@ -21,7 +21,7 @@ test.each([
   const machine = rke2Machine()
   carry(machine, { version: NEW })
   machine.carried('/proc/self/cgroup', `${membership}\n`)
-  machine.host.machine.write(`/sys/fs/cgroup${file}`, before)
+  machine.file(`/sys/fs/cgroup${file}`, before)
   expect((await run(machine, 'prepare')).code).toBe(0)
   expect(machine.host.machine.text(`/sys/fs/cgroup${file}`)).toBe(after)
 })
