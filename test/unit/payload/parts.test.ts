@@ -159,6 +159,14 @@ test('the line fits into a termination message, whatever the log holds', async (
   })
 })
 
+test('an empty log is left out of the line', async () => {
+  const machine = rke2Machine()
+  carry(machine, { version: NEW, behaviour: 'crash' })
+  machine.host.machine.tail = () => ''
+  expect((await run(machine, 'upgrade', { rollback: false })).result.result).toBe('NotProven')
+  expect(machine.state.messages.at(-1)).not.toContain('"log"')
+})
+
 test('an error that nobody expected is said, and worth a retry', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })

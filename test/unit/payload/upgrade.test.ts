@@ -19,6 +19,7 @@ describe('a good release', () => {
     const { code, result } = await run(machine)
 
     expect(result).toMatchObject({ result: 'Upgraded', from: OLD, to: NEW, final: true })
+    expect(result.message).toBe(`upgraded from ${OLD} to ${NEW}`)
     expect(code).toBe(0)
     expect(content(machine)).toBe(next)
     expect(running(machine)).toBe(next)

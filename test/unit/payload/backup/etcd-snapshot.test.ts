@@ -182,6 +182,13 @@ test('--backup-only needs no release, but an etcd', async () => {
   expect((await prepare(k3sMachine(), options)).result).toBe('SnapshotFailed')
 })
 
+test('--backup-only does not run a binary that another user can change', async () => {
+  const machine = server()
+  machine.state.access.set(BINARY, { user: 1000, group: 0, mode: 0o755 })
+  expect((await prepare(machine, { backupOnly: true })).result).toBe('WritableByOthers')
+  expect(machine.state.ran).toEqual([])
+})
+
 describe('retention', () => {
   const SNAPSHOTS = '/var/lib/rancher/rke2/server/db/snapshots'
   const PATCHES = ['33.4r2', '33.4r3', '33.4r4', '33.4r5', '33.4r6']

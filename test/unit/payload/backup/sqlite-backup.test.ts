@@ -171,3 +171,10 @@ test("retries keep each upgrade's first backup, the last three, and an operator'
   ])
   expect(contentOf(machine, FIRST)).toEqual(ORIGINAL)
 })
+
+test('a database without a log is saved as one file', async () => {
+  const machine = server()
+  machine.host.machine.remove(WAL)
+  expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
+  expect(contentOf(machine, `${FOLDER}/drover-prepared.db`)).toEqual(['rows', undefined])
+})

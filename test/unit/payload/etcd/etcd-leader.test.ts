@@ -1,7 +1,9 @@
 import { expect, test } from '@jest/globals'
+import { handOverLeadership } from '../../../../src/payload/etcd/etcd-leader.ts'
 import { type MemberState, serveEtcd } from './etcd.ts'
-import { carry, NEW, rke2Machine, run, runStandby } from '../../../support/payload/kit.ts'
+import { carry, NEW, OLD, rke2Machine, run, runStandby } from '../../../support/payload/kit.ts'
 import { Crash, type Program } from '../../../support/payload/machine.ts'
+import { journalWith, runWith } from '../fixtures.ts'
 
 const WARNING =
   'warning: cannot move the etcd leadership, so writes may pause if this server has it'
@@ -111,4 +113,11 @@ test('a release that already runs keeps the leadership', async () => {
   carry(machine, { version: NEW })
   expect((await run(machine)).result.result).toBe('AlreadyThere')
   expect(leadership.leader).toBe(0)
+})
+
+test('a server without etcd attempts no handover', async () => {
+  const { host } = rke2Machine('server', OLD, ['kube-apiserver'])
+  const context = runWith()
+  await handOverLeadership(host, context, journalWith({ storage: { kind: 'EtcdElsewhere' } }))
+  expect(context.said).toEqual([])
 })

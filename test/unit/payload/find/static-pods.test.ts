@@ -3,9 +3,12 @@
  * machine.ts for the times measured.
  */
 import { describe, expect, test } from '@jest/globals'
+import { logFolderOf, staticPodProcess } from '../../../../src/payload/find/static-pods.ts'
+import { listProcesses } from '../../../../src/payload/machine/processes.ts'
 import { carry, NEW, OLD, rke2Machine, run } from '../../../support/payload/kit.ts'
 import { imagesOf, type Machine } from '../../../support/payload/machine.ts'
 
+const DATA = '/var/lib/rancher/rke2'
 const IMAGES = imagesOf({ version: NEW })
 const named = (image: string): string => `index.docker.io/${image}`
 const answering = (machine: Machine) => [
@@ -131,4 +134,18 @@ describe('what does not answer in the end is said', () => {
       ),
     })
   })
+})
+
+test('a process that outlives its manifest does not count as the pod', () => {
+  const { host } = rke2Machine('server')
+  const etcd = () => staticPodProcess(host.machine, DATA, 'etcd', listProcesses(host))
+  expect(etcd()?.comm).toBe('etcd')
+  host.machine.remove(`${DATA}/agent/pod-manifests/etcd.yaml`)
+  expect(etcd()).toBeUndefined()
+})
+
+test("the log folder of an earlier manifest is not the pod's", () => {
+  const machine = rke2Machine('server')
+  machine.folder('/var/log/pods/kube-system_etcd-node-1_0123/etcd')
+  expect(logFolderOf(machine.host.machine, DATA, 'etcd')).toBeUndefined()
 })

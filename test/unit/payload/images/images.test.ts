@@ -1,5 +1,6 @@
 /** Air gap: the images that a payload contains. */
 import { expect, test } from '@jest/globals'
+import { placedName } from '../../../../src/payload/images/images.ts'
 import { BINARY, carry, NEW, OLD, rke2Machine, run } from '../../../support/payload/kit.ts'
 import { program } from '../../../support/payload/machine.ts'
 
@@ -85,4 +86,30 @@ test('a tarball that is not what was recorded', async () => {
     message: expect.stringContaining('images/'),
   })
   expect(machine.service?.starts).toBe(1)
+})
+
+test('a placed tarball has mode 0644', async () => {
+  const machine = rke2Machine()
+  carry(machine, { version: NEW }, 'rke2', { [name]: 'new images' })
+  await run(machine, 'upgrade', { stableMs: 1000 })
+  expect(machine.inodeAt(`${folder}/${placedName(name, NEW)}`)?.attributes).toBe('root 0644')
+})
+
+test('a tarball that an operator has copied since the previous upgrade stays', async () => {
+  const machine = rke2Machine()
+  machine.file(`${folder}/${placedName(name, OLD)}`, 'old images').modifiedAt -= 1
+  machine.file(`${folder}/${name}`, 'later images')
+  carry(machine, { version: NEW }, 'rke2', { [name]: 'new images' })
+  expect((await run(machine, 'upgrade', { stableMs: 1000 })).result.result).toBe('Upgraded')
+  expect(machine.names(folder)).toContain(name)
+})
+
+test('a read-only folder stops only a release that brings images', async () => {
+  const machine = rke2Machine()
+  machine.folder(folder)
+  machine.state.readOnly.push(folder)
+  carry(machine, { version: NEW })
+  expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
+  carry(machine, { version: NEW }, 'rke2', { [name]: 'new images' })
+  expect((await run(machine, 'prepare')).result.result).toBe('ReadOnly')
 })

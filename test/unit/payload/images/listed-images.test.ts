@@ -102,3 +102,11 @@ test("K3s is asked with its running release's crictl", async () => {
 
   expect((await check(machine, DNS)).result).toBe('Prepared')
 })
+
+test('a crictl that another user can change is not run', async () => {
+  const machine = rke2Machine('agent')
+  machine.file(`${RKE2}/bin/crictl`, '')
+  machine.state.access.set(`${RKE2}/bin/crictl`, { user: 1000, group: 0, mode: 0o755 })
+  expect((await check(machine, DNS)).result).toBe('WritableByOthers')
+  expect(machine.state.ran).toEqual([])
+})

@@ -60,3 +60,8 @@ test.each([
 ])('a file that would be damaged is refused (%#)', (comment, problem) => {
   expect(() => planFor(`[rke2]\nbaseurl=http://a/1.34\n${comment}`)).toThrow(problem)
 })
+
+test('a file of exactly 1 MiB is changed, and keeps its length', () => {
+  const { text } = planFor('[rke2]\nbaseurl=http://a/1.34\n# '.padEnd(1024 * 1024, 'x'))
+  expect(text?.length).toBe(1024 * 1024)
+})

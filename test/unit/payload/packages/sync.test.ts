@@ -229,8 +229,8 @@ test("rpm's exit code alone does not count as success", async () => {
 })
 
 test.each([
-  [3, undefined],
-  [100, expect.stringContaining('transaction lock')],
+  [24, undefined],
+  [25, expect.stringContaining('transaction lock')],
 ])('another transaction holds the lock for %i tries', async (tries, warning) => {
   const [machine, packages] = dnfMachine()
   packages.errors = Array.from({ length: tries }, () => LOCKED)
@@ -257,4 +257,35 @@ test('other repositories that do not answer do not stop the download', async () 
       : await runOnMachine(command, timeoutMs)
 
   expect((await run(machine, 'prepare', { rpm: 'sync' })).result.result).toBe('Prepared')
+})
+
+test('without a known repository of RKE2, dnf asks all repositories at once', async () => {
+  const [machine] = dnfMachine()
+  machine.host.machine.remove(REPOSITORY_FILE)
+  expect((await run(machine, 'prepare', SYNC)).result.message).toContain('from any repository')
+  expect(machine.state.ran.filter((command) => command.startsWith('dnf'))).toEqual([
+    expect.not.stringContaining('--disablerepo'),
+  ])
+})
+
+test('the folder for the download is created by the payload, not left to dnf', async () => {
+  const [machine] = dnfMachine()
+  await run(machine, 'prepare', SYNC)
+  expect(machine.state.steps).toContain(`folder ${DOWNLOADS}`)
+})
+
+test('after an unexpected error, the download stays for the next pod', async () => {
+  const [machine] = dnfMachine()
+  await run(machine, 'prepare', SYNC)
+  Object.assign(machine.state, { steps: [], faultAt: 1, fault: 'EIO' })
+  expect((await run(machine, 'upgrade', SYNC)).result.result).toBe('Failed')
+  expect(machine.names(DOWNLOADS)).toHaveLength(2)
+})
+
+test('only the repository changes if the packages already match', async () => {
+  const [machine, packages] = dnfMachine({ version: OLD })
+  machine.file(REPOSITORY_FILE, repositoryOf('1.32'))
+  const { result } = await run(machine, 'upgrade', SYNC)
+  expect([result.result, result.packageWarning]).toEqual(['AlreadyThere', undefined])
+  expect([stateOf(machine, packages), packages.transactions]).toEqual([at(OLD), 0])
 })

@@ -46,3 +46,20 @@ test('RKE2 has no such rule', async () => {
   carry(machine, { version: 'v1.34.1+rke2r1' })
   expect((await run(machine)).said.join('\n')).not.toContain('build date')
 })
+
+test("another user's process that gets the service's ID is not asked for its date", async () => {
+  const machine = builtInAugust('2026-09-01')
+  const { host, state, service } = machine
+  const exe = `/proc/${service?.pid}/exe`
+  const runBinary = host.runBinary.bind(host)
+  const asked: string[] = []
+  host.runBinary = (where, path, name, args, timeoutMs) => {
+    if (path === exe) {
+      asked.push(...args)
+      state.access.set(exe, { user: 1000, group: 0, mode: 0o755 })
+    }
+    return runBinary(where, path, name, args, timeoutMs)
+  }
+  expect((await run(machine, 'prepare')).result.result).toBe('WritableByOthers')
+  expect(asked).toEqual(['--version'])
+})

@@ -1,11 +1,12 @@
 import { expect, test } from '@jest/globals'
-import { findServices, onlyService } from '../../../../src/payload/find/find-service.ts'
 import { readRelease } from '../../../../src/payload/find/release.ts'
 import type { PayloadOptions } from '../../../../src/payload/options.ts'
 import { missingSpaceForExport } from '../../../../src/payload/prechecks/disk-space.ts'
+import { evictionThresholds } from '../../../../src/payload/prechecks/eviction-thresholds.ts'
 import { carry, lastingSteps, NEW, OLD, rke2Machine, run } from '../../../support/payload/kit.ts'
 import { imagesOf, type Machine } from '../../../support/payload/machine.ts'
 import { A, B, DATA, DB, type K3sSetup, k3sMachine, STATE } from '../k3s-machine.ts'
+import { serviceOf } from '../fixtures.ts'
 
 const MIB = 1024 * 1024
 const RKE2 = '/var/lib/rancher/rke2'
@@ -107,11 +108,12 @@ test('subvolumes share the free space of their pool', async () => {
 
 test("the runtime's archive is left out where only the upgrade fits", async () => {
   const problemWith = async (free: number) => {
-    const { host, state } = agent(free)
+    const machine = agent(free)
+    const { host, state } = machine
     const image = imageOf(NEW, 'runtime')
     state.images.add(image)
     state.sizes.set(image, 100 * MIB)
-    const service = onlyService(findServices(host), undefined)
+    const service = serviceOf(machine)
     return await missingSpaceForExport(host, service, await readRelease(host, '/opt'), {
       name: image,
       version: NEW,
@@ -196,4 +198,21 @@ test('before v1.32, the default flag overrides the thresholds of a configuration
   machine.file('/etc/kubelet.yaml', 'evictionHard: {nodefs.available: 15%}\n')
 
   expect(await verdict(machine, { configCheck: false })).toContain('600 MiB needed')
+})
+
+test('a limit of zero is no threshold', () => {
+  const machine = k3s(310, flags('eviction-hard=nodefs.available<0%'))
+  expect(evictionThresholds(machine.host.machine, serviceOf(machine))).toEqual([])
+})
+
+test('if the unpacked runtime is not found, images are taken to double when unpacked', async () => {
+  const machine = agent(1000)
+  machine.host.machine.remove(`${RKE2}/bin`)
+  expect(await verdict(machine)).toContain(`${(100 + 200) * 3} MiB for the new images`)
+})
+
+test('a runtime image that containerd lacks is taken for half of its unpacked size', async () => {
+  const machine = agent(1000)
+  machine.state.images.delete(imageOf(OLD, 'runtime'))
+  expect(await verdict(machine)).toContain(`${(150 + 200) * 3} MiB for the new images`)
 })

@@ -110,6 +110,7 @@ describe('files', () => {
     [REGISTRIES, 'mirrors:\n  a:\n    endpoint: hunter2\n', ', line 3: expected a list'],
     [REGISTRIES, 'configs: {a: {tls: {insecure_skip_verify: "true"}}}', ', line 1: expected true'],
     [DROP_IN, WITH_TAB, ', line 3: invalid YAML'],
+    [DROP_IN, 'apiVersion: kubelet.config.k8s.io/v1beta1\nkind: Kubelet\n', " needs 'apiVersion"],
     [DROP_IN, 'maxPods: 200\n', " needs 'apiVersion"],
   ])('%s with %j is refused', async (path, text, problem) => {
     expect(await refusalOf(edited({ [path]: text }))).toContain(path + problem)
@@ -145,6 +146,29 @@ describe('files', () => {
       '/root/start.sh': 'exec rke2 agent --config /etc/other.yaml\n',
     })
     expect(await resultOf(machine)).toBe('Prepared')
+  })
+
+  test("a file among the binary's arguments is not taken for such a script", async () => {
+    const machine = edited({
+      [CONFIG]: WITH_TAB,
+      [OVERRIDE]: `[Service]\nExecStart=\nExecStart=${BINARY} agent --private-registry ${REGISTRIES}\n`,
+      [REGISTRIES]: '# Tested with rke2 agent --config /etc/other.yaml\n',
+    })
+    expect(await refusalOf(machine)).toContain(`${CONFIG}, line 3`)
+  })
+
+  test('a mistake that only the program finds is named with its line', async () => {
+    const machine = edited({ [CONFIG]: 'debug: true\ntoken: "a\\qb"\n' })
+    fails(machine, exeOf(machine), 'level=fatal msg="yaml: line 2: found unknown escape character"')
+    expect(await refusalOf(machine)).toContain(`${CONFIG}, line 2: invalid YAML (found unknown`)
+  })
+
+  test('of several changed files, the one with the mistake is named', async () => {
+    const machine = edited({
+      [CONFIG]: 'kubelet-arg:\n- config=/etc/none\n',
+      [`${CONFIG}.d/more.yaml`]: 'kubelet-arg+: [v=1]\n',
+    })
+    expect(await refusalOf(machine)).toContain(`${CONFIG}, line 2: config in kubelet-arg`)
   })
 
   test("the program's own parser has the last word", async () => {
@@ -189,11 +213,11 @@ describe("the service's own settings", () => {
   test('the program gets no secrets, and nothing that would start it', async () => {
     const machine = edited({
       [OVERRIDE]: unitWith('-t hunter2 --help=false $MORE'),
-      [ENVIRONMENT]: 'RKE2_TOKEN=hunter2\nMORE="--token=hunter2 --debug"\n',
+      [ENVIRONMENT]: 'RKE2_TOKEN=hunter2\nMORE="--token=hunter2 --debug --node-name=a"\n',
     })
     await resultOf(machine)
     expect(machine.state.ran).toContain(
-      `env RKE2_CONFIG_FILE=${CONFIG} ${exeOf(machine)} agent --help -t hidden --token=hidden --debug`,
+      `env RKE2_CONFIG_FILE=${CONFIG} ${exeOf(machine)} agent --help -t hidden --token=hidden --debug --node-name=a`,
     )
   })
 
@@ -308,6 +332,11 @@ describe('changed files', () => {
   test('prepare warns of them', async () => {
     expect((await run(edited(files), 'prepare')).result.configWarning).toContain(names)
     expect((await run(edited({}), 'prepare')).result.configWarning).toBeUndefined()
+  })
+
+  test('none are named if the time of the start is unknown', async () => {
+    const { result } = await run(edited({ ...files, '/proc/stat': '' }), 'prepare')
+    expect([result.result, result.configWarning]).toEqual(['Prepared', undefined])
   })
 
   test.each([

@@ -81,3 +81,13 @@ test("a killed trial's files are removed, and other files stay", async () => {
   expect(machine.names('/usr/local/bin')).toEqual(['rke2'])
   expect(machine.names('/var/lib/drover')).toEqual(['rollback.txt'])
 })
+
+test('another trial may remove the folder just as this one gets the lock', async () => {
+  const machine = agent()
+  const { host } = machine
+  const lock = host.lock.bind(host)
+  host.lock = (path, owner) =>
+    lock(path, owner).finally(() => host.machine.removeIfEmpty('/var/lib/drover'))
+  expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
+  expectNothingLeft(machine)
+})

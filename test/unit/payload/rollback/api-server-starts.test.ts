@@ -1,6 +1,10 @@
 /** When a server is rolled back across a minor version. */
 import { describe, expect, test } from '@jest/globals'
 import {
+  stopNewApiServer,
+  watchApiServer,
+} from '../../../../src/payload/rollback/api-server-starts.ts'
+import {
   BINARY,
   carry,
   OLD,
@@ -11,6 +15,7 @@ import {
 } from '../../../support/payload/kit.ts'
 import { imagesOf, type Machine, type Program } from '../../../support/payload/machine.ts'
 import { B, DB, k3sMachine } from '../k3s-machine.ts'
+import { journalWith, releaseOf } from '../fixtures.ts'
 
 const MINOR = 'v1.34.1+rke2r1'
 const DATA = '/var/lib/rancher/rke2'
@@ -107,6 +112,18 @@ describe('RKE2 with an etcd that does not start', () => {
     expect((await runStandby(machine)).at(-1)).toMatch(/^DatastoreTouched/)
   })
 
+  test('a start that has served counts even if it is first seen at the verdict', async () => {
+    const machine = rke2Machine('server', MINOR)
+    const folder = '/var/log/pods/kube-system_kube-apiserver-node-1_0a/kube-apiserver'
+    machine.folder('/var/lib/drover')
+    machine.file(MANIFEST, 'metadata:\n  uid: 0a\n')
+    const watch = watchApiServer(machine.host, journalWith({ to: releaseOf(MINOR) }))
+    machine.file(`${folder}/0.log`, REJECTED)
+    expect(await watch.neverServed()).toBe(true)
+    machine.file(`${folder}/1.log`, SERVED)
+    expect(await watch.neverServed()).toBe(false)
+  })
+
   test('is rolled back on a server that has no API server', async () => {
     const machine = rke2Machine('server', OLD, ['etcd'])
     carry(machine, { version: MINOR, behaviour: 'bad flag', breaks: 'etcd' })
@@ -130,6 +147,19 @@ test('the old API server keeps running, although its image does not show its ver
 
   expect((await run(machine)).result.result).toBe('RolledBack')
   expect(machine.state.steps).not.toContain(`remove ${MANIFEST}`)
+})
+
+test.each([
+  ['spares an API server of the old minor version', OLD, []],
+  [
+    'stops the API server if the old version is unknown',
+    '',
+    [`remove ${MANIFEST}`, 'kill SIGKILL'],
+  ],
+])('a rollback %s', (_, from, steps) => {
+  const { host, state } = rke2Machine('server')
+  stopNewApiServer(host, journalWith({ from: releaseOf(from), to: releaseOf(MINOR) }))
+  expect(state.steps).toEqual(steps)
 })
 
 describe('K3s', () => {

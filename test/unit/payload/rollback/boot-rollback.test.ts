@@ -1,6 +1,7 @@
 /** A machine that boots during an upgrade goes back before its service starts. */
 import { expect, test } from '@jest/globals'
 import type { PayloadOptions } from '../../../../src/payload/options.ts'
+import { installBootRollback } from '../../../../src/payload/rollback/boot/boot-rollback.ts'
 import { boot, installedFiles, runEnabledScripts } from '../../../support/payload/boot.ts'
 import {
   BINARY,
@@ -18,6 +19,7 @@ import {
 import { type Machine, type Program, program } from '../../../support/payload/machine.ts'
 import { serveOwnNode } from '../../../support/payload/own-node.ts'
 import * as k3s from '../k3s-machine.ts'
+import { journalWith, runWith } from '../fixtures.ts'
 
 const DATA = '/var/lib/rancher/rke2'
 const MINOR = 'v1.34.1+rke2r1'
@@ -304,4 +306,22 @@ test('a read-only /etc costs only this protection', async () => {
   expect(result.result).toBe('Upgraded')
   expect(said).toContainEqual(expect.stringContaining(`warning: cannot install ${UNIT}`))
   expect(installedFiles(machine)).toEqual([])
+})
+
+test('a requested rollback still protects a node that does not run the bad release', async () => {
+  const machine = machineWith({ version: NEW })
+  await interrupt(machine, { rollbackFrom: 'v1.33.6+rke2r1' })
+  expect(installedFiles(machine)).toHaveLength(4)
+})
+
+test('a full disk stops the upgrade before the swap, and is only a warning after it', () => {
+  const context = runWith()
+  const installIn = (phase: 'replace' | 'restart'): void => {
+    const { host, state } = rke2Machine('server')
+    Object.assign(state, { faultAt: 1, fault: 'ENOSPC' })
+    installBootRollback(host, context, journalWith({ phase }), 60_000)
+  }
+  expect(() => installIn('replace')).toThrow(expect.objectContaining({ reason: 'NoSpace' }))
+  installIn('restart')
+  expect(context.said).toEqual([expect.stringMatching(/^warning: cannot install .*ENOSPC/)])
 })

@@ -7,11 +7,11 @@ import {
   restoreCommand,
   writeRollbackInstructions,
 } from '../../../../src/payload/rollback/manual-rollback.ts'
-import { DEFAULTS } from '../../../../src/payload/options.ts'
 import { readPrevious, restorePrevious } from '../../../../src/payload/swap/replace.ts'
 import { restoreOldRelease, rollBack } from '../../../../src/payload/rollback/rollback.ts'
 import { BINARY, carry, NEW, OLD, rke2Machine, run } from '../../../support/payload/kit.ts'
 import { type Program, program } from '../../../support/payload/machine.ts'
+import { journalWith, runWith } from '../fixtures.ts'
 
 const BACKUP = `${BINARY}.drover-previous`
 const OLD_FILE = program({ version: OLD })
@@ -27,16 +27,11 @@ async function upgraded(role: 'agent' | 'server' = 'agent', release: Program = {
 }
 
 async function rolledBack({ host, journal }: Awaited<ReturnType<typeof upgraded>>) {
-  const said: string[] = []
-  const context = {
-    options: { ...DEFAULTS, ...QUICK },
-    say: (text: string) => void said.push(text),
-    signal: new AbortController().signal,
-  }
+  const context = runWith(QUICK)
   const refusal = await rollBack(host, context, journal, 'earlier log').catch(
     (error: unknown) => error,
   )
-  return { refusal, said }
+  return { refusal, said: context.said }
 }
 
 describe('restoring the old binary', () => {
@@ -113,6 +108,12 @@ test('an inactive unit counts as stopped by an operator', async () => {
     stdout: 'Restart=always\nActiveState=inactive\n',
   })
   expect(await interventionIn(host, journal)).toBe('rke2-agent.service was stopped')
+})
+
+test('systemd is not asked about a stop if the journal names no unit', async () => {
+  const { host, state } = rke2Machine('server', NEW)
+  expect(await interventionIn(host, journalWith({ unit: undefined }))).toBeUndefined()
+  expect(state.ran).toEqual([])
 })
 
 describe('the commands for a manual rollback', () => {

@@ -139,6 +139,20 @@ test('it undoes the swap if systemd never accepts the restart', async () => {
   expect((await run(machine)).result.result).toBe('Upgraded')
 })
 
+test('a rollback whose restart systemd never accepts is finished by the next pod', async () => {
+  const { machine, next } = server({ version: NEW, behaviour: 'hang' })
+  await runAndKill(machine, () => running(machine) === next, QUICK)
+  machine.state.programs.set('systemctl restart', { code: 1, stdout: '', stderr: 'timed out' })
+
+  await expect(runStandby(machine)).rejects.toThrow('timed out')
+  expect([installed(machine), running(machine)]).toEqual([OLD_FILE, next])
+  expect(journal(machine)?.phase).toBe('roll-back')
+
+  machine.state.programs.clear()
+  expect((await run(machine, 'upgrade', QUICK)).result.result).toBe('RolledBack')
+  expect(running(machine)).toBe(OLD_FILE)
+})
+
 test.each([GOOD, BAD])('after a verdict it changes nothing: %j', async (about) => {
   const { machine } = server(about)
   await run(machine, 'upgrade', QUICK)

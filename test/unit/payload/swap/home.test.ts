@@ -4,8 +4,10 @@
  */
 import { posix } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
+import { ensureHome } from '../../../../src/payload/swap/home.ts'
 import { carry, NEW, OLD, run } from '../../../support/payload/kit.ts'
 import { createMachine, type Machine, program } from '../../../support/payload/machine.ts'
+import { serviceOf } from '../fixtures.ts'
 
 interface Layout {
   readonly name: string
@@ -118,4 +120,10 @@ describe.each(layouts)('$name', (layout) => {
     expect(machine.inodeAt(binary)).toMatchObject({ data: old, attributes: 'root 0755 kept' })
     expect(machine.service?.pid).toBeDefined()
   })
+})
+
+test('nothing is written if all environment files of the unit are read-only', async () => {
+  const machine = lay({ ...layouts[0]!, readOnly: ['/etc', '/usr/local/lib'] })
+  expect(await ensureHome(machine.host, serviceOf(machine))).toBeUndefined()
+  expect(machine.state.steps).toEqual([])
 })

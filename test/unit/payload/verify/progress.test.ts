@@ -30,3 +30,15 @@ test.each([
   }
   expect((await run(machine)).result.result).toBe(expected)
 })
+
+test('arriving data is measured every five seconds', () => {
+  const machine = rke2Machine()
+  const hasProgressed = progressDetector(machine.host, '/var/lib/rancher/rke2')
+  const kubelet = machine.file('/var/lib/rancher/rke2/data/new/bin/kubelet', '')
+  const after = (ms: number): boolean => {
+    machine.advance(ms)
+    kubelet.data += 'more'
+    return hasProgressed({ old: false, identities: '', problem: 'starting', checksPassed: 0 })
+  }
+  expect([after(0), after(4999), after(1)]).toEqual([false, false, true])
+})

@@ -1,0 +1,9 @@
+import { expect, test } from '@jest/globals'
+import { resetFunction } from '../../../../src/payload/rollback/script/recorded-service.ts'
+import { journalWith } from '../fixtures.ts'
+
+test("the reset gets the service's variables, except those of one run", () => {
+  const environment = { NOTIFY_SOCKET: '/run/systemd/notify', RC_SVCNAME: 'rke2', GOGC: '50' }
+  const script = resetFunction(journalWith(), { args: ['server'], environment })
+  expect(script.match(/export \w+/g)).toEqual(['export GOGC'])
+})
