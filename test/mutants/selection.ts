@@ -7,6 +7,7 @@ const SHARE = 0.07
 /** Quorum, skew, verification and rollback. All their mutants are tried. */
 export const CORE_FILES: ReadonlySet<string> = new Set([
   'src/payload/etcd/etcd-quorum.ts',
+  'src/payload/rollback/datastore.ts',
   'src/payload/rollback/manual-rollback.ts',
   'src/payload/rollback/rollback-commands.ts',
   'src/payload/rollback/rollback.ts',
