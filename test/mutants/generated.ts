@@ -3,51 +3,67 @@
  * negated, statements left out.
  */
 import { readFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
-import { root } from './bundle.ts'
+import { basename, dirname, join } from 'node:path'
+import { type Changed, root } from './bundle.ts'
 import { compileTests } from './load-tests.ts'
 import { addSwitches, type Identity, type Point } from './points.ts'
+import { withProgress } from './progress.ts'
 import { type Coverage, isCaught, measureCoverage } from './run-tests.ts'
-import { sourcesOf, testFilesOf } from './scope.ts'
+import { type Scope, sourcesIn, testFilesIn } from './scope.ts'
 import type { Trial } from './survivors.ts'
 
-/** Tries the chosen mutants of `src/FOLDER` on that folder's tests. */
-export async function tryGeneratedMutants(
-  folder: string,
+/** Returns the sources of the scope with a switch for each chosen mutant. */
+export async function generateMutants(
+  scope: Scope,
   isChosen: (mutant: Identity) => boolean,
-  isWanted: (mutant: Identity) => boolean,
-): Promise<readonly Trial[]> {
+): Promise<{ readonly points: readonly Point[]; readonly changed: Changed }> {
   const points: Point[] = []
   const changed = new Map<string, string>()
-  for (const file of sourcesOf(folder)) {
+  for (const file of sourcesIn(scope.sources)) {
     const source = readFileSync(join(root, file), 'utf8')
-    // Unwanted mutants get their switches too, so that a filter changes no count of steps.
     const found = await addSwitches(file, source, points.length, isChosen)
     changed.set(file, found.source)
     points.push(...found.points)
   }
-  const wanted = points.filter(isWanted)
-  if (wanted.length === 0) return []
+  return { points, changed }
+}
 
-  const testFiles = testFilesOf(folder)
-  const instantiate = await compileTests(testFiles, changed)
-  const coverage: Coverage[] = []
-  for (const file of testFiles) {
-    coverage.push(await measureCoverage(instantiate, file))
+/** Tries each mutant on the tests of its scope. A test file first runs when a mutant needs it. */
+export async function tryOnTests(
+  scope: Scope,
+  points: readonly Point[],
+  changed: Changed,
+): Promise<readonly Trial[]> {
+  const testFiles = testFilesIn(scope.tests)
+  const instantiate = await compileTests(testFiles, changed, scope.realModules)
+  const measured = new Map<string, Coverage>()
+
+  async function* likeliestFirst(point: Point): AsyncGenerator<Coverage> {
+    for (const files of nearestFirst(testFiles, point.file)) {
+      for (const file of files)
+        if (!measured.has(file)) measured.set(file, await measureCoverage(instantiate, file))
+      yield* files.flatMap((file) => measured.get(file) ?? []).toSorted((a, b) => a.steps - b.steps)
+    }
   }
 
   const trials: Trial[] = []
-  for (const point of wanted) {
-    const ordered = likeliestFirst(coverage, point)
-    trials.push({ ...point, isCaught: await isCaught(instantiate, ordered, point.id) })
-  }
+  for (const point of withProgress('mutants tried', points))
+    trials.push({
+      ...point,
+      isCaught: await isCaught(instantiate, likeliestFirst(point), point.id),
+    })
   return trials
 }
 
-/** The tests that are named after the mutant's file come first, and then the shortest. */
-function likeliestFirst(coverage: readonly Coverage[], point: Point): readonly Coverage[] {
-  const isNamesake = ({ file }: Coverage): boolean =>
-    basename(file).startsWith(basename(point.file, '.ts'))
-  const bySteps = coverage.toSorted((a, b) => a.steps - b.steps)
-  return [...bySteps.filter(isNamesake), ...bySteps.filter((file) => !isNamesake(file))]
+/** Groups test files: those named after the source, those named after its folder, and the rest. */
+function nearestFirst(testFiles: readonly string[], source: string): readonly string[][] {
+  const namesakes: string[] = []
+  const neighbors: string[] = []
+  const others: string[] = []
+  for (const file of testFiles) {
+    if (basename(file).startsWith(basename(source, '.ts'))) namesakes.push(file)
+    else if (basename(dirname(file)) === basename(dirname(source))) neighbors.push(file)
+    else others.push(file)
+  }
+  return [namesakes, neighbors, others]
 }

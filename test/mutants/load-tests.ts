@@ -7,9 +7,10 @@ import { createRequire } from 'node:module'
 import { compileFunction } from 'node:vm'
 import { jestExpect } from '@jest/expect'
 import { build, type Plugin } from 'esbuild'
-import { describe, getState, resetState, test } from 'jest-circus'
+import { afterEach, beforeEach, describe, getState, resetState, test } from 'jest-circus'
 import { ModuleMocker } from 'jest-mock'
 import { BUILD_OPTIONS, type Changed, changedSources, root } from './bundle.ts'
+import { isolated, refusal } from './isolation.ts'
 import { SWITCHES, type Switches } from './switch.ts'
 
 export interface Test {
@@ -41,9 +42,20 @@ const sharedPackages: Plugin = {
   },
 }
 
+/** The tests of `install` describe the checkout, for which tools/checkout.js would start git. */
+const withoutGit: Plugin = {
+  name: 'without git',
+  setup(pluginBuild) {
+    pluginBuild.onLoad({ filter: /\/tools\/checkout\.js$/ }, () => ({
+      contents: 'export const lastCommit = () => undefined',
+    }))
+  },
+}
+
 export async function compileTests(
   files: readonly string[],
   changed: Changed,
+  realModules: readonly string[] = [],
 ): Promise<Instantiate> {
   const entries = files.map((file) => `testFiles.set('${file}', () => import('./${file}'))`)
   const { outputFiles } = await build({
@@ -51,19 +63,29 @@ export async function compileTests(
     stdin: { contents: entries.join('\n'), resolveDir: root },
     write: false,
     banner: { js: "'use strict';" },
-    plugins: [sharedPackages, changedSources(changed)],
+    plugins: [sharedPackages, withoutGit, changedSources(changed)],
   })
   const code = outputFiles.map(({ text }) => text).join('')
-  const define = compileFunction(code, [SWITCHES, 'loadPackage', 'testFiles'])
-  // Hooks and snapshots are not supported: a file that uses them fails without a mutant.
-  const jestGlobals = { describe, test, expect: jestExpect, jest: new ModuleMocker(globalThis) }
-  const loadPackage = (name: string): unknown =>
-    name === '@jest/globals' ? jestGlobals : requirePackage(name)
+  const define = compileFunction(code, [SWITCHES, 'loadPackage', 'testFiles', 'fetch'])
+  // A file that uses `beforeAll`, `afterAll` or snapshots fails without a mutant.
+  const jestGlobals = {
+    afterEach,
+    beforeEach,
+    describe,
+    test,
+    expect: jestExpect,
+    jest: new ModuleMocker(globalThis),
+  }
+  function loadPackage(name: string): object {
+    if (name === '@jest/globals') return jestGlobals
+    const exports = requirePackage(name) as object
+    return realModules.includes(name) ? exports : isolated(name, exports)
+  }
 
   return (switches) => {
     jestGlobals.jest.restoreAllMocks()
     const testFiles = new Map<string, () => Promise<unknown>>()
-    define(switches, loadPackage, testFiles)
+    define(switches, loadPackage, testFiles, refusal('fetch'))
     return async (file) => {
       resetState()
       await testFiles.get(file)?.()
@@ -78,4 +100,17 @@ function testsIn(block: Block): readonly Test[] {
     .flatMap((child) =>
       child.type === 'test' ? [{ name: child.name, run: child.fn as Test['run'] }] : testsIn(child),
     )
+    .map(({ name, run }) => ({ name, run: () => runWithHooks(block, run) }))
+}
+
+async function runWithHooks({ hooks }: Block, run: Test['run']): Promise<void> {
+  async function runHooks(type: 'beforeEach' | 'afterEach'): Promise<void> {
+    for (const hook of hooks) if (hook.type === type) await (hook.fn as Test['run'])()
+  }
+  try {
+    await runHooks('beforeEach')
+    await run()
+  } finally {
+    await runHooks('afterEach')
+  }
 }

@@ -3,13 +3,22 @@
  * generated mutants that survive must be exactly those in survivors/.
  */
 import { parseArgs } from 'node:util'
-import { tryGeneratedMutants } from './generated.ts'
+import { generateMutants, tryOnTests } from './generated.ts'
 import { tryHandPickedMutants } from './hand-picked.ts'
 import { MUTANTS } from './mutants.ts'
 import type { Identity } from './points.ts'
-import { FOLDERS } from './scope.ts'
+import { searchScenarios, verifyScenarios } from './scenarios.ts'
+import { requireScopeExists, SCOPES } from './scope.ts'
 import { isChosen } from './selection.ts'
-import { newSurvivors, readSurvivors, staleEntries, type Trial, unlisted } from './survivors.ts'
+import {
+  entryOf,
+  entryText,
+  newSurvivors,
+  readSurvivors,
+  staleEntries,
+  type Trial,
+  unlisted,
+} from './survivors.ts'
 
 const { values } = parseArgs({
   options: {
@@ -20,6 +29,8 @@ const { values } = parseArgs({
     only: { type: 'string', multiple: true, default: [''] },
     /** Chooses other generated mutants, whose survivors do not fail the run. */
     sample: { type: 'string' },
+    /** A file or folder of scenarios to try on gaps and new survivors. Prints entries to paste. */
+    search: { type: 'string', multiple: true, default: [] },
   },
 })
 
@@ -29,9 +40,10 @@ delete process.env['DROVER_TEST_SEED']
 const matches = (text: string): boolean => values.only.some((part) => text.includes(part))
 const isWanted = ({ file, name }: Identity): boolean => matches(`generated ${file}: ${name}`)
 
+requireScopeExists()
 const listed = readSurvivors().filter(isWanted)
 const handPicked = MUTANTS.filter(({ name }) => matches(`hand-picked ${name}`))
-const trials = await runGenerated()
+const { trials, scenarioProblems } = await runGenerated()
 if (trials.length + listed.length + handPicked.length === 0)
   throw new Error(`no mutant matches --only ${values.only.join(', ')}`)
 const failures = reportGenerated() + (await runHandPicked())
@@ -40,16 +52,27 @@ console.log(
 )
 process.exitCode = failures === 0 ? 0 : 1
 
-async function runGenerated(): Promise<readonly Trial[]> {
+async function runGenerated(): Promise<{ trials: Trial[]; scenarioProblems: string[] }> {
   const all: Trial[] = []
+  const problems: string[] = []
   const isInSample = (mutant: Identity): boolean => isChosen(mutant, values.sample)
-  for (const folder of FOLDERS) {
-    const tried = await tryGeneratedMutants(folder, isInSample, isWanted)
-    const caught = tried.filter(({ isCaught }) => isCaught)
-    if (tried.length > 0) console.log(`src/${folder}: ${caught.length} of ${tried.length} caught`)
+  for (const scope of SCOPES) {
+    // Unwanted mutants get their switches too, so that a filter changes no count of steps.
+    const { points, changed } = await generateMutants(scope, isInSample)
+    const wanted = points.filter(isWanted)
+    if (wanted.length === 0) continue
+    const tried = await tryOnTests(scope, wanted, changed)
     all.push(...tried)
+    const survivors = tried.filter(({ isCaught }) => !isCaught)
+    const caught = tried.length - survivors.length
+    console.log(`${scope.sources.join(', ')}: ${caught} of ${tried.length} caught`)
+
+    problems.push(...(await verifyScenarios(survivors, listed, changed)))
+    const gaps = survivors.filter((mutant) => (entryOf(mutant, listed)?.kind ?? 'gap') === 'gap')
+    for await (const entry of searchScenarios(gaps, values.search, changed))
+      console.log(`FOUND     a scenario; list the mutant as:\n${entryText(entry)}`)
   }
-  return all
+  return { trials: all, scenarioProblems: problems }
 }
 
 /** Returns the number of failures. */
@@ -59,7 +82,11 @@ function reportGenerated(): number {
       console.log(`not caught  ${file}:${line}: ${name}`)
     return 0
   }
-  const problems = [...newSurvivors(trials, listed), ...staleEntries(trials, listed)]
+  const problems = [
+    ...newSurvivors(trials, listed),
+    ...staleEntries(trials, listed),
+    ...scenarioProblems,
+  ]
   for (const problem of problems) console.log(problem)
   return problems.length
 }

@@ -7,8 +7,15 @@ import { untilIdle } from './until-idle.ts'
 /** The mutants that a test file reaches with the unchanged code. */
 export interface Coverage {
   readonly file: string
-  readonly whileLoading: ReadonlySet<number>
-  readonly byTest: readonly ReadonlySet<number>[]
+  readonly tests: readonly TestCoverage[]
+  readonly steps: number
+}
+
+interface TestCoverage {
+  readonly name: string
+  readonly position: number
+  /** Includes the mutants that are reached while the file loads. */
+  readonly reached: ReadonlySet<number>
   readonly steps: number
 }
 
@@ -18,20 +25,27 @@ interface Batch {
   readonly positions: readonly number[]
 }
 
-export async function measureCoverage(instantiate: Instantiate, file: string): Promise<Coverage> {
+/** @param onlyTest the name of the test to run, instead of all */
+export async function measureCoverage(
+  instantiate: Instantiate,
+  file: string,
+  onlyTest?: string,
+): Promise<Coverage> {
   const switches = new Switches()
   try {
     return await untilIdle(async () => {
-      const tests = await instantiate(switches)(file)
+      const loaded = await instantiate(switches)(file)
       const whileLoading = switches.reached
-      const byTest: ReadonlySet<number>[] = []
+      const tests: TestCoverage[] = []
       let steps = switches.steps
-      for (const test of tests) {
+      for (const [position, test] of loaded.entries()) {
+        if (onlyTest !== undefined && test.name !== onlyTest) continue
         await runTest(test, switches)
-        byTest.push(switches.reached)
+        const reached = new Set([...whileLoading, ...switches.reached])
+        tests.push({ name: test.name, position, reached, steps: switches.steps })
         steps += switches.steps
       }
-      return { file, whileLoading, byTest, steps }
+      return { file, tests, steps }
     })
   } catch (cause) {
     throw new Error(`${file} fails without a mutant; fix it, or exclude it in scope.ts`, { cause })
@@ -41,22 +55,20 @@ export async function measureCoverage(instantiate: Instantiate, file: string): P
 /** Returns true when a test fails with the mutant. Files run in the order of `coverage`. */
 export async function isCaught(
   instantiate: Instantiate,
-  coverage: readonly Coverage[],
+  coverage: Iterable<Coverage> | AsyncIterable<Coverage>,
   id: number,
 ): Promise<boolean> {
   const switches = new Switches(id)
   const load = instantiate(switches)
-  for (const file of coverage) {
+  for await (const file of coverage) {
     const batch = testsReaching(id, file)
     if (batch.positions.length > 0 && (await fails(batch, load, switches))) return true
   }
   return false
 }
 
-function testsReaching(id: number, { file, whileLoading, byTest }: Coverage): Batch {
-  const positions = byTest.flatMap((reached, position) =>
-    whileLoading.has(id) || reached.has(id) ? [position] : [],
-  )
+function testsReaching(id: number, { file, tests }: Coverage): Batch {
+  const positions = tests.filter(({ reached }) => reached.has(id)).map(({ position }) => position)
   return { file, positions }
 }
 

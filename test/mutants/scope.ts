@@ -1,14 +1,39 @@
 /** Which code gets generated mutants, and which tests may catch them. */
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from './bundle.ts'
+import { root } from '../support/root.ts'
 
-/** The mutants of `src/FOLDER` are tried on `test/unit/FOLDER` and `test/scenarios/FOLDER`. */
-export const FOLDERS: readonly string[] = [
-  'rollout',
-  'payload',
-  'commands/shared/fleet',
-  'commands/channel',
+/** Files or folders. Every mutant of the sources is tried on the tests, so they must be fast. */
+export interface Scope {
+  readonly sources: readonly string[]
+  readonly tests: readonly string[]
+  /** Exceptions to isolation.ts. */
+  readonly realModules?: readonly string[]
+}
+
+export const SCOPES: readonly Scope[] = [
+  { sources: ['src/rollout'], tests: ['test/unit/rollout'] },
+  {
+    sources: ['src/payload'],
+    tests: ['test/unit/payload', 'test/scenarios/payload'],
+    // The tests run the boot script, which has no mutants, in a temporary folder.
+    realModules: ['node:child_process', 'node:fs'],
+  },
+  {
+    sources: ['src/commands/shared/fleet'],
+    tests: ['test/unit/commands/shared/fleet'],
+    // The tests serve the pages on loopback.
+    realModules: ['node:http'],
+  },
+  { sources: ['src/commands/channel'], tests: ['test/unit/commands/channel'] },
+  {
+    sources: ['src/commands/rollback'],
+    tests: ['test/scenarios/commands/upgrade/rollback.test.ts'],
+  },
+  {
+    sources: ['src/commands/install', 'src/commands/uninstall'],
+    tests: ['test/unit/commands/install', 'test/scenarios/commands/install'],
+  },
 ]
 
 /**
@@ -20,6 +45,7 @@ const EXCLUDED_PATHS: readonly string[] = [
   'src/commands/view/page/',
   'src/payload/machine/linux-',
   'src/payload/rollback/boot/boot-script.ts',
+  'test/unit/commands/install/bundle.test.ts',
   'test/unit/commands/shared/fleet/hostile-member.test.ts',
   'test/unit/payload/images/air-gap.test.ts',
   'test/unit/payload/dockerfile.test.ts',
@@ -30,6 +56,7 @@ const EXCLUDED_PATHS: readonly string[] = [
   'test/unit/payload/rollback/rollback-commands.test.ts',
   'test/unit/payload/machine/short-write.test.ts',
   'test/unit/payload/machine/zombies.test.ts',
+  'test/unit/rollout/probe-program.test.ts',
 ]
 
 /** Tests with a real process or socket, in files whose other tests have none. */
@@ -38,17 +65,30 @@ export const EXCLUDED_TESTS: ReadonlySet<string> = new Set([
   'over HTTP: answers, records who asked, and moves when told',
 ])
 
-export const sourcesOf = (folder: string): readonly string[] => filesIn(`src/${folder}`, '.ts')
+export const sourcesIn = (paths: readonly string[]): readonly string[] => included(paths, '.ts')
 
-export const testFilesOf = (folder: string): readonly string[] =>
-  [`test/unit/${folder}`, `test/scenarios/${folder}`]
-    .filter((tests) => existsSync(join(root, tests)))
-    .flatMap((tests) => filesIn(tests, '.test.ts'))
+export const testFilesIn = (paths: readonly string[]): readonly string[] =>
+  included(paths, '.test.ts')
 
-function filesIn(folder: string, ending: string): readonly string[] {
-  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
-    .map((file) => `${folder}/${file}`)
+/** @throws when a path in this file matches nothing, as after a move */
+export function requireScopeExists(): void {
+  const files = SCOPES.flatMap(({ sources, tests }) => [...sources, ...tests]).flatMap(filesAt)
+  for (const beginning of EXCLUDED_PATHS)
+    if (!files.some((file) => file.startsWith(beginning)))
+      throw new Error(`${beginning} excludes no file; correct it in test/mutants/scope.ts`)
+}
+
+function included(paths: readonly string[], ending: string): readonly string[] {
+  return [...new Set(paths.flatMap(filesAt))]
     .filter((file) => file.endsWith(ending))
     .filter((file) => !EXCLUDED_PATHS.some((beginning) => file.startsWith(beginning)))
+}
+
+function filesAt(path: string): readonly string[] {
+  const absolute = join(root, path)
+  if (!existsSync(absolute)) throw new Error(`${path} does not exist`)
+  if (statSync(absolute).isFile()) return [path]
+  return readdirSync(absolute, { recursive: true, encoding: 'utf8' })
+    .map((file) => join(path, file))
     .toSorted()
 }

@@ -28,6 +28,7 @@ test('an entry is stale when its mutant is caught or gone', () => {
 test.each([
   ['listed twice', [entry, entry]],
   ['kind', [{ ...entry, kind: 'harmless' }]],
+  ['at [0].test', [{ ...mutant, kind: 'scenario', scenario: 'test/a.test.ts' }]],
   ['core file', [{ ...entry, file: 'src/rollout/guards/quorum.ts' }]],
 ])('an invalid list is refused: %s', (problem, entries) => {
   expect(() => parseSurvivors(JSON.stringify(entries))).toThrow(problem)

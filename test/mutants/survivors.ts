@@ -13,7 +13,16 @@ export interface Trial extends Point {
   readonly isCaught: boolean
 }
 
-const entrySchema = z.strictObject({
+/** No unit test catches the mutant, but this test does. Every run verifies that. */
+const scenarioSchema = z.strictObject({
+  file: z.string(),
+  name: z.string(),
+  kind: z.literal('scenario'),
+  scenario: z.string().endsWith('.test.ts'),
+  test: z.string().min(1),
+})
+
+const uncaughtSchema = z.strictObject({
   file: z.string(),
   name: z.string(),
   kind: z.enum([
@@ -21,17 +30,23 @@ const entrySchema = z.strictObject({
     'equivalent',
     // Only the text of a message changes.
     'wording',
-    // A test elsewhere, named in the reason, was seen to fail with the mutant.
-    'scenario',
     // A test is missing.
     'gap',
   ]),
   reason: z.string().min(1),
 })
 
+const entrySchema = z.discriminatedUnion('kind', [scenarioSchema, uncaughtSchema])
+
+export type ScenarioEntry = z.infer<typeof scenarioSchema>
 export type Survivor = z.infer<typeof entrySchema>
 
-const keyOf = ({ file, name }: Identity): string => `${file}: ${name}`
+export const keyOf = ({ file, name }: Identity): string => `${file}: ${name}`
+
+export const entryOf = (mutant: Identity, listed: readonly Survivor[]): Survivor | undefined =>
+  listed.find((entry) => keyOf(entry) === keyOf(mutant))
+
+export const entryText = (entry: Survivor): string => stringify([entry], { lineWidth: 0 })
 
 export const readSurvivors = (): readonly Survivor[] =>
   readdirSync(join(root, SURVIVORS_FOLDER)).flatMap((file) =>
@@ -60,7 +75,7 @@ export function unlisted(trials: readonly Trial[], listed: readonly Identity[]):
 /** Returns a message for each survivor that is not listed, with an entry to paste. */
 export function newSurvivors(trials: readonly Trial[], listed: readonly Identity[]): string[] {
   return unlisted(trials, listed).map(({ file, line, name }) => {
-    const entry = stringify([{ file, name, kind: 'gap', reason: '' }], { lineWidth: 0 })
+    const entry = entryText({ file, name, kind: 'gap', reason: '' })
     return `SURVIVED  ${file}:${line}: write a test, or add this to ${SURVIVORS_FOLDER}:\n${entry}`
   })
 }
