@@ -1,0 +1,68 @@
+/** The steps of a restore, as they are printed. */
+import { expect, test } from '@jest/globals'
+import { restoreSteps } from '../../../../src/commands/rollback/restore-steps.ts'
+import { restoreText } from '../../../../src/commands/rollback/restore-text.ts'
+import type { Restore } from '../../../../src/commands/rollback/restore.ts'
+import { NEW, OLD } from '../../../support/rollout/build.ts'
+import { HOUR, release, START, STARTED_AT } from './kit.ts'
+
+const SCRIPT = `sh /var/lib/drover/restore.sh ${OLD}`
+
+function printed(facts: Partial<Restore> = {}): string {
+  const restore: Restore = {
+    datastore: 'Etcd',
+    source: { name: 'server-1', upgradedBy: 'Payload', address: '192.0.2.1' },
+    backup: { state: 'Named', name: 'before', path: '/snapshots/before', at: START },
+    otherServers: [{ name: 'server-2', upgradedBy: 'Payload' }],
+    agents: [{ name: 'agent-1', upgradedBy: 'Payload' }],
+    ...facts,
+  }
+  const step = { from: release(NEW), to: release(OLD) }
+  const steps = restoreSteps(restore, step, 'drover')
+  return restoreText({
+    cluster: 'prod',
+    reason: undefined,
+    step,
+    restore,
+    steps,
+    now: START + HOUR,
+  }).join('\n')
+}
+
+const commandsIn = (text: string): string[] =>
+  [...text.matchAll(/^ +On (.+):\n +(.+)/gm)].map(([, where, command]) => `${where}: ${command}`)
+
+test('with etcd, one server restores the snapshot, and the others join it', () => {
+  expect(commandsIn(printed())).toEqual([
+    'server-1, server-2: <paste the setup from above>',
+    `server-1: ${SCRIPT} check /snapshots/before`,
+    `server-2: ${SCRIPT} check-join`,
+    `server-1, server-2: ${SCRIPT} stop`,
+    `server-1: ${SCRIPT} restore /snapshots/before`,
+    `server-2: ${SCRIPT} join 192.0.2.1`,
+    `agent-1: ${SCRIPT} restart`,
+    `server-2: ${SCRIPT} joined`,
+    `your computer: drover rollback --to ${OLD}`,
+  ])
+})
+
+test('with an external datastore, no server restores or joins', () => {
+  const text = printed({ datastore: 'External' })
+
+  expect(text).toContain('3. Restore the external datastore from its own backup')
+  expect(commandsIn(text)).toEqual([
+    'server-1, server-2: <paste the setup from above>',
+    `server-1, server-2: ${SCRIPT} check`,
+    `server-1, server-2: ${SCRIPT} stop`,
+    `server-1, server-2: ${SCRIPT} restart`,
+    `agent-1: ${SCRIPT} restart`,
+    `your computer: drover rollback --to ${OLD}`,
+  ])
+})
+
+test('the time of a backup that only the machine can name is approximate', () => {
+  const backup = { state: 'OnMachine', name: undefined, path: undefined, at: START } as const
+
+  expect(printed({ backup })).toContain(`since about ${STARTED_AT}`)
+  expect(printed()).toContain(`since ${STARTED_AT}`)
+})
