@@ -53,3 +53,14 @@ export const surveyOf = (
   live: (wanted) =>
     objects.find((object) => installObjectPath(object) === installObjectPath(wanted)),
 })
+
+export const deploymentsPath = (namespace = 'system-upgrade'): string =>
+  `/apis/apps/v1/namespaces/${namespace}/deployments`
+
+/** Only its image shows what it is. */
+export const SUC_DEPLOYMENT = {
+  metadata: { name: 'upgrader', namespace: 'system-upgrade' },
+  spec: {
+    template: { spec: { containers: [{ image: 'rancher/system-upgrade-controller:v0.20.1' }] } },
+  },
+}

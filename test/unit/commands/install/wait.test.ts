@@ -22,6 +22,11 @@ const crashed = {
   lastState: { terminated: { exitCode: 1, message: 'error: no match\n' } },
 }
 
+const unstarted = {
+  name: 'drover',
+  state: { waiting: { reason: 'RunContainerError', message: 'no such file' } },
+}
+
 test.each<[string, Replicas, string, string]>([
   ['a leader', replicasOf(READY, 'drover-1_x'), 'Leading', 'drover-1'],
   ['an old leader', replicasOf(READY, 'drover-0_x'), 'Running', 'drover-0_x still holds'],
@@ -40,6 +45,7 @@ test.each<[string, Replicas, string, string]>([
   ['a pause', replicasOf(READY, 'drover-1_x', { spec: { paused: true } }), 'Blocked', 'paused'],
   ['a pull in progress', replicasOf({ phase: 'Pending' }), 'Starting', 'pull'],
   ['a crash', replicasOf({ initContainerStatuses: [crashed] }), 'Blocked', 'error: no match'],
+  ['a failed start', replicasOf({ containerStatuses: [unstarted] }), 'Blocked', 'no such file'],
 ])('%s', (_what, replicas, state, text) => {
   const progress = installProgressOf(replicas)
 
@@ -55,6 +61,21 @@ test.each<[string, Replicas, string]>([
   expect(standbyProgressOf(replicas).state).toBe(state)
 })
 
+/** Drover's account may do everything but create Leases. */
+function clientOf({ deployment, replicaSet, pods }: Replicas): Client {
+  type Review = { spec: { user: string; resourceAttributes: { verb: string; resource: string } } }
+  return {
+    get: async (path: string) => (path.includes('deployments') ? deployment : {}),
+    list: async (path: string) => ({ items: path.endsWith('pods') ? pods : [replicaSet] }),
+    async create(_path: string, { spec: { user, resourceAttributes: access } }: Review) {
+      const isOurs = user === 'system:serviceaccount:system-upgrade:drover'
+      return {
+        status: { allowed: isOurs && `${access.verb} ${access.resource}` !== 'create leases' },
+      }
+    },
+  } as unknown as Client
+}
+
 const missing =
   'the ServiceAccount drover may not create leases.coordination.k8s.io in namespace system-upgrade'
 
@@ -65,18 +86,7 @@ test.each([
   'a running pod that %s is reported with the permission that it lacks',
   async (_what, wait, obstacles) => {
     const sandbox = createSandbox({ clock: 'virtual' })
-    const { deployment, replicaSet, pods } = replicasOf(READY)
-    type Review = { spec: { user: string; resourceAttributes: { verb: string; resource: string } } }
-    const client = {
-      get: async (path: string) => (path.includes('deployments') ? deployment : {}),
-      list: async (path: string) => ({ items: path.endsWith('pods') ? pods : [replicaSet] }),
-      async create(_path: string, { spec: { user, resourceAttributes: access } }: Review) {
-        const isOurs = user === 'system:serviceaccount:system-upgrade:drover'
-        return {
-          status: { allowed: isOurs && `${access.verb} ${access.resource}` !== 'create leases' },
-        }
-      },
-    } as unknown as Client
+    const client = clientOf(replicasOf(READY))
     const said: string[] = []
     const options = {
       timeoutMs: 60_000,
@@ -101,3 +111,21 @@ test.each([
     ])
   },
 )
+
+test('permissions are not reviewed for a pod that has not started', async () => {
+  const sandbox = createSandbox({ clock: 'virtual' })
+  const client = clientOf(replicasOf({ phase: 'Pending' }))
+  const options = { timeoutMs: 20_000, onObstacle: () => undefined, advice: '' }
+  const { signal } = new AbortController()
+
+  const waiting = waitForLeader(
+    sandbox.process('cli', 'admin'),
+    client,
+    settingsFor(),
+    options,
+    signal,
+  )
+
+  await expect(sandbox.finish(waiting)).rejects.toThrow('no pod has started yet')
+  await sandbox.stop()
+})
