@@ -11,6 +11,8 @@ import { fleetWith, inCluster, planWith, v } from '../../../../support/fleet/kit
 interface Cluster {
   plans: readonly object[]
   revision: number
+  /** Nothing is written between the requests. */
+  readonly isIdle?: boolean
   /** Of kube-system. Without it, the role may only list Plans. */
   readonly uid?: string
 }
@@ -28,7 +30,7 @@ function respond(cluster: Cluster, { path }: Request) {
       ? { status: 403, body: {} }
       : { status: 200, body: { metadata: { uid: cluster.uid } } }
   // Leases are renewed all the time.
-  cluster.revision += 1
+  if (!cluster.isIdle) cluster.revision += 1
   const metadata = { resourceVersion: `${cluster.revision}` }
   return { status: 200, body: { metadata, items: cluster.plans } }
 }
@@ -59,7 +61,7 @@ async function follow(contexts: Record<string, Cluster | 'down'>, endpoints = {}
       .readings()
       .map(({ name, contexts: all = [name], failure }) => `${failure ? '!' : name}:${all.join()}`)
   }
-  return { clusters, ring: () => ringOf(polling.readings(), 0) }
+  return { clusters, polling, ring: () => ringOf(polling.readings(), 0) }
 }
 
 test.each<[string, Partial<Cluster>]>([
@@ -111,4 +113,21 @@ test('contexts that respond are never merged because of the kubeconfig', async (
   const contexts = { a: clusterWith('one'), 'a-1': clusterWith('two') }
   const { clusters } = await follow(contexts, { 'a-1': 'a' })
   expect(await clusters()).toEqual(['a:a', 'a-1:a-1'])
+})
+
+test.each<[string, Partial<Cluster>, string[]]>([
+  ['nothing differs', {}, ['a:a,b']],
+  ['kube-system differs', { uid: 'other' }, ['a:a', 'b:b']],
+  ['a Plan differs', { plans: inCluster('same', [planWith()]) }, ['a:a', 'b:b']],
+])('idle clusters with the same revision are compared by content: %s', async (_, facts, found) => {
+  const a = clusterWith('same', { isIdle: true })
+  const { clusters } = await follow({ a, b: { ...a, ...facts } })
+  expect(await clusters()).toEqual(found)
+})
+
+test('contexts are listed only for a cluster that has several', async () => {
+  const one = clusterWith('one')
+  const { clusters, polling } = await follow({ a: one, b: one, c: clusterWith('two') })
+  await clusters()
+  expect(polling.readings().map(({ contexts }) => contexts)).toEqual([['a', 'b'], undefined])
 })

@@ -40,3 +40,11 @@ test('a list that is too large for a small heap is read with a larger one', asyn
   await expect(count(plans, 256 * 2 ** 20)).rejects.toThrow('more than 100 MiB of memory')
   expect(await count(plans, 2 ** 31)).toBe(150)
 })
+
+test('many small objects count for more memory than text of the same length', async () => {
+  const plansWith = (json: string) =>
+    Array<object>(12).fill({ annotation: json.repeat(40_000).padEnd(1_800_000) })
+
+  expect(await count(plansWith('10,'))).toBe(12)
+  await expect(count(plansWith('{},'))).rejects.toThrow('more than 100 MiB of memory')
+})

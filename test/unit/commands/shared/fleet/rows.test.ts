@@ -117,3 +117,9 @@ test('names are sorted by their numbers, are never cut, and cannot control the t
   expect(new Set(rows.map(columns)).size).toBe(1)
   expect(lines.filter((line) => line === '  The upgrade of agent-2 failed')).toHaveLength(5)
 })
+
+test('without a Plan that upgrades Kubernetes, the nodes of the other Plans count', async () => {
+  const plan = planWith({ spec: { upgrade: { image: 'os' } }, status: { latestVersion: '9' } })
+  const { view } = await followed({ a: [plan] })
+  expect(view().clusters).toMatchObject([{ state: 'Done', nodes: { selected: 3, done: 3 } }])
+})
