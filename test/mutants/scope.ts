@@ -20,19 +20,33 @@ export const SCOPES: readonly Scope[] = [
     realModules: ['node:child_process', 'node:fs'],
   },
   {
-    sources: ['src/commands/shared/fleet'],
-    tests: ['test/unit/commands/shared/fleet'],
-    // The tests serve the pages on loopback.
-    realModules: ['node:http'],
+    sources: [
+      'src/api/releases/channel-protocol.ts',
+      'src/commands/channel',
+      'src/commands/shared/fleet',
+      'src/commands/view/fleet-pages.ts',
+    ],
+    tests: [
+      'test/unit/api/releases/channel-protocol.test.ts',
+      'test/unit/commands/channel',
+      'test/unit/commands/shared/fleet',
+      'test/unit/commands/view/fleet-pages.test.ts',
+    ],
   },
-  { sources: ['src/commands/channel'], tests: ['test/unit/commands/channel'] },
   {
-    sources: ['src/commands/rollback'],
-    tests: ['test/scenarios/commands/upgrade/rollback.test.ts'],
+    sources: ['src/commands/rollback', 'src/commands/shared/execution/rollback-ending.ts'],
+    tests: [
+      'test/unit/commands/rollback',
+      'test/scenarios/commands/upgrade/rollback-preview.test.ts',
+    ],
   },
   {
     sources: ['src/commands/install', 'src/commands/uninstall'],
-    tests: ['test/unit/commands/install', 'test/scenarios/commands/install'],
+    tests: [
+      'test/unit/commands/install',
+      'test/unit/commands/uninstall',
+      'test/scenarios/commands/install',
+    ],
   },
 ]
 
@@ -42,7 +56,6 @@ export const SCOPES: readonly Scope[] = [
  * it.
  */
 const EXCLUDED_PATHS: readonly string[] = [
-  'src/commands/view/page/',
   'src/payload/machine/linux-',
   'src/payload/rollback/boot/boot-script.ts',
   'test/unit/commands/install/bundle.test.ts',

@@ -1,37 +1,53 @@
-# Generated mutants of src/commands that survive. The kinds and reasons are model-labelled.
+# Generated mutants of the commands that survive. The kinds and reasons are model-labelled.
 # ../survivors.ts explains the kinds.
 
-- file: src/commands/channel/channel.ts
-  name: "ringChannel: bound moved: versions.length > 0"
-  kind: gap
-  reason: No test checks that the header is absent when nothing is withdrawn.
+- file: src/api/releases/channel-protocol.ts
+  name: "answerChannel: never true: name === undefined"
+  kind: wording
+  reason: The 404 for an unknown path says "channel not found" instead of "not found".
 
-- file: src/commands/view/fleet-pages.ts
-  name: "fleetSite: always true: !isFollowing"
+- file: src/commands/channel/channel.ts
+  name: "ringChannel: always true: name !== undefined"
+  kind: equivalent
+  reason: The pattern that follows does not match "undefined".
+
+- file: src/commands/install/propose.ts
+  name: "proposeInstallation: always true: isDeployment(object)"
+  kind: equivalent
+  reason: No other kind in the manifests has spec.replicas.
+
+- file: src/commands/install/run.ts
+  name: "run: never true: outputFormat(line) === 'json'"
   kind: gap
-  reason: No test opens a cluster's page.
+  reason: Only test/e2e/install runs --export -o json, which needs the built command.
+
+- file: src/commands/install/run.ts
+  name: "run: left out: process.stdout.write(await serializeObjects(format, objects))"
+  kind: gap
+  reason: Only end-to-end tests run --export, which needs the built command.
+
+- file: src/commands/install/run.ts
+  name: "run: never true: result.outcome === 'Installed'"
+  kind: gap
+  reason: Only the built command prints the hint to run "drover upgrade" after a first installation.
+
+- file: src/commands/rollback/stop.ts
+  name: "waitForJobs: always true: busy.length === 0 || clock.mono() >= deadline"
+  kind: scenario
+  scenario: test/scenarios/commands/upgrade/rollback-history.test.ts
+  test: becomes a rollback if that Job puts the old release back
+
+- file: src/commands/shared/fleet/states.ts
+  name: "statesText: never true: length === 1"
+  kind: wording
+  reason: The summary says "1 rollbacks".
+
+- file: src/commands/shared/fleet/table.ts
+  name: "drawTable: never true: index === 0"
+  kind: wording
+  reason: On a narrow terminal, the last heading gets its own line instead of being omitted.
 
 - file: src/commands/view/fleet-pages.ts
   name: "fleetSite: left out: attempt.unlink()"
   kind: gap
-  reason: No test opens the page of a cluster that cannot be read.
-
-- file: src/commands/view/fleet-pages.ts
-  name: "fleetSite: always true: path === '/fleet.json'"
-  kind: gap
-  reason: No test opens a cluster's page.
-
-- file: src/commands/view/fleet-pages.ts
-  name: "fleetSite: never true: name === undefined"
-  kind: gap
-  reason: No test opens the page of an unknown cluster.
-
-- file: src/commands/view/fleet-pages.ts
-  name: "standIn: never true: error === undefined"
-  kind: gap
-  reason: No test opens a cluster's page before the cluster has been read.
-
-- file: src/commands/shared/fleet/rows.ts
-  name: "rowOf: always true: upgrades.length > 0"
-  kind: gap
-  reason: No test has a cluster whose only Plans are complete and do not upgrade Kubernetes.
+  reason: Each failed attempt keeps a listener until the page is closed, on a signal that no test sees.
