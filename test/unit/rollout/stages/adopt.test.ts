@@ -93,6 +93,15 @@ describe('the Job of SUC on the node', () => {
     expect(adopted({ job: { active: 0 } }).does).toEqual(['shieldJob', 'patchNode', 'event'])
   })
 
+  test('comes with a cordon only if SUC has made one', () => {
+    const node = { unschedulable: true, cordonOwner: 'kubectl' }
+    const cordonOf = (given: Given) => adopted({ job: {}, ...given }).record!.cordon
+    expect(cordonOf({ node })).toMatchObject({ adopted: 'kubectl' })
+    expect(cordonOf({})).toBeUndefined()
+    expect(cordonOf({ node, view: left(['a'], { cordon: false }) })).toBeUndefined()
+    expect(cordonOf({ node, view: forgotten(['a']) })).toBeUndefined()
+  })
+
   test('is removed if it never began', () => {
     expect(adopted({ job: { parallelism: 0, active: 0 } })).toMatchObject({
       slot: 'release',

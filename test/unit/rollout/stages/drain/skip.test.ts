@@ -66,7 +66,7 @@ test.each([
   [false, 'the others are back', PROTECTS, NEW, OLD],
   [false, 'workloads are only reported', {}, NEW, NEW],
   [false, 'the minor version changes', PROTECTS, NEXT_MINOR, NEXT_MINOR],
-  [false, 'the node reboots', { ...PROTECTS, reboot: 'Required' }, NEW, NEW],
+  [false, 'the node reboots', { ...PROTECTS, verify: { reboot: 'Required' } }, NEW, NEW],
 ])('%s: a rollback only cordons if %s', (skips, _when, policy, bad, ofOther) => {
   const node = aNode('a', { kubeletVersion: bad })
   const annotations = { 'drover.io/rollback': `${bad}>${OLD}` }

@@ -3,7 +3,8 @@ import { expect, test } from '@jest/globals'
 import { podView } from '../../../../../src/controller/watch/views.ts'
 import { applyJob } from '../../../../../src/rollout/stages/jobs/apply-job.ts'
 import { obstacleIn } from '../../../../../src/rollout/stages/jobs/check-verdict.ts'
-import { checkJob } from '../../../../../src/rollout/stages/jobs/prepare-job.ts'
+import { backupJob, checkJob } from '../../../../../src/rollout/stages/jobs/prepare-job.ts'
+import type { SupervisedPodOptions } from '../../../../../src/rollout/stages/jobs/supervised-pod.ts'
 import { inputOf, podOf } from '../../../../support/rollout/supervised-pod.ts'
 
 test('only the payload is privileged and sees the host, and nothing requests CPU', () => {
@@ -83,4 +84,37 @@ test.each([
 
 test('a pod whose release was only copied has not changed the machine', () => {
   expect(failedPod('copy-release', 1).ranContainer).toBe(false)
+})
+
+function podWith(options: Partial<SupervisedPodOptions>) {
+  const input = inputOf()
+  return applyJob({ ...input, supervisor: { ...input.supervisor, ...options } }).spec?.template.spec
+}
+
+test.each([
+  ['/nodejs/bin/node', undefined],
+  ['node', { checksum: 'abc', configMaps: ['part'] }],
+])('the payload runs on %s with the bundle %j', (program, bundle) => {
+  expect(podWith({ bundle })?.containers[0]?.command?.[0]).toBe(program)
+})
+
+test("the pod gets the pull secrets of Drover's image, if there are any", () => {
+  expect(podWith({ pullSecrets: ['own'] })?.imagePullSecrets).toEqual([{ name: 'own' }])
+  expect(podOf()).not.toHaveProperty('imagePullSecrets')
+})
+
+test('only a supervised pod stays on a node that is not Ready', () => {
+  const toleration = {
+    key: 'node.kubernetes.io/not-ready',
+    operator: 'Exists',
+    effect: 'NoExecute',
+  }
+  const stock = applyJob({ ...inputOf(), supervisor: undefined })
+  expect(podOf().tolerations).toContainEqual(toleration)
+  expect(stock.spec?.template.spec?.tolerations).not.toContainEqual(toleration)
+})
+
+test('without supervision or `prepare`, there is no backup Job', () => {
+  const input = inputOf()
+  expect(backupJob({ ...input, supervisor: undefined }, input.node)).toBeUndefined()
 })

@@ -1,0 +1,210 @@
+/** The drain of node `a` under `workloads: Protect`. */
+import { describe, expect, test } from '@jest/globals'
+import type { PodDisruptionBudget } from '../../../../../src/kube/objects/types.ts'
+import type {
+  PresentWorkload,
+  WorkloadView,
+} from '../../../../../src/rollout/reconcile/workload.ts'
+import { requireRoomForPods } from '../../../../../src/rollout/stages/drain/room.ts'
+import { requireDrained } from '../../../../../src/rollout/stages/draining.ts'
+import { aBudget, actions, aNode, aPlan, aRecord, NOW } from '../../../../support/rollout/build.ts'
+import { askGuard, claimed, PROTECT, runStage, type Setup } from '../../one-reconcile.ts'
+import {
+  aReplica,
+  asListed,
+  aWorkload,
+  beingDrained,
+  DB,
+  podReads,
+  STARTING,
+  UNSCHEDULABLE,
+  WEB,
+  workloadReads,
+} from '../../workloads/build.ts'
+
+interface Given extends Setup {
+  readonly web: PresentWorkload
+  readonly db?: PresentWorkload
+  readonly budgets?: readonly PodDisruptionBudget[]
+}
+
+const [a, b, c] = [aReplica('a1'), aReplica('b1'), aReplica('c1')]
+const RECREATE = { surgeObstacle: 'its strategy is Recreate' }
+const plan = aPlan('p', { drain: {} })
+
+function drain({ web, db = aWorkload([]), budgets, ...setup }: Given) {
+  const own = Object.entries({ web, db }).flatMap(([app, { pods }]) =>
+    pods.filter(({ node }) => node === 'a').map((pod) => asListed(pod, app)),
+  )
+  const { decision, report, ...rest } = runStage(requireDrained, {
+    plan,
+    policy: PROTECT,
+    nodes: [beingDrained('a', { [WEB]: web.desired, [DB]: db.desired }), aNode('b'), aNode('c')],
+    ...setup,
+    answers: new Map([
+      ...workloadReads({ [WEB]: web, [DB]: db }),
+      ...podReads('a', own, budgets),
+      ...(setup.answers ?? []),
+    ]),
+  })
+  const evicts = actions(decision, 'evict').map(({ pod }) => pod.name)
+  return { ...rest, evicts, blocker: report?.blockers[0] }
+}
+
+describe('before the first eviction', () => {
+  const web = aWorkload([a, b])
+
+  test('the workload is read after the cordon', () => {
+    expect(drain({ web }).evicts).toEqual(['a1'])
+    expect(drain({ web, answers: workloadReads({ [WEB]: web }, 1) })).toMatchObject({
+      does: [],
+      waitsFor: 'WaitingForWorkload',
+    })
+  })
+
+  test('the pods that work are counted in the node record', () => {
+    const crashing = aReplica('b3', { condition: { is: 'Ready', since: 0, recentCrashes: 3 } })
+    const { evicts, written } = drain({
+      web: aWorkload([a, b, aReplica('b2', STARTING), crashing, c]),
+      nodes: [aNode('a', claimed('a')), aNode('b'), aNode('c', { ready: 'Unknown' })],
+    })
+    expect(evicts).toEqual([])
+    expect(written?.work?.moved?.ready).toEqual({ [WEB]: 2 })
+  })
+
+  test.each<[WorkloadView, string[]]>([
+    [{ state: 'Gone' }, []],
+    [{ state: 'Forbidden', why: 'no role' }, ['WorkloadNotProtected']],
+  ])('a workload that is %j holds no pod, with the warnings %j', (view, events) => {
+    expect(drain({ web, answers: workloadReads({ [WEB]: view }) })).toMatchObject({
+      evicts: ['a1'],
+      events,
+    })
+  })
+})
+
+describe('the pace', () => {
+  const web = aWorkload([a, aReplica('a2'), b, c])
+  const budgets = [aBudget('web', 2)]
+
+  test('is a quarter of the pods, unless a budget sets it', () => {
+    expect(drain({ web }).evicts).toEqual(['a1'])
+    expect(drain({ web, budgets }).evicts).toEqual(['a1', 'a2'])
+  })
+
+  test('is not left to a budget that the Plan bypasses', () => {
+    const deleting = aPlan('p', { drain: { disableEviction: true } })
+    expect(drain({ web, budgets, plan: deleting }).does).toEqual(['deletePod'])
+  })
+
+  test.each([
+    ['earlier', -1, []],
+    ['later', 1, ['a1']],
+  ])('lets the first drain go first: another began %s', (_when, offsetMs, evicts) => {
+    const nodes = [
+      beingDrained('a', { [WEB]: 2 }),
+      beingDrained('b', { [WEB]: 2 }, NOW.wall + offsetMs),
+    ]
+    expect(drain({ web: aWorkload([a, b]), nodes }).evicts).toEqual(evicts)
+  })
+
+  test.each([
+    [[], ['a2']],
+    [['data'], []],
+  ])(
+    'while another workload moves, a pod with the claims %j gives the evictions %j',
+    (claims, evicts) => {
+      const db = aWorkload([aReplica('a2', { claims }), c])
+      expect(drain({ web: aWorkload([a, aReplica('b1', STARTING)]), db }).evicts).toEqual(evicts)
+    },
+  )
+})
+
+describe('the only pod of a workload', () => {
+  test('is listed in the node record, and then detached', () => {
+    const web = aWorkload([a])
+    const { written, evicts } = drain({ web })
+    expect(written?.detached).toEqual([WEB])
+    expect(evicts).toEqual([])
+    expect(drain({ web, nodes: [aNode('a', { record: aRecord('a', written!) })] }).does).toEqual([
+      'detachPod',
+    ])
+  })
+
+  test('is evicted with one warning if it must not run twice', () => {
+    const web = aWorkload([a], RECREATE)
+    expect(drain({ web })).toMatchObject({ evicts: ['a1'], events: ['WorkloadInterrupted'] })
+    expect(drain({ web, lastedMs: 1 }).events).toEqual([])
+  })
+
+  test('waits for a new pod only if that is on another node', () => {
+    const updating = aWorkload([a, aReplica('b1', STARTING)], { ...RECREATE, desired: 1 })
+    expect(drain({ web: updating }).evicts).toEqual([])
+    expect(drain({ web: aWorkload([{ ...a, createdAt: NOW.wall }], RECREATE) }).evicts).toEqual([
+      'a1',
+    ])
+  })
+
+  test.each([
+    ['is Ready', {}, 'cluster', /now$/],
+    ['has no place', UNSCHEDULABLE, 'person', /, and pod b1 cannot be scheduled/],
+  ])(
+    'is detached and blocked by a budget, and its replacement %s',
+    (_state, replacement, endedBy, message) => {
+      const web = aWorkload([{ ...a, isDetached: true }, aReplica('b1', replacement)], {
+        desired: 1,
+      })
+      expect(drain({ web, budgets: [aBudget('web')], lastedMs: 60_000 }).blocker).toMatchObject({
+        reason: 'DrainBlocked',
+        endedBy,
+        message: expect.stringMatching(message),
+      })
+    },
+  )
+})
+
+describe('the last Ready pod, whose replacement', () => {
+  const starting = aWorkload([a, aReplica('b1', STARTING)])
+  const unplaced = aWorkload([a, aReplica('b1', UNSCHEDULABLE)])
+
+  test('is starting, stays', () => {
+    expect(drain({ web: starting, lastedMs: 120_000 })).toMatchObject({
+      evicts: [],
+      waitsFor: 'WaitingForWorkload',
+    })
+  })
+
+  test('has no place, goes unless an earlier node may bring one back', () => {
+    const nodes = [beingDrained('a', { [WEB]: 2 }), beingDrained('b', { [WEB]: 2 }, NOW.wall - 1)]
+    expect(drain({ web: unplaced, lastedMs: 10_000 }).evicts).toEqual(['a1'])
+    expect(drain({ web: unplaced, lastedMs: 10_000, nodes }).evicts).toEqual([])
+  })
+
+  const claims = ['data']
+  const creating = aReplica('b1', { ...STARTING, condition: { is: 'Creating' }, claims })
+
+  test.each([
+    ['needs its volume', { web: aWorkload([{ ...a, claims }, creating]) }],
+    [
+      'may need a workload that is down',
+      { web: starting, db: aWorkload([aReplica('c1', UNSCHEDULABLE)]) },
+    ],
+  ])('%s, goes after two minutes', (_why, given) => {
+    expect(drain({ ...given, lastedMs: 119_999 }).evicts).toEqual([])
+    expect(drain({ ...given, lastedMs: 120_000 }).evicts).toEqual(['a1'])
+  })
+})
+
+describe('a node waits for a place for its pods', () => {
+  const nodes = [aNode('a'), aNode('b', claimed('b'))]
+
+  test.each<[boolean, string, Setup]>([
+    [true, 'the only other node is claimed', {}],
+    [false, 'a third node is free', { nodes: [...nodes, aNode('c')] }],
+    [false, 'the Plan does not drain', { plan: aPlan('p') }],
+    [false, 'workloads are only reported', { policy: {} }],
+  ])('%s if %s', (waits, _when, setup) => {
+    const found = askGuard(requireRoomForPods, { plan, policy: PROTECT, nodes, ...setup })
+    expect(found?.reason).toBe(waits ? 'ConcurrencyReached' : undefined)
+  })
+})
