@@ -12,15 +12,19 @@ import {
   aJob,
   aNode,
   aPlan,
+  aPulled,
   aRecord,
+  aServer,
   aWork,
   aWorld,
   hashOf,
   type KnownPlan,
   NEW,
   NOW,
+  OLD,
   settings,
 } from '../../../support/rollout/build.ts'
+import { inReconcile } from '../one-reconcile.ts'
 
 const LABEL = 'plan.upgrade.cattle.io/p'
 const left = (
@@ -100,6 +104,24 @@ describe('the Job of SUC on the node', () => {
     expect(cordonOf({})).toBeUndefined()
     expect(cordonOf({ node, view: left(['a'], { cordon: false }) })).toBeUndefined()
     expect(cordonOf({ node, view: forgotten(['a']) })).toBeUndefined()
+  })
+
+  test.each([
+    [OLD, 'endJob'],
+    [NEW, 'shieldJob'],
+  ])('is replaced only while it must wait: with a server at %s, %s', (kubeletVersion, action) => {
+    const prepare = { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] }
+    const setup = {
+      plan: aPlan('p', { prepare }),
+      plans: [aPlan('servers')],
+      nodes: [aNode('a'), aServer('s', { kubeletVersion })],
+      jobs: [aJob('job', 'a', { labels, active: 1 })],
+      pods: [aPulled('pod', 'a', { jobUID: 'uid-job', phase: 'Pending', prepares: true })],
+    }
+    const { does } = inReconcile(setup, (rollout, reconcile, node) =>
+      adopt(rollout, node, reconcile),
+    )
+    expect(does[0]).toBe(action)
   })
 
   test('is removed if it never began', () => {

@@ -3,6 +3,9 @@ import { describe, expect, test } from '@jest/globals'
 import type { Work } from '../../../../src/api/state/record.ts'
 import { requireSupervisable } from '../../../../src/rollout/guards/supervision.ts'
 import type { PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import { prepareAhead } from '../../../../src/rollout/stages/ahead/next-nodes.ts'
+import { aheadPodName } from '../../../../src/rollout/stages/ahead/pod.ts'
+import { aheadResultOf } from '../../../../src/rollout/stages/ahead/result.ts'
 import { pendingStandbyMs } from '../../../../src/rollout/stages/standby.ts'
 import { requireSupervisionDecided } from '../../../../src/rollout/stages/supervising.ts'
 import {
@@ -16,6 +19,7 @@ import {
   aNode,
   answers,
   aPlan,
+  aPulled,
   aWork,
   hashOf,
   NEW,
@@ -194,4 +198,39 @@ test.each([
     pendingStandbyMs(startedOn(node, rollout)),
   )
   expect(result).toBe(ms)
+})
+
+describe('the pod that has begun to prepare the node ahead', () => {
+  const name = inReconcile(withWork(), (rollout, reconcile, node) =>
+    aheadPodName(rollout, node, reconcile),
+  ).result
+
+  test.each<[string, Partial<PodView>]>([
+    ['Running', {}],
+    ['Unusable', { cannotPull: true }],
+  ])('is %s while it is pending with %j', (state, pod) => {
+    const pods = [
+      aPulled(name, 'a', {
+        labels: { 'drover.io/role': 'prepare-ahead' },
+        phase: 'Pending',
+        ...pod,
+      }),
+    ]
+    const { result } = inReconcile({ ...withWork(), pods }, (rollout, reconcile, node) =>
+      aheadResultOf(rollout, node, reconcile),
+    )
+    expect(result.is).toBe(state)
+  })
+
+  test.each<[boolean, string, Setup]>([
+    [true, 'the claim', {}],
+    [false, 'the start of a check Job', jobWithPod(checkJobName, {})],
+    [false, 'the decision', withWork(WITH_SUPERVISION)],
+  ])('is kept: %s after %s', (kept, _when, setup) => {
+    const { result } = inReconcile({ ...withWork(), ...setup }, (rollout, reconcile) => {
+      prepareAhead(rollout, [], reconcile)
+      return reconcile.wantedAheadPods.has(name)
+    })
+    expect(result).toBe(kept)
+  })
 })
