@@ -1,6 +1,6 @@
 /** The records from which `drover rollback` finds the way back. */
 import { describe, expect, test } from '@jest/globals'
-import type { NodeUpgrade } from '../../../../src/api/plan/plan.ts'
+import type { NodeUpgrade } from '../../../../src/api/plan/status.ts'
 import { parseVersion, toTagForm } from '../../../../src/api/releases/version.ts'
 import type { PlanHistory, RolloutRecord } from '../../../../src/api/state/history.ts'
 import { kubeletVersion } from '../../../../src/kube/objects/node.ts'

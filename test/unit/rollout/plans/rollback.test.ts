@@ -2,8 +2,10 @@
 import { describe, expect, test } from '@jest/globals'
 import { parseVersion, toTagForm } from '../../../../src/api/releases/version.ts'
 import type { PlanState } from '../../../../src/api/state/memory.ts'
+import { RESTART_IMAGE, RESTART_PLAN } from '../../../../src/api/state/restart.ts'
 import { rollbackRequestOf } from '../../../../src/api/state/rollback-request.ts'
 import { kubeletVersion } from '../../../../src/kube/objects/node.ts'
+import { requireRestartVerified } from '../../../../src/rollout/guards/restart.ts'
 import { whyRestoreIsNeeded } from '../../../../src/rollout/guards/rollback.ts'
 import { requireVersionAllowed } from '../../../../src/rollout/guards/versions.ts'
 import { rolledBackGoal, withRollbackTracked } from '../../../../src/rollout/plans/rollback.ts'
@@ -78,6 +80,22 @@ describe('the way back', () => {
       'CannotRollBack',
     )
     expect(blockerOf(bad, aServer('s', { kubeletVersion: '' }))).toBeUndefined()
+  })
+
+  test('does not wait for a restart that has stopped, as an upgrade does', () => {
+    const restart = aPlan(RESTART_PLAN, { upgrade: { image: RESTART_IMAGE } })
+    const blockerFor = (view: KnownPlan) =>
+      inReconcile(
+        { plan: view, plans: [restart], nodes: [bad, aNode('b')] },
+        (rollout, reconcile) => {
+          const read = reconcile.rollouts.get(restart.key)!
+          const state = { ...read.state, restart: { hash: read.hash, unverified: ['a'] } }
+          reconcile.rollouts.set(restart.key, { ...read, state, selected: rollout.selected })
+          return requireRestartVerified(rollout, reconcile)?.reason
+        },
+      ).result
+    expect(blockerFor(aPlan('p'))).toBe('WaitingForPlan')
+    expect(blockerFor(plan)).toBeUndefined()
   })
 
   test('across a minor version of etcd needs a restore only with embedded etcd', () => {

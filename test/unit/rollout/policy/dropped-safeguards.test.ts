@@ -10,6 +10,7 @@ test.each<[object, Partial<Settings>, string[]]>([
   [{ supervise: 'Auto' }, { supervise: 'Auto' }, []],
   [{ supervise: 'Auto' }, { supervise: 'Required' }, []],
   [{ workloads: 'Protect' }, { workloads: 'Report' }, ['their protection is off']],
+  [{ health: { onDegraded: 'Stop' } }, { workloads: 'Report' }, ['degraded cluster is off']],
   [{ workloads: 'Protect', health: { onDegraded: 'Stop' } }, { workloads: 'Protect' }, []],
 ])('omitting %j under the settings %j', (spec, defaults, texts) => {
   const policies = [aPolicy(spec), aPolicy({ planNames: ['p'] }, 'second')]
@@ -21,5 +22,15 @@ test.each<[object, Partial<Settings>, string[]]>([
       reason: 'PolicyDropsSafeguards',
       message: expect.stringContaining(text),
     })),
+  )
+})
+
+test.each([
+  [{ planSelector: { matchLabels: { ring: 'first' } } }, ['PolicyDropsSafeguards']],
+  [{}, []],
+])('only a policy that can select a Plan drops anything: %j', (selection, reasons) => {
+  const policies = [aPolicy({ supervise: 'Required' }), aPolicy(selection, 'second')]
+  expect(actions(decide(aWorld({ policies })), 'event').map(({ reason }) => reason)).toEqual(
+    reasons,
   )
 })

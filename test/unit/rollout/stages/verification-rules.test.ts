@@ -846,3 +846,15 @@ describe('the cause of a failure, after the Job has failed', () => {
     expect(judged([exited(1, ''), exited(2, '', 'Unknown')])).toBe('reading the log of pod pod-0')
   })
 })
+
+test("a silent node does not get its Job's deadline for a restart, as it does for a script", () => {
+  const silent = (restart: boolean) =>
+    outcome(failIfOverdue, {
+      node: { ready: 'Unknown' },
+      work: { kubernetes: false, restart, startedAt: ago(timeoutMs) },
+      job: { complete: false, active: 1, deadlineSeconds: 3600 },
+      facts: { 'silent k': timeoutMs },
+    })
+  expect(silent(true)).toMatch(/^NodeLost: .* after the restart started$/)
+  expect(silent(false)).toEqual({ left: 3_600_000 - timeoutMs })
+})

@@ -72,3 +72,12 @@ test('the network probe starts while the node still has to stay Ready', () => {
     expect.stringMatching(/^probe-.*-on-a$/),
   ])
 })
+
+test.each([
+  ['True', true],
+  ['False', false],
+] as const)('while the payload runs, the time with Ready=%s is measured: %s', (ready, runs) => {
+  const { timers } = decided({ node: { ready }, pods: [{ ranContainer: true }] })
+  expect(timers.has('nodeReady k boot-1')).toBe(runs)
+  expect(timers.has('readyAtTarget k boot-1')).toBe(runs)
+})

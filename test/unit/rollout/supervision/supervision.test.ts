@@ -6,6 +6,8 @@ import type { PodView } from '../../../../src/rollout/reconcile/cluster-state.ts
 import { prepareAhead } from '../../../../src/rollout/stages/ahead/next-nodes.ts'
 import { aheadPodName } from '../../../../src/rollout/stages/ahead/pod.ts'
 import { aheadResultOf } from '../../../../src/rollout/stages/ahead/result.ts'
+import { pullPodName } from '../../../../src/rollout/stages/jobs/pull-pod.ts'
+import { admit } from '../../../../src/rollout/stages/pick-nodes.ts'
 import { pendingStandbyMs } from '../../../../src/rollout/stages/standby.ts'
 import { requireSupervisionDecided } from '../../../../src/rollout/stages/supervising.ts'
 import {
@@ -22,8 +24,10 @@ import {
   aPulled,
   aWork,
   hashOf,
+  holdsOn,
   NEW,
   OLD,
+  pulledAndTried,
   settings,
 } from '../../../support/rollout/build.ts'
 import {
@@ -233,4 +237,24 @@ describe('the pod that has begun to prepare the node ahead', () => {
     })
     expect(result).toBe(kept)
   })
+})
+
+test.each([
+  ['leaves the pull to its preparation', 1, false, 'ConcurrencyReached'],
+  ['pulls the image itself if a slot is free', 2, false, 'Pulling'],
+  ['finishes a pull that has begun', 1, true, 'Pulling'],
+])('the next node %s', (_what, concurrency, isPulling, reason) => {
+  const pull = aPulled(pullPodName('p', 'b', hash), 'b', { phase: 'Pending', pulled: false })
+  const setup = {
+    plan: aPlan('p', { concurrency }),
+    policy: SUPERVISE,
+    nodes: [aNode('a', claimed('a', WITH_SUPERVISION)), aNode('b')],
+    pods: isPulling ? [pull] : [],
+    answers: pulledAndTried([plan], []).answers,
+  }
+  const slots = { kept: ['a'], failed: [], again: [], retry: [] }
+  const { decision } = inReconcile(setup, (rollout, reconcile) =>
+    admit(rollout, slots, [], reconcile),
+  )
+  expect(holdsOn(decision, plan.key, 'b')).toEqual([reason])
 })
