@@ -4,27 +4,37 @@
 - file: src/rollout/guards/failures.ts
   name: "drainTimeoutOf: never true: work?.plan === rollout.key"
   kind: gap
-  reason: No test has a record of a drain timeout on a node that the Plan has claimed again.
+  reason: No unit test has a record of a drain timeout on a node that the Plan has claimed again.
 
 - file: src/rollout/guards/failures.ts
   name: "isNodeRetryRequested: always true: retry !== undefined"
   kind: gap
-  reason: No test removes a node's retry annotation after it has been used.
+  reason: No unit test removes a node's retry annotation after it has been used.
+
+- file: src/rollout/guards/failures.ts
+  name: "requireNoFailedRestart: never true: failed === undefined"
+  kind: gap
+  reason: No unit test has a restart without a failed node.
 
 - file: src/rollout/guards/gates.ts
   name: "checkGate: bound moved: age > pollMs + LATE_MS"
   kind: gap
-  reason: No test has a gate result that is exactly as old as the limit.
+  reason: No unit test has a gate result that is exactly as old as the limit.
 
 - file: src/rollout/guards/gates.ts
   name: "unmetPlanEndGates: always true: gate.onTimeout === 'Continue'"
   kind: gap
-  reason: No test evaluates a PlanEnd gate whose onTimeout is not Continue.
+  reason: No unit test evaluates a PlanEnd gate whose onTimeout is not Continue.
 
 - file: src/rollout/guards/gates.ts
   name: "unmetPlanEndGates: negated: gate.timeoutMs !== undefined"
   kind: gap
-  reason: No test evaluates a PlanEnd gate with onTimeout Continue.
+  reason: No unit test evaluates a PlanEnd gate with onTimeout Continue.
+
+- file: src/rollout/guards/health.ts
+  name: "beginsMinorStep: never true: !takesSteps(rollout)"
+  kind: gap
+  reason: No unit test checks that a minor upgrade without steps does not wait for the charts.
 
 - file: src/rollout/guards/known-risks.ts
   name: "warnAboutRisks: bound moved: events.length > 0"
@@ -39,12 +49,12 @@
 - file: src/rollout/guards/queue.ts
   name: "precedes: always true: recordOf(node).work !== undefined && recordOf(other).work !== undefined"
   kind: gap
-  reason: No test has a claimed node that waits for a disrupted node without a claim.
+  reason: No unit test has a claimed node that waits for a disrupted node without a claim.
 
 - file: src/rollout/guards/refusal.ts
   name: "refusalOf: never true: rollout.hash === ''"
   kind: gap
-  reason: No test asks for the refusal of a Plan that has no hash yet.
+  reason: No unit test asks for the refusal of a Plan that has no hash yet.
 
 - file: src/rollout/guards/skew.ts
   name: "planThatCatchesUp: never true: to === undefined"
@@ -64,22 +74,22 @@
 - file: src/rollout/guards/waves.ts
   name: "withReplacements: always true: !isDone(rollout, node)"
   kind: gap
-  reason: No test checks that an upgraded node stays in its wave when it goes offline.
+  reason: No unit test checks that an upgraded node stays in its wave when it goes offline.
 
 - file: src/rollout/guards/waves.ts
   name: "leadsAgents: always true: kubernetes"
   kind: gap
-  reason: No test checks that servers keep to their waves in a Plan that does not upgrade Kubernetes.
+  reason: No unit test checks that servers keep to their waves in a Plan that does not upgrade Kubernetes.
 
 - file: src/rollout/guards/waves.ts
   name: "waveBlocker: never true: wave.doneAt === undefined"
   kind: gap
-  reason: No test checks the blocker of a wave whose nodes are done but whose end is not recorded yet.
+  reason: No unit test checks the blocker of a wave whose nodes are done but whose end is not recorded yet.
 
 - file: src/rollout/guards/windows.ts
   name: "requireCalendarOpen: never true: now.opensAt === undefined || next === undefined"
   kind: gap
-  reason: No test runs this guard with a calendar that never opens again.
+  reason: No unit test runs this guard with a calendar that never opens again.
 
 - file: src/rollout/guards/windows.ts
   name: "requireCalendarOpen: never true: now.opensAt === undefined (2)"
@@ -89,7 +99,7 @@
 - file: src/rollout/health/add-on-faults.ts
   name: "explanationOf: bound moved: increase <= 0"
   kind: gap
-  reason: No test lets a fault from before get worse while a node is away.
+  reason: No unit test lets a fault from before get worse while a node is away.
 
 - file: src/rollout/health/charts.ts
   name: "awaitCharts: always true: addOns.is === 'Read'"
@@ -99,27 +109,32 @@
 - file: src/rollout/health/cluster-health.ts
   name: "pollMsOf: never true: isUnsettled"
   kind: gap
-  reason: No test checks how often workloads are read during a soak.
+  reason: No unit test checks how often workloads are read during a soak.
 
 - file: src/rollout/health/evidence.ts
   name: "keepEvidence: always true: applies(subject)"
   kind: gap
-  reason: No test lets a node fail twice while the workloads cannot be read.
+  reason: No unit test lets a node fail twice while the workloads cannot be read.
+
+- file: src/rollout/health/evidence.ts
+  name: "withFailure: always true: first !== undefined"
+  kind: equivalent
+  reason: The third failure has two before it. The check narrows the type.
 
 - file: src/rollout/health/node-faults.ts
   name: "offlineAtStart: negated: other !== rollout"
   kind: gap
-  reason: No test begins a watch while a node that another Plan has upgraded is off.
+  reason: No unit test begins a watch while a node that another Plan has upgraded is off.
 
 - file: src/rollout/health/read-add-ons.ts
   name: "intervalOf: always true: last?.ok !== true"
   kind: gap
-  reason: No test checks the pause after a refused or expensive read.
+  reason: No unit test checks the pause after a refused or expensive read.
 
 - file: src/rollout/health/record.ts
   name: "mergedFromPlans: always true: watching.length > 0"
   kind: gap
-  reason: No test starts from problems that cbab0bd6 stored in a watch that has ended.
+  reason: No unit test starts from problems that cbab0bd6 stored in a watch that has ended.
 
 - file: src/rollout/health/verdict.ts
   name: "unreadableVerdict: always true: gap.cause === 'Refused'"
@@ -128,83 +143,138 @@
 
 - file: src/rollout/plans/ask-channel.ts
   name: "askChannel: bound moved: minor >= named.minor"
-  kind: gap
-  reason: No test checks that no second channel is asked when the servers already run the channel's minor version.
+  kind: scenario
+  scenario: test/scenarios/channels/release-rules.test.ts
+  test: keeps to the patches of a cluster that already runs the channel's minor version
 
 - file: src/rollout/plans/ask-channel.ts
   name: "askChannel: never true: !earlier.ok"
   kind: gap
-  reason: No test lacks an answer from the earlier minor version's channel.
+  reason: No unit test lacks an answer from the earlier minor version's channel.
+
+- file: src/rollout/plans/listed-steps.ts
+  name: "listedStep: always true: path === undefined || path.steps.length === 0 || target === undefined"
+  kind: scenario
+  scenario: test/scenarios/commands/upgrade/revisions.test.ts
+  test: every version that is listed for v1.32.5+rke2r1 passes the check
+
+- file: src/rollout/plans/listed-steps.ts
+  name: "listedStep: always true: own === undefined || step === undefined"
+  kind: scenario
+  scenario: test/scenarios/commands/upgrade/revisions.test.ts
+  test: every version that is listed for v1.32.5+rke2r1 passes the check
+
+- file: src/rollout/plans/listed-steps.ts
+  name: "listedStep: always true: moved === 0"
+  kind: gap
+  reason: No unit test moves a channel to another minor version after the listed steps.
+
+- file: src/rollout/plans/listed-steps.ts
+  name: "upgradePlans: always true: reconcile.rules(key).version === 'Kubelet'"
+  kind: gap
+  reason: No unit test takes listed steps beside a script that has a Kubernetes version.
+
+- file: src/rollout/plans/listed-steps.ts
+  name: "upgradePlans: never true: !upgrades || plan.metadata.deletionTimestamp !== undefined"
+  kind: gap
+  reason: No unit test takes listed steps beside a Plan that does not upgrade Kubernetes.
+
+- file: src/rollout/plans/listed-steps.ts
+  name: "upgradePlans: never true: !upgrades"
+  kind: gap
+  reason: No unit test takes listed steps beside a Plan that does not upgrade Kubernetes.
+
+- file: src/rollout/plans/listed-steps.ts
+  name: "whyUnfinished: never true: slots.has(slotName(node))"
+  kind: gap
+  reason: No unit test has a node that runs a listed step and still has its slot.
+
+- file: src/rollout/plans/node-selector.ts
+  name: "selectedBy: never true: isRestartPlan(plan)"
+  kind: gap
+  reason: No unit test checks the nodes of a restart beside a Plan with the same selector.
 
 - file: src/rollout/plans/peers.ts
   name: "startedVersion: never true: reconcile.nodesInSlots(key).some((node) => { const { work, past } = recordOf(node) return ((work?.plan === key ? work : past?.[key])?.hash ?? hash) === hash })"
-  kind: gap
-  reason: No test checks that a claim alone, before any node is done, marks a version as started.
+  kind: scenario
+  scenario: test/scenarios/channels/withdrawn.test.ts
+  test: stays stopped while the next release waits for its age
 
 - file: src/rollout/plans/peers.ts
   name: "startedVersion: never true: hash !== '' && reconcile.once(`started ${key}`, hasStarted)"
-  kind: gap
-  reason: No test depends on the started version, which becomes the channel's floor.
-
-- file: src/rollout/plans/resolve-channel.ts
-  name: "resolveChannel: never true: lacksRules (3)"
-  kind: gap
-  reason: No test resolves a channel after the policy with its release rules was removed.
+  kind: scenario
+  scenario: test/scenarios/channels/withdrawn.test.ts
+  test: is not installed when a paused Plan's channel goes back to an older version than that of the nodes
 
 - file: src/rollout/plans/resolve-channel.ts
   name: "atDistance: never true: known.version === undefined"
   kind: gap
-  reason: No test checks that a new Plan takes over the sightings of its peers.
+  reason: No unit test checks that a new Plan takes over the sightings of its peers.
 
 - file: src/rollout/plans/resolve-channel.ts
   name: "atDistance: negated: other.behind === behind"
   kind: gap
-  reason: No test has a new Plan with a peer that already follows the same channel.
+  reason: No unit test has a new Plan with a peer that already follows the same channel.
 
 - file: src/rollout/plans/resolve-channel.ts
   name: "silenceOf: never true: silentSince !== undefined"
   kind: gap
-  reason: No test has a failing channel whose silence is already stored.
+  reason: No unit test has a failing channel whose silence is already stored.
 
 - file: src/rollout/plans/resolve-channel.ts
   name: "clusterIDFor: never true: known.clusterID !== undefined || rules.release.staggerMs === 0"
   kind: gap
-  reason: No test checks that the cluster's ID is not read when it is stored or not needed.
+  reason: No unit test checks that the cluster's ID is not read when it is stored or not needed.
 
 - file: src/rollout/plans/resolve-channel.ts
   name: "followSteps: never true: track.answer !== undefined"
   kind: gap
-  reason: No test checks that an intermediate version's track is kept while its channel does not answer.
+  reason: No unit test checks that an intermediate version's track is kept while its channel does not answer.
 
 - file: src/rollout/plans/sightings.ts
   name: "trimmed: never true: track.seen === undefined"
   kind: gap
-  reason: No test trims a track without sightings.
+  reason: No unit test trims a track without sightings.
+
+- file: src/rollout/plans/stepping.ts
+  name: "nextMinor: never true: isTargetNext(route)"
+  kind: gap
+  reason: No unit test waits for another Plan while the servers already run the target's minor version.
+
+- file: src/rollout/plans/stepping.ts
+  name: "awaitOtherPlans: always true: route.current === undefined && minorsBetween(low, route.target) > 0"
+  kind: gap
+  reason: No unit test has a newer patch release while the servers wait at a usable step.
 
 - file: src/rollout/plans/target-version.ts
   name: "nodesBelow: never true: plan?.metadata.namespace !== reconcile.cluster.settings.namespace"
   kind: gap
-  reason: No test steps through minor versions beside a Plan that is unreadable or in another namespace.
+  reason: No unit test steps through minor versions beside a Plan that is unreadable or in another namespace.
 
 - file: src/rollout/plans/target-version.ts
   name: "nodesBelow: never true: version"
   kind: gap
-  reason: No test has another stepping Plan whose own version is classified differently from the caller's target.
+  reason: No unit test has another stepping Plan whose own version is classified differently from the caller's target.
 
 - file: src/rollout/policy/openings.ts
   name: "fitsNoWindow: never true: windows.some(({ durationMs }) => durationMs >= leadMs)"
   kind: equivalent
   reason: The search finds the same window, only more slowly.
 
+- file: src/rollout/policy/restart-rules.ts
+  name: "policyInForce: never true: view.ok"
+  kind: gap
+  reason: No unit test has a restart that inherits a policy.
+
 - file: src/rollout/policy/rules.ts
   name: "gateFaults: always true: check.kind === 'prometheus'"
   kind: gap
-  reason: No test checks that a gate's invalid selector makes the policy unusable.
+  reason: No unit test checks that a gate's invalid selector makes the policy unusable.
 
 - file: src/rollout/reconcile/orphan.ts
   name: "orphanWait: negated: view.plan === undefined"
   kind: gap
-  reason: No test checks this wait for work whose Plan is still listed with the same UID.
+  reason: No unit test checks this wait for work whose Plan is still listed with the same UID.
 
 - file: src/rollout/reconcile/reconcile.ts
   name: "createReconcile: bound moved: mono < next"
@@ -221,6 +291,11 @@
   kind: scenario
   scenario: test/scenarios/plans/taking-over.test.ts
   test: an agent's Job that waits for the servers is adopted under an operator's cordon
+
+- file: src/rollout/stages/adopt.ts
+  name: "upgradeToVerify: never true: !rollout.kubernetesUpgrade"
+  kind: gap
+  reason: No unit test adopts a node at the target under a script whose policy verifies the kubelet.
 
 - file: src/rollout/stages/ahead/next-nodes.ts
   name: "prepareAhead: negated: reason === 'WaitingForPlan'"
@@ -243,27 +318,22 @@
 - file: src/rollout/stages/cordon.ts
   name: "withoutKubectlCordon: never true: work.kubectl === undefined"
   kind: gap
-  reason: No test checks that work without a `kubectl` key does not gain one here.
+  reason: No unit test checks that work without a `kubectl` key does not gain one here.
 
 - file: src/rollout/stages/deleted-plan.ts
   name: "completeForeignJob: never true: read?.ok === true"
   kind: gap
-  reason: No test reads the pods of a Job in another namespace to find that it succeeded.
-
-- file: src/rollout/stages/drain/protect.ts
-  name: "protectWorkloads: always true: pace.next === 'Interrupt'"
-  kind: equivalent
-  reason: An `Evict` move has no `why`, so the only reader of `unreplaced` gets undefined either way.
+  reason: No unit test reads the pods of a Job in another namespace to find that it succeeded.
 
 - file: src/rollout/stages/image-pull.ts
   name: "isPodAccepted: negated: reason === found.reason"
   kind: gap
-  reason: No test has a failed dry run on a Plan that already has a blocker.
+  reason: No unit test has a failed dry run on a Plan that already has a blocker.
 
 - file: src/rollout/stages/jobs/apply-job.ts
   name: "withAttempt: never true: attempt.claim === undefined"
   kind: gap
-  reason: It adds an annotation with the value undefined, which no test tells from a missing one.
+  reason: It adds an annotation with the value undefined, which no unit test tells from a missing one.
 
 - file: src/rollout/stages/jobs/failing-pods.ts
   name: "removalText: never true: ranContainer"
@@ -278,12 +348,12 @@
 - file: src/rollout/stages/jobs/unscheduled-pods.ts
   name: "unscheduledBlocker: always true: rollout === undefined"
   kind: gap
-  reason: No test checks that a taint which keeps a pod from being scheduled is reported as UntoleratedTaint.
+  reason: No unit test checks that a taint which keeps a pod from being scheduled is reported as UntoleratedTaint.
 
 - file: src/rollout/stages/outcomes.ts
   name: "fail: always true: job.uid === work.jobUID"
   kind: gap
-  reason: No test fails a script's node with a complete Job other than the recorded one.
+  reason: No unit test fails a script's node with a complete Job other than the recorded one.
 
 - file: src/rollout/stages/outcomes.ts
   name: "releaseUndrained: always true: how === 'Release'"
@@ -293,12 +363,12 @@
 - file: src/rollout/stages/pick-nodes.ts
   name: "occupySlot: never true: again.has(node)"
   kind: gap
-  reason: No test depends on the count of free slots for retries in a Plan without a policy.
+  reason: No unit test depends on the count of free slots for retries in a Plan without a policy.
 
 - file: src/rollout/stages/preflight.ts
   name: "requireCordoned: always true: released === undefined"
   kind: gap
-  reason: No test checks that the work is not recorded again after a blocked node is released.
+  reason: No unit test checks that the work is not recorded again after a blocked node is released.
 
 - file: src/rollout/stages/release-images.ts
   name: "checkCluster: always true: found.is === 'Pending'"
@@ -308,12 +378,17 @@
 - file: src/rollout/stages/upgrading.ts
   name: "awaitJobInWatch: always true: read.value.pods.length === 0"
   kind: gap
-  reason: No test has a Job that this leader never saw, that is gone, and whose pods remain.
+  reason: No unit test has a Job that this leader never saw, that is gone, and whose pods remain.
 
 - file: src/rollout/stages/upgrading.ts
-  name: "limitToJobDeadline: never true: node.ready !== 'True' || atTarget"
+  name: "requireUpgraded: always true: started.job !== undefined"
   kind: gap
-  reason: No test checks that `failsAt` may lie beyond the Job's deadline for a node that is not Ready or is at the target.
+  reason: No unit test has a Job that has not reached this leader's watch yet.
+
+- file: src/rollout/stages/upgrading.ts
+  name: "followJob: left out: limitToJobDeadline(started, reconcile)"
+  kind: gap
+  reason: No unit test checks that `failsAt` is limited by the Job's deadline.
 
 - file: src/rollout/stages/verification-rules.ts
   name: "hasHeartbeatSince: always true: after !== undefined"
@@ -338,42 +413,43 @@
 - file: src/rollout/status/announcements.ts
   name: "withdrawnReleases: negated: version === rollout.version"
   kind: gap
-  reason: No test checks the announcement of a withdrawn intermediate version.
+  reason: No unit test checks the announcement of a withdrawn intermediate version.
 
 - file: src/rollout/status/conditions.ts
   name: "planStatus: never true: health === undefined"
   kind: gap
-  reason: It adds the key `health` with the value undefined, which no test tells from a missing one.
+  reason: It adds the key `health` with the value undefined, which no unit test tells from a missing one.
 
 - file: src/rollout/status/conditions.ts
   name: "resolvedCondition: always true: spec.version !== undefined"
   kind: gap
-  reason: No test checks that LatestResolved has the reason Channel for a Plan without a version.
+  reason: No unit test checks that LatestResolved has the reason Channel for a Plan without a version.
 
 - file: src/rollout/status/conditions.ts
   name: "steppingText: never true: first?.reason === 'Stepping'"
   kind: wording
   reason: The condition's message gains the progress as a prefix. Its status and reason are the same.
 
-- file: src/rollout/status/conditions.ts
-  name: "kstatusConditions: always true: !stuck"
-  kind: gap
-  reason: No test checks that a stuck Plan keeps its kstatus conditions while it waits for a window.
-
 - file: src/rollout/status/durations.ts
   name: "rememberDuration: always true: plan.spec.window === undefined"
   kind: gap
-  reason: No test checks that durations are stored for a Plan whose only window is `spec.window`.
+  reason: No unit test checks that durations are stored for a Plan whose only window is `spec.window`.
 
 - file: src/rollout/status/health.ts
   name: "assessHealth: bound moved: now - activeAt >= ACTIVE_MS"
   kind: gap
-  reason: No test reconciles at that very millisecond.
+  reason: No unit test reconciles at that very millisecond.
 
-- file: src/rollout/status/history.ts
-  name: "historyOf: never true: work === undefined || work.hash === hash"
+- file: src/rollout/status/missing-revisions.ts
+  name: "isStillWanted: negated: revision === 'OrLower'"
+  kind: scenario
+  scenario: test/scenarios/commands/upgrade/revisions.test.ts
+  test: a target without an image gives way to the next lower revision, until it is named in full
+
+- file: src/rollout/status/missing-revisions.ts
+  name: "findMissing: negated: image === plan.spec.upgrade.image"
   kind: gap
-  reason: No test has a known entry whose version differs from that of its current hash.
+  reason: No unit test has a chosen revision without an upgrade image.
 
 - file: src/rollout/status/notification-test.ts
   name: "testWebhooks: always true: !view.ok || view.testRequest === undefined || view.testRequest === recorded?.request"
@@ -382,24 +458,19 @@
   test: a second test does not report the result of the first
 
 - file: src/rollout/status/notifications.ts
-  name: "notificationsOf: always true: selected > 0"
+  name: "stallOf: always true: traitsOf(stalled?.reason)?.scope !== 'UnselectedNodes'"
   kind: gap
-  reason: No test reaches RolloutComplete with a Plan that selects no node.
-
-- file: src/rollout/status/notifications.ts
-  name: "notificationsOf: never true: isRollback (3)"
-  kind: wording
-  reason: The text says "rollout" instead of "rollback".
+  reason: No unit test notifies about nodes that Rancher has not labeled.
 
 - file: src/rollout/status/qualified.ts
   name: "withRevocations: always true: !isOvertaken"
   kind: gap
-  reason: No test has a second Plan that has begun a newer version.
+  reason: No unit test has a second Plan that has begun a newer version.
 
 - file: src/rollout/status/soak.ts
   name: "withClock: bound moved: now - checkedAt >= recordingMs(soakMs)"
   kind: gap
-  reason: No test checks the record at that very millisecond.
+  reason: No unit test checks the record at that very millisecond.
 
 - file: src/rollout/status/supervision.ts
   name: "limitOfRollback: never true: limit !== undefined"
@@ -409,42 +480,39 @@
 - file: src/rollout/status/upcoming.ts
   name: "upcomingOf: never true: !(channel.lacksRules || hasReleaseRules(rules.release))"
   kind: gap
-  reason: No test checks that a Plan without release rules lists no upcoming releases.
+  reason: No unit test checks that a Plan without release rules lists no upcoming releases.
 
 - file: src/rollout/status/upcoming.ts
   name: "upcomingOf: always true: rollout.hash !== '' && wouldInstall(rollout)"
   kind: gap
-  reason: No test checks that an installed target is not listed as upcoming.
+  reason: No unit test checks that an installed target is not listed as upcoming.
 
 - file: src/rollout/status/upcoming.ts
   name: "upcomingOf: always true: outlook === undefined"
-  kind: gap
-  reason: No test checks the entries of `status.upcoming`.
+  kind: scenario
+  scenario: test/scenarios/channels/release-rules.test.ts
+  test: also holds a release that the Plan took before the policy existed
 
 - file: src/rollout/status/upcoming.ts
   name: "outlookOf: negated: release.version !== targetOf(rollout)"
-  kind: gap
-  reason: No test checks which blockers hold back an upcoming release that is newer than the target.
+  kind: scenario
+  scenario: test/scenarios/channels/release-rules.test.ts
+  test: gives no start time for a release whose rollout is stopped
 
 - file: src/rollout/status/upcoming.ts
   name: "outlookOf: bound moved: opensAt <= wall"
   kind: gap
-  reason: No test checks that a release which can start now is not listed as upcoming.
+  reason: No unit test checks that a release which can start now is not listed as upcoming.
 
 - file: src/rollout/status/upcoming.ts
   name: "firstClaimFrom: negated: version === targetOf(rollout)"
   kind: gap
-  reason: No test checks that an urgent start lifts the window only for the target in `status.upcoming`.
+  reason: No unit test checks that an urgent start lifts the window only for the target in `status.upcoming`.
 
 - file: src/rollout/status/write.ts
-  name: "eventsOf: always true: changed"
+  name: "completionEvents: always true: reason === 'Complete'"
   kind: gap
-  reason: No test checks that the Validated event is not repeated while the condition is unchanged.
-
-- file: src/rollout/status/write.ts
-  name: "eventsOf: always true: condition.reason === 'Complete'"
-  kind: gap
-  reason: No test checks that a new version does not repeat the event of an unchanged, incomplete Plan.
+  reason: No unit test checks that a new version does not repeat the event of an unchanged, incomplete Plan.
 
 - file: src/rollout/workloads/stalls.ts
   name: "stateText: never true: answer?.ok === false"

@@ -1,8 +1,19 @@
 import { describe, expect, test } from '@jest/globals'
+import { drainTimeoutOf } from '../../../../src/rollout/guards/failures.ts'
+import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { claimOf } from '../../../../src/rollout/reconcile/node.ts'
 import { reconsiderSkippedDrain, requireDrained } from '../../../../src/rollout/stages/draining.ts'
-import { aNode, answers, aPlan, aPod, aWork, NOW } from '../../../support/rollout/build.ts'
-import { claimed, justRead, runStage, type Setup } from '../one-reconcile.ts'
+import {
+  aBlocked,
+  aNode,
+  answers,
+  aPlan,
+  aPod,
+  aRecord,
+  aWork,
+  NOW,
+} from '../../../support/rollout/build.ts'
+import { claimed, inReconcile, justRead, runStage, type Setup } from '../one-reconcile.ts'
 import { podReads } from '../workloads/build.ts'
 
 const plan = aPlan('p', { drain: {} })
@@ -74,4 +85,12 @@ test.each([
 ])('with budgets that were read %i ms before the pods, a drain does %j', (ageMs, does) => {
   const lagging = new Map([...reads, ...answers('budgets', [['all', justRead([], ageMs)]])])
   expect(runStage(requireDrained, { plan, nodes, answers: lagging }).does).toEqual(does)
+})
+
+test('the timeout of an earlier drain counts only until the node is claimed again', () => {
+  const blocked = { [plan.key]: aBlocked(plan) }
+  const timeoutOn = (node: NodeView) =>
+    inReconcile({ plan, nodes: [node] }, (rollout) => drainTimeoutOf(rollout, node)).result
+  expect(timeoutOn(aNode('a', { record: aRecord('a', { blocked }) }))).toEqual(aBlocked(plan))
+  expect(timeoutOn(aNode('a', claimed('a', {}, { blocked })))).toBeUndefined()
 })

@@ -290,3 +290,21 @@ test('a start that was recorded, but not carried out, is taken back when a guard
       back({ work: { startedAt: '2026-03-02T11:59:30Z', jobUID: `uid-${NAME}`, ...older } }),
     ).toEqual(['deleteJob', 'patchNode'])
 })
+
+describe('the work of an upgrade that starts', () => {
+  const workAfter = (given: Given) =>
+    starts({ job: made, ...given }).done.flatMap((action) =>
+      action.do === 'patchNode' ? (action.record.work ?? []) : [],
+    )
+
+  test('has the current boot ID only if the claim required a reboot', () => {
+    expect(workAfter({ work: { bootID: 'boot-0' } })).toMatchObject([{ bootID: 'boot-1' }])
+    expect(workAfter({}).map(({ bootID }) => bootID)).toEqual([undefined])
+  })
+
+  test('stays disruptive if the Plan has stopped cordoning since the claim', () => {
+    const spec = { cordon: false, upgrade: { image: 'script' }, version: 'v2' }
+    const view = aPlan('p', spec, { status: { applying: ['a'] } })
+    expect(workAfter({ view })).toMatchObject([{ disruptive: true }])
+  })
+})

@@ -56,6 +56,12 @@ describe('the replacements', () => {
     expect(stateOf(moved([ready, ...pods]))).toBe(state)
   })
 
+  test('can lack a place although a replica that was already broken fails again', () => {
+    expect(stateOf(moved([ready, unschedulable, aReplica('b2', FAILING)], { desired: 3 }))).toBe(
+      'Unplaced',
+    )
+  })
+
   test('include older pods once the workload is known to crash on the target', () => {
     const shortfalls = { [WEB]: { ready: 2, node: 'b', crashesOn: target } }
     expect(stateOf({ ...moved([ready, brokenBefore]), state: { shortfalls } })).toBe('Failing')

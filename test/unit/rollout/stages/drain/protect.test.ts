@@ -7,7 +7,15 @@ import type {
 } from '../../../../../src/rollout/reconcile/workload.ts'
 import { requireRoomForPods } from '../../../../../src/rollout/stages/drain/room.ts'
 import { requireDrained } from '../../../../../src/rollout/stages/draining.ts'
-import { aBudget, actions, aNode, aPlan, aRecord, NOW } from '../../../../support/rollout/build.ts'
+import {
+  aBudget,
+  actions,
+  aNode,
+  answers,
+  aPlan,
+  aRecord,
+  NOW,
+} from '../../../../support/rollout/build.ts'
 import { askGuard, claimed, PROTECT, runStage, type Setup } from '../../one-reconcile.ts'
 import {
   aReplica,
@@ -48,7 +56,7 @@ function drain({ web, db = aWorkload([]), budgets, ...setup }: Given) {
     ]),
   })
   const evicts = actions(decision, 'evict').map(({ pod }) => pod.name)
-  return { ...rest, evicts, blocker: report?.blockers[0] }
+  return { ...rest, evicts, timers: decision.timers, blocker: report?.blockers[0] }
 }
 
 describe('before the first eviction', () => {
@@ -92,6 +100,24 @@ describe('the pace', () => {
     expect(drain({ web, budgets }).evicts).toEqual(['a1', 'a2'])
   })
 
+  test('keeps one pod Ready without a warning, even if all are on the node', () => {
+    expect(drain({ web: aWorkload([a, aReplica('a2')]) })).toMatchObject({
+      evicts: ['a1'],
+      events: [],
+    })
+  })
+
+  test('counts on no pod of a node whose drain is still being recorded', () => {
+    const nodes = [aNode('a', claimed('a')), aNode('b'), aNode('c')]
+    expect(drain({ web, nodes }).timers).toContain('recordingMoves a')
+    expect(drain({ web, timers: new Map([['recordingMoves b', NOW]]) }).evicts).toEqual([])
+  })
+
+  test('measures how long a drain is blocked only while a budget is exhausted', () => {
+    expect(drain({ web, budgets: [aBudget('web')] }).timers).toContain('evictionsBlocked uid-a')
+    expect(drain({ web, budgets }).timers).not.toContain('evictionsBlocked uid-a')
+  })
+
   test('is not left to a budget that the Plan bypasses', () => {
     const deleting = aPlan('p', { drain: { disableEviction: true } })
     expect(drain({ web, budgets, plan: deleting }).does).toEqual(['deletePod'])
@@ -129,6 +155,20 @@ describe('the only pod of a workload', () => {
     expect(drain({ web, nodes: [aNode('a', { record: aRecord('a', written!) })] }).does).toEqual([
       'detachPod',
     ])
+  })
+
+  test('is left alone while the budgets cannot be read', () => {
+    const unread = answers('budgets', [['all', { at: NOW.mono, ok: false, error: 'timeout' }]])
+    expect(drain({ web: aWorkload([a]), answers: unread })).toMatchObject({
+      does: [],
+      waitsFor: 'WaitingForWorkload',
+    })
+  })
+
+  test('is put back under its budget if no replacement is created in two minutes', () => {
+    const given = { web: aWorkload([{ ...a, isDetached: true }]), budgets: [aBudget('web')] }
+    expect(drain({ ...given, lastedMs: 119_999 }).does).toEqual([])
+    expect(drain({ ...given, lastedMs: 120_000 }).does).toEqual(['reattachPod'])
   })
 
   test('is evicted with one warning if it must not run twice', () => {
@@ -171,6 +211,14 @@ describe('the last Ready pod, whose replacement', () => {
     expect(drain({ web: starting, lastedMs: 120_000 })).toMatchObject({
       evicts: [],
       waitsFor: 'WaitingForWorkload',
+    })
+  })
+
+  test('is starting, stays on a node whose upgrade proceeds after the timeout', () => {
+    const policy = { ...PROTECT, drain: { timeout: '1m', onTimeout: 'Proceed' } }
+    expect(drain({ web: starting, policy, lastedMs: 60_000 })).toMatchObject({
+      evicts: [],
+      waitsFor: undefined,
     })
   })
 
