@@ -4,7 +4,6 @@ import { parseVersion, toTagForm } from '../../../../src/api/releases/version.ts
 import type { PlanState } from '../../../../src/api/state/memory.ts'
 import { RESTART_IMAGE, RESTART_PLAN } from '../../../../src/api/state/restart.ts'
 import { rollbackRequestOf } from '../../../../src/api/state/rollback-request.ts'
-import { kubeletVersion } from '../../../../src/kube/objects/node.ts'
 import { requireRestartVerified } from '../../../../src/rollout/guards/restart.ts'
 import { whyRestoreIsNeeded } from '../../../../src/rollout/guards/rollback.ts'
 import { requireVersionAllowed } from '../../../../src/rollout/guards/versions.ts'

@@ -1,7 +1,6 @@
 /** The network probe of node `a`, and what follows from its results. */
 import { describe, expect, test } from '@jest/globals'
 import { PROBE_CHECKS, type ProbeCheck } from '../../../../src/api/pods/probe.ts'
-import { kubeletVersion } from '../../../../src/kube/objects/node.ts'
 import { requireNetworkAfterCharts } from '../../../../src/rollout/guards/network.ts'
 import { probeBaselineOf } from '../../../../src/rollout/probe/evaluate.ts'
 import { awaitsNetworkRepair } from '../../../../src/rollout/probe/failed-node.ts'

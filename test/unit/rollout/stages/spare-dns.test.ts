@@ -1,5 +1,4 @@
 import { expect, test } from '@jest/globals'
-import { kubeletVersion } from '../../../../src/kube/objects/node.ts'
 import type { PresentWorkload } from '../../../../src/rollout/reconcile/workload.ts'
 import { requireSpareDNS } from '../../../../src/rollout/stages/spare-dns.ts'
 import { aBudget, aPlan, aServer, NOW, OLD } from '../../../support/rollout/build.ts'
