@@ -1,4 +1,7 @@
 import { expect, test } from '@jest/globals'
+import { existsSync } from 'node:fs'
+import { root } from '../support/root.ts'
+import { SAFEGUARD_PATHS } from './safeguards.ts'
 import { newSurvivors, parseSurvivors, readSurvivors, staleEntries } from './survivors.ts'
 
 const mutant = { file: 'src/a.ts', name: "f: never true: a === '#'" }
@@ -29,6 +32,7 @@ test.each([
   ['listed twice', [entry, entry]],
   ['kind', [{ ...entry, kind: 'harmless' }]],
   ['at [0].test', [{ ...mutant, kind: 'scenario', scenario: 'test/a.test.ts' }]],
+  ['gap in a safeguard', [{ ...entry, file: 'src/rollout/workloads/pace.ts' }]],
   ['core file', [{ ...entry, file: 'src/rollout/guards/quorum.ts' }]],
 ])('an invalid list is refused: %s', (problem, entries) => {
   expect(() => parseSurvivors(JSON.stringify(entries))).toThrow(problem)
@@ -36,4 +40,8 @@ test.each([
 
 test('the committed list is valid', () => {
   expect(readSurvivors).not.toThrow()
+})
+
+test('the paths of the safeguards exist', () => {
+  expect(SAFEGUARD_PATHS.filter((path) => !existsSync(`${root}${path}`))).toEqual([])
 })

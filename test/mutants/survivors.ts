@@ -5,6 +5,7 @@ import { parse, stringify } from 'yaml'
 import { z } from 'zod'
 import { root } from '../support/root.ts'
 import type { Identity, Point } from './points.ts'
+import { SAFEGUARD_PATHS } from './safeguards.ts'
 import { CORE_FILES } from './selection.ts'
 
 const SURVIVORS_FOLDER = 'test/mutants/survivors/'
@@ -30,7 +31,7 @@ const uncaughtSchema = z.strictObject({
     'equivalent',
     // Only the text of a message changes.
     'wording',
-    // A test is missing.
+    // No test is known to catch it. Not allowed in the paths of safeguards.ts.
     'gap',
   ]),
   reason: z.string().min(1),
@@ -62,6 +63,8 @@ export function parseSurvivors(text: string): readonly Survivor[] {
     if (keys.has(key)) throw new Error(`${key} is listed twice; remove one entry`)
     if (CORE_FILES.has(entry.file) && entry.kind !== 'equivalent')
       throw new Error(`${key} is in a core file and not equivalent; write a test that catches it`)
+    if (entry.kind === 'gap' && SAFEGUARD_PATHS.some((path) => entry.file.startsWith(path)))
+      throw new Error(`${key} is a gap in a safeguard; write a test that catches it`)
     keys.add(key)
   }
   return data
