@@ -1,4 +1,6 @@
 /** Formats times and durations in the user's time zone. */
+import { getOrSet } from '../../base/cached.ts'
+
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 const DAY_MS = 24 * HOUR_MS
@@ -17,15 +19,26 @@ export interface TimeFormat {
   local(text: string): string
 }
 
-/** @param timeZone defaults to that of the process */
-export function timeFormatAt(now: number, timeZone?: string): TimeFormat {
+type Formatters = Readonly<Record<'time' | 'weekday' | 'day', Intl.DateTimeFormat>>
+
+/** A formatter is slow to create, and a watch formats times at each poll. */
+const formattersByZone = new Map<string | undefined, Formatters>()
+
+function createFormatters(timeZone: string | undefined): Formatters {
   const format = (options: Intl.DateTimeFormatOptions) =>
     new Intl.DateTimeFormat('en-GB', { ...options, timeZone })
-  const [time, weekday, day] = [
-    format({ hour: '2-digit', minute: '2-digit' }),
-    format({ weekday: 'short' }),
-    format({ day: 'numeric', month: 'short' }),
-  ]
+  return {
+    time: format({ hour: '2-digit', minute: '2-digit' }),
+    weekday: format({ weekday: 'short' }),
+    day: format({ day: 'numeric', month: 'short' }),
+  }
+}
+
+/** @param timeZone defaults to that of the process */
+export function timeFormatAt(now: number, timeZone?: string): TimeFormat {
+  const { time, weekday, day } = getOrSet(formattersByZone, timeZone, () =>
+    createFormatters(timeZone),
+  )
   const clock = (at: number): string => {
     if (Math.abs(at - now) < DAY_MS / 2) return time.format(at)
     // Weekdays are used only for the future, so that last Saturday is not mistaken for the next.

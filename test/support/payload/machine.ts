@@ -298,7 +298,9 @@ export function createMachine() {
     let resolved = '/'
     const waiting = path.split('/').filter((part) => part !== '')
     for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {
-      const next = posix.join(resolved, part)
+      // `join` is slow, and only dots and the root need it.
+      const isPlain = resolved !== '/' && !part.startsWith('.')
+      const next = isPlain ? `${resolved}/${part}` : posix.join(resolved, part)
       const entry = entries.get(next)
       if (entry === undefined || !('link' in entry)) resolved = next
       else {
