@@ -3,9 +3,9 @@ import { manualFolders } from './base/executable.ts'
 import { besideController } from './cli/beside-controller.ts'
 import { isPlugin, isStartedAs } from './cli/command-prefix.ts'
 import { dispatch } from './cli/dispatch.ts'
-import { GROUPS } from './commands/all-commands.ts'
 import { collectPages, findManual, pageLocations } from './cli/manual.ts'
 import { widthOf } from './cli/terminal/wrap-message.ts'
+import { GROUPS } from './commands/all-commands.ts'
 
 // Set by bin/drover.
 const isInPod = process.env['DROVER_BESIDE_CONTROLLER'] === 'true'

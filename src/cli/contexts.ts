@@ -2,11 +2,11 @@
 import { delimiter } from 'node:path'
 import { DroverError } from '../base/errors.ts'
 import { upToFive } from '../base/text.ts'
-import { writeLines } from './terminal/write-lines.ts'
 import { type KnownContext, knownContexts } from '../kube/client/kubeconfig-contexts.ts'
 import { currentContextIn } from '../kube/client/kubeconfig-file.ts'
 import { isFolder } from '../kube/client/kubeconfig-folder.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
+import { writeLines } from './terminal/write-lines.ts'
 
 const MAX_CONTEXTS = 2_000
 

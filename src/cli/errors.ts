@@ -1,8 +1,8 @@
 /** How every command prints an error. */
 import { DroverError, messageOf, TransportError } from '../base/errors.ts'
 import { ApiError, isForbidden, NETWORK_HINT } from '../kube/client/api-error.ts'
-import { harmless } from './terminal/write-lines.ts'
 import { wrapMessage } from './terminal/wrap-message.ts'
+import { harmless } from './terminal/write-lines.ts'
 
 /** Returns `error: MESSAGE (CODE). HINT`, without the parts that the error does not have. */
 export const formatError = (error: unknown, width?: number): string =>

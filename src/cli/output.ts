@@ -1,7 +1,7 @@
 /** Prints a command's result as text, JSON or YAML. */
 import { escapeControlCharacters } from '../base/plain-text.ts'
-import { writeStyledLines } from './terminal/write-lines.ts'
 import { type CommandLine, invalidValue } from './command-line.ts'
+import { writeStyledLines } from './terminal/write-lines.ts'
 
 export type OutputFormat = 'text' | 'json' | 'yaml'
 

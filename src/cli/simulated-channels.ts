@@ -1,7 +1,7 @@
 /** Replaces the public release channels for the demo's cluster, which has releases of its own. */
 import * as z from 'zod'
-import type { Outside, Transport } from '../base/process.ts'
 import { answerChannel } from '../api/releases/channel-protocol.ts'
+import type { Outside, Transport } from '../base/process.ts'
 
 /** Where the simulated API server lists the release of each channel. */
 export const SIMULATED_CHANNELS_PATH = '/sandbox/channels'

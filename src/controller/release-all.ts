@@ -4,12 +4,12 @@
  * their nodes are left as they are and reported.
  */
 import {
-  ANNOTATION_HOOK,
+  AHEAD_ROLE,
   ANNOTATION_HISTORY,
+  ANNOTATION_HOOK,
   ANNOTATION_MEMORY,
   ANNOTATION_RECORD,
   FIELD_MANAGER,
-  AHEAD_ROLE,
   LABEL_CONTROLLER,
   LABEL_IN_FLIGHT,
   LABEL_NODE,
@@ -17,10 +17,14 @@ import {
   LABEL_ROLE,
   plansPath,
 } from '../api/names.ts'
-import { formatPlanState } from '../api/state/memory.ts'
+import { ADDED_CONDITIONS } from '../api/plan/plan.ts'
 import { QUEUED } from '../api/plan/queued.ts'
-import { formatRecord } from '../api/state/record.ts'
+import { ADDED_STATUS_FIELDS } from '../api/plan/status.ts'
+import { PROBE_ROLE } from '../api/pods/probe.ts'
 import { LABEL_DETACHED } from '../api/policy/workloads.ts'
+import { IMAGE_CHECK_ROLE } from '../api/state/image-list.ts'
+import { formatPlanState } from '../api/state/memory.ts'
+import { formatRecord } from '../api/state/record.ts'
 import { messageOf } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
 import type { Settings } from '../base/settings.ts'
@@ -28,17 +32,14 @@ import { plural } from '../base/text.ts'
 import { isConflict, isForbidden, isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import type { Pod } from '../kube/objects/types.ts'
-import { safeName } from '../suc/names.ts'
-import { ADDED_STATUS_FIELDS, ADDED_CONDITIONS } from '../api/plan/plan.ts'
-import { cordonIsOurs, recordOf, slotName } from '../rollout/reconcile/node.ts'
 import type { JobView, NodeView } from '../rollout/reconcile/cluster-state.ts'
+import { cordonIsOurs, recordOf, slotName } from '../rollout/reconcile/node.ts'
 import { workloadText } from '../rollout/workloads/identity.ts'
+import { safeName } from '../suc/names.ts'
 import { isOnlyWorkingPod, sendReattach } from './detached-pods.ts'
 import { workloadPod } from './gather/workload-pod.ts'
 import { releaseKuredLock } from './release-kured-lock.ts'
 import { jobView, nodeView, planView } from './watch/views.ts'
-import { IMAGE_CHECK_ROLE } from '../api/state/image-list.ts'
-import { PROBE_ROLE } from '../api/pods/probe.ts'
 
 /**
  * Attempts for each object, because a heartbeat, for example, may change it between the read and

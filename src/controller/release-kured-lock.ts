@@ -2,11 +2,11 @@
  * Releases kured's lock for `drover uninstall`. Otherwise kured could not reboot nodes until the
  * lock expires.
  */
+import { KURED_TTL_MS, lockOwners } from '../api/state/kured-lock.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Settings } from '../base/settings.ts'
 import { isConflict } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
-import { lockOwners, KURED_TTL_MS } from '../api/state/kured-lock.ts'
 import { readKured, writeKured } from './gather/kured.ts'
 
 /** One line about what was done, or why the lock was kept. Empty when Drover did not hold it. */

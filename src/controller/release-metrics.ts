@@ -2,9 +2,9 @@
  * The figures about channels, releases, health and soaks. They come from the Plans' status and
  * persisted state, so they survive a change of the leader.
  */
-import type { PlanState } from '../api/state/memory.ts'
-import type { PlanStatus } from '../api/plan/plan.ts'
+import type { PlanStatus } from '../api/plan/status.ts'
 import { toReleaseForm } from '../api/releases/version.ts'
+import type { PlanState } from '../api/state/memory.ts'
 import type { ReleaseFigures } from '../observability/metrics.ts'
 import type { Soak } from '../rollout/health/states.ts'
 import { soakOf } from '../rollout/health/stored-soak.ts'

@@ -2,21 +2,21 @@
  * Updates the rollout metrics after each reconcile: nodes by phase, blockers, failures, stalled
  * Plans, and the duration of phases.
  */
-import type { NodeCounts } from '../api/plan/plan.ts'
+import type { NodeCounts } from '../api/plan/status.ts'
 import { defaultEndedBy, isFailureReason } from '../api/reasons/reasons.ts'
 import type { PlanKey } from '../api/state/record.ts'
 import { isRestartPlan } from '../api/state/restart.ts'
 import type { Clock } from '../base/clock.ts'
 import type {
-  FailureCount,
   BlockerCount,
+  FailureCount,
   Metrics,
   PhaseCount,
   Stall,
 } from '../observability/metrics.ts'
+import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import type { Decision, Phase, PlanReport } from '../rollout/reconcile/decision.ts'
 import { recordOf } from '../rollout/reconcile/node.ts'
-import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { releaseFiguresIn } from './release-metrics.ts'
 
 /**

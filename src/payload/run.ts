@@ -11,9 +11,9 @@ import type { Host } from './machine/host.ts'
 import type { Run, Success } from './options.ts'
 import { prepare } from './prepare.ts'
 import { EXIT_CODES, type Reason, Refusal, RETRYABLE } from './refusal.ts'
-import { upgrade } from './upgrade.ts'
 import { prepareRestart } from './restart/check-restart.ts'
 import { restartMachine } from './restart/restart-machine.ts'
+import { upgrade } from './upgrade.ts'
 
 /** Kubernetes keeps this many bytes of a termination message. */
 const MAX_BYTES = 4096

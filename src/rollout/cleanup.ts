@@ -2,8 +2,6 @@
  * Cleans up what is no longer needed: cordons and records without work, Jobs without a record, and
  * unused pods that pull, prepare, probe or check images.
  */
-import { parseAttemptMark } from '../api/state/attempt.ts'
-import { IMAGE_CHECK_ROLE } from '../api/state/image-list.ts'
 import {
   AHEAD_ROLE,
   LABEL_NODE,
@@ -12,7 +10,10 @@ import {
   LABEL_ROLE,
   planLabel,
 } from '../api/names.ts'
+import { PROBE_ROLE } from '../api/pods/probe.ts'
 import { blocker } from '../api/reasons/reasons.ts'
+import { parseAttemptMark } from '../api/state/attempt.ts'
+import { IMAGE_CHECK_ROLE } from '../api/state/image-list.ts'
 import type { DrainTimeoutRecord, PlanKey } from '../api/state/record.ts'
 import { messageOf } from '../base/errors.ts'
 import {
@@ -22,24 +23,23 @@ import {
   prepareJobName,
   safeName,
 } from '../suc/names.ts'
-import { requireEarlierPlansDone } from './guards/earlier-plans.ts'
-import { requireFailuresWithinLimits } from './guards/drain-timeouts.ts'
 import { NODE_GUARDS } from './guards/all-guards.ts'
+import { requireFailuresWithinLimits } from './guards/drain-timeouts.ts'
+import { requireEarlierPlansDone } from './guards/earlier-plans.ts'
 import { isNodeRetryRequested } from './guards/failures.ts'
 import { everyBlocker } from './guards/guard.ts'
 import { requireNotAborted, requireUsablePolicy } from './guards/plan-eligibility.ts'
 import { reasonToRelease } from './guards/queue.ts'
 import { wantedImagePods } from './images/keep.ts'
+import { awaitsNetworkRepair } from './probe/failed-node.ts'
+import type { JobView, NodeView } from './reconcile/cluster-state.ts'
 import { isOver, jobRef } from './reconcile/job.ts'
 import { cordonIsOurs, patchNode, recordOf } from './reconcile/node.ts'
 import { isOrphaned } from './reconcile/orphan.ts'
 import type { Reconcile } from './reconcile/reconcile.ts'
 import { isDone } from './reconcile/rollout.ts'
-import type { JobView, NodeView } from './reconcile/cluster-state.ts'
-import { uncordonIf } from './stages/cordon.ts'
 import { advanceOrphan } from './stages/advance-nodes.ts'
-import { PROBE_ROLE } from '../api/pods/probe.ts'
-import { awaitsNetworkRepair } from './probe/failed-node.ts'
+import { uncordonIf } from './stages/cordon.ts'
 
 export function cleanUp(reconcile: Reconcile): void {
   for (const node of reconcile.cluster.nodes) cleanUpNodeOrOrphan(node, reconcile)

@@ -8,11 +8,11 @@ import { NODE_GUARDS, PLAN_GUARDS, START_PLAN_GUARDS } from './guards/all-guards
 import { requireFailuresWithinLimits } from './guards/drain-timeouts.ts'
 import { checkNode, checkPlan, everyBlocker } from './guards/guard.ts'
 import { requireEtcdQuorumByHeartbeats } from './guards/quorum.ts'
+import { readPlans } from './plans/read.ts'
+import type { ClusterState, NodeView } from './reconcile/cluster-state.ts'
 import { isClaimed, recordOf, slotName } from './reconcile/node.ts'
 import { createReconcile, type Reconcile } from './reconcile/reconcile.ts'
 import type { Rollout } from './reconcile/rollout.ts'
-import type { NodeView, ClusterState } from './reconcile/cluster-state.ts'
-import { readPlans } from './plans/read.ts'
 
 export function reconcileWithPlans(cluster: ClusterState): Reconcile {
   const reconcile = createReconcile(cluster)

@@ -7,7 +7,7 @@ import { isKubernetesVersion, toTagForm } from '../api/releases/version.ts'
 import type { OutsideResponse } from '../base/process.ts'
 import { withoutPassword } from '../base/url.ts'
 import { goQuote } from '../kube/objects/go-quote.ts'
-import { type GoURL, lastElement, parseGoURL, unescapedPath, resolvedPath } from './go-url.ts'
+import { type GoURL, lastElement, parseGoURL, resolvedPath, unescapedPath } from './go-url.ts'
 
 /**
  * Headers of the request. Unknown values are left out. `clusterID` is the UID of namespace

@@ -1,6 +1,6 @@
 /** Validates Plans like SUC, with the same messages. */
-import { type Fault, selectorFaults, useValue } from '../api/schema/fault.ts'
 import type { DrainSpec, Plan, PlanSpec, TimeWindowSpec } from '../api/plan/plan.ts'
+import { type Fault, selectorFaults, useValue } from '../api/schema/fault.ts'
 import { suggestDays, suggestTimeOfDay, suggestZone } from '../api/schema/suggest-schedule.ts'
 import { parseDuration } from '../kube/objects/duration.ts'
 import { compileLabelSelector } from '../kube/objects/selector.ts'

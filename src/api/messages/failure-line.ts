@@ -1,9 +1,9 @@
 /** The first line about a failed node, which is the same on screen and in notifications. */
 import { lastErrorOf, shortenLine } from '../../base/log-excerpt.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
+import { runsExactly } from '../releases/version.ts'
 import type { FailureRecord } from '../state/record.ts'
 import type { Operation } from '../state/rollback-request.ts'
-import { runsExactly } from '../releases/version.ts'
 
 export const MAX_CAUSE_LENGTH = 512
 

@@ -1,7 +1,7 @@
 /** The body of a notification in each format. Text from the cluster never becomes markup. */
 import type { JsonObject } from '../../base/json.ts'
-import type { Summary } from './notify-summary.ts'
 import type { NotifyFormat, NotifyMessage } from '../policy/notify.ts'
+import type { Summary } from './notify-summary.ts'
 
 export function bodyOf(format: NotifyFormat, message: NotifyMessage, summary: Summary): JsonObject {
   switch (format) {

@@ -1,8 +1,8 @@
 /** Tells users whether a failed upgrade of a node is rolled back, and if not, why. */
 import { isKnownImage } from '../plan/classify.ts'
 import type { ContainerSpec, Plan } from '../plan/plan.ts'
-import { reasonsAgainst, type Reversibility } from '../releases/reversibility.ts'
 import { runsOwnPayload, runsStockScript, SUPERVISED } from '../policy/supervision.ts'
+import { reasonsAgainst, type Reversibility } from '../releases/reversibility.ts'
 import { isKubernetesVersion } from '../releases/version.ts'
 
 /** Printed as JSON, so its keys and reasons are released names. */

@@ -5,9 +5,9 @@
 import { durationToMs, parseDuration } from '../../kube/objects/duration.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import { ANNOTATION_REBOOTS } from '../names.ts'
-import type { ContainerSpec, Plan } from './plan.ts'
 import { isKubernetesVersion } from '../releases/version.ts'
 import { RESTART_IMAGE } from '../state/restart.ts'
+import type { ContainerSpec, Plan } from './plan.ts'
 
 export interface Classification {
   /**

@@ -4,14 +4,14 @@
 import {
   atomicList,
   atomicObject,
-  trueOrFalse,
-  intOrText,
   integer,
+  intOrText,
   list,
   object,
   type Schema,
   text,
   textMap,
+  trueOrFalse,
 } from '../schema/crd-parts.ts'
 
 const QUANTITY =

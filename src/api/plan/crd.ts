@@ -3,17 +3,17 @@
  * for users. It accepts and prunes the same fields as SUC's. `node tools/write-manifests.js` writes
  * `crds/upgrade.cattle.io_plans.yaml` from it.
  */
-import { container, labelSelector } from './crd-container.ts'
 import {
   atomicObject,
-  trueOrFalse,
-  intOrText,
   integer,
+  intOrText,
   list,
   object,
   text,
   textMap,
+  trueOrFalse,
 } from '../schema/crd-parts.ts'
+import { container, labelSelector } from './crd-container.ts'
 import { statusInCRD } from './status.ts'
 
 const DAYS = (

@@ -6,16 +6,15 @@ import * as z from 'zod'
 import { isObject, type Json, type JsonObject } from '../../base/json.ts'
 import { describeValidationError } from '../../base/validation-error.ts'
 import { ANNOTATION_DIGEST } from '../names.ts'
+import type { Plan, PlanMetadata, PlanSpec } from './plan.ts'
+import { planMetadataSchema, planSpecSchema } from './plan-schema.ts'
 import {
   ADDED_STATUS_FIELDS,
-  type Plan,
   type PlanCondition,
-  type PlanMetadata,
-  type PlanSpec,
   type PlanStatus,
-} from './plan.ts'
-import { planMetadataSchema, planSpecSchema } from './plan-schema.ts'
-import { planStatusSchema, sucStatusSchema } from './status.ts'
+  planStatusSchema,
+  sucStatusSchema,
+} from './status.ts'
 
 export type DecodedPlan =
   | { readonly ok: true; readonly plan: Plan }

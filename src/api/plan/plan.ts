@@ -13,9 +13,6 @@ import type {
 } from '../../kube/objects/types.ts'
 import type { PlanStatus } from './status.ts'
 
-export type * from './status.ts'
-export { ADDED_STATUS_FIELDS } from './status.ts'
-
 export interface Plan {
   readonly metadata: PlanMetadata
   readonly spec: PlanSpec

@@ -5,7 +5,7 @@
  * occupying a slot. The marker is a condition because SUC's CRD prunes other fields, and because it
  * must change in the same write as the list.
  */
-import type { PlanCondition, PlanStatus } from './plan.ts'
+import type { PlanCondition, PlanStatus } from './status.ts'
 
 export const QUEUED = 'Queued'
 

@@ -3,15 +3,15 @@
  * is rejected and blocks its Plans, because the field might have been a safety limit.
  */
 import * as z from 'zod'
-import { describeValidationError } from '../../base/validation-error.ts'
 import { isObject, type Json, type JsonObject } from '../../base/json.ts'
+import { describeValidationError } from '../../base/validation-error.ts'
 import { ANNOTATION_TEST_NOTIFICATION } from '../names.ts'
 import {
-  type PolicyMetadata,
-  type PlanSelection,
-  type PolicyView,
   PLAN_SELECTION,
+  type PlanSelection,
   POLICY_SPEC,
+  type PolicyMetadata,
+  type PolicyView,
 } from './policy.ts'
 
 const metadataSchema = z.object({

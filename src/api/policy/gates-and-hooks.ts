@@ -2,9 +2,9 @@
  * Gates and hooks of a RolloutPolicy: conditions outside of Drover that must be met before a
  * rollout continues. Durations are in milliseconds.
  */
+import * as f from './policy-fields.ts'
 import { type JsonPath, parseJsonPath } from '../../kube/objects/json-path.ts'
 import { validateLabelKey } from '../../kube/objects/label-validation.ts'
-import * as f from './policy-fields.ts'
 
 const COMPARISONS = ['eq', 'ne', 'gt', 'ge', 'lt', 'le'] as const
 const comparison = f.choice(COMPARISONS)

@@ -2,8 +2,8 @@
  * Notifications of a RolloutPolicy: the webhooks, the events, and the message. Messages are sent at
  * least once; see docs/reference/notifications.md.
  */
-import type { Advice } from '../reasons/advice.ts'
 import * as f from './policy-fields.ts'
+import type { Advice } from '../reasons/advice.ts'
 
 /**
  * The events. Those about a rollout are sent once for its hash, except NodeFailed (for each failed

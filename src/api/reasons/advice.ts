@@ -4,9 +4,9 @@
  * runbook.
  */
 import { inNamespace, shellCommand } from '../../base/shell.ts'
+import type { Operation } from '../state/rollback-request.ts'
 import { type AdviceTemplate, type CommandTemplate, ROLLBACK } from './advice-template.ts'
 import { type Blocker, traitsOf } from './reasons.ts'
-import type { Operation } from '../state/rollback-request.ts'
 
 export type Advice = {
   /** Fits on one line. If missing, the blocker's message is shown instead. */

@@ -4,10 +4,10 @@
  * value that cannot be parsed is never overwritten.
  */
 import * as z from 'zod'
-import { type ReleaseCrds, releaseCrdsSchema } from '../releases/crd-inventory.ts'
-import { MAX_ANNOTATION_BYTES } from './memory.ts'
 import { ANNOTATION_HISTORY } from '../names.ts'
 import type { Plan } from '../plan/plan.ts'
+import { type ReleaseCrds, releaseCrdsSchema } from '../releases/crd-inventory.ts'
+import { MAX_ANNOTATION_BYTES } from './memory.ts'
 import { parseStoredJson } from './stored-json.ts'
 
 export const MAX_ROLLOUTS = 30

@@ -3,12 +3,12 @@
  * node record, unknown keys are kept, and a value that cannot be parsed is never overwritten.
  */
 import * as z from 'zod'
+import { ANNOTATION_MEMORY } from '../names.ts'
+import { planProbeSchema } from '../pods/probe.ts'
+import { WORKLOAD_ID } from '../policy/workloads.ts'
 import { BEFORE_ROLLOUT_FIELDS } from './health-memory.ts'
 import { imageCheckSchema } from './image-list.ts'
-import { ANNOTATION_MEMORY } from '../names.ts'
 import { parseStoredJson } from './stored-json.ts'
-import { WORKLOAD_ID } from '../policy/workloads.ts'
-import { planProbeSchema } from '../pods/probe.ts'
 
 /**
  * Seconds from the claim to the start of the upgrade Job, and from then until the node became Ready

@@ -4,9 +4,9 @@
  * is never overwritten.
  */
 import * as z from 'zod'
-import { parseStoredJson } from './stored-json.ts'
-import { WORKLOAD_ID } from '../policy/workloads.ts'
 import { nodeProbeSchema } from '../pods/probe.ts'
+import { WORKLOAD_ID } from '../policy/workloads.ts'
+import { parseStoredJson } from './stored-json.ts'
 
 /** `namespace/name` of a Plan. */
 export type PlanKey = string

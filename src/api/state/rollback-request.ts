@@ -1,6 +1,6 @@
 /** The value of the annotation drover.io/rollback, which takes a Plan back to an older release. */
-import { classify } from '../plan/classify.ts'
 import { ANNOTATION_ROLLBACK, ANNOTATION_ROLLBACK_ALL } from '../names.ts'
+import { classify } from '../plan/classify.ts'
 import type { Plan } from '../plan/plan.ts'
 import {
   compareToTarget,

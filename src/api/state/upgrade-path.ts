@@ -7,8 +7,8 @@ import { bounded } from '../../base/plain-text.ts'
 import { ANNOTATION_PATH } from '../names.ts'
 import type { Plan } from '../plan/plan.ts'
 import { isSameVersion } from '../policy/release.ts'
-import { parseRelease } from './rollback-request.ts'
 import { compareVersions, type Version } from '../releases/version.ts'
+import { parseRelease } from './rollback-request.ts'
 
 /** More than twice the supported minor versions. */
 const MAX_PATH_RELEASES = 32

@@ -1,9 +1,9 @@
 /** The terminal of a command that shows what it will do, and asks. */
 import { withoutPassword } from '../../base/url.ts'
+import type { Session } from '../connect.ts'
+import { confirm } from './confirm.ts'
 import { columns, wrap } from './format.ts'
 import { type Output, writeLines } from './write-lines.ts'
-import { confirm } from './confirm.ts'
-import type { Session } from '../connect.ts'
 
 export interface Terminal {
   readonly stdout: Output

@@ -1,5 +1,6 @@
 /** Responds to the requests for a ring's release channel, from what it last read of the ring. */
 import { isBlocked, isVersionName } from '../../api/policy/release.ts'
+import { answerChannel, channelNamedIn, failure } from '../../api/releases/channel-protocol.ts'
 import { minorName, parseVersion, toReleaseForm } from '../../api/releases/version.ts'
 import type { Reply } from '../../base/http-server.ts'
 import type { Log } from '../../base/log.ts'
@@ -7,7 +8,6 @@ import { WITHDRAWN_HEADER } from '../../suc/channel.ts'
 import { pollClusters } from '../shared/fleet/identity.ts'
 import { failureText, type Fleet, plansReader } from '../shared/fleet/members.ts'
 import { isOlder } from '../shared/fleet/plan-evidence.ts'
-import { answerChannel, channelNamedIn, failure } from '../../api/releases/channel-protocol.ts'
 import {
   channelsOf,
   evidenceIn,

@@ -2,8 +2,8 @@
 import { END_OF_LIFE, type EndOfLife } from '../../api/releases/end-of-life.ts'
 import { parseCore } from '../../api/releases/version.ts'
 import { upToFive } from '../../base/text.ts'
-import type { CheckOutcome, CheckProblem } from './result.ts'
 import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import type { CheckOutcome, CheckProblem } from './result.ts'
 
 /** With a target, only the target counts: an upgrade to a maintained version is the remedy. */
 export function checkEndOfLife({ to, nodes, reconcile }: CheckedUpgrade): CheckOutcome {

@@ -1,4 +1,9 @@
 /** `drover check --list-images`: prints the images that Drover needs for an upgrade. */
+import type { Session } from '../../cli/connect.ts'
+import { serialize } from '../../cli/output.ts'
+import type { Terminal } from '../../cli/terminal/terminal.ts'
+import { writeLines } from '../../cli/terminal/write-lines.ts'
+import { createClient } from '../../kube/client/client.ts'
 import { neededImages } from '../install/needed-images.ts'
 import { readInventory } from '../shared/planning/inventory.ts'
 import { proposeUpgrade } from '../shared/planning/propose.ts'
@@ -6,11 +11,6 @@ import { releaseSourceOf } from '../shared/planning/release-source.ts'
 import { findRoute, remainingSteps } from '../shared/planning/route.ts'
 import { distributionOf, resolveTarget } from '../shared/planning/target.ts'
 import { resolveWanted, type Wanted } from '../shared/planning/wanted.ts'
-import { writeLines } from '../../cli/terminal/write-lines.ts'
-import { createClient } from '../../kube/client/client.ts'
-import type { Session } from '../../cli/connect.ts'
-import { serialize } from '../../cli/output.ts'
-import type { Terminal } from '../../cli/terminal/terminal.ts'
 
 /** @param nodeImage the official Node.js image that this command would install */
 export async function listImages(

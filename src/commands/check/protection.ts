@@ -8,8 +8,8 @@ import {
   type ProtectionFacts,
   readProtectionFacts,
 } from '../shared/cluster/protection-facts.ts'
-import type { CheckOutcome, CheckProblem, ProtectionStatement } from './result.ts'
 import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import type { CheckOutcome, CheckProblem, ProtectionStatement } from './result.ts'
 
 const TURN_ON =
   'Set workloads: Protect in the RolloutPolicy, or DROVER_WORKLOADS=Protect for the controller.'

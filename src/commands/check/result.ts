@@ -1,6 +1,6 @@
 /** The result of `drover check`, which is also its JSON output. */
-import type { Reversibility } from '../../api/releases/reversibility.ts'
 import type { Rollback } from '../../api/messages/rollback.ts'
+import type { Reversibility } from '../../api/releases/reversibility.ts'
 import type { Distribution } from '../../api/releases/version.ts'
 
 export type CheckName =

@@ -1,9 +1,9 @@
 /** Formats the result of a check for a terminal. The verdict is the last line. */
 import { groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
-import { capitalize } from '../shared/view/notices.ts'
 import { endSentence, wrap } from '../../cli/terminal/format.ts'
-import { type CheckResult, type Finding, type Note } from './result.ts'
+import { capitalize } from '../shared/view/notices.ts'
+import type { CheckResult, Finding, Note } from './result.ts'
 
 const WIDTH = 80
 const MAX_LINES = 10

@@ -1,11 +1,11 @@
 /** `drover demo --keep`: the cluster after the demo, for the user to upgrade and break. */
 import { whenAborted } from '../../base/abort.ts'
 import { formatTime } from '../../base/clock.ts'
+import { SIMULATED_CHANNELS_PATH } from '../../cli/simulated-channels.ts'
 import type { Sandbox, SandboxOptions } from '../../sandbox/cluster.ts'
 import { etcdSnapshot, snapshotDefinition } from '../../sandbox/etcd-snapshots.ts'
 import { ANNOTATION_FAULT } from '../../sandbox/node-faults.ts'
 import { apply } from '../../sandbox/standard-cluster.ts'
-import { SIMULATED_CHANNELS_PATH } from '../../cli/simulated-channels.ts'
 import { withController } from '../sandbox/controller.ts'
 import { type DroverPodOptions, runDroverPods } from '../sandbox/drover-pods.ts'
 import { realPayloadProgram } from './real-payload.ts'

@@ -1,6 +1,6 @@
 /** Runs `drover payload` itself on simulated RKE2 machines, in place of the sandbox's model of it. */
-import type { PayloadCommand } from '../../api/pods/payload-result.ts'
 import { COPY_CONTAINER } from '../../api/names.ts'
+import type { PayloadCommand } from '../../api/pods/payload-result.ts'
 import type { Pod } from '../../kube/objects/types.ts'
 import type { PayloadOptions } from '../../payload/options.ts'
 import { runImageCheck, runPayload } from '../../payload/run.ts'

@@ -1,7 +1,7 @@
 /** Checks the demo's result against the simulated machines and pods, not against Drover's status. */
+import { formatSpan } from '../../cli/terminal/time-format.ts'
 import type { Sandbox } from '../../sandbox/cluster.ts'
 import type { Machine } from '../../sandbox/machines/model.ts'
-import { formatSpan } from '../../cli/terminal/time-format.ts'
 import type { Availability } from './availability.ts'
 import { AGENTS, BAD_RELEASE, FROM, SERVERS, TARGET } from './scenario.ts'
 import type { DemoVerdict } from './summary.ts'

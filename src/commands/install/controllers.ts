@@ -3,12 +3,12 @@
  * one, so in another namespace it counts only with a ClusterRoleBinding.
  */
 import { LABEL_CONTROLLER } from '../../api/names.ts'
+import { RANCHER_NAMESPACE } from '../../cli/find-namespace.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import type { ClusterRoleBinding, Deployment, PodTemplateSpec } from '../../kube/objects/types.ts'
 import { type Owner, ownerOf } from '../shared/planning/owner.ts'
-import { RANCHER_NAMESPACE } from '../../cli/find-namespace.ts'
 import { DEPLOYMENT, SUC_NAME } from './manifest.ts'
 
 export interface Controller {

@@ -1,7 +1,7 @@
 /** Lists the images that Drover itself needs for an upgrade. It only reads. */
-import type { PathRelease } from '../../api/state/upgrade-path.ts'
-import { toTagForm } from '../../api/releases/version.ts'
 import { bundleIn } from '../../api/pods/bundle.ts'
+import { toTagForm } from '../../api/releases/version.ts'
+import type { PathRelease } from '../../api/state/upgrade-path.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Client } from '../../kube/client/client.ts'
 import {

@@ -1,7 +1,7 @@
 /** The objects of manifests/, for a namespace and a choice of optional parts. */
 import { isObject } from '../../base/json.ts'
 import { DEFAULT_NAMESPACE } from '../../cli/find-namespace.ts'
-import { isNamed, type InstallObject, SETTINGS_CONFIG_MAP } from './manifest.ts'
+import { type InstallObject, isNamed, SETTINGS_CONFIG_MAP } from './manifest.ts'
 import type { Description, Part } from './shipped.ts'
 
 /** The keys whose value is the name of a namespace. */

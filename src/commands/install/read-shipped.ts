@@ -3,7 +3,7 @@ import { codeOf, DroverError } from '../../base/errors.ts'
 import { readShippedBytes, readShippedFile } from '../../base/executable.ts'
 import { BUILD_FILE, VERSION } from '../../base/version.ts'
 import type { Build } from './build.ts'
-import { BUNDLE_FILE, DESCRIPTION_FILE, type Description, type Shipped } from './shipped.ts'
+import { BUNDLE_FILE, type Description, DESCRIPTION_FILE, type Shipped } from './shipped.ts'
 
 export const readBuild = (): Build =>
   (readIfShipped(BUILD_FILE) as Build | undefined) ?? { version: VERSION }

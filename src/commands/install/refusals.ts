@@ -1,6 +1,6 @@
 /** Reasons not to install. Each function throws `CannotInstall`. */
-import type { Prefixes } from '../../api/reasons/advice.ts'
 import { UNPACK_CONTAINER } from '../../api/pods/bundle.ts'
+import type { Prefixes } from '../../api/reasons/advice.ts'
 import { shellCommand } from '../../base/shell.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { parseImage } from '../../kube/objects/image.ts'

@@ -4,12 +4,12 @@
  */
 import type { Rollback } from '../../api/messages/rollback.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
+import { plainLogLine } from '../../cli/terminal/format.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import type { ListedRollout } from '../history/list.ts'
-import { plainLogLine } from '../../cli/terminal/format.ts'
 import type { Hold } from '../shared/actions/holds.ts'
 import type { Period } from './period.ts'
-import type { ReportedNode, ReportedPlan, Report } from './report.ts'
+import type { Report, ReportedNode, ReportedPlan } from './report.ts'
 
 const WORDS: Readonly<Record<string, string>> = {
   InProgress: 'In progress',

@@ -5,7 +5,7 @@ import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { cannotRestart } from '../shared/planning/error.ts'
 import { storedPlan } from '../shared/planning/inventory.ts'
-import { type RestartProposal, restartManifest } from './propose.ts'
+import { restartManifest, type RestartProposal } from './propose.ts'
 
 const pathOf = ({ plan: { metadata } }: RestartProposal): string =>
   `${plansPath(metadata.namespace)}/${metadata.name}`

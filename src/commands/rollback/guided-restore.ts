@@ -1,23 +1,23 @@
 /** Where only a restore helps, `drover rollback` stops the rollout, and then prints the steps. */
+import type { Plan } from '../../api/plan/plan.ts'
 import { formatTime } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { upToFive } from '../../base/text.ts'
-import type { Plan } from '../../api/plan/plan.ts'
-import { createClient } from '../../kube/client/client.ts'
-import type { RollbackProposal } from './propose.ts'
-import { planRestore } from './restore.ts'
-import { busyNodes, JOB_WAIT_MS, movingPlans, stopPlan, waitForJobs } from './stop.ts'
+import { bullets, clusterName } from '../../cli/terminal/terminal.ts'
 import { writeLines } from '../../cli/terminal/write-lines.ts'
+import { createClient } from '../../kube/client/client.ts'
 import {
   printText,
   textOutput,
   type UpgradeContext,
   type UpgradeResult,
 } from '../shared/execution/carry-out.ts'
+import type { RollbackProposal } from './propose.ts'
+import { planRestore } from './restore.ts'
 import { restoreSteps } from './restore-steps.ts'
 import { restoreText } from './restore-text.ts'
-import { bullets, clusterName } from '../../cli/terminal/terminal.ts'
+import { busyNodes, JOB_WAIT_MS, movingPlans, stopPlan, waitForJobs } from './stop.ts'
 
 export interface RollbackContext extends UpgradeContext {
   readonly proposal: RollbackProposal

@@ -1,12 +1,12 @@
 /** The text of a guided restore. Commands are not wrapped. */
 import type { RollbackStep } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
+import { wrap } from '../../cli/terminal/format.ts'
+import { bullets } from '../../cli/terminal/terminal.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
 import { INSTRUCTIONS_FILE } from '../../payload/rollback/manual-rollback.ts'
 import type { Restore } from './restore.ts'
-import { wrap } from '../../cli/terminal/format.ts'
-import { formatSpan } from '../../cli/terminal/time-format.ts'
 import type { RestoreStep } from './restore-steps.ts'
-import { bullets } from '../../cli/terminal/terminal.ts'
 
 const WIDTH = 80
 const INDENT = '   '

@@ -2,9 +2,9 @@
 import { whenAborted } from '../../base/abort.ts'
 import type { Process } from '../../base/process.ts'
 import type { Sandbox } from '../../sandbox/cluster.ts'
+import { KILLED } from '../../sandbox/machines/container-process.ts'
 import type { ProgramIo } from '../../sandbox/programs/program.ts'
 import type { SpawnOptions } from '../../sandbox/spawn.ts'
-import { KILLED } from '../../sandbox/machines/container-process.ts'
 
 /** Returns the exit code. When the container is killed, the code stops wherever it is. */
 export async function runInContainer(

@@ -4,14 +4,13 @@ import { DroverError } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
-import { ownerOf } from '../shared/planning/owner.ts'
 import { bundlesOfJobs, deleteBundlesExcept, listBundleParts } from '../install/bundles.ts'
 import { readControllersIn } from '../install/controllers.ts'
 import {
   deleteObject,
-  isNamed,
   type InstallObject,
   installObjectPath,
+  isNamed,
   kindAndName,
   OWN_LABELS,
   unlessMissing,
@@ -20,6 +19,7 @@ import { isSettings, objectsOf } from '../install/objects.ts'
 import { isForeignObject, objectOrigin } from '../install/origin.ts'
 import { PARTS, type Shipped } from '../install/shipped.ts'
 import { sucBeside, type Survey } from '../install/survey.ts'
+import { ownerOf } from '../shared/planning/owner.ts'
 
 export interface Removal {
   /** In the order in which they are deleted. */

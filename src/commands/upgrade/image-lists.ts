@@ -1,9 +1,9 @@
 /** Reads the files of `--images`. */
 import { createReadStream } from 'node:fs'
-import { CommandError, codeOf, messageOf } from '../../base/errors.ts'
+import { codeOf, CommandError, messageOf } from '../../base/errors.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
-import { MAX_LIST_BYTES, parseImageListFile } from '../shared/files/image-list-file.ts'
 import { UsageError } from '../../cli/command-line.ts'
+import { MAX_LIST_BYTES, parseImageListFile } from '../shared/files/image-list-file.ts'
 
 const CAUSES: Readonly<Record<string, string>> = {
   ENOENT: 'no such file',

@@ -1,5 +1,5 @@
 /** What `drover validate` reports about Plans and RolloutPolicies. */
-import { type Fault, type FieldPath, faultAt, faultText } from '../../api/schema/fault.ts'
+import { type Fault, faultAt, faultText, type FieldPath } from '../../api/schema/fault.ts'
 import { nameText, printable } from '../shared/files/manifest.ts'
 
 /** `note` says what could not be checked, or what is often intended. */

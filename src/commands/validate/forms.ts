@@ -1,9 +1,9 @@
 /** Says how to write a value that was typed in another form than its field takes. */
 import { planCRD } from '../../api/plan/crd.ts'
-import type { Schema } from '../../api/schema/crd-parts.ts'
 import { policyCRD } from '../../api/policy/crd-policy.ts'
-import { type FieldPath, useValue } from '../../api/schema/fault.ts'
 import { DURATION, GO_DURATION } from '../../api/policy/policy-fields.ts'
+import type { Schema } from '../../api/schema/crd-parts.ts'
+import { type FieldPath, useValue } from '../../api/schema/fault.ts'
 import {
   durationFix,
   durationMsOf,
@@ -18,14 +18,14 @@ import {
   suggestZone,
 } from '../../api/schema/suggest-schedule.ts'
 import { isObject, type Json, stringifyJson } from '../../base/json.ts'
+import { windowFix } from '../../suc/validate.ts'
 import {
+  type FileProblem,
   type Manifest,
   nameText,
-  type FileProblem,
-  quotedPathText,
   printable,
+  quotedPathText,
 } from '../shared/files/manifest.ts'
-import { windowFix } from '../../suc/validate.ts'
 
 /** Names the form to use in a problem that the reader found, if it can be guessed. */
 export function withForm(problem: FileProblem): FileProblem {

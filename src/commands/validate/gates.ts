@@ -1,8 +1,8 @@
 /** Finds gates that wait for something that the node's own cordon prevents. */
-import { faultAt } from '../../api/schema/fault.ts'
-import type { GateCheck } from '../../api/policy/gates-and-hooks.ts'
 import type { Plan } from '../../api/plan/plan.ts'
+import type { GateCheck } from '../../api/policy/gates-and-hooks.ts'
 import type { RolloutPolicy } from '../../api/policy/policy.ts'
+import { faultAt } from '../../api/schema/fault.ts'
 import { type ValidationFinding, withCode } from './finding.ts'
 
 /** Storage that keeps data on the nodes, and is degraded until its pods are back on each. */

@@ -1,6 +1,6 @@
 /** Finds values that a Plan may have, but that make the upgrade of each node fail. */
-import { type Fault, faultAt, useValue } from '../../api/schema/fault.ts'
 import type { Plan } from '../../api/plan/plan.ts'
+import { type Fault, faultAt, useValue } from '../../api/schema/fault.ts'
 import { suggestChoice } from '../../api/schema/suggest.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { validateLabelKey, validateLabelValue } from '../../kube/objects/label-validation.ts'

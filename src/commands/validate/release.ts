@@ -1,13 +1,13 @@
 /** Checks that a policy's `release` does what it says for the Plans that it applies to. */
+import { ANNOTATION_ROLLBACK } from '../../api/names.ts'
 import { classify } from '../../api/plan/classify.ts'
-import { type FieldPath, faultAt } from '../../api/schema/fault.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import type { RolloutPolicy } from '../../api/policy/policy.ts'
-import { ANNOTATION_ROLLBACK } from '../../api/names.ts'
 import { hasReleaseRules, isBlocked, isSameVersion } from '../../api/policy/release.ts'
-import { rollbackRequestOf } from '../../api/state/rollback-request.ts'
 import { DISTRIBUTION_NAMES, parseVersion } from '../../api/releases/version.ts'
-import { type Code, type ValidationFinding, isPlaceholder } from './finding.ts'
+import { faultAt, type FieldPath } from '../../api/schema/fault.ts'
+import { rollbackRequestOf } from '../../api/state/rollback-request.ts'
+import { type Code, isPlaceholder, type ValidationFinding } from './finding.ts'
 import { roleOf } from './roles.ts'
 import { distributionOfImage } from './targets.ts'
 

@@ -1,9 +1,9 @@
 /** Finds Plans that can restart several servers at once. */
-import { classify, entrypointArgs } from '../../api/plan/classify.ts'
-import { faultAt } from '../../api/schema/fault.ts'
 import { ANNOTATION_REBOOTS } from '../../api/names.ts'
+import { classify, entrypointArgs } from '../../api/plan/classify.ts'
 import type { ContainerSpec, Plan, SecretSpec } from '../../api/plan/plan.ts'
 import type { RolloutPolicy } from '../../api/policy/policy.ts'
+import { faultAt } from '../../api/schema/fault.ts'
 import { about, type ObjectFinding } from './finding.ts'
 import { rebootsMachine, stopsServer } from './restart-commands.ts'
 import { hostnamesOf, maySelectServers } from './roles.ts'

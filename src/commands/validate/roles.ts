@@ -1,8 +1,8 @@
 /** Works out from a Plan's `nodeSelector` alone which kinds of node it can select. */
-import { faultAt } from '../../api/schema/fault.ts'
 import type { Plan } from '../../api/plan/plan.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
 import { parseCore } from '../../api/releases/version.ts'
+import { faultAt } from '../../api/schema/fault.ts'
+import { isRestartPlan } from '../../api/state/restart.ts'
 import { ROLE_PREFIX } from '../../kube/objects/node.ts'
 import {
   compileLabelSelector,

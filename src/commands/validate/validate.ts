@@ -1,25 +1,25 @@
 /** Checks Plans and RolloutPolicies as they are written in files, without a cluster. */
+import { scriptsIn } from '../../api/plan/secret-scripts.ts'
 import { decodePolicy } from '../../api/policy/decode-policy.ts'
 import type { FieldPath } from '../../api/schema/fault.ts'
-import { scriptsIn } from '../../api/plan/secret-scripts.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { isObject } from '../../base/json.ts'
 import {
+  type FileProblem,
   type Manifest,
   type Manifests,
-  type FileProblem,
   quotedPathText,
 } from '../shared/files/manifest.ts'
 import { errorsIn, planIn } from './errors.ts'
 import {
   type Code,
-  type ValidationFinding,
   findingText,
   isPlaceholder,
   type ObjectRef,
   SEVERITIES,
-  type ValidationSeverity,
   unchecked,
+  type ValidationFinding,
+  type ValidationSeverity,
 } from './finding.ts'
 import { formFor, schemaAt, valueAt, withForm } from './forms.ts'
 import type { ScriptsOf } from './restarts.ts'

@@ -3,11 +3,11 @@ import { linkedController } from '../../base/abort.ts'
 import { type Clock, formatTime } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { readShippedFile } from '../../base/executable.ts'
+import { clusterPagePath, type FleetView } from '../shared/fleet/states.ts'
 import type { Follower } from '../shared/view/follow.ts'
 import { capitalize } from '../shared/view/notices.ts'
-import { type Site, textOnPage, viewRoute } from './page-server.ts'
 import type { View } from '../shared/view/view.ts'
-import { type FleetView, clusterPagePath } from '../shared/fleet/states.ts'
+import { type Site, textOnPage, viewRoute } from './page-server.ts'
 
 /** A cluster's nodes are watched only while its page is open, and for few clusters at a time. */
 const IDLE_MS = 120_000

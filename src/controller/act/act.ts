@@ -7,8 +7,8 @@ import { messageOf } from '../../base/errors.ts'
 import { type ApiError, isAdmissionDenied, isForbidden } from '../../kube/client/api-error.ts'
 import type { Action, Step } from '../../rollout/reconcile/decision.ts'
 import { perform, recordEvent } from './perform.ts'
-import { stepSubjectOf } from './step-subject.ts'
 import { createStepDelays, NOT_LEADING, StepBlocked } from './step-delays.ts'
+import { stepSubjectOf } from './step-subject.ts'
 import { isPermanentError, type WriteContext } from './write.ts'
 
 const MAX_CONCURRENT_STEPS = 32

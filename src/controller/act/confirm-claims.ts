@@ -3,19 +3,19 @@
  * an upgrade starts.
  */
 import { ANNOTATION_RETRY, LABEL_IN_FLIGHT, PLAN_PATH_PREFIX, plansPath } from '../../api/names.ts'
-import type { PlanCondition } from '../../api/plan/plan.ts'
+import type { PlanCondition } from '../../api/plan/status.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { hasRoleLabel, isServer } from '../../rollout/reconcile/node.ts'
+import { recheck, recheckStart } from '../../rollout/recheck.ts'
 import type {
+  ClusterState,
   NodeView,
   PlanView,
   StaticPodView,
-  ClusterState,
 } from '../../rollout/reconcile/cluster-state.ts'
-import { recheck, recheckStart } from '../../rollout/recheck.ts'
+import { hasRoleLabel, isServer } from '../../rollout/reconcile/node.ts'
 import { STATIC_PODS, staticPodView } from '../watch/static-pods.ts'
 import { nodeView, planView } from '../watch/views.ts'
 

@@ -2,11 +2,11 @@
  * Writes the status and the persisted state of Plans, and the status of RolloutPolicies. A status
  * write is also what claims nodes.
  */
-import { formatPlanState } from '../../api/state/memory.ts'
-import { ANNOTATION_HISTORY, ANNOTATION_MEMORY, policiesPath, plansPath } from '../../api/names.ts'
-import { ADDED_STATUS_FIELDS, type PlanStatus } from '../../api/plan/plan.ts'
+import { ANNOTATION_HISTORY, ANNOTATION_MEMORY, plansPath, policiesPath } from '../../api/names.ts'
 import { encodeQueued } from '../../api/plan/queued.ts'
+import { ADDED_STATUS_FIELDS, type PlanStatus } from '../../api/plan/status.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { formatPlanState } from '../../api/state/memory.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Ref } from '../../rollout/reconcile/cluster-state.ts'
 import { claimKey, slotName } from '../../rollout/reconcile/node.ts'

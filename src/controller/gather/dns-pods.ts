@@ -1,7 +1,7 @@
 /** Reads the cluster's Ready DNS pods, which are the peers of the network probe. */
+import { podReady } from '../../kube/objects/pod-disruption-budget.ts'
 import type { Pod } from '../../kube/objects/types.ts'
 import type { DnsPod } from '../../rollout/reconcile/questions.ts'
-import { podReady } from '../../kube/objects/pod-disruption-budget.ts'
 import { ANNOTATION_MIRROR_POD } from '../../rollout/stages/drain/filters.ts'
 import type { Reader, Sources } from './reader.ts'
 

@@ -17,11 +17,11 @@ import { createDiscovery } from '../../kube/client/discovery.ts'
 import { compileLabelSelector, formatSelector } from '../../kube/objects/selector.ts'
 import type { Pod } from '../../kube/objects/types.ts'
 import type { GateSeen } from '../../rollout/reconcile/questions.ts'
+import { readBoundedList } from './bounded-list.ts'
 import { evaluateObjects } from './gate-objects.ts'
 import { queryURL, readAnswer } from './gate-prometheus.ts'
 import type { Reader, Sources } from './reader.ts'
 import { readSecretKey } from './secret.ts'
-import { readBoundedList } from './bounded-list.ts'
 
 /** For each request. There are no retries, because the check is soon evaluated again. */
 const READ: ReadOptions = { timeoutMs: 10_000, retries: 0 }

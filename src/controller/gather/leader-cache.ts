@@ -4,16 +4,16 @@
  */
 import type { WebhookResult } from '../../api/policy/notify.ts'
 import type { Blocker } from '../../api/reasons/reasons.ts'
-import type { Decision } from '../../rollout/reconcile/decision.ts'
-import { recordOf, slotName } from '../../rollout/reconcile/node.ts'
-import type { DrainView } from '../../rollout/reconcile/questions.ts'
 import type {
+  ClusterState,
   EvictionAnswer,
   Fresh,
   Moment,
   WriteError,
-  ClusterState,
 } from '../../rollout/reconcile/cluster-state.ts'
+import type { Decision } from '../../rollout/reconcile/decision.ts'
+import { recordOf, slotName } from '../../rollout/reconcile/node.ts'
+import type { DrainView } from '../../rollout/reconcile/questions.ts'
 
 export interface LeaderCache {
   /** Answers to questions, by `keyOf`. */

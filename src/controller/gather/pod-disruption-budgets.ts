@@ -3,8 +3,8 @@
  * answer, so drains continue without them when they are too many or too large to read.
  */
 import type { PodDisruptionBudget } from '../../kube/objects/types.ts'
-import type { Reader, Sources } from './reader.ts'
 import { readBoundedList } from './bounded-list.ts'
+import type { Reader, Sources } from './reader.ts'
 
 /** Most budgets have 1 to 2 KB. */
 const LIMITS = { maxItems: 5_000, maxBytes: 8_000_000 }

@@ -1,6 +1,6 @@
 /** Reads the Secrets that Plans name, and single values of the Secrets that policies name. */
-import type { SecretKey } from '../../api/policy/gates-and-hooks.ts'
 import { LABEL_READABLE } from '../../api/names.ts'
+import type { SecretKey } from '../../api/policy/gates-and-hooks.ts'
 import { inNamespace, shellCommand } from '../../base/shell.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client, ReadOptions } from '../../kube/client/client.ts'

@@ -5,8 +5,8 @@ import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { Pod } from '../../kube/objects/types.ts'
 import type { PresentWorkload, WorkloadID } from '../../rollout/reconcile/workload.ts'
 import { workloadOfPod } from '../../rollout/workloads/identity.ts'
-import { workloadPod } from './workload-pod.ts'
 import { presentWorkload } from './workload.ts'
+import { workloadPod } from './workload-pod.ts'
 
 /** Lists each namespace once. `now` is the wall-clock time. */
 export function createWorkloadEstimator(

@@ -1,9 +1,9 @@
 /**
  * Creates or updates the CRDs at start, as SUC does. Rancher's chart and users of SUC rely on it.
  */
-import { policyCRD } from '../../api/policy/crd-policy.ts'
-import { planCRD } from '../../api/plan/crd.ts'
 import { FIELD_MANAGER } from '../../api/names.ts'
+import { planCRD } from '../../api/plan/crd.ts'
+import { policyCRD } from '../../api/policy/crd-policy.ts'
 import { DroverError, messageOf } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'

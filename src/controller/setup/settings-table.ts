@@ -1,18 +1,18 @@
-import { parseDuration } from '../../kube/objects/duration.ts'
-import { DEFAULT_KURED_DAEMONSET } from '../../api/state/kured-lock.ts'
 import { RPM_MODES, SUPERVISE_MODES } from '../../api/policy/supervision.ts'
 import { WORKLOAD_MODES } from '../../api/policy/workloads.ts'
+import { DEFAULT_KURED_DAEMONSET } from '../../api/state/kured-lock.ts'
+import { parseDuration } from '../../kube/objects/duration.ts'
 import {
+  anyText,
   bool,
   duration,
   integerWithin,
   intOrPercent,
-  type SettingKind,
   namespacedName,
   namespaces,
   oneOf,
   optionalText,
-  anyText,
+  type SettingKind,
 } from './setting-kinds.ts'
 
 const INT32 = 2 ** 31 - 1

@@ -3,7 +3,6 @@
  * Jobs of all Plans. For Secrets, only the metadata is watched, and only once a Plan refers to one.
  */
 import { setMaxListeners } from 'node:events'
-import { decodePolicy } from '../../api/policy/decode-policy.ts'
 import {
   LABEL_CONTROLLER,
   LABEL_PLAN,
@@ -11,6 +10,7 @@ import {
   PLAN_PATH_PREFIX,
   POLICY_PATH_PREFIX,
 } from '../../api/names.ts'
+import { decodePolicy } from '../../api/policy/decode-policy.ts'
 import type { PolicyView } from '../../api/policy/policy.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
@@ -28,9 +28,8 @@ import type {
   PodView,
   StaticPodView,
 } from '../../rollout/reconcile/cluster-state.ts'
-import { type Heartbeats, createHeartbeats } from './heartbeats.ts'
+import { createHeartbeats, type Heartbeats } from './heartbeats.ts'
 import { STATIC_PODS, staticPodView } from './static-pods.ts'
-import { createWatchFailures, type WatchFailures } from './watch-failures.ts'
 import { createUnstartedJobs, type UnstartedJobs } from './unstarted-jobs.ts'
 import {
   jobView,
@@ -41,6 +40,7 @@ import {
   podView,
   sameNode,
 } from './views.ts'
+import { createWatchFailures, type WatchFailures } from './watch-failures.ts'
 
 export interface Caches {
   readonly plans: Store<PlanView>

@@ -1,7 +1,7 @@
 /** Finds the images in a pod that contain Drover's payload. */
-import { bundleIn } from '../../api/pods/bundle.ts'
-import { isOwnImage } from '../../api/plan/classify.ts'
 import { ANNOTATION_SUPERVISED } from '../../api/names.ts'
+import { isOwnImage } from '../../api/plan/classify.ts'
+import { bundleIn } from '../../api/pods/bundle.ts'
 import type { Pod } from '../../kube/objects/types.ts'
 import type { PayloadImage } from '../../rollout/reconcile/cluster-state.ts'
 

@@ -2,9 +2,6 @@
  * Reduces API objects to the fields that a decision needs. This runs while objects are parsed, so
  * only these fields are kept in memory.
  */
-import { decodePlan } from '../../api/plan/decode-plan.ts'
-import { RISK_BY_OPTION } from '../../api/releases/known-risks.ts'
-import { parseMemory } from '../../api/state/memory.ts'
 import {
   ANNOTATION_ATTEMPT,
   ANNOTATION_CLAIM,
@@ -12,15 +9,19 @@ import {
   ANNOTATION_HOLD,
   ANNOTATION_HOOK,
   ANNOTATION_MEMORY,
-  ANNOTATION_ROLLBACK,
   ANNOTATION_RECORD,
   ANNOTATION_RETRY,
-  planLabel,
+  ANNOTATION_ROLLBACK,
   COPY_CONTAINER,
+  planLabel,
 } from '../../api/names.ts'
-import { parsePayloadResult } from '../../api/pods/payload-result.ts'
-import type { PlanCondition } from '../../api/plan/plan.ts'
+import { decodePlan } from '../../api/plan/decode-plan.ts'
 import { decodeQueued } from '../../api/plan/queued.ts'
+import type { PlanCondition } from '../../api/plan/status.ts'
+import { parsePayloadResult } from '../../api/pods/payload-result.ts'
+import { parseProbeResult, PROBE_ROLE } from '../../api/pods/probe.ts'
+import { RISK_BY_OPTION } from '../../api/releases/known-risks.ts'
+import { parseMemory } from '../../api/state/memory.ts'
 import { parseRecord } from '../../api/state/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { lastErrorOf } from '../../base/log-excerpt.ts'
@@ -39,11 +40,10 @@ import {
 import { staticPodConfig } from '../../kube/objects/node-config.ts'
 import { nodeOptions, optionKey } from '../../kube/objects/node-options.ts'
 import type { ContainerStatus, Job, Namespace, Node, Pod } from '../../kube/objects/types.ts'
-import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/reconcile/cluster-state.ts'
-import { controllerImageIn, payloadImageIn } from './pod-images.ts'
-import { parseProbeResult, PROBE_ROLE } from '../../api/pods/probe.ts'
+import { isLabeledServer } from '../../rollout/reconcile/node.ts'
 import { isPullError } from '../../rollout/stages/jobs/check-verdict.ts'
+import { controllerImageIn, payloadImageIn } from './pod-images.ts'
 
 const milliseconds = (time: string | undefined): number | undefined =>
   time === undefined ? undefined : Date.parse(time)

@@ -2,9 +2,9 @@
 import { posix } from 'node:path'
 import * as z from 'zod'
 import type { Distribution } from '../../api/releases/version.ts'
-import type { ServiceRole } from './find-service.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import type { MachineProcess } from '../machine/processes.ts'
+import type { ServiceRole } from './find-service.ts'
 import type { Configuration } from './service-config.ts'
 
 export const datastoreSchema = z.discriminatedUnion('kind', [

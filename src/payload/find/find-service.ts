@@ -6,14 +6,6 @@ import { posix } from 'node:path'
 import type { Distribution } from '../../api/releases/version.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import {
-  type ServiceCommandLine,
-  type Configuration,
-  readConfiguration,
-  readUnit,
-  resolveUnitWords,
-  type Unit,
-} from './service-config.ts'
-import {
   environmentOf,
   listProcesses,
   type MachineProcess,
@@ -21,6 +13,14 @@ import {
   userOf,
 } from '../machine/processes.ts'
 import { Refusal } from '../refusal.ts'
+import {
+  type Configuration,
+  readConfiguration,
+  readUnit,
+  resolveUnitWords,
+  type ServiceCommandLine,
+  type Unit,
+} from './service-config.ts'
 
 export type ServiceRole = 'server' | 'agent'
 /**

@@ -3,9 +3,9 @@
  * image tarballs.
  */
 import type { Distribution } from '../../api/releases/version.ts'
-import { architectureOf } from './elf.ts'
 import type { Host } from '../machine/host.ts'
 import { Refusal } from '../refusal.ts'
+import { architectureOf } from './elf.ts'
 
 export interface ImageTarball {
   readonly path: string

@@ -6,9 +6,9 @@
 import type { Distribution } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import { severityOf, shortenLine } from '../../base/log-excerpt.ts'
-import type { ServiceRole } from './find-service.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import type { MachineProcess } from '../machine/processes.ts'
+import type { ServiceRole } from './find-service.ts'
 
 /** The pods that RKE2 starts first. Stored journals and fingerprints depend on this exact list. */
 export const FIRST_STATIC_PODS = ['etcd', 'kube-apiserver'] as const

@@ -4,12 +4,12 @@
  * (`compare_build_dates` in k3s-upgrade's scripts/upgrade.sh).
  */
 import { minorsBetween, type Version } from '../../api/releases/version.ts'
-import { checkOwners } from './file-permissions.ts'
 import type { Service } from '../find/find-service.ts'
+import type { PackagedRelease } from '../find/release.ts'
 import type { Host } from '../machine/host.ts'
 import type { Run } from '../options.ts'
 import { Refusal } from '../refusal.ts'
-import type { PackagedRelease } from '../find/release.ts'
+import { checkOwners } from './file-permissions.ts'
 
 /** The new binary unpacks itself first. */
 const KUBECTL_MS = 120_000

@@ -7,9 +7,9 @@ import { CGROUP_V1, crosses } from '../../api/releases/known-risks.ts'
 import type { Version } from '../../api/releases/version.ts'
 import type { Service } from '../find/find-service.ts'
 import type { MachineFiles } from '../machine/host.ts'
+import { readYamlEntries } from '../machine/yaml-file.ts'
 import { Refusal } from '../refusal.ts'
 import { KUBELET_HEADER, kubeletDropInFolder, kubeletDropIns } from './kubelet-drop-ins.ts'
-import { readYamlEntries } from '../machine/yaml-file.ts'
 
 /** The values that Go's strconv.ParseBool reads as false. */
 const FALSE = /^(?:0|f|F|false|False|FALSE)$/

@@ -1,18 +1,18 @@
 /** Finds an option in `kubelet-arg` or a similar setting on which the component would exit. */
 import { affects, isNewerThanKnown, RISK_BY_OPTION } from '../../api/releases/known-risks.ts'
 import { compareVersions, type Version } from '../../api/releases/version.ts'
+import { settingOf } from '../find/service-config.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { readYamlEntries } from '../machine/yaml-file.ts'
 import {
+  type ComponentFlag,
   type ConfiguredComponent,
   enabledComponents,
-  type ComponentFlag,
   flagsOf,
   LOG_FLAG,
 } from './component-args.ts'
 import { findComponent, type InstalledComponent } from './installed-component.ts'
 import { KNOWN_FLAGS, OLDEST_KNOWN_MINOR } from './known-flags.ts'
-import { settingOf } from '../find/service-config.ts'
 import { placeOfSetting, quotableName, type StartCheck, withPlace } from './start-check.ts'
 
 interface Rejection {

@@ -7,8 +7,8 @@ import { DISTRIBUTION_NAMES } from '../../api/releases/version.ts'
 import type { YamlProblem } from '../machine/yaml-file.ts'
 import {
   placeOfSetting,
-  runTrusted,
   quotableName,
+  runTrusted,
   type StartCheck,
   withPlace,
 } from './start-check.ts'

@@ -10,8 +10,8 @@ import {
 } from '../../api/releases/version.ts'
 import type { ServiceRole } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
-import { checkOwners } from './file-permissions.ts'
 import { Refusal } from '../refusal.ts'
+import { checkOwners } from './file-permissions.ts'
 
 const VERSION_MS = 30_000
 

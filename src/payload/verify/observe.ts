@@ -2,23 +2,23 @@
  * One observation of a service that is starting: how far it has come, and what is still missing.
  */
 import { runsExactly } from '../../api/releases/version.ts'
-import type { Baseline } from './baseline.ts'
 import { findServiceOf, type Service } from '../find/find-service.ts'
-import type { Host } from '../machine/host.ts'
-import type { Journal } from '../journal/journal.ts'
-import { type NodeReadiness, nodeReadiness } from './node-readiness.ts'
-import { podResponds } from './pod-probes.ts'
-import { identityOf, listProcesses, type MachineProcess } from '../machine/processes.ts'
-import { childrenOf } from '../swap/restart.ts'
 import { runsInstalledBinary } from '../find/running-binary.ts'
 import {
-  hasManifest,
-  LATE_PODS,
-  lagsBehindApiServer,
   FIRST_STATIC_PODS,
-  staticPodProcess,
+  hasManifest,
+  lagsBehindApiServer,
+  LATE_PODS,
   type StaticPod,
+  staticPodProcess,
 } from '../find/static-pods.ts'
+import type { Journal } from '../journal/journal.ts'
+import type { Host } from '../machine/host.ts'
+import { identityOf, listProcesses, type MachineProcess } from '../machine/processes.ts'
+import { childrenOf } from '../swap/restart.ts'
+import type { Baseline } from './baseline.ts'
+import { type NodeReadiness, nodeReadiness } from './node-readiness.ts'
+import { podResponds } from './pod-probes.ts'
 import { hasReportedReady, isUnitActive } from './unit-state.ts'
 
 export interface Expected {

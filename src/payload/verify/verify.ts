@@ -4,13 +4,13 @@
  */
 import { runsExactly } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
+import { failureCauseOf } from '../find/static-pods.ts'
 import type { Host } from '../machine/host.ts'
+import type { PayloadOptions } from '../options.ts'
 import { crashLoopDetector } from './crash-loops.ts'
 import { replacementDetector } from './intervention.ts'
 import { type Expected, type Observation, observe, SERVICE_CHECKS } from './observe.ts'
-import type { PayloadOptions } from '../options.ts'
 import { progressDetector } from './progress.ts'
-import { failureCauseOf } from '../find/static-pods.ts'
 
 export interface VerifyOptions
   extends Expected,

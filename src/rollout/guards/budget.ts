@@ -2,15 +2,15 @@
  * Limits how many nodes may be unavailable at once, for any reason: in the cluster, under a policy,
  * in a wave, and in a topology domain.
  */
-import type { PlanState } from '../../api/state/memory.ts'
 import { blocker, type Blocker } from '../../api/reasons/reasons.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { type IntOrPercent, limitOf, parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
+import type { ClusterState, NodeView } from '../reconcile/cluster-state.ts'
 import { isAvailable, isClaimed, recordOf } from '../reconcile/node.ts'
 import { isOrphaned } from '../reconcile/orphan.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { goesBack, hasReadyNode, type Rollout } from '../reconcile/rollout.ts'
-import type { ClusterState, NodeView } from '../reconcile/cluster-state.ts'
 import type { NodeGuard } from './guard.ts'
 import { overtakes } from './queue.ts'
 import { waveOf } from './waves.ts'

@@ -2,6 +2,10 @@
  * Keeps a server from a release whose charts would make Helm delete the user's objects. Nothing is
  * read unless the step crosses a row of the known CRDs, or returns to recorded ones.
  */
+import { ANNOTATION_ALLOW_CRD_LOSS } from '../../api/names.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import {
   type ChartChange,
   chartChanges,
@@ -11,11 +15,6 @@ import {
 import { crdHazardOf } from '../../api/releases/crd-hazard.ts'
 import { recordedChanges, type RecordedStepBack } from '../../api/releases/crd-inventory.ts'
 import { type CrdReport, crdReport, unreadableCrdsReport } from '../../api/releases/crd-report.ts'
-import { ANNOTATION_ALLOW_CRD_LOSS } from '../../api/names.ts'
-import type { Plan } from '../../api/plan/plan.ts'
-import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
-import { isSameVersion } from '../../api/policy/release.ts'
-import { parseRelease, rollbackRequestOf } from '../../api/state/rollback-request.ts'
 import {
   compareVersions,
   compareVersionTexts,
@@ -23,6 +22,7 @@ import {
   runsExactly,
   type Version,
 } from '../../api/releases/version.ts'
+import { parseRelease, rollbackRequestOf } from '../../api/state/rollback-request.ts'
 import { recordedCrds, releasesTriedOnServers } from '../history/crds.ts'
 import type { Fresh, NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent } from '../reconcile/events.ts'

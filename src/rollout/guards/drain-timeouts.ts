@@ -7,11 +7,11 @@ import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { DrainTimeoutRecord } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { limitOf } from '../../kube/objects/int-or-percent.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { nodeCount, upToThree } from '../reconcile/events.ts'
 import { hasCordonOfSuc, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 import {
   backoffMs,
   drainTimeoutOf,

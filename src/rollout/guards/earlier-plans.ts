@@ -2,11 +2,11 @@
 import { entrypointArgs, isOwnImage } from '../../api/plan/classify.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { compareToTarget, compareVersionTexts, parseCore } from '../../api/releases/version.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isTrustedApiServer } from '../reconcile/node.ts'
 import { isLongOffline } from '../reconcile/offline.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { PlanGuard } from './guard.ts'
 import { isKubeletTooOld, outdatedServer } from './skew.ts'
 

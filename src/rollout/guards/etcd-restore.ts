@@ -7,10 +7,10 @@
  * gives the member a new random name (k3s, `Reset` and `setName` in pkg/etcd/etcd.go; RKE2 uses the
  * same code). The name is otherwise kept in etcd's data directory.
  */
-import { toReleaseForm } from '../../api/releases/version.ts'
-import type { PlanState } from '../../api/state/memory.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
+import { toReleaseForm } from '../../api/releases/version.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { PlanGuard } from './guard.ts'

@@ -3,8 +3,8 @@
  * claimed. Snapshots are listed only when a policy asks for it.
  */
 import type { Plan } from '../../api/plan/plan.ts'
-import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { runsOwnPayload, skipsBackup } from '../../api/policy/supervision.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { runsExactly } from '../../api/releases/version.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'

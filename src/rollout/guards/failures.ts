@@ -7,11 +7,11 @@ import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { DrainTimeoutRecord, FailureRecord, PlanKey } from '../../api/state/record.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { nodeCount } from '../reconcile/events.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { isDone, type Rollout } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 
 const failedNodesOf = ({ plan, key, hash }: Rollout, reconcile: Reconcile): readonly NodeView[] =>
   plan.status.applying

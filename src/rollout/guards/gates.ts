@@ -4,17 +4,17 @@
  * A gate blocks when it cannot be evaluated or its last result is too old.
  */
 import type { GateCheck, GatePosition, GateSpec } from '../../api/policy/gates-and-hooks.ts'
-import { type EndedBy, type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { type Blocker, blocker, type EndedBy } from '../../api/reasons/reasons.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
+import type { Rules } from '../policy/rules.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { claimKey, isLeftBySuc, recordOf } from '../reconcile/node.ts'
+import type { GateSeen } from '../reconcile/questions.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { retryOf, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
-import type { GateSeen } from '../reconcile/questions.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
-import type { Rules } from '../policy/rules.ts'
 import { isRetryRequested } from './failures.ts'
 import type { PlanGuard } from './guard.ts'
 

@@ -3,9 +3,9 @@
  * `all-guards.ts` lists all guards.
  */
 import type { Blocker } from '../../api/reasons/reasons.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 
 export type PlanGuard = (rollout: Rollout, reconcile: Reconcile) => Blocker | undefined
 

@@ -4,10 +4,10 @@ import { parseCore, runsExactly } from '../../api/releases/version.ts'
 import { nodesAway } from '../health/add-on-faults.ts'
 import { apiServerVersions } from '../health/charts.ts'
 import {
+  componentsSummary,
   concerns,
   evaluateHealth,
   type HealthResult,
-  componentsSummary,
 } from '../health/cluster-health.ts'
 import type { ComponentFault } from '../health/evidence.ts'
 import { excusedIn } from '../health/excuses.ts'

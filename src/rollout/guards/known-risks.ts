@@ -1,4 +1,5 @@
 /** Applies the table of known risks to an upgrade. */
+import { blocker } from '../../api/reasons/reasons.ts'
 import {
   affects,
   crosses,
@@ -9,11 +10,10 @@ import {
   NEWEST_KNOWN,
   RISK_BY_OPTION,
 } from '../../api/releases/known-risks.ts'
-import { blocker } from '../../api/reasons/reasons.ts'
-import { parseRelease } from '../../api/state/rollback-request.ts'
 import { type CoreVersion, minorName, parseCore, type Version } from '../../api/releases/version.ts'
+import { parseRelease } from '../../api/state/rollback-request.ts'
 import { groupedBy } from '../../base/cached.ts'
-import { optionKey, optionText, type KubernetesProgram } from '../../kube/objects/node-options.ts'
+import { type KubernetesProgram, optionKey, optionText } from '../../kube/objects/node-options.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent, upToThree } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

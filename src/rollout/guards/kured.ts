@@ -4,20 +4,20 @@
  * while nodes of the Plan are in progress. Drover's lock names no real node, because kured
  * uncordons a node that it finds in the lock when it starts.
  */
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import {
-  type LockEntry,
   isOwnLockEntry,
   KURED_TTL_MS,
+  type LockEntry,
   ownLockID,
   parseLockEntries,
 } from '../../api/state/kured-lock.ts'
-import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { ClusterState } from '../reconcile/cluster-state.ts'
 import { isClaimed, recordOf } from '../reconcile/node.ts'
 import { isOrphaned } from '../reconcile/orphan.ts'
+import type { KuredView } from '../reconcile/questions.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
-import type { KuredView } from '../reconcile/questions.ts'
-import type { ClusterState } from '../reconcile/cluster-state.ts'
 import type { NodeGuard } from './guard.ts'
 import { requireUsablePolicy } from './plan-eligibility.ts'
 

@@ -3,17 +3,17 @@
  * probed again before the agents start, against its result from before the rollout.
  */
 import { knownProbeChecks, type PlanProbe } from '../../api/pods/probe.ts'
-import { blocker } from '../../api/reasons/reasons.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
 import { runsExactly } from '../../api/releases/version.ts'
-import type { PlanGuard } from './guard.ts'
-import { requireClusterHealthy } from './health.ts'
+import { verifyNetwork, wantsProbe } from '../probe/evaluate.ts'
+import { storedProbeOf } from '../probe/plan-state.ts'
 import { isLabeledServer, isServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { retryOf, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import { isReached, stampNow } from '../reconcile/stamps.ts'
-import { verifyNetwork, wantsProbe } from '../probe/evaluate.ts'
-import { storedProbeOf } from '../probe/plan-state.ts'
+import type { PlanGuard } from './guard.ts'
+import { requireClusterHealthy } from './health.ts'
 
 /** A failed probe is repeated after this long, so that a repair needs no command. */
 const REPEAT_MS = 300_000

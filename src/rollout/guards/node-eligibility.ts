@@ -9,18 +9,18 @@ import { type TaintOutlook, taintOutlook, untoleratedTaints } from '../../kube/o
 import type { Taint } from '../../kube/objects/types.ts'
 import { applyJobName, nodePart } from '../../suc/names.ts'
 import { tolerationsOf } from '../../suc/pod.ts'
-import { isNodeOnHold, recordOf } from '../reconcile/node.ts'
-import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { JobView, NodeView, ClusterState } from '../reconcile/cluster-state.ts'
+import type { ClusterState, JobView, NodeView } from '../reconcile/cluster-state.ts'
 import {
   DISK_PRESSURE_TAINT,
   diskPressureNote,
   hasCriticalPods,
   hasDiskPressure,
 } from '../reconcile/disk-pressure.ts'
+import { isNodeOnHold, recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { releaseToUndo, type Rollout } from '../reconcile/rollout.ts'
 import { planOfPods, repairsUnready } from '../reconcile/unready.ts'
 import { needsManualRetry } from './failures.ts'
-import { releaseToUndo, type Rollout } from '../reconcile/rollout.ts'
 import { type NodeGuard, reasonGiven } from './guard.ts'
 import { overtakes } from './queue.ts'
 

@@ -4,12 +4,12 @@
  */
 import { LABEL_NODE } from '../../api/names.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
+import type { JobView, NodeView } from '../reconcile/cluster-state.ts'
 import { isActive, isOver } from '../reconcile/job.ts'
 import { isListedForAdoption, isServer, recordOf } from '../reconcile/node.ts'
 import { orphanWait } from '../reconcile/orphan.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import type { JobView, NodeView } from '../reconcile/cluster-state.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
 
 /**

@@ -2,23 +2,23 @@
  * Guards for a whole Plan, run once per reconcile. A blocked Plan claims no nodes, but upgrades
  * that have started continue.
  */
-import { isAborted } from '../../api/state/abort.ts'
-import { faultText } from '../../api/schema/fault.ts'
 import {
-  LABEL_RANCHER_DISABLE,
   ANNOTATION_ABORT,
   ANNOTATION_PAUSED,
   ANNOTATION_POLICY,
+  LABEL_RANCHER_DISABLE,
 } from '../../api/names.ts'
 import { isSystemAgentPlan } from '../../api/plan/rancher.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
-import { durationFix } from '../../api/schema/suggest.ts'
 import { isKnownMismatch } from '../../api/releases/version.ts'
+import { faultText } from '../../api/schema/fault.ts'
+import { durationFix } from '../../api/schema/suggest.ts'
+import { isAborted } from '../../api/state/abort.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { drainTimeoutMs } from '../../suc/drain.ts'
 import { specFaults } from '../../suc/validate.ts'
-import { hasCompleteCondition, type Rollout } from '../reconcile/rollout.ts'
 import type { ReadRefusal } from '../reconcile/cluster-state.ts'
+import { hasCompleteCondition, type Rollout } from '../reconcile/rollout.ts'
 import { type PlanGuard, reasonGiven } from './guard.ts'
 import { requireWavesFit } from './waves.ts'
 

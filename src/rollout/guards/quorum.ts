@@ -2,13 +2,13 @@
  * Protects the control plane: etcd must keep a majority of healthy members without the node, and
  * servers are upgraded one at a time, each only while the control planes of the others are Ready.
  */
-import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { runsOwnPayload } from '../../api/policy/supervision.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { componentDown, componentsOf } from '../reconcile/control-plane.ts'
 import { hasRoleLabel, isServer, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 import { knownObstacle, wantsSupervision } from '../supervision/obstacles.ts'
 import { needsManualRetry } from './failures.ts'
 import type { NodeGuard } from './guard.ts'

@@ -2,8 +2,8 @@
 import { LABEL_RANCHER_UPGRADE } from '../../api/names.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
 import { upToFive } from '../../base/text.ts'
-import { unfinishedOf } from '../reconcile/rollout.ts'
 import { nodesAwaitingLabel } from '../plans/rancher-labels.ts'
+import { unfinishedOf } from '../reconcile/rollout.ts'
 import type { PlanGuard } from './guard.ts'
 
 /** Rancher labels a node when its Node changes, which a kubelet causes every five minutes. */

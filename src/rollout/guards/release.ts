@@ -1,6 +1,6 @@
 /** Keeps a Plan from installing a release that is withdrawn, blocked, or not old enough. */
-import { blocker } from '../../api/reasons/reasons.ts'
 import { isBlocked } from '../../api/policy/release.ts'
+import { blocker } from '../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { startedVersion } from '../plans/peers.ts'

@@ -1,8 +1,8 @@
 /** The order of a restart, and its end at the first failure. */
 import { isDeepStrictEqual } from 'node:util'
+import { blocker } from '../../api/reasons/reasons.ts'
 import { isAborted } from '../../api/state/abort.ts'
 import type { PlanState } from '../../api/state/memory.ts'
-import { blocker } from '../../api/reasons/reasons.ts'
 import { isRestartPlan, RESTART_PLAN } from '../../api/state/restart.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

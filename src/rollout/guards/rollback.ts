@@ -1,13 +1,13 @@
 /** Decides whether a node can take the step back that drover.io/rollback requests. */
-import { includesEtcd36 } from '../../api/releases/etcd-version.ts'
 import { ANNOTATION_ALLOW_VERSION } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
-import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
-import { whyOnlyRestore } from '../../api/releases/reversibility.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
-import { releaseUndoneBy, type RollbackStep } from '../../api/state/rollback-request.ts'
 import { runsStockScript } from '../../api/policy/supervision.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { includesEtcd36 } from '../../api/releases/etcd-version.ts'
+import { whyOnlyRestore } from '../../api/releases/reversibility.ts'
 import { parseCore, parseVersion, type Version } from '../../api/releases/version.ts'
+import { releaseUndoneBy, type RollbackStep } from '../../api/state/rollback-request.ts'
 import { hasClusterRun } from '../history/cluster-rollouts.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import {

@@ -5,14 +5,15 @@
  */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import {
-  type CoreVersion,
   compareReleases,
+  type CoreVersion,
   minorsBetween,
   parseCore,
   toReleaseForm,
 } from '../../api/releases/version.ts'
 import { getOrSet } from '../../base/cached.ts'
 import { upToFive } from '../../base/text.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent } from '../reconcile/events.ts'
 import {
   isLabeledServer,
@@ -24,7 +25,6 @@ import {
 import { isLongOffline, LONG_OFFLINE_DAYS } from '../reconcile/offline.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 
 /**
  * Returns the blocker for a server whose upgrade would leave another API server or a kubelet too

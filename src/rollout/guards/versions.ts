@@ -3,20 +3,20 @@
  * etcd 3.5.26 before etcd 3.6.
  */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { etcdProblem, etcdRemedy, skippedEtcd } from '../../api/releases/etcd-version.ts'
 import {
   compareToTarget,
   minorsBetween,
-  toTagForm,
   parseCore,
   parseVersion,
   toReleaseForm,
+  toTagForm,
 } from '../../api/releases/version.ts'
-import { etcdProblem, etcdRemedy, skippedEtcd } from '../../api/releases/etcd-version.ts'
 import { plural } from '../../base/text.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, isServer, recordOf, runsRole } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { goesBack, type Rollout } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { NodeGuard } from './guard.ts'
 import { requireWayBack } from './rollback.ts'
 import { outdatedServer, overrideFor, requireSupportedSkew } from './skew.ts'

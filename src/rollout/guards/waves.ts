@@ -4,16 +4,17 @@
  * required, is approved. Nodes in no wave come last. In a wave with a size, other nodes replace
  * members that are gone.
  */
-import { bytesOfNames, type PlanState, bytesAvailableForNames } from '../../api/state/memory.ts'
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
 import type { WaveSpec } from '../../api/policy/policy.ts'
 import { blocker, type Blocker } from '../../api/reasons/reasons.ts'
 import { compareToTarget } from '../../api/releases/version.ts'
+import { bytesAvailableForNames, bytesOfNames, type PlanState } from '../../api/state/memory.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import {
@@ -23,12 +24,11 @@ import {
   type Rollout,
   unfinishedOf,
 } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 import { stampNow, wallOf } from '../reconcile/stamps.ts'
 import { repairsUnready } from '../reconcile/unready.ts'
 import { isQuarantined, occupiesSlotAfterFailure } from './failures.ts'
-import type { NodeGuard, PlanGuard } from './guard.ts'
 import { hasWaveEnd, waveEndBlockers } from './gates.ts'
+import type { NodeGuard, PlanGuard } from './guard.ts'
 import { waitsForServers } from './versions.ts'
 
 type Waves = NonNullable<PlanState['waves']>

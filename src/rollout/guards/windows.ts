@@ -4,14 +4,14 @@ import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { isInside, nextOpening, parseWindow } from '../../suc/window.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
 import { type Calendar, opening } from '../policy/calendar.ts'
 import {
-  type Openings,
-  openingFrom,
-  openingsOf,
   firstLongEnoughOpening,
+  openingFrom,
+  type Openings,
+  openingsOf,
 } from '../policy/openings.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
 import type { PlanGuard } from './guard.ts'
 
 /** An urgent release ignores the windows, but not the exclusions. */

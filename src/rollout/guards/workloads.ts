@@ -1,7 +1,7 @@
 /** No further node is claimed while the workloads that earlier drains have moved do not work. */
+import { FAILING_WORKLOADS, WORKLOADS_FAILING_MS } from '../../api/policy/workloads.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
 import { runsExactly } from '../../api/releases/version.ts'
-import { FAILING_WORKLOADS, WORKLOADS_FAILING_MS } from '../../api/policy/workloads.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import { allMoves } from '../workloads/moves.ts'

@@ -4,8 +4,8 @@
  * release's own Kubernetes version (rke2, charts/build-chart.sh), and K3s's are served by the API
  * server (k3s, manifests/traefik.yaml).
  */
-import type { HealthRecord } from '../../api/state/memory.ts'
 import { compareVersionTexts, parseVersion } from '../../api/releases/version.ts'
+import type { HealthRecord } from '../../api/state/memory.ts'
 import type { Moment } from '../reconcile/cluster-state.ts'
 import { isTrustedApiServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

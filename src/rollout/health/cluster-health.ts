@@ -1,24 +1,24 @@
 /** Evaluates the health of the cluster. The result is the same for all Plans. */
+import type { MissingWorkload } from '../../api/plan/status.ts'
 import type { HealthRecord } from '../../api/state/memory.ts'
-import type { MissingWorkload } from '../../api/plan/plan.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { addOnFaults, trackProviders } from './add-on-faults.ts'
 import { withBaseline, withCompletedBaseline } from './baseline.ts'
 import { awaitCharts, chartWaitOf, firstUsefulRead } from './charts.ts'
-import { evidenceOf, type ComponentFault, keepEvidence, recentFailures } from './evidence.ts'
+import { type ComponentFault, evidenceOf, keepEvidence, recentFailures } from './evidence.ts'
 import { isAddOn, isGate, isIgnored, nodeNameOf } from './ids.ts'
 import { lostAgentFaults } from './lost-agents.ts'
 import { isBeingUpgraded, nodeFaults } from './node-faults.ts'
 import { findNotReturned } from './not-returned.ts'
-import { type AddOns, includes, ADD_ON_POLL_MS, readAddOns } from './read-add-ons.ts'
+import { ADD_ON_POLL_MS, type AddOns, includes, readAddOns } from './read-add-ons.ts'
 import { listed, revised, storedRecord } from './record.ts'
 import { type Component, type Evidence, nextComponentState, type StoredState } from './states.ts'
 import { hasQualified, soakOf } from './stored-soak.ts'
 import {
   addOnWatchersOf,
-  wasRecentlyActive,
   isProtectedRolloutPending,
+  wasRecentlyActive,
   type Watcher,
   watchersOf,
 } from './watch.ts'

@@ -2,8 +2,8 @@
  * The workloads of any namespace that lack more pods than before the rollout. Tenants control
  * them, so they are no components and revoke no version.
  */
+import type { MissingWorkload } from '../../api/plan/status.ts'
 import type { HealthRecord } from '../../api/state/memory.ts'
-import type { MissingWorkload } from '../../api/plan/plan.ts'
 import { firstIf } from '../../base/order.ts'
 import type { AddOnFault, AddOnReport } from '../reconcile/add-ons.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -11,7 +11,7 @@ import { increaseOf, missingPods } from './add-on-faults.ts'
 import { idOf, shortDigest } from './ids.ts'
 import { isBeingUpgraded } from './node-faults.ts'
 import type { ReadAddOns } from './read-add-ons.ts'
-import { addOnWatchersOf, wasRecentlyActive, kubernetesPlansOf } from './watch.ts'
+import { addOnWatchersOf, kubernetesPlansOf, wasRecentlyActive } from './watch.ts'
 
 /** About 7 KB. */
 const MAX_RECORDED = 500

@@ -1,7 +1,7 @@
 /** What the cluster's health means for one Plan: Healthy, Degraded or Unknown, and what it accepts. */
 import type { HealthState } from '../../api/state/memory.ts'
 import { upToFive } from '../../base/text.ts'
-import { type HealthResult, componentsSummary } from './cluster-health.ts'
+import { componentsSummary, type HealthResult } from './cluster-health.ts'
 import { aliasOf, excusesFor } from './excuses.ts'
 import { isAddOn, isChart, NEW_CHARTS, nodeNameOf } from './ids.ts'
 import { type AddOns, isPending } from './read-add-ons.ts'

@@ -1,7 +1,7 @@
 /** What a record says about the nodes before the rollout. Its size does not grow with the agents. */
 import { createHash } from 'node:crypto'
-import { type AgentsRecord, OTHER_VERSIONS, type RolloutDetails } from '../../api/state/history.ts'
 import { runsExactly } from '../../api/releases/version.ts'
+import { type AgentsRecord, OTHER_VERSIONS, type RolloutDetails } from '../../api/state/history.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

@@ -1,14 +1,14 @@
 /** Decides when a Plan's rollout begins, and makes its record. */
+import { COMMAND_FIELD_MANAGER } from '../../api/names.ts'
+import { isSameVersion } from '../../api/policy/release.ts'
+import { compareVersionTexts, toReleaseForm } from '../../api/releases/version.ts'
 import {
   type RolloutDetails,
   type RolloutRecord,
   type ServerRecord,
   storedHistoryOf,
 } from '../../api/state/history.ts'
-import { COMMAND_FIELD_MANAGER } from '../../api/names.ts'
 import { releasesLeftBy } from '../../api/state/record.ts'
-import { isSameVersion } from '../../api/policy/release.ts'
-import { compareVersionTexts, toReleaseForm } from '../../api/releases/version.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

@@ -1,7 +1,7 @@
 /** Joins the records of all Plans into the rollouts of the cluster. */
-import type { RolloutRecord, ServerRecord } from '../../api/state/history.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { runsExactly, type Version } from '../../api/releases/version.ts'
+import type { RolloutRecord, ServerRecord } from '../../api/state/history.ts'
 import { groupedBy } from '../../base/cached.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isCurrentServer } from './before.ts'

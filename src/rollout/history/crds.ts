@@ -2,11 +2,11 @@
  * Records the bundled CRDs before the first server leaves a release. Each release is recorded once:
  * after a rollback, the newer charts may still be installed.
  */
-import type { ReleaseCrds } from '../../api/releases/crd-inventory.ts'
-import { type PlanHistory, type RolloutRecord, storedHistoryOf } from '../../api/state/history.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
-import { parseRelease } from '../../api/state/rollback-request.ts'
+import type { ReleaseCrds } from '../../api/releases/crd-inventory.ts'
 import { compareVersions, parseVersion } from '../../api/releases/version.ts'
+import { type PlanHistory, type RolloutRecord, storedHistoryOf } from '../../api/state/history.ts'
+import { parseRelease } from '../../api/state/rollback-request.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf } from '../reconcile/node.ts'
 import { questionKey } from '../reconcile/questions.ts'

@@ -2,6 +2,7 @@
  * Completes a record from the node records. Each fact stays there for several reconciles, so a
  * write that is lost is made up for.
  */
+import { runsOwnPayload } from '../../api/policy/supervision.ts'
 import type {
   AgentsRecord,
   RecordedFailure,
@@ -14,7 +15,6 @@ import {
   releasesLeftBy,
   type Work,
 } from '../../api/state/record.ts'
-import { runsOwnPayload } from '../../api/policy/supervision.ts'
 import { formatTime } from '../../base/clock.ts'
 import { shortenLine } from '../../base/log-excerpt.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

@@ -2,17 +2,18 @@
  * Releases before the record left only `status.history` and the node records. This turns them into
  * records, once for all readers. What they do not show stays unknown.
  */
+import type { Plan } from '../../api/plan/plan.ts'
+import type { NodeUpgrade } from '../../api/plan/status.ts'
+import { runsOwnPayload, SUPERVISED } from '../../api/policy/supervision.ts'
+import { compareVersionTexts, toReleaseForm } from '../../api/releases/version.ts'
 import {
   type RolloutDetails,
   type RolloutRecord,
   type ServerRecord,
   storedHistoryOf,
 } from '../../api/state/history.ts'
-import type { NodeUpgrade, Plan } from '../../api/plan/plan.ts'
 import { machineStateOf } from '../../api/state/record.ts'
 import { parseRelease } from '../../api/state/rollback-request.ts'
-import { runsOwnPayload, SUPERVISED } from '../../api/policy/supervision.ts'
-import { compareVersionTexts, toReleaseForm } from '../../api/releases/version.ts'
 import { selectNodes } from '../plans/node-selector.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'

@@ -1,6 +1,6 @@
 /** Reads the pods that have checked a node for images. They hold the results. */
-import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
 import { LABEL_IMAGE_ATTEMPT, LABEL_IMAGE_LIST, LABEL_ROLE } from '../../api/names.ts'
+import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { bounded } from '../../base/plain-text.ts'
 import type { NodeView, PodView } from '../reconcile/cluster-state.ts'

@@ -1,12 +1,12 @@
 /** Checks all nodes for the images of a release. */
-import type { PassedImageCheck } from '../../api/state/image-list.ts'
 import { LABEL_IMAGE_LIST } from '../../api/names.ts'
+import type { PassedImageCheck } from '../../api/state/image-list.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isNodeOnHold } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { knownObstacle } from '../supervision/obstacles.ts'
 import { attemptsOn, imagePods } from './attempts.ts'
-import { type CheckRun, checkImagesOn } from './check-node.ts'
+import { checkImagesOn, type CheckRun } from './check-node.ts'
 import { type CheckedNode, nodesToCheck } from './wanted.ts'
 
 /** With so many, the image is probably missing everywhere, and further nodes add nothing. */

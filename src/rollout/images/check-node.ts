@@ -4,7 +4,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { planObstacle } from '../supervision/obstacles.ts'
 import { payloadImageOf } from '../supervision/payload-image.ts'
-import { type ImageAttempt, attemptsOn, resultOf } from './attempts.ts'
+import { attemptsOn, type ImageAttempt, resultOf } from './attempts.ts'
 import { imageCheckPod, imagePodName } from './pod.ts'
 import { type CheckedNode, type ImageCheck, nodesToCheck } from './wanted.ts'
 

@@ -1,7 +1,7 @@
 /** What stays of a check for images: its pods while they matter, and its result in the Plan. */
+import { runsExactly } from '../../api/releases/version.ts'
 import { isAborted } from '../../api/state/abort.ts'
 import type { PassedImageCheck } from '../../api/state/image-list.ts'
-import { runsExactly } from '../../api/releases/version.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, wouldInstall } from '../reconcile/rollout.ts'

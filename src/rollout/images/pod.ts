@@ -1,7 +1,5 @@
 /** The pod that asks a node's containerd for the images of a release. */
 import { createHash } from 'node:crypto'
-import { UNPRIVILEGED, withBundle } from '../../api/pods/bundle.ts'
-import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
 import {
   LABEL_CONTROLLER,
   LABEL_IMAGE_ATTEMPT,
@@ -9,7 +7,9 @@ import {
   LABEL_OUR_PLAN,
   LABEL_ROLE,
 } from '../../api/names.ts'
+import { UNPRIVILEGED, withBundle } from '../../api/pods/bundle.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
+import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
 import type { Settings } from '../../base/settings.ts'
 import { imageBasename, withDefaultTag } from '../../kube/objects/image.ts'
 import type { Container, Pod, PodSpec } from '../../kube/objects/types.ts'

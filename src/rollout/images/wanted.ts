@@ -1,7 +1,7 @@
 /** Finds the image list that applies to a Plan, and the nodes that need its images. */
-import { imageListId, type PassedImageCheck, parseImageList } from '../../api/state/image-list.ts'
 import { ANNOTATION_IMAGES } from '../../api/names.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
+import { imageListId, parseImageList, type PassedImageCheck } from '../../api/state/image-list.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

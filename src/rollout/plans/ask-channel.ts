@@ -1,5 +1,4 @@
 /** Asks a Plan's release channel, and the channels of single minor versions on the same server. */
-import type { Track } from '../../api/state/memory.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import {
   type Distribution,
@@ -9,6 +8,7 @@ import {
   toReleaseForm,
   type Version,
 } from '../../api/releases/version.ts'
+import type { Track } from '../../api/state/memory.ts'
 import { upToFive } from '../../base/text.ts'
 import { withoutPassword } from '../../base/url.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

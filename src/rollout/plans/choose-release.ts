@@ -4,11 +4,11 @@
  * current release.
  */
 import { createHash } from 'node:crypto'
-import type { Sighting } from '../../api/state/memory.ts'
 import { planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { isBlocked, isSameVersion, type ReleaseSpec } from '../../api/policy/release.ts'
 import { compareToTarget, isKubernetesVersion } from '../../api/releases/version.ts'
+import type { Sighting } from '../../api/state/memory.ts'
 import { soakOf } from '../health/stored-soak.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

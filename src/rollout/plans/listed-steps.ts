@@ -3,19 +3,11 @@
  * at the same step: the first that the namespace's Plans have not all finished. That follows from
  * the nodes and the slots, so nothing is stored.
  */
-import { isAborted } from '../../api/state/abort.ts'
-import { classify } from '../../api/plan/classify.ts'
 import { planLabel } from '../../api/names.ts'
+import { classify } from '../../api/plan/classify.ts'
 import type { Plan } from '../../api/plan/plan.ts'
-import type { PlanKey } from '../../api/state/record.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { revisionWithImage } from '../../api/releases/revisions.ts'
-import {
-  canFollow,
-  hasListedSteps,
-  pathOf,
-  type PathRelease,
-} from '../../api/state/upgrade-path.ts'
 import {
   compareToTarget,
   compareVersionTexts,
@@ -25,6 +17,14 @@ import {
   toTagForm,
   type Version,
 } from '../../api/releases/version.ts'
+import { isAborted } from '../../api/state/abort.ts'
+import type { PlanKey } from '../../api/state/record.ts'
+import {
+  canFollow,
+  hasListedSteps,
+  pathOf,
+  type PathRelease,
+} from '../../api/state/upgrade-path.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -1,6 +1,6 @@
 /** Finds the nodes that a Plan's `nodeSelector` matches. */
-import { isKnownImage } from '../../api/plan/classify.ts'
 import { planLabel } from '../../api/names.ts'
+import { isKnownImage } from '../../api/plan/classify.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { isRestartPlan, restartMarkOf, restartRequestOf } from '../../api/state/restart.ts'
 import { cachedByObject } from '../../base/cached.ts'

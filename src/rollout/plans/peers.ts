@@ -2,9 +2,9 @@
  * Plans that follow the same channel, such as one for the servers and one for the agents, are peers.
  * They install one release together, so what one of them has begun binds the others.
  */
-import type { PlanState } from '../../api/state/memory.ts'
 import { planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import { recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -1,9 +1,9 @@
 /** Finds the nodes that one of Rancher's upgrade Plans will select, but does not select yet. */
 import { LABEL_RANCHER_UPGRADE } from '../../api/names.ts'
 import { compareToTarget } from '../../api/releases/version.ts'
-import { selectNodes } from './node-selector.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
+import { selectNodes } from './node-selector.ts'
 
 /** The names of the old nodes that lack only Rancher's label. */
 export function nodesAwaitingLabel(

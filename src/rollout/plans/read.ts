@@ -2,21 +2,24 @@
  * Reads each Plan: whether it is valid, and its version, hash and nodes. These are derived in every
  * reconcile and never stored.
  */
-import { classify } from '../../api/plan/classify.ts'
-import type { PlanState } from '../../api/state/memory.ts'
 import { planLabel } from '../../api/names.ts'
+import { classify } from '../../api/plan/classify.ts'
 import type { Plan } from '../../api/plan/plan.ts'
-import type { PlanKey } from '../../api/state/record.ts'
-import { hasReleaseRules, isSameVersion, type StartRequest } from '../../api/policy/release.ts'
-import { type RollbackRequest, rollbackRequestError } from '../../api/state/rollback-request.ts'
-import { restartRequestError } from '../../api/state/restart.ts'
-import { pathError } from '../../api/state/upgrade-path.ts'
 import { scriptsIn } from '../../api/plan/secret-scripts.ts'
+import { hasReleaseRules, isSameVersion, type StartRequest } from '../../api/policy/release.ts'
+import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanKey } from '../../api/state/record.ts'
+import { restartRequestError } from '../../api/state/restart.ts'
+import { type RollbackRequest, rollbackRequestError } from '../../api/state/rollback-request.ts'
+import { pathError } from '../../api/state/upgrade-path.ts'
 import { messageOf } from '../../base/errors.ts'
 import { compileLabelSelector, makeRequirement } from '../../kube/objects/selector.ts'
 import type { Secret } from '../../kube/objects/types.ts'
 import { latestHash } from '../../suc/hash.ts'
 import { validatePlan } from '../../suc/validate.ts'
+import { rollbackRules } from '../policy/rollback-rules.ts'
+import type { Rules } from '../policy/rules.ts'
+import type { PlanView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import {
   type Rollout,
@@ -24,11 +27,8 @@ import {
   targetOf,
   type VersionProblem,
 } from '../reconcile/rollout.ts'
-import type { PlanView } from '../reconcile/cluster-state.ts'
-import { rollbackRules } from '../policy/rollback-rules.ts'
-import type { Rules } from '../policy/rules.ts'
 import { selectedBy } from './node-selector.ts'
-import { rollbackPhaseOf, rollbackInProgress, withRollbackTracked } from './rollback.ts'
+import { rollbackInProgress, rollbackPhaseOf, withRollbackTracked } from './rollback.ts'
 import { openRequest, withRequestTracked } from './start-request.ts'
 import type { Goal } from './stepping.ts'
 import { isVerifiedByKubelet, resolveVersion } from './target-version.ts'

@@ -3,19 +3,19 @@
  * state, and chooses one of them.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { asStored, type ChannelState, type PlanState, type Track } from '../../api/state/memory.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { minorName, parseCore, parseVersion, toReleaseForm } from '../../api/releases/version.ts'
+import { asStored, type ChannelState, type PlanState, type Track } from '../../api/state/memory.ts'
 import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { cannotResolve, type Release } from '../reconcile/rollout.ts'
-import { stampNow, correctedStamp } from '../reconcile/stamps.ts'
-import { type Asked, askChannel, askStep } from './ask-channel.ts'
+import { correctedStamp, stampNow } from '../reconcile/stamps.ts'
+import { askChannel, type Asked, askStep } from './ask-channel.ts'
 import { chooseRelease, isUrgent, releaseOf, soakEndFor, type Terms } from './choose-release.ts'
 import { selectedBy } from './node-selector.ts'
 import { type Peer, peersOn, startedVersion } from './peers.ts'
-import { isLower, trimmed, considerSighting, withSighting, withWithdrawn } from './sightings.ts'
+import { considerSighting, isLower, trimmed, withSighting, withWithdrawn } from './sightings.ts'
 import type { Goal } from './stepping.ts'
 
 /** How many channels of intermediate minor versions are followed at once. */

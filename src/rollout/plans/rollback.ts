@@ -7,19 +7,19 @@
  *   Urgent, Lapsed → Served  every Plan that rolls back this step is done with it
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { PlanState } from '../../api/state/memory.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
+import { compareToTarget, compareVersionTexts, toTagForm } from '../../api/releases/version.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import {
   isSameStep,
   type RollbackRequest,
   rollbackRequestOf,
 } from '../../api/state/rollback-request.ts'
-import { compareToTarget, compareVersionTexts, toTagForm } from '../../api/releases/version.ts'
 import type { NodeView, PlanView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasCompleteCondition, releaseToUndo } from '../reconcile/rollout.ts'
-import { isReached, stampNow, correctedStamp } from '../reconcile/stamps.ts'
+import { correctedStamp, isReached, stampNow } from '../reconcile/stamps.ts'
 import { selectedBy } from './node-selector.ts'
 import { URGENT_MS } from './start-request.ts'
 import type { Goal } from './stepping.ts'

@@ -1,9 +1,9 @@
 /** Keeps track of one channel: which releases it has returned, since when, and which it withdrew. */
 import semverCompare from 'semver/functions/compare.js'
 import semverValid from 'semver/functions/valid.js'
-import type { Sighting, Track } from '../../api/state/memory.ts'
 import { isBlocked } from '../../api/policy/release.ts'
 import { compareVersionTexts, isKubernetesVersion } from '../../api/releases/version.ts'
+import type { Sighting, Track } from '../../api/state/memory.ts'
 
 /** Longest list of releases of one channel. */
 const MAX_SIGHTINGS = 12

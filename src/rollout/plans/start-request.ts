@@ -3,7 +3,6 @@
  * once: when its rollout is over, the persisted state records the request as served.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { PlanState } from '../../api/state/memory.ts'
 import { ANNOTATION_START } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import {
@@ -12,9 +11,10 @@ import {
   parseStartRequest,
   type StartRequest,
 } from '../../api/policy/release.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasCompleteCondition } from '../reconcile/rollout.ts'
-import { isReached, stampNow, correctedStamp } from '../reconcile/stamps.ts'
+import { correctedStamp, isReached, stampNow } from '../reconcile/stamps.ts'
 
 /** How long a request skips the windows. One that was stuck for days would be a surprise. */
 export const URGENT_MS = 24 * 3_600_000

@@ -5,21 +5,22 @@
  * continue. A step stays in the persisted state until all nodes of the Plan have reached it. Nodes
  * that have been offline for long are left behind. guards/skew.ts applies to each step.
  */
-import type { PlanState } from '../../api/state/memory.ts'
 import type { Plan } from '../../api/plan/plan.ts'
+import { isBlocked, type ReleaseSpec } from '../../api/policy/release.ts'
+import { prepares, preparingReleases, skippedEtcd } from '../../api/releases/etcd-version.ts'
 import { revisionWithImage } from '../../api/releases/revisions.ts'
 import {
   compareToTarget,
   compareVersions,
   minorName,
   minorsBetween,
-  toTagForm,
   parseCore,
   parseVersion,
+  toTagForm,
   type Version,
 } from '../../api/releases/version.ts'
-import { prepares, preparingReleases, skippedEtcd } from '../../api/releases/etcd-version.ts'
-import { isBlocked, type ReleaseSpec } from '../../api/policy/release.ts'
+import type { PlanState } from '../../api/state/memory.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, isTrustedApiServer } from '../reconcile/node.ts'
 import { isLongOffline } from '../reconcile/offline.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -29,7 +30,6 @@ import {
   type Stepping,
   type VersionProblem,
 } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 import { askStep } from './ask-channel.ts'
 import { isUsable } from './choose-release.ts'
 import { revisionFacts } from './revision-facts.ts'

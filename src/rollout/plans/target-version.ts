@@ -4,13 +4,13 @@
  */
 import { classify } from '../../api/plan/classify.ts'
 import type { Plan } from '../../api/plan/plan.ts'
-import { pathOf } from '../../api/state/upgrade-path.ts'
 import {
   compareToTarget,
   isKubernetesVersion,
   toTagForm,
   type Version,
 } from '../../api/releases/version.ts'
+import { pathOf } from '../../api/state/upgrade-path.ts'
 import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

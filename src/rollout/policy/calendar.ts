@@ -2,8 +2,8 @@
  * When a policy allows upgrades to start: windows that cron expressions open, and exclusions that
  * override them.
  */
-import { type Fault, faultAt, faultText, useValue } from '../../api/schema/fault.ts'
 import type { ExclusionSpec, WindowSpec } from '../../api/policy/policy.ts'
+import { type Fault, faultAt, faultText, useValue } from '../../api/schema/fault.ts'
 import { suggestCron, suggestZone } from '../../api/schema/suggest-schedule.ts'
 import { type Cron, lastOccurrence, nextOccurrence, parseCron } from '../../kube/objects/cron.ts'
 import { withStandardNames } from '../../kube/objects/cron-names.ts'

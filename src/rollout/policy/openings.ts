@@ -2,8 +2,8 @@
  * When upgrades of a Plan may start, and for how long: its own window combined with the calendar of
  * its policy.
  */
-import type { TimeWindowSpec } from '../../api/plan/plan.ts'
 import * as window from '../../suc/window.ts'
+import type { TimeWindowSpec } from '../../api/plan/plan.ts'
 import { type Calendar, calendarClosing, nextOpen, opening } from './calendar.ts'
 
 /** `until` is undefined when no end is found. */

@@ -1,24 +1,24 @@
 /** The rollout rules for a Plan: the controller's settings, overridden by its RolloutPolicy. */
-import { type Fault, faultAt, faultText, selectorFaults } from '../../api/schema/fault.ts'
 import { ANNOTATION_POLICY, ANNOTATION_ROLLBACK } from '../../api/names.ts'
-import type { NotifySpec } from '../../api/policy/notify.ts'
 import type { Plan } from '../../api/plan/plan.ts'
+import type { NotifySpec } from '../../api/policy/notify.ts'
 import {
   POLICY_SPEC,
   type PolicySpec,
   type PolicyView,
   type RolloutPolicy,
 } from '../../api/policy/policy.ts'
-import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
-import { type RollbackRequest, rollbackRequestOf } from '../../api/state/rollback-request.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { type Fault, faultAt, faultText, selectorFaults } from '../../api/schema/fault.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
+import { type RollbackRequest, rollbackRequestOf } from '../../api/state/rollback-request.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import type { Settings } from '../../base/settings.ts'
 import { type Calendar, readCalendar, windowFaults } from './calendar.ts'
 import { fitsNoWindow } from './openings.ts'
-import { metadataOf, unreadable } from './select.ts'
 import { policyInForce, restartOverrides } from './restart-rules.ts'
+import { metadataOf, unreadable } from './select.ts'
 
 /** A policy whose webhooks get notifications about a Plan. */
 export interface NotifiedPolicy {

@@ -1,8 +1,8 @@
 /** What a Plan keeps of its nodes' probes, and the condition that names what was not checked. */
 import { isDeepStrictEqual } from 'node:util'
-import { asStored } from '../../api/state/memory.ts'
-import type { PlanCondition } from '../../api/plan/plan.ts'
+import type { PlanCondition } from '../../api/plan/status.ts'
 import { knownProbeChecks, NETWORK_CHECKED, type PlanProbe } from '../../api/pods/probe.ts'
+import { asStored } from '../../api/state/memory.ts'
 import { groupedBy } from '../../base/cached.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, workOn } from '../reconcile/node.ts'

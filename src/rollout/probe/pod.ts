@@ -1,6 +1,6 @@
 /** The probe pod and its program. */
-import { UNPRIVILEGED } from '../../api/pods/bundle.ts'
 import { LABEL_CONTROLLER, LABEL_ROLE } from '../../api/names.ts'
+import { UNPRIVILEGED } from '../../api/pods/bundle.ts'
 import { PROBE_ROLE, type ProbeRequest } from '../../api/pods/probe.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Pod } from '../../kube/objects/types.ts'

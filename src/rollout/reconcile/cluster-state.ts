@@ -2,19 +2,20 @@
  * The input of `decide`, as plain data: the watched objects, the answers to earlier questions, and
  * the running timers. Nothing here does I/O or reads a clock.
  */
+import type { Plan } from '../../api/plan/plan.ts'
+import type { PlanCondition } from '../../api/plan/status.ts'
 import type { Bundle } from '../../api/pods/bundle.ts'
-import type { ParsedPlanState } from '../../api/state/memory.ts'
 import type { PayloadResult } from '../../api/pods/payload-result.ts'
-import type { Plan, PlanCondition } from '../../api/plan/plan.ts'
+import type { ProbeResult } from '../../api/pods/probe.ts'
 import type { WebhookResult } from '../../api/policy/notify.ts'
 import type { PolicyView } from '../../api/policy/policy.ts'
 import type { Blocker } from '../../api/reasons/reasons.ts'
+import type { ParsedPlanState } from '../../api/state/memory.ts'
 import type { ParsedRecord, PlanKey } from '../../api/state/record.ts'
 import type { Settings } from '../../base/settings.ts'
+import type { NodeRoles, Provisioner } from '../../kube/objects/node.ts'
 import type { ControlPlaneComponent, StaticPodConfig } from '../../kube/objects/node-config.ts'
 import type { NodeOption } from '../../kube/objects/node-options.ts'
-import type { Provisioner, NodeRoles } from '../../kube/objects/node.ts'
-import type { ProbeResult } from '../../api/pods/probe.ts'
 import type { Taint } from '../../kube/objects/types.ts'
 
 /**

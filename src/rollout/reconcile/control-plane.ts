@@ -4,12 +4,12 @@
  * are missing, and starts them again; meanwhile the Node stays Ready. K3s runs everything in one
  * process, which reports the new version when etcd and the API server are back.
  */
-import type { Work } from '../../api/state/record.ts'
 import { compareVersionTexts, parseVersion } from '../../api/releases/version.ts'
+import type { Work } from '../../api/state/record.ts'
 import { parseImage } from '../../kube/objects/image.ts'
+import type { NodeView, StaticPodView } from './cluster-state.ts'
 import { isLabeledServer, runsRole } from './node.ts'
 import type { Reconcile } from './reconcile.ts'
-import type { NodeView, StaticPodView } from './cluster-state.ts'
 
 const CORE_COMPONENTS = ['etcd', 'kube-apiserver'] as const
 

@@ -2,17 +2,17 @@
  * The result of a reconcile: steps to execute, questions for the next reconcile, and the state of
  * every node. Types only.
  */
-import type { PlanState } from '../../api/state/memory.ts'
 import type { Summary } from '../../api/messages/notify-summary.ts'
+import type { PlanStatus } from '../../api/plan/status.ts'
 import type { Destination, NotifyFormat, NotifyMessage } from '../../api/policy/notify.ts'
-import type { PlanStatus } from '../../api/plan/plan.ts'
 import type { PolicyStatus } from '../../api/policy/policy.ts'
 import type { Blocker } from '../../api/reasons/reasons.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import type { NodeRecord, PlanKey } from '../../api/state/record.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Job, Pod } from '../../kube/objects/types.ts'
-import type { Question } from './questions.ts'
 import type { Ref } from './cluster-state.ts'
+import type { Question } from './questions.ts'
 import type { WorkloadID, WorkloadPod } from './workload.ts'
 
 /** A message to the webhooks of a policy. */

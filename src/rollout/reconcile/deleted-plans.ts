@@ -4,8 +4,8 @@
  * only after its pods. No controller empties `status.applying` of such a Plan.
  */
 import type { PlanKey } from '../../api/state/record.ts'
-import { type Answer, questionKey, type Question } from './questions.ts'
-import type { PlanView, ClusterState } from './cluster-state.ts'
+import type { ClusterState, PlanView } from './cluster-state.ts'
+import { type Answer, type Question, questionKey } from './questions.ts'
 
 /** How often a Plan is read while the watch shows it, and while the watch does not. */
 const LISTED_POLL_MS = 30_000

@@ -4,9 +4,9 @@
  */
 import type { PlanKey } from '../../api/state/record.ts'
 import { plural } from '../../base/text.ts'
+import type { NodeView, Ref } from './cluster-state.ts'
 import type { Action } from './decision.ts'
 import type { Rollout } from './rollout.ts'
-import type { NodeView, Ref } from './cluster-state.ts'
 
 type Event = Extract<Action, { do: 'event' }>
 

@@ -2,9 +2,9 @@
 import { FIELD_MANAGER } from '../../api/names.ts'
 import type { NodeRecord, PlanKey, Work } from '../../api/state/record.ts'
 import type { NodeRoles, Role } from '../../kube/objects/node.ts'
+import type { ClusterState, NodeView } from './cluster-state.ts'
 import type { Action } from './decision.ts'
 import type { Rollout } from './rollout.ts'
-import type { NodeView, ClusterState } from './cluster-state.ts'
 
 /** A claim as named in `ClusterState.confirmed`: `<planUID>/<hash>/<node UID>`. */
 export const claimKey = ({ ref, hash }: Pick<Rollout, 'ref' | 'hash'>, node: NodeView): string =>

@@ -1,10 +1,10 @@
 /** Upgrades whose Plan is deleted or unreadable, so that no controller drives them for it. */
 import type { Work } from '../../api/state/record.ts'
+import type { NodeView } from './cluster-state.ts'
 import { deletionQuestion } from './deleted-plans.ts'
 import { livePod } from './job.ts'
-import type { Reconcile } from './reconcile.ts'
 import type { Answer } from './questions.ts'
-import type { NodeView } from './cluster-state.ts'
+import type { Reconcile } from './reconcile.ts'
 
 /** How often a Job that no watch shows is read. */
 const JOB_POLL_MS = 5000

@@ -2,10 +2,10 @@
  * What a reconcile can read from the cluster beyond the watches. To add a question, add an entry to
  * `Questions` and a file in `controller/gather/` that answers it.
  */
+import type { GateCheck } from '../../api/policy/gates-and-hooks.ts'
 import type { ChartChange } from '../../api/releases/bundled-crds.ts'
 import type { InstalledChart } from '../../api/releases/crd-hazard.ts'
 import type { CrdInventory } from '../../api/releases/crd-inventory.ts'
-import type { GateCheck } from '../../api/policy/gates-and-hooks.ts'
 import type { Pod, PodDisruptionBudget, Secret } from '../../kube/objects/types.ts'
 import type { AddOnReport } from './add-ons.ts'
 import type { Fresh, PodView, Ref } from './cluster-state.ts'

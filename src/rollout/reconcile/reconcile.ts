@@ -2,13 +2,23 @@
  * The state of one reconcile: the indexed cluster state, the slots, and the decisions so far. It
  * exists only while `decide` or `recheck` runs.
  */
-import type { PlanState } from '../../api/state/memory.ts'
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
+import type { PlanProbe } from '../../api/pods/probe.ts'
 import type { Blocker } from '../../api/reasons/reasons.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import { cachedByObject, getOrSet, groupedBy } from '../../base/cached.ts'
 import type { ControlPlaneComponent } from '../../kube/objects/node-config.ts'
 import { defaultRules, type Rules, rulesFor } from '../policy/rules.ts'
+import type {
+  ClusterState,
+  JobView,
+  Moment,
+  NodeView,
+  PlanView,
+  PodView,
+  StaticPodView,
+} from './cluster-state.ts'
 import type {
   Action,
   Decision,
@@ -19,28 +29,18 @@ import type {
   Step,
 } from './decision.ts'
 import { withoutDeletedPlans } from './deleted-plans.ts'
-import { createSlotLedger, type SlotLedger } from './slot-ledger.ts'
 import { settleHostnames } from './hostnames.ts'
 import { isServer, runsRole, slotName } from './node.ts'
 import {
   type Answer,
   type Details,
+  type Question,
   questionKey,
   type QuestionKind,
-  type Question,
 } from './questions.ts'
 import type { Rollout } from './rollout.ts'
+import { createSlotLedger, type SlotLedger } from './slot-ledger.ts'
 import { createTimers, type Timers } from './timers.ts'
-import type {
-  JobView,
-  Moment,
-  NodeView,
-  PlanView,
-  PodView,
-  StaticPodView,
-  ClusterState,
-} from './cluster-state.ts'
-import type { PlanProbe } from '../../api/pods/probe.ts'
 
 /** The functions of a reconcile read everything from here, and change nothing else. */
 export interface Reconcile extends SlotLedger {

@@ -1,21 +1,22 @@
 /** A Plan as read in one reconcile, with everything derived from it. */
-import type { Classification } from '../../api/plan/classify.ts'
-import type { PlanState } from '../../api/state/memory.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
-import type { Plan, PlanCondition } from '../../api/plan/plan.ts'
-import { type FailureRecord, type PlanKey, releasesLeftBy } from '../../api/state/record.ts'
+import type { Classification } from '../../api/plan/classify.ts'
+import type { Plan } from '../../api/plan/plan.ts'
+import type { PlanCondition } from '../../api/plan/status.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
+import { runsExactly, type Version } from '../../api/releases/version.ts'
+import type { PlanState } from '../../api/state/memory.ts'
+import { type FailureRecord, type PlanKey, releasesLeftBy } from '../../api/state/record.ts'
 import {
   releaseUndoneBy,
   type RollbackRequest,
   type RollbackStep,
 } from '../../api/state/rollback-request.ts'
 import { hasListedSteps } from '../../api/state/upgrade-path.ts'
-import { runsExactly, type Version } from '../../api/releases/version.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import type { Rules } from '../policy/rules.ts'
-import type { NodeView, PlanView, Ref, ClusterState } from './cluster-state.ts'
+import type { ClusterState, NodeView, PlanView, Ref } from './cluster-state.ts'
 
 export const hasCompleteCondition = (conditions: readonly PlanCondition[]): boolean =>
   conditions.some(({ type, status }) => type === 'Complete' && status === 'True')

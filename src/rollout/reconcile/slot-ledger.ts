@@ -3,12 +3,12 @@
  * A node is in flight when it is in a Plan's `applying`, or its record has unfinished work. Guards
  * use these counts, so two candidates in one reconcile never get the same slot.
  */
-import { classify } from '../../api/plan/classify.ts'
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
+import { classify } from '../../api/plan/classify.ts'
 import type { PlanKey, Work } from '../../api/state/record.ts'
 import { getOrSet } from '../../base/cached.ts'
+import type { ClusterState, NodeView } from './cluster-state.ts'
 import { isAvailable, isLabeledServer, recordOf, slotName } from './node.ts'
-import type { NodeView, ClusterState } from './cluster-state.ts'
 
 export interface SlotOwner {
   readonly plan: PlanKey

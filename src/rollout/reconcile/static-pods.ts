@@ -4,8 +4,8 @@
  * (rke2, pkg/executor/staticpod/staticpod.go). Until then the old pods are Ready, and the new
  * kubelet gives them a new start time, so only a changed manifest identifies a new pod.
  */
-import type { StaticPodsBefore, Work } from '../../api/state/record.ts'
 import { parseVersion } from '../../api/releases/version.ts'
+import type { StaticPodsBefore, Work } from '../../api/state/record.ts'
 import type { NodeView, StaticPodView } from './cluster-state.ts'
 import { isPinned, podDown, releaseOfImage } from './control-plane.ts'
 import { isLabeledServer, recordOf } from './node.ts'

@@ -2,7 +2,7 @@
  * The timers of a reconcile. A timer is named by its kind and its subject. Only the leader keeps
  * timers, so a new leader starts them all again.
  */
-import type { Moment, ClusterState } from './cluster-state.ts'
+import type { ClusterState, Moment } from './cluster-state.ts'
 
 /**
  * These measure how long something has been true without a break: they stop in the first reconcile

@@ -4,8 +4,8 @@
  */
 import { LABEL_CONTROLLER, LABEL_NODE, LABEL_VERSION } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
-import type { NodeRecord, Work } from '../../api/state/record.ts'
 import { compareToTarget } from '../../api/releases/version.ts'
+import type { NodeRecord, Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { NODE_GUARDS, PLAN_GUARDS } from '../guards/all-guards.ts'
 import { planOfPrepare } from '../guards/earlier-plans.ts'
@@ -13,6 +13,8 @@ import { checkPlan, everyBlocker } from '../guards/guard.ts'
 import { isForeignAndActive } from '../guards/node-in-use.ts'
 import { reasonToRelease } from '../guards/queue.ts'
 import { outdatedServer } from '../guards/skew.ts'
+import { isVerifiedByKubelet } from '../plans/target-version.ts'
+import { type JobView, type NodeView, type PodView, STALE_MS } from '../reconcile/cluster-state.ts'
 import { nodeEvent } from '../reconcile/events.ts'
 import { hasEnded, jobRef } from '../reconcile/job.ts'
 import {
@@ -24,13 +26,11 @@ import {
 } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import { type JobView, type NodeView, type PodView, STALE_MS } from '../reconcile/cluster-state.ts'
-import { isVerifiedByKubelet } from '../plans/target-version.ts'
+import { newWork } from './claim.ts'
+import { withoutKubectlCordon } from './cordon.ts'
 import { precheckDrain } from './drain/precheck.ts'
 import { expectedReboot } from './reboot.ts'
 import { inPhase, type SlotResult, type Stage, type StartedUpgrade } from './stage.ts'
-import { newWork } from './claim.ts'
-import { withoutKubectlCordon } from './cordon.ts'
 
 /** A Job whose pod does not end in this time is adopted, so that a node's deadlines apply. */
 const JOB_DELETION_MS = 120_000

@@ -9,49 +9,49 @@ import { requireDrainRetryDue } from '../guards/drain-timeouts.ts'
 import { checkPlan } from '../guards/guard.ts'
 import { requireReadableRecord } from '../guards/node-eligibility.ts'
 import { requireCalendarOpen, requireWindowOpen } from '../guards/windows.ts'
-import { claimKey, claimOf, isLeftBySuc, recordOf, slotName, workOn } from '../reconcile/node.ts'
+import { type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
+import { claimKey, claimOf, isLeftBySuc, recordOf, slotName, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { isDone, type Rollout } from '../reconcile/rollout.ts'
-import { type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
-import { handleDeletedPlan, completeForeignJob } from './deleted-plan.ts'
-import { adopt, adoptKubectlCordon, adoptSucCordon, adoptableJobOn } from './adopt.ts'
+import { adopt, adoptableJobOn, adoptKubectlCordon, adoptSucCordon } from './adopt.ts'
+import { recordClaim } from './claim.ts'
 import { requireCrdsRead } from './crds-before.ts'
+import { completeForeignJob, handleDeletedPlan } from './deleted-plan.ts'
 import { skippedDrainText } from './drain/skip.ts'
-import { requireDrained, reconsiderSkippedDrain } from './draining.ts'
-import { finish, releaseUnstarted } from './outcomes.ts'
+import { reconsiderSkippedDrain, requireDrained } from './draining.ts'
 import { handleFailedNode, shouldReleaseFailedNode } from './failed.ts'
 import { requireBeforeHooks } from './hooks.ts'
 import { requireMemberBackup } from './member-backup.ts'
+import { finish, releaseUnstarted } from './outcomes.ts'
+import { recordPackageWarning } from './payload-warnings.ts'
 import {
-  requireCordoned,
   requireClaimNotPaused,
   requireClaimNotRestored,
+  requireClaimWanted,
+  requireCordoned,
   requirePrepared,
   requireSnapshotTaken,
   requireWorkRecorded,
-  requireClaimWanted,
 } from './preflight.ts'
-import { recordPackageWarning } from './payload-warnings.ts'
+import { requireNetworkVerified, requireProbeBaseline, startBaselineProbe } from './probing.ts'
 import { requireWorkloadsReturned } from './returning.ts'
 import { requireSoaked } from './soaking.ts'
 import { requireSpareDNS } from './spare-dns.ts'
 import {
-  inPhase,
+  type ClaimedNode,
   heartbeatReadBlockers,
+  inPhase,
   isStarted,
   type SlotResult,
   type Slots,
   type Stage,
   type StartedUpgrade,
-  type ClaimedNode,
 } from './stage.ts'
-import { guardBlockers, startUpgrade, revertInterruptedStart } from './starting.ts'
+import { guardBlockers, revertInterruptedStart, startUpgrade } from './starting.ts'
 import { requireSupervisionDecided } from './supervising.ts'
 import { requireUpgraded } from './upgrading.ts'
 import { requireEndGatesAndHooks, requireVerified } from './verifying.ts'
-import { recordClaim } from './claim.ts'
-import { requireNetworkVerified, requireProbeBaseline, startBaselineProbe } from './probing.ts'
 
 /** Until its upgrade starts, a node can be released unchanged. */
 const BEFORE_START: readonly Stage<ClaimedNode>[] = [

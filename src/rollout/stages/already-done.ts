@@ -1,15 +1,15 @@
 /** Nodes that need no upgrade, and are labeled as done without a Job. */
 import { ANNOTATION_DIGEST } from '../../api/names.ts'
-import { type FailureRecord, isMachineIntact } from '../../api/state/record.ts'
 import { runsExactly } from '../../api/releases/version.ts'
+import { type FailureRecord, isMachineIntact } from '../../api/state/record.ts'
 import { doneLabels } from '../../suc/labels.ts'
 import { joinedAhead } from '../guards/versions.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { componentNotRecovered } from '../reconcile/control-plane.ts'
 import type { Action } from '../reconcile/decision.ts'
 import { patchNode, recordOf, withoutPast } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 
 const MAX_LABELED_PER_RECONCILE = 20
 

@@ -16,7 +16,7 @@ import {
   withoutCordon,
 } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { inPhase, type ClaimedNode } from './stage.ts'
+import { type ClaimedNode, inPhase } from './stage.ts'
 
 /** Cordons the node, and notes in the same PATCH that the cordon is Drover's. */
 export function cordon(

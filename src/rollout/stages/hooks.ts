@@ -9,10 +9,10 @@ import type { Work } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { requireUsablePolicy } from '../guards/plan-eligibility.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { hasCordonOfClaim, patchNode, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
-import { inPhase, hasJobOfClaim, type Stage, type ClaimedNode } from './stage.ts'
+import { type ClaimedNode, hasJobOfClaim, inPhase, type Stage } from './stage.ts'
 
 /** Waits until all `before` hooks have acknowledged the node. */
 export const requireBeforeHooks: Stage<ClaimedNode> = (visit, reconcile) => {

@@ -2,25 +2,25 @@
  * Checks before the claim: the upgrade image is on the node, and the API server accepts the upgrade
  * pod.
  */
-import { firstAttempt } from '../../api/state/attempt.ts'
 import { LABEL_OUR_NODE, LABEL_PULLS, LABEL_ROLE } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { firstAttempt } from '../../api/state/attempt.ts'
 import { withDefaultTag } from '../../kube/objects/image.ts'
 import { safeName } from '../../suc/names.ts'
 import { isWindowsNode } from '../../suc/pod.ts'
 import { notReadyBlocker, sharedJobName } from '../guards/node-eligibility.ts'
+import type { NodeView, PodView } from '../reconcile/cluster-state.ts'
 import { diskPressureNote } from '../reconcile/disk-pressure.ts'
-import { repairsUnready } from '../reconcile/unready.ts'
 import { recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import type { NodeView, PodView } from '../reconcile/cluster-state.ts'
+import { repairsUnready } from '../reconcile/unready.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
 import { isPullError } from './jobs/check-verdict.ts'
 import { dryRunOf } from './jobs/dry-run.ts'
 import { removalText } from './jobs/failing-pods.ts'
-import { unscheduledBlocker } from './jobs/unscheduled-pods.ts'
 import { pullMark, pullPod, pullPodName } from './jobs/pull-pod.ts'
+import { unscheduledBlocker } from './jobs/unscheduled-pods.ts'
 
 /** A pull that takes longer does not keep other nodes waiting. */
 const SLOW_PULL_MS = 120_000

@@ -2,8 +2,8 @@
  * With split roles, a server without etcd may be the first to change. An etcd member then saves the
  * snapshot for it, before its cordon. That Job changes nothing else on the member.
  */
-import { reversibilityOf } from '../../api/releases/reversibility.ts'
 import { BACKUP_OVERRIDE } from '../../api/policy/supervision.ts'
+import { reversibilityOf } from '../../api/releases/reversibility.ts'
 import { parseVersion } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { backupJobName } from '../../suc/names.ts'

@@ -5,16 +5,16 @@
 import { type Blocker, blocker, hasCause } from '../../api/reasons/reasons.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
 import { NODE_GUARDS } from '../guards/all-guards.ts'
-import { requireFailuresWithinLimits, failureLimitBlockers } from '../guards/drain-timeouts.ts'
+import { failureLimitBlockers, requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
 import { drainTimeoutOf } from '../guards/failures.ts'
+import { nodeStartBlockers } from '../guards/gates.ts'
 import { checkNode } from '../guards/guard.ts'
 import { acquireKuredLock } from '../guards/kured.ts'
-import { nodeStartBlockers } from '../guards/gates.ts'
 import { queueOf } from '../guards/queue.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { claimKey } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 import { MAX_AHEAD, willBePreparedAhead } from './ahead/next-nodes.ts'
 import { findAheadPod } from './ahead/pod.ts'
 import { skipAlreadyDone } from './already-done.ts'
@@ -22,11 +22,11 @@ import { precheckDrain } from './drain/precheck.ts'
 import { requireRoomForPods } from './drain/room.ts'
 import {
   hasPullPod,
-  requireImageOnNode,
-  keepPull,
   isPodAccepted,
-  type Pulls,
+  keepPull,
   pullPods,
+  type Pulls,
+  requireImageOnNode,
 } from './image-pull.ts'
 import { releaseImageBlockers } from './release-images.ts'
 import type { Admission, Slots } from './stage.ts'

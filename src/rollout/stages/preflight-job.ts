@@ -1,7 +1,7 @@
 /** Runs a Job for a claimed node before its cordon: the Plan's `prepare`, a check or a backup. */
 import { LABEL_OUR_NODE } from '../../api/names.ts'
-import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { SupervisionObstacle } from '../../api/policy/supervision.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { Job } from '../../kube/objects/types.ts'
 import { safeName } from '../../suc/names.ts'
 import { sharedJobName } from '../guards/node-eligibility.ts'

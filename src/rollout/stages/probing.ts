@@ -2,8 +2,16 @@
 import { ANNOTATION_SKIP_PROBE } from '../../api/names.ts'
 import { knownProbeChecks, type NodeProbe, PROBE_CHECKS } from '../../api/pods/probe.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
-import { isMachineIntact } from '../../api/state/record.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
+import { isMachineIntact } from '../../api/state/record.ts'
+import {
+  isProbeEnabled,
+  probeBaselineOf,
+  type ProbeVerdict,
+  verifyNetwork,
+  wantsProbe,
+} from '../probe/evaluate.ts'
+import { probeNode } from '../probe/probe-node.ts'
 import { claimOf, isLinuxMachine, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { recordWork } from './claim.ts'
@@ -15,14 +23,6 @@ import {
   type Stage,
   type StartedUpgrade,
 } from './stage.ts'
-import {
-  isProbeEnabled,
-  probeBaselineOf,
-  type ProbeVerdict,
-  verifyNetwork,
-  wantsProbe,
-} from '../probe/evaluate.ts'
-import { probeNode } from '../probe/probe-node.ts'
 
 /** Short, because a cluster in which a check never passes waits this long for each node. */
 const BASELINE_TRY_MS = 5_000

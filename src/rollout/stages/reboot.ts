@@ -5,9 +5,9 @@
  */
 import { REBOOT_SECONDS } from '../../api/plan/classify.ts'
 import type { Work } from '../../api/state/record.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isServer } from '../reconcile/node.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { StartedUpgrade } from './stage.ts'
 
 /**

@@ -9,9 +9,9 @@ import { componentDown } from '../reconcile/control-plane.ts'
 import { recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { staticPodDown } from '../reconcile/static-pods.ts'
-import { failUnavailable } from './outcomes.ts'
 import { uncordon } from './cordon.ts'
-import { inPhase, hasTimeLeft, isRolledBackWork, type Stage, type StartedUpgrade } from './stage.ts'
+import { failUnavailable } from './outcomes.ts'
+import { hasTimeLeft, inPhase, isRolledBackWork, type Stage, type StartedUpgrade } from './stage.ts'
 
 /** Uncordons the verified node, which keeps its slot. */
 export function returnToService({ node, work }: StartedUpgrade, reconcile: Reconcile): void {

@@ -1,15 +1,15 @@
 /** The inputs and the result of a stage. */
-import { attemptMark } from '../../api/state/attempt.ts'
 import { LABEL_NODE } from '../../api/names.ts'
-import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
-import type { Work } from '../../api/state/record.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
+import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import { attemptMark } from '../../api/state/attempt.ts'
+import type { Work } from '../../api/state/record.ts'
 import type { Retries } from '../guards/queue.ts'
+import type { JobView, Moment, NodeView, PodView } from '../reconcile/cluster-state.ts'
 import type { NodeReport, Phase } from '../reconcile/decision.ts'
 import { isOfClaim } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import type { JobView, Moment, NodeView, PodView } from '../reconcile/cluster-state.ts'
 
 export const inPhase = (phase: Phase, ...blockers: readonly Blocker[]): NodeReport => ({
   phase,

@@ -13,27 +13,27 @@ import { checkNode, checkPlan } from '../guards/guard.ts'
 import { jobNameConflict } from '../guards/node-eligibility.ts'
 import { reasonToRelease } from '../guards/queue.ts'
 import { requireEtcdQuorumByHeartbeats } from '../guards/quorum.ts'
+import { type JobView, type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
 import { serverBeforeUpgrade } from '../reconcile/control-plane.ts'
+import type { Action, NodeReport } from '../reconcile/decision.ts'
 import { nodeEvent, planWarning } from '../reconcile/events.ts'
 import { isActive, jobRef } from '../reconcile/job.ts'
 import { isServer, patchWork, withoutStart } from '../reconcile/node.ts'
-import type { Action, NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { staticPodsBeforeUpgrade } from '../reconcile/static-pods.ts'
-import { type JobView, type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
-import { releaseUnstarted } from './outcomes.ts'
+import { withoutKubectlCordon } from './cordon.ts'
 import { applyJob, jobInputOf, supervisorOf } from './jobs/apply-job.ts'
+import { releaseUnstarted } from './outcomes.ts'
 import { expectedReboot } from './reboot.ts'
 import {
-  inPhase,
+  type ClaimedNode,
   hasJobOfClaim,
   hasOwnJob,
+  inPhase,
   type Stage,
   type StartedUpgrade,
-  type ClaimedNode,
 } from './stage.ts'
-import { withoutKubectlCordon } from './cordon.ts'
 
 /** Longest time between creating the upgrade Job and starting it. */
 const PAUSED_MAX_MS = 60_000

@@ -3,9 +3,9 @@
  * runs the payload's checks and backup. If only the payload is unable to run, the node falls back
  * to the stock script.
  */
+import type { SupervisionObstacle } from '../../api/policy/supervision.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
 import type { Supervision } from '../../api/state/record.ts'
-import type { SupervisionObstacle } from '../../api/policy/supervision.ts'
 import { formatTime } from '../../base/clock.ts'
 import { checkJobName } from '../../suc/names.ts'
 import type { PodView } from '../reconcile/cluster-state.ts'

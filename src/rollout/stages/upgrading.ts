@@ -1,30 +1,30 @@
 /** Upgrading: the upgrade Job is running, and the node is not at the target yet. */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
-import { OPERATION_WORDS, operationOf } from '../../api/state/rollback-request.ts'
 import { compareToTarget } from '../../api/releases/version.ts'
+import { OPERATION_WORDS, operationOf } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
+import { type JobView, STALE_MS } from '../reconcile/cluster-state.ts'
+import type { NodeReport } from '../reconcile/decision.ts'
 import { isActive, jobRef, resultText } from '../reconcile/job.ts'
 import { patchWork, withoutStart } from '../reconcile/node.ts'
 import { unwatchedJob } from '../reconcile/orphan.ts'
-import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type JobView, STALE_MS } from '../reconcile/cluster-state.ts'
-import { fail } from './outcomes.ts'
+import { triggersOf } from './claim.ts'
 import { AFTER_DEADLINE_MS, withPodFailures } from './jobs/failing-pods.ts'
 import { finalRefusal, refusalText } from './jobs/payload-result.ts'
 import { unscheduledBlocker } from './jobs/unscheduled-pods.ts'
+import { fail } from './outcomes.ts'
+import { pendingRebootMs } from './reboot.ts'
+import { hasTimeLeft, inPhase, type Stage, type StartedUpgrade } from './stage.ts'
 import {
   deadlineOf,
-  hasHeartbeatSince,
   failIfLeftNotReady,
   failIfOverdue,
+  hasHeartbeatSince,
   hasReachedTarget,
   kubeletIsAtTarget,
   staysNotReady,
 } from './verification-rules.ts'
-import { pendingRebootMs } from './reboot.ts'
-import { inPhase, hasTimeLeft, type Stage, type StartedUpgrade } from './stage.ts'
-import { triggersOf } from './claim.ts'
 
 /** The node fails when its running Job is deleted this many times. */
 const MAX_DELETIONS = 3

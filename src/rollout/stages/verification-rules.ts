@@ -1,22 +1,22 @@
 /** Decides when a node counts as upgraded, and when Drover stops waiting and fails it. */
-import { type FailureReason, blocker } from '../../api/reasons/reasons.ts'
-import type { Work } from '../../api/state/record.ts'
+import { blocker, type FailureReason } from '../../api/reasons/reasons.ts'
 import { compareToTarget } from '../../api/releases/version.ts'
+import type { Work } from '../../api/state/record.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { componentNotRecovered } from '../reconcile/control-plane.ts'
+import type { NodeReport } from '../reconcile/decision.ts'
 import { isActive } from '../reconcile/job.ts'
 import { isServer } from '../reconcile/node.ts'
-import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type StaticPodProblem, staticPodProblem } from '../reconcile/static-pods.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 import { causeOfFailedJob } from './jobs/failing-pods.ts'
 import { finalRefusal, refusalText, upgradedResultIn } from './jobs/payload-result.ts'
 import { isUnschedulable } from './jobs/unscheduled-pods.ts'
 import { fail, type Failure } from './outcomes.ts'
 import {
-  inPhase,
-  HEARTBEAT_POLL_MS,
   hasTimeLeft,
+  HEARTBEAT_POLL_MS,
+  inPhase,
   isRolledBackWork,
   type StartedUpgrade,
 } from './stage.ts'

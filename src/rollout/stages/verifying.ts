@@ -5,28 +5,28 @@
  */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { evaluateNodeEndGates } from '../guards/gates.ts'
-import { hasEnded, isActive, jobRef } from '../reconcile/job.ts'
-import type { NodeReport } from '../reconcile/decision.ts'
-import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { JobView, PodView } from '../reconcile/cluster-state.ts'
-import { fail, failUnavailable, releaseStillNotReady, requiredReadyMs } from './outcomes.ts'
+import type { NodeReport } from '../reconcile/decision.ts'
+import { hasEnded, isActive, jobRef } from '../reconcile/job.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hookBlockers, hookToken, requestHooks } from './hooks.ts'
 import { withPodFailures } from './jobs/failing-pods.ts'
 import { finalRefusal } from './jobs/payload-result.ts'
 import { isUnschedulable, unscheduledBlocker } from './jobs/unscheduled-pods.ts'
+import { observedByPayloadMs, watchReadiness } from './observed-time.ts'
+import { fail, failUnavailable, releaseStillNotReady, requiredReadyMs } from './outcomes.ts'
+import { probeUpgradedNode } from './probing.ts'
+import { pendingRebootMs } from './reboot.ts'
+import { hasTimeLeft, inPhase, isRolledBackWork, type Stage, type StartedUpgrade } from './stage.ts'
+import { pendingStandbyMs } from './standby.ts'
 import {
-  hasHeartbeatSince,
   changedVersion,
   controlPlaneProblem,
   deadlineOf,
   failIfLeftNotReady,
   failIfOverdue,
+  hasHeartbeatSince,
 } from './verification-rules.ts'
-import { observedByPayloadMs, watchReadiness } from './observed-time.ts'
-import { pendingRebootMs } from './reboot.ts'
-import { isRolledBackWork, inPhase, hasTimeLeft, type Stage, type StartedUpgrade } from './stage.ts'
-import { pendingStandbyMs } from './standby.ts'
-import { probeUpgradedNode } from './probing.ts'
 
 const waiting = (message: string): NodeReport => inPhase('Verifying', blocker('Verifying', message))
 

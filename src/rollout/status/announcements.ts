@@ -4,8 +4,8 @@
  * every reconcile, and the persisted state lists those that were made.
  */
 import { hasCause, refusesRelease } from '../../api/reasons/reasons.ts'
-import { formatTime } from '../../base/clock.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
+import { formatTime } from '../../base/clock.ts'
 import { withoutPassword } from '../../base/url.ts'
 import { warningTexts } from '../guards/known-risks.ts'
 import { planEvent } from '../reconcile/events.ts'

@@ -2,25 +2,25 @@
  * The status of a Plan: SUC's conditions and fields, the conditions of kstatus, counts, and a
  * bounded list of nodes.
  */
-import {
-  ADDED_CONDITIONS,
-  KSTATUS_CONDITIONS,
-  type LeadingBlocker,
-  type NodeCounts,
-  type NodeStatus,
-  type PlanCondition,
-  type PlanStatus,
-} from '../../api/plan/plan.ts'
+import { ADDED_CONDITIONS, KSTATUS_CONDITIONS } from '../../api/plan/plan.ts'
 import { isSystemAgentPlan } from '../../api/plan/rancher.ts'
-import { type Blocker, isRoutine, hasCause } from '../../api/reasons/reasons.ts'
+import type {
+  LeadingBlocker,
+  NodeCounts,
+  NodeStatus,
+  PlanCondition,
+  PlanStatus,
+} from '../../api/plan/status.ts'
+import { type Blocker, hasCause, isRoutine } from '../../api/reasons/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { ascending, inOrder } from '../../base/order.ts'
 import { plural, upToFive } from '../../base/text.ts'
 import { isDisabledByRancher } from '../guards/plan-eligibility.ts'
-import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
-import { type Rollout, hasCompleteCondition, type Stepping } from '../reconcile/rollout.ts'
-import type { Reconcile } from '../reconcile/reconcile.ts'
+import { networkCondition } from '../probe/plan-state.ts'
 import type { Moment } from '../reconcile/cluster-state.ts'
+import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { hasCompleteCondition, type Rollout, type Stepping } from '../reconcile/rollout.ts'
 import { healthStatus, workloadStatus } from './health.ts'
 import { historyOf } from './history.ts'
 import { replacementText } from './missing-revisions.ts'
@@ -28,7 +28,6 @@ import { mainBlocker, type Progress } from './progress.ts'
 import { qualifiedStatus } from './qualified.ts'
 import { hasSoak, type Unready, unreadyOf } from './soak.ts'
 import { supervisedCondition } from './supervision.ts'
-import { networkCondition } from '../probe/plan-state.ts'
 
 /**
  * @param before what the status shows now. Its time is kept, because a new leader knows only when

@@ -2,7 +2,7 @@
  * How long the last upgrades took. The node record is removed when a node is done, so the Plan's
  * status keeps these times.
  */
-import type { NodeUpgrade } from '../../api/plan/plan.ts'
+import type { NodeUpgrade } from '../../api/plan/status.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, slotName, workOn } from '../reconcile/node.ts'

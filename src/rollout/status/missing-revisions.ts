@@ -1,9 +1,9 @@
 /** Records that a revision which Drover chose has no image, so that the Plans take a lower one. */
-import { isAborted } from '../../api/state/abort.ts'
 import { isBlocked, isSameVersion } from '../../api/policy/release.ts'
 import { lowerRevisions, revisionWithImage } from '../../api/releases/revisions.ts'
-import { pathOf } from '../../api/state/upgrade-path.ts'
 import { parseVersion, toReleaseForm } from '../../api/releases/version.ts'
+import { isAborted } from '../../api/state/abort.ts'
+import { pathOf } from '../../api/state/upgrade-path.ts'
 import { withDefaultTag } from '../../kube/objects/image.ts'
 import { startedVersion } from '../plans/peers.ts'
 import { revisionFacts } from '../plans/revision-facts.ts'

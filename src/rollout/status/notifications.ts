@@ -3,29 +3,29 @@
  * persisted state lists those that were delivered, so that a new leader does not send them again.
  * The rollout does not wait for them.
  */
-import { adviceFor } from '../../api/reasons/advice.ts'
 import {
   clusterLabel,
   failureCause,
   type FailureFacts,
   failureLine,
 } from '../../api/messages/failure-line.ts'
-import type { PlanState } from '../../api/state/memory.ts'
 import { slackText } from '../../api/messages/notify-formats.ts'
 import { MAX_TEXT, summaryOf } from '../../api/messages/notify-summary.ts'
 import type { NotifyEvent, NotifyMessage } from '../../api/policy/notify.ts'
+import { adviceFor } from '../../api/reasons/advice.ts'
 import { type Blocker, hasCause, traitsOf } from '../../api/reasons/reasons.ts'
-import { canUndo, operationOf } from '../../api/state/rollback-request.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
-import { createTextMask } from '../../base/mask-text.ts'
+import { canUndo, operationOf } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
+import { createTextMask } from '../../base/mask-text.ts'
 import { wavesDone, waveToApprove } from '../guards/waves.ts'
 import type { Notification } from '../reconcile/decision.ts'
-import { wasHarmedByRelease, recordOf } from '../reconcile/node.ts'
+import { recordOf, wasHarmedByRelease } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import { clusterInMessage, webhookOf } from './webhooks.ts'
 import type { Progress } from './progress.ts'
+import { clusterInMessage, webhookOf } from './webhooks.ts'
 
 export type Delivered = NonNullable<PlanState['told']>
 

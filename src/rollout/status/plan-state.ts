@@ -1,24 +1,24 @@
 /** Writes a Plan's persisted state (annotation drover.io/rollout) when it has changed. */
-import { fitPlanState, type PlanState } from '../../api/state/memory.ts'
 import { LABEL_CONTROLLER, LABEL_NODE } from '../../api/names.ts'
+import { fitPlanState, type PlanState } from '../../api/state/memory.ts'
 import { rememberOffline } from '../guards/budget.ts'
-import { isForeignAndActive } from '../guards/node-in-use.ts'
 import { rememberEtcdMembers } from '../guards/etcd-restore.ts'
+import { isForeignAndActive } from '../guards/node-in-use.ts'
 import { rememberRestart } from '../guards/restart.ts'
-import { rememberDuration, rememberUpgrades } from './durations.ts'
 import { rememberWaves } from '../guards/waves.ts'
 import { rememberImages } from '../images/keep.ts'
+import { rememberProbe } from '../probe/plan-state.ts'
 import { hasCordonOfSuc, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { Slots } from '../stages/stage.ts'
 import { rememberShortfalls } from '../workloads/shortfalls.ts'
 import { rememberStalls } from '../workloads/stalls.ts'
+import { rememberDuration, rememberUpgrades } from './durations.ts'
 import type { Assessment } from './health.ts'
 import { rememberMissingRevision } from './missing-revisions.ts'
 import { rememberBlocked, rememberWithdrawn } from './qualified.ts'
 import { rememberSupervision } from './supervision.ts'
-import { rememberProbe } from '../probe/plan-state.ts'
 
 /** Longest time that a status waits while delivered notifications are recorded. */
 const RECORDING_MS = 2_000

@@ -10,13 +10,13 @@ import type {
   RolloutPolicy,
 } from '../../api/policy/policy.ts'
 import { formatTime } from '../../base/clock.ts'
-import { policyEvent } from '../reconcile/events.ts'
-import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
-import type { Moment } from '../reconcile/cluster-state.ts'
 import { droppedSafeguards } from '../policy/dropped-safeguards.ts'
 import { faultsOf, widenedWindows } from '../policy/rules.ts'
 import { metadataOf } from '../policy/select.ts'
+import type { Moment } from '../reconcile/cluster-state.ts'
+import { policyEvent } from '../reconcile/events.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
 import { testWebhooks } from './notification-test.ts'
 
 /** Longest list of Plans in the status. */

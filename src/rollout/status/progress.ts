@@ -1,6 +1,6 @@
 /** Counts the nodes of a Plan, and finds what it waits for and whether it is stalled. */
-import type { NodeCounts, UpcomingRelease } from '../../api/plan/plan.ts'
-import { type Blocker, blocker, isRoutine, hasCause, traitsOf } from '../../api/reasons/reasons.ts'
+import type { NodeCounts, UpcomingRelease } from '../../api/plan/status.ts'
+import { type Blocker, blocker, hasCause, isRoutine, traitsOf } from '../../api/reasons/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { planOfPrepare } from '../guards/earlier-plans.ts'
 import { checkNode, checkPlan } from '../guards/guard.ts'
@@ -8,17 +8,17 @@ import { requireNodeNotOnHold, requireReady } from '../guards/node-eligibility.t
 import {
   requireConcurrency,
   requireNotUninstalling,
-  requireValidSelector,
   requireValid,
+  requireValidSelector,
 } from '../guards/plan-eligibility.ts'
 import { requireWindowOpen } from '../guards/windows.ts'
+import { nodesAwaitingLabel } from '../plans/rancher-labels.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Phase, PlanReport } from '../reconcile/decision.ts'
 import { recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { findRelease, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Admission, Slots } from '../stages/stage.ts'
-import { nodesAwaitingLabel } from '../plans/rancher-labels.ts'
 import { upcomingOf } from './upcoming.ts'
 
 export function progressOf(

@@ -1,8 +1,8 @@
 /** The versions that a Plan has qualified, and the stored facts that revoke them. */
-import type { HealthState, PlanState } from '../../api/state/memory.ts'
-import type { QualifiedVersion } from '../../api/plan/plan.ts'
+import type { QualifiedVersion } from '../../api/plan/status.ts'
 import { isBlocked } from '../../api/policy/release.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
+import type { HealthState, PlanState } from '../../api/state/memory.ts'
 import { formatTime } from '../../base/clock.ts'
 import { nextRevocation, type RevocationFacts } from '../health/states.ts'
 import { kubernetesPlansOf } from '../health/watch.ts'

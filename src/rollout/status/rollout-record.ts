@@ -1,4 +1,5 @@
 /** Keeps a Plan's history (annotation drover.io/history) up to date. No rollout waits for it. */
+import { ANNOTATION_HISTORY } from '../../api/names.ts'
 import type { ReleaseCrds } from '../../api/releases/crd-inventory.ts'
 import {
   formatHistory,
@@ -6,14 +7,13 @@ import {
   storedHistoryOf,
   withReleaseCrds,
 } from '../../api/state/history.ts'
-import { ANNOTATION_HISTORY } from '../../api/names.ts'
 import { formatTime } from '../../base/clock.ts'
-import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Progress } from './progress.ts'
 import { beginRecord, continuesRecord, hasBegun, withLastReopened } from '../history/begin.ts'
 import { crdsToRecord } from '../history/crds.ts'
 import { hasFinished, type RecordInReconcile, withNodesObserved } from '../history/observe.ts'
 import { rolloutRecordsOf } from '../history/unrecorded.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Progress } from './progress.ts'
 
 type Outcome = RolloutRecord['outcome']
 

@@ -2,8 +2,8 @@
  * The soak of a version under the policy's `release.soak`: its clock, and why a complete Plan is not
  * Ready. `health/states.ts` has its states.
  */
-import type { HealthState, PlanState } from '../../api/state/memory.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
+import type { HealthState, PlanState } from '../../api/state/memory.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { HealthResult } from '../health/cluster-health.ts'
 import { isPending } from '../health/read-add-ons.ts'
@@ -13,7 +13,7 @@ import { unattributed } from '../health/verdict.ts'
 import { whyBlocked } from '../policy/rules.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import { isReached, stampNow, correctedStamp } from '../reconcile/stamps.ts'
+import { correctedStamp, isReached, stampNow } from '../reconcile/stamps.ts'
 import type { Progress } from './progress.ts'
 import { MAX_QUALIFIED, rejectionOf, withRevocations } from './qualified.ts'
 

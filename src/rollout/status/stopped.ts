@@ -2,17 +2,17 @@
 import { blocker, type Blocker } from '../../api/reasons/reasons.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import { clusterUnreadable } from '../guards/plan-eligibility.ts'
+import { readPlans } from '../plans/read.ts'
+import type { ClusterState, PlanView } from '../reconcile/cluster-state.ts'
 import type { Step } from '../reconcile/decision.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { createReconcile, type Reconcile } from '../reconcile/reconcile.ts'
 import { isComplete } from '../reconcile/rollout.ts'
-import type { PlanView, ClusterState } from '../reconcile/cluster-state.ts'
-import { readPlans } from '../plans/read.ts'
 import {
   dated,
   isSameCondition,
-  NOT_READY,
   leadingBlocker,
+  NOT_READY,
   type WantedCondition,
 } from './conditions.ts'
 import { nextInLine } from './progress.ts'

@@ -2,14 +2,14 @@
  * The condition Supervised. A node's record is removed when the node is done, so the Plan's
  * persisted state keeps what there is to say about it.
  */
-import type { PlanState, SupervisionNote } from '../../api/state/memory.ts'
-import type { PlanCondition } from '../../api/plan/plan.ts'
-import type { Supervision } from '../../api/state/record.ts'
-import { reversibilityOf } from '../../api/releases/reversibility.ts'
 import { disabledIn, limitedPromise } from '../../api/messages/rollback.ts'
-import { parseRelease } from '../../api/state/rollback-request.ts'
+import type { PlanCondition } from '../../api/plan/status.ts'
 import { PAYLOAD_WARNINGS, SUPERVISED } from '../../api/policy/supervision.ts'
+import { reversibilityOf } from '../../api/releases/reversibility.ts'
+import type { PlanState, SupervisionNote } from '../../api/state/memory.ts'
+import type { Supervision } from '../../api/state/record.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
+import { parseRelease } from '../../api/state/rollback-request.ts'
 import { isTrustedEtcdMember, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { isDone, type Rollout } from '../reconcile/rollout.ts'

@@ -1,7 +1,7 @@
 /** `status.upcoming`: the releases that wait under a policy's `release`, and when each starts. */
-import type { UpcomingRelease } from '../../api/plan/plan.ts'
-import { type Blocker, traitsOf } from '../../api/reasons/reasons.ts'
+import type { UpcomingRelease } from '../../api/plan/status.ts'
 import { hasReleaseRules } from '../../api/policy/release.ts'
+import { type Blocker, traitsOf } from '../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'

@@ -3,9 +3,8 @@
  * changed. Not called while the persisted state has to be written first (`plan-state.ts`).
  */
 import { isDeepStrictEqual } from 'node:util'
-import { ADDED_STATUS_FIELDS } from '../../api/plan/plan.ts'
 import { isSystemAgentPlan } from '../../api/plan/rancher.ts'
-import type { PlanCondition, PlanStatus } from '../../api/plan/status.ts'
+import { ADDED_STATUS_FIELDS, type PlanCondition, type PlanStatus } from '../../api/plan/status.ts'
 import { overnightWarning } from '../../suc/window.ts'
 import type { Action } from '../reconcile/decision.ts'
 import { planEvent } from '../reconcile/events.ts'

@@ -1,5 +1,5 @@
 /** Decides whether an upgrade is to be supervised, and whether it may do without. */
-import { type SupervisionObstacle, runsStockScript } from '../../api/policy/supervision.ts'
+import { runsStockScript, type SupervisionObstacle } from '../../api/policy/supervision.ts'
 import { isRestartPlan } from '../../api/state/restart.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'

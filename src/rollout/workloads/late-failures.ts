@@ -2,8 +2,8 @@
  * A replacement can be Ready at first, and fail after its node is done. The health's report of all
  * workloads shows which to read, so no request is made while they work.
  */
-import { runsExactly } from '../../api/releases/version.ts'
 import { WORKLOAD_ID } from '../../api/policy/workloads.ts'
+import { runsExactly } from '../../api/releases/version.ts'
 import { newlyShortWorkloads } from '../health/not-returned.ts'
 import { lastAddOnReport } from '../health/read-add-ons.ts'
 import { storedRecord } from '../health/record.ts'

@@ -2,8 +2,8 @@
  * The deadline of a wait for a workload. Once it has passed, the Plan's persisted state names the
  * workload until it recovers, or until drover.io/retry accepts its state for this version.
  */
-import type { PlanState } from '../../api/state/memory.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
+import type { PlanState } from '../../api/state/memory.ts'
 import { isIgnored } from '../health/ids.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

@@ -1,5 +1,5 @@
 import type { ConfigMap, ServiceAccount } from '../../kube/objects/types.ts'
-import { CONFIG_MAPS, type ServedKind, type Meta, SERVICE_ACCOUNTS } from '../kinds.ts'
+import { CONFIG_MAPS, type Meta, type ServedKind, SERVICE_ACCOUNTS } from '../kinds.ts'
 import { watchCache } from '../watch-cache.ts'
 import type { ControllerContext } from './context.ts'
 

@@ -1,4 +1,5 @@
 import type { CustomResourceDefinition, Namespace } from '../../kube/objects/types.ts'
+import { UnusableAnswer } from '../client.ts'
 import {
   BUDGETS,
   CONFIG_MAPS,
@@ -8,20 +9,19 @@ import {
   EVENTS,
   isTerminal,
   JOBS,
-  objectKey,
-  type ServedKind,
   LEASES,
   type Meta,
   NAMESPACES,
+  objectKey,
   PODS,
   REPLICA_SETS,
   SECRETS,
+  type ServedKind,
   SERVICE_ACCOUNTS,
   type Stored,
 } from '../kinds.ts'
-import { UnusableAnswer } from '../client.ts'
 import { watchCache } from '../watch-cache.ts'
-import { type ControllerContext } from './context.ts'
+import type { ControllerContext } from './context.ts'
 
 /** How long pods of a deleted node are kept (source: kube pod garbage collector). */
 const POD_GC_MS = 40_000

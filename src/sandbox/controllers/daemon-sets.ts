@@ -8,7 +8,7 @@ import {
   PODS,
   type Stored,
 } from '../kinds.ts'
-import { createNamedPod, type ControllerContext } from './context.ts'
+import { type ControllerContext, createNamedPod } from './context.ts'
 import { anyTolerates, wantsNode } from './matching.ts'
 import { activePods, hasReadyCondition, podFromTemplate, writeCounts } from './workloads.ts'
 

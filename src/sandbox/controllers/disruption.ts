@@ -1,8 +1,8 @@
 import { formatTime } from '../../base/clock.ts'
 import type { Pod, PodDisruptionBudget } from '../../kube/objects/types.ts'
 import { BUDGETS, controllingOwner, isTerminal, isTrue, objectKey, type Stored } from '../kinds.ts'
+import type { ControllerContext } from './context.ts'
 import { selects } from './matching.ts'
-import { type ControllerContext } from './context.ts'
 
 /**
  * A granted eviction no longer counts after this time if its pod is not being deleted by then

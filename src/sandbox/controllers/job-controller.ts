@@ -1,17 +1,17 @@
 import { formatTime } from '../../base/clock.ts'
 import type { Job, JobCondition, JobStatus, Pod } from '../../kube/objects/types.ts'
 import { controllingOwner, JOBS, objectKey, PODS, type Stored } from '../kinds.ts'
+import { type ControllerContext, createNamedPod, suffix } from './context.ts'
 import {
-  podBackoffMs,
-  jobDeadlineOf,
   finished,
-  type JobPods,
   groupPods,
+  jobDeadlineOf,
+  type JobPods,
+  podBackoffMs,
   verdictOf,
   wantedPods,
   withCondition,
 } from './job-status.ts'
-import { createNamedPod, suffix, type ControllerContext } from './context.ts'
 
 /** Finalizer on a Job's pods until they are counted, so that none is missed. */
 const TRACKING = 'batch.kubernetes.io/job-tracking'

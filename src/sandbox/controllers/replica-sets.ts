@@ -1,7 +1,7 @@
 /** Source: Kubernetes, pkg/controller/replicaset and controller_ref_manager.go. */
 import type { Pod, ReplicaSet } from '../../kube/objects/types.ts'
 import { controllingOwner, objectKey, PODS, REPLICA_SETS, type Stored } from '../kinds.ts'
-import { createNamedPod, suffix, type ControllerContext } from './context.ts'
+import { type ControllerContext, createNamedPod, suffix } from './context.ts'
 import { selects } from './matching.ts'
 import { inScaleDownOrder } from './scale-down-order.ts'
 import {

@@ -3,8 +3,8 @@ import type { Node, Pod, PodAffinityTerm } from '../../kube/objects/types.ts'
 import type { ComponentClient } from '../client.ts'
 import { isTerminal, objectKey, PODS, type Stored } from '../kinds.ts'
 import type { WorkQueue } from '../work-queue.ts'
+import type { ControllerContext } from './context.ts'
 import { CORDON, isVolumeReachable, keptOutBy, pinnedTo, selects, wantsNode } from './matching.ts'
-import { type ControllerContext } from './context.ts'
 
 /** Pods with another schedulerName are ignored. */
 const SCHEDULER_NAME = 'default-scheduler'

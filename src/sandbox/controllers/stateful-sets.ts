@@ -8,7 +8,7 @@ import {
   STATEFUL_SETS,
   type Stored,
 } from '../kinds.ts'
-import { createNamedPod, type ControllerContext } from './context.ts'
+import { type ControllerContext, createNamedPod } from './context.ts'
 import { claimVolumesOf, provisionLocalVolumes } from './local-volumes.ts'
 import { hasReadyCondition, isActivePod, podFromTemplate, writeCounts } from './workloads.ts'
 

@@ -2,11 +2,10 @@
 import { messageOf } from '../../base/errors.ts'
 import type { Container, Pod } from '../../kube/objects/types.ts'
 import type { Stored } from '../kinds.ts'
-
 import { pause } from '../timers.ts'
 import { expand, readMounted } from './container-env.ts'
 import { splitImage } from './images.ts'
-import type { MachineFleet, PodHost, ImageProgram } from './model.ts'
+import type { ImageProgram, MachineFleet, PodHost } from './model.ts'
 
 /** Exit code after SIGKILL. */
 export const KILLED = 137

@@ -6,7 +6,7 @@ import { PODS } from '../kinds.ts'
 import { watchCache } from '../watch-cache.ts'
 import { createEtcd } from './etcd.ts'
 import { createImages } from './images.ts'
-import type { MachineFleet, FleetOptions, Kubelet } from './model.ts'
+import type { FleetOptions, Kubelet, MachineFleet } from './model.ts'
 
 export function createFleet(options: FleetOptions): MachineFleet {
   const { clock, random, signal } = options

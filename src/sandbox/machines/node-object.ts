@@ -1,7 +1,6 @@
 import { formatTime } from '../../base/clock.ts'
 import type { Node, NodeCondition, NodeStatus } from '../../kube/objects/types.ts'
-import type { KubeletEndpoint } from './model.ts'
-import type { Machine } from './model.ts'
+import type { KubeletEndpoint, Machine } from './model.ts'
 
 /**
  * Capacity of every machine. The scheduler of a real control plane counts it; the sandbox's own

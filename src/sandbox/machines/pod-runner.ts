@@ -1,31 +1,29 @@
 import { formatTime } from '../../base/clock.ts'
-
 import type { Container, Pod, PodStatus } from '../../kube/objects/types.ts'
 import { objectKey, PODS, type Stored } from '../kinds.ts'
+import { probeProgram } from '../programs/probe.ts'
 import { after, pause } from '../timers.ts'
 import { checkVolumes, ConfigError, resolveEnv } from './container-env.ts'
 import {
   hex,
   isMissing,
+  KILLED,
   readyDelay,
   runContainerProgram,
   runWorkload,
   whenKilled,
-  KILLED,
 } from './container-process.ts'
 import { EVICTED_FOR_DISK, isCriticalPod, REJECTED_FOR_DISK } from './disk-pressure.ts'
-import type { MachineFleet, PodHost } from './model.ts'
 import { backOffMessage, splitImage } from './images.ts'
-
+import type { MachineFleet, PodHost } from './model.ts'
+import { hasNetworkFault } from './pod-network.ts'
 import {
-  type ContainerView,
   containerFrom,
+  type ContainerView,
   newContainer,
   podPhaseOf,
   podStatus,
 } from './pod-status.ts'
-import { hasNetworkFault } from './pod-network.ts'
-import { probeProgram } from '../programs/probe.ts'
 
 /**
  * Runs one pod on one machine. Its containers keep running while containerd and kubelet restart.

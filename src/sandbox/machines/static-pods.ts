@@ -9,17 +9,17 @@ import { formatTime } from '../../base/clock.ts'
 import type { Pod } from '../../kube/objects/types.ts'
 import { PODS } from '../kinds.ts'
 import { pause } from '../timers.ts'
+import { between } from './container-process.ts'
 import {
-  type MirrorComponent,
   HASH,
   isSame,
-  mirrorPod,
-  MIRROR_NAMESPACE,
   type KubeletStaticPod,
+  MIRROR_NAMESPACE,
+  type MirrorComponent,
+  mirrorPod,
   statusOf,
 } from './mirror-pod.ts'
 import type { MachineRole, PodHost } from './model.ts'
-import { between } from './container-process.ts'
 
 export interface StaticPods {
   /** The kubelet reports through the API server on its own machine, unless there is none. */

@@ -1,8 +1,8 @@
 import type { Node, Pod } from '../../kube/objects/types.ts'
 import { type ComponentClient, createComponentClient } from '../client.ts'
 import { controllingOwner, DAEMON_SETS, NODES, PODS, type Stored } from '../kinds.ts'
-import { pause } from '../timers.ts'
 import type { ImageProgram } from '../machines/model.ts'
+import { pause } from '../timers.ts'
 import type { ProgramIo } from './program.ts'
 
 /** `cordon`, `uncordon` and `drain`, with the API requests and exit codes of kubectl. */

@@ -1,10 +1,9 @@
 import type { Node } from '../../kube/objects/types.ts'
 import { createComponentClient } from '../client.ts'
-import { NODES, type ServedKind, type Meta } from '../kinds.ts'
-import type { Machine } from '../machines/model.ts'
+import { type Meta, NODES, type ServedKind } from '../kinds.ts'
 import { between } from '../machines/container-process.ts'
+import type { ImageProgram, Machine } from '../machines/model.ts'
 import { pause } from '../timers.ts'
-import type { ImageProgram } from '../machines/model.ts'
 import type { ProgramIo } from './program.ts'
 import { scriptProgram } from './script.ts'
 

@@ -2,7 +2,7 @@
  * Phases in which more has to survive than a rollout: soaks, damage, supervision and rollbacks.
  * Each has its own test in lifecycle.test.ts.
  */
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import { serverPlan } from '../../support/controller/harness.ts'
 import { MINUTE, NEW, OLD, SECOND, type Story } from '../../support/controller/story-kit.ts'
 import { AUTO, machine } from '../../support/controller/supervision-kit.ts'

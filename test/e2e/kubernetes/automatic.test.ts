@@ -4,8 +4,8 @@
  */
 import { json } from 'node:stream/consumers'
 import { expect } from '@jest/globals'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
 import { toTagForm } from '../../../src/api/releases/version.ts'
 import { systemClock } from '../../../src/base/clock.ts'
 import { serve } from '../../support/kube/servers.ts'

@@ -4,7 +4,7 @@
  * hour that this takes is waiting.
  */
 import { expect } from '@jest/globals'
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import { systemClock } from '../../../src/base/clock.ts'
 import { MEMBER_POLL_MS } from '../../../src/commands/shared/fleet/members.ts'
 import { startChannel } from '../../support/fleet/channel-process.ts'

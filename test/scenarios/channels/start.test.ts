@@ -1,6 +1,6 @@
 /** `drover start` with a controller that follows a channel. */
 import { expect } from '@jest/globals'
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { planStart, type StartOptions } from '../../../src/commands/start/propose.ts'
 import { createClient } from '../../../src/kube/client/client.ts'

@@ -7,7 +7,7 @@
  * polls and reconciles after every step, with what it has in memory. Leases and the nodes' grace
  * period are longer than a step, so a node that restarts never becomes Unknown.
  */
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { runController } from '../../../src/controller/run.ts'
 import type { SandboxOptions } from '../../../src/sandbox/cluster.ts'

@@ -7,12 +7,12 @@
  */
 import { expect } from '@jest/globals'
 import { ANNOTATION_MEMORY } from '../../../src/api/names.ts'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
 import { toReleaseForm, toTagForm } from '../../../src/api/releases/version.ts'
 import type { Outside } from '../../../src/base/process.ts'
-import { objectsIn, read } from '../../support/docs/snippets.ts'
 import { HOUR, MINUTE, story, type Story } from '../../support/controller/story.ts'
+import { objectsIn, read } from '../../support/docs/snippets.ts'
 import { timeLapse, timeLapseSandbox } from './time-lapse.ts'
 
 const DAY = 24 * HOUR

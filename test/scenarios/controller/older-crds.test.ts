@@ -1,9 +1,9 @@
 /** The CRDs and the persisted state of earlier releases, which know nothing of `release`. */
 import { expect } from '@jest/globals'
 import { ANNOTATION_MEMORY } from '../../../src/api/names.ts'
-import { ADDED_STATUS_FIELDS } from '../../../src/api/plan/plan.ts'
-import { CONTROLLER } from '../../support/controller/harness.ts'
+import { ADDED_STATUS_FIELDS } from '../../../src/api/plan/status.ts'
 import { type ChannelStory, channelStory } from '../../support/controller/channel-story.ts'
+import { CONTROLLER } from '../../support/controller/harness.ts'
 import { agents, MINUTE, NEW, OLD } from '../../support/controller/story.ts'
 
 const PLAN_CRD = 'plans.upgrade.cattle.io'

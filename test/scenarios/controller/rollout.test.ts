@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import type { NodeUpgrade } from '../../../src/api/plan/plan.ts'
+import type { NodeUpgrade } from '../../../src/api/plan/status.ts'
 import { agentPlan, createWorld, NEW, serverPlan } from '../../support/controller/harness.ts'
 
 const MINUTE = 60_000

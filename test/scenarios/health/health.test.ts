@@ -1,6 +1,6 @@
 /** The cluster's health during and after rollouts, and the soak that qualifies a version. */
 import { expect } from '@jest/globals'
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import { agentPlan, CONTROLLER, serverPlan } from '../../support/controller/harness.ts'
 import { calm, HOUR, MINUTE, NEW, OLD, type Story, story } from '../../support/controller/story.ts'
 

@@ -1,17 +1,17 @@
 /** Rancher writes its Plans first, and labels the nodes that they select one by one. */
 import { expect } from '@jest/globals'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { headlineOf } from '../../../src/commands/shared/view/headline.ts'
 import { outcomeOf } from '../../../src/commands/shared/view/outcome.ts'
+import { calm, MINUTE, NEW, OLD, type Story, story } from '../../support/controller/story.ts'
 import { conditionOf, ENV, statusView } from './rancher-kit.ts'
 import {
   labelByRancher,
   RANCHER_NAMESPACE as namespace,
   upgradeByRancher,
 } from './rancher-model.ts'
-import { calm, MINUTE, NEW, OLD, type Story, story } from '../../support/controller/story.ts'
 
 const SERVERS = 'rke2-master-plan'
 const WORKERS = 'rke2-worker-plan'

@@ -1,12 +1,12 @@
 /** Drover in Rancher's namespace, with the Plans that Rancher writes for an imported cluster. */
 import { expect } from '@jest/globals'
 import { plansPath } from '../../../src/api/names.ts'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
 import { formatTime } from '../../../src/base/clock.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
-import { RANCHER_NAMESPACE as namespace, upgradeByRancher } from './rancher-model.ts'
 import { MINUTE, NEW, OLD, type Story, story } from '../../support/controller/story.ts'
+import { RANCHER_NAMESPACE as namespace, upgradeByRancher } from './rancher-model.ts'
 
 const cluster = { servers: 3, agents: 3, version: OLD }
 const WORKERS = 'rke2-worker-plan'

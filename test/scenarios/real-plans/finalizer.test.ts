@@ -3,7 +3,7 @@
  * controller is missing.
  */
 import { expect } from '@jest/globals'
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import { agents, blocked, calm, MINUTE, type Story, story } from '../../support/controller/story.ts'
 
 const options = {

@@ -1,6 +1,6 @@
 /** A cluster whose agents follow a channel under a policy, with a webhook and metrics. */
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
 import { TransportError } from '../../../src/base/errors.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import { prometheusMetrics } from '../../../src/observability/prometheus.ts'

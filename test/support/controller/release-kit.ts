@@ -1,6 +1,6 @@
 /** Stories of a cluster whose servers and agents follow a release channel. */
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
-import type { PlanStatus } from '../../../src/api/plan/plan.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import { agentPlan, serverPlan } from './harness.ts'
 import { calm, MINUTE, OLD, story, type Story, type StoryOptions } from './story.ts'

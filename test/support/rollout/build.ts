@@ -2,35 +2,36 @@
  * Builders of small worlds for tests of the decision. Everything has a default, so that a test
  * gives only what it is about.
  */
+import type { Plan, PlanSpec } from '../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import { decodePolicy } from '../../../src/api/policy/decode-policy.ts'
-import { parseMemory, type PlanState } from '../../../src/api/state/memory.ts'
-import type { Plan, PlanSpec, PlanStatus } from '../../../src/api/plan/plan.ts'
 import type { PolicyView } from '../../../src/api/policy/policy.ts'
+import { parseMemory, type PlanState } from '../../../src/api/state/memory.ts'
 import type {
   DrainTimeoutRecord,
-  NodeRecord,
   FailureRecord,
+  NodeRecord,
   Work,
 } from '../../../src/api/state/record.ts'
 import { parseSettings } from '../../../src/controller/setup/settings.ts'
+import type { ControlPlaneComponent } from '../../../src/kube/objects/node-config.ts'
 import type { Pod, PodDisruptionBudget } from '../../../src/kube/objects/types.ts'
-import { latestHash } from '../../../src/suc/hash.ts'
-import { pullPodName } from '../../../src/rollout/stages/jobs/pull-pod.ts'
+import type {
+  ClusterState,
+  JobView,
+  NodeView,
+  PlanView,
+  PodView,
+  StaticPodView,
+} from '../../../src/rollout/reconcile/cluster-state.ts'
 import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
 import {
   type Answer,
   questionKey,
   type QuestionKind,
 } from '../../../src/rollout/reconcile/questions.ts'
-import type { ControlPlaneComponent } from '../../../src/kube/objects/node-config.ts'
-import type {
-  JobView,
-  NodeView,
-  PlanView,
-  PodView,
-  StaticPodView,
-  ClusterState,
-} from '../../../src/rollout/reconcile/cluster-state.ts'
+import { pullPodName } from '../../../src/rollout/stages/jobs/pull-pod.ts'
+import { latestHash } from '../../../src/suc/hash.ts'
 
 export const NOW = { wall: Date.parse('2026-03-02T12:00:00Z'), mono: 1_000_000 }
 export const settings = parseSettings(

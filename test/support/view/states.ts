@@ -3,9 +3,9 @@
  * view can have.
  */
 import { readFileSync } from 'node:fs'
-import type { NodeCounts } from '../../../src/api/plan/plan.ts'
-import type { Phase } from '../../../src/rollout/reconcile/decision.ts'
+import type { NodeCounts } from '../../../src/api/plan/status.ts'
 import type { NodeRow, PlanRow, View } from '../../../src/commands/shared/view/view.ts'
+import type { Phase } from '../../../src/rollout/reconcile/decision.ts'
 
 /** Of real rollouts; test/scenarios/status/status.test.ts writes them. */
 export const states = JSON.parse(readFileSync('test/support/view/states.json', 'utf8')) as Readonly<

@@ -1,8 +1,8 @@
 /** Finds the values that must not appear in a bug report, even if a Job has printed them. */
 import type { Json } from '../../../base/json.ts'
+import { isSensitiveName } from '../../../base/mask-text.ts'
 import type { Secret } from '../../../kube/objects/types.ts'
 import { stringsAt } from './mask-fields.ts'
-import { isSensitiveName } from '../../../base/mask-text.ts'
 import type { BugReportReader } from './reader.ts'
 
 const SECRET_NAME = /(?:\bsecrets?\.name|[sS]ecret(?:Key)?Ref\.name|\bsecretName)$/

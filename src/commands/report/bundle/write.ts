@@ -1,12 +1,12 @@
 /** `drover report --bundle FILE`. */
 import { writeFile } from 'node:fs/promises'
 import { codeOf, CommandError, messageOf } from '../../../base/errors.ts'
-import { collectBugReport } from './collect.ts'
-import { writeLines } from '../../../cli/terminal/write-lines.ts'
 import { type CommandLine, invalidValue } from '../../../cli/command-line.ts'
 import { openSession } from '../../../cli/connect.ts'
 import { printResult, serialize } from '../../../cli/output.ts'
+import { writeLines } from '../../../cli/terminal/write-lines.ts'
 import { readBuild } from '../../install/read-shipped.ts'
+import { collectBugReport } from './collect.ts'
 
 /** @throws CommandError `InvalidFile` when the file exists or cannot be written */
 export async function writeBugReport(

@@ -1,5 +1,5 @@
 /** What `drover upgrade` and `drover rollback` share: asking, writing the Plans and watching. */
-import type { MissingWorkload } from '../../../api/plan/plan.ts'
+import type { MissingWorkload } from '../../../api/plan/status.ts'
 import { undoAdvice } from '../../../api/reasons/advice.ts'
 import { stripControlCharacters } from '../../../base/plain-text.ts'
 import { shellCommand } from '../../../base/shell.ts'

@@ -1,9 +1,9 @@
 /** What the confirmation of `drover upgrade` says about registries and the release's images. */
 import { ANNOTATION_IMAGES, ANNOTATION_MEMORY } from '../../../api/names.ts'
-import { imageListId, parseImageList } from '../../../api/state/image-list.ts'
-import { parseMemory } from '../../../api/state/memory.ts'
 import { isSameVersion } from '../../../api/policy/release.ts'
 import { parseVersion } from '../../../api/releases/version.ts'
+import { imageListId, parseImageList } from '../../../api/state/image-list.ts'
+import { parseMemory } from '../../../api/state/memory.ts'
 import { plural, upToFive } from '../../../base/text.ts'
 import { imageBasename } from '../../../kube/objects/image.ts'
 import { clusterRegistryOf } from '../planning/cluster-registry.ts'

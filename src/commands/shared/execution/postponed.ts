@@ -1,8 +1,9 @@
 /** Finds out whether the Plans will not install the watched version now, because of its channel. */
-import { parseMemory } from '../../../api/state/memory.ts'
 import { ANNOTATION_MEMORY } from '../../../api/names.ts'
-import type { Plan, UpcomingRelease } from '../../../api/plan/plan.ts'
+import type { Plan } from '../../../api/plan/plan.ts'
+import type { UpcomingRelease } from '../../../api/plan/status.ts'
 import { hasWithdrawn, isSameVersion } from '../../../api/policy/release.ts'
+import { parseMemory } from '../../../api/state/memory.ts'
 import type { Target } from '../planning/target.ts'
 
 /** The entry of `status.upcoming` for the target, if it waits for more than a window. */

@@ -1,11 +1,11 @@
 /** Reads from the Plans which revisions the controller has replaced, because they had no image. */
-import { parseMemory } from '../../../api/state/memory.ts'
 import { ANNOTATION_MEMORY } from '../../../api/names.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
 import { isSameVersion } from '../../../api/policy/release.ts'
 import { lowerRevisions, revisionWithImage } from '../../../api/releases/revisions.ts'
-import { pathOf } from '../../../api/state/upgrade-path.ts'
 import type { Version } from '../../../api/releases/version.ts'
+import { parseMemory } from '../../../api/state/memory.ts'
+import { pathOf } from '../../../api/state/upgrade-path.ts'
 import type { Target } from '../planning/target.ts'
 
 /** The lower revision that the Plan installs in place of its version. */

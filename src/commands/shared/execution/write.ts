@@ -5,7 +5,6 @@ import { ApiError } from '../../../kube/client/api-error.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { refusalFor } from '../planning/error.ts'
 import { storedPlan } from '../planning/inventory.ts'
-import { manifestOf } from './manifests.ts'
 import { type PlanChange, type UpgradeProposal, writesOf } from '../planning/propose.ts'
 import {
   hasTarget,
@@ -14,6 +13,7 @@ import {
   type Target,
   targetField,
 } from '../planning/target.ts'
+import { manifestOf } from './manifests.ts'
 
 /** Asks the API server and its admission control about every write, without making any. */
 export async function dryRunWrites(client: Client, proposal: UpgradeProposal): Promise<void> {

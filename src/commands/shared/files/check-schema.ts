@@ -5,8 +5,8 @@
 import type { Schema } from '../../../api/schema/crd-parts.ts'
 import type { FieldPath } from '../../../api/schema/fault.ts'
 import { isObject, type Json, type JsonObject } from '../../../base/json.ts'
-import { type FileProblem, quotedPathText } from './manifest.ts'
 import { nearestName } from '../../../cli/nearest-name.ts'
+import { type FileProblem, quotedPathText } from './manifest.ts'
 
 /** The message names the field, and never quotes its value. */
 export type ReportProblem = (

@@ -1,18 +1,18 @@
 /** The kinds that Drover reads from files, and how to tell a typo from an unrelated object. */
 import { planCRD } from '../../../api/plan/crd.ts'
+import { policyCRD } from '../../../api/policy/crd-policy.ts'
 import {
-  trueOrFalse,
   integer,
   list,
   object,
   type Schema,
   text,
   textMap,
+  trueOrFalse,
 } from '../../../api/schema/crd-parts.ts'
-import { policyCRD } from '../../../api/policy/crd-policy.ts'
 import { isObject, type JsonObject } from '../../../base/json.ts'
-import type { Manifest } from './manifest.ts'
 import { nearestName } from '../../../cli/nearest-name.ts'
+import type { Manifest } from './manifest.ts'
 
 export interface ManifestKind {
   readonly kind: Exclude<Manifest['type'], 'other'>

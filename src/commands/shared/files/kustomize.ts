@@ -1,7 +1,7 @@
 /** Finds the files that kustomizations use as something other than resources. */
 import { dirname, join } from 'node:path/posix'
 import { isObject, type Json, type JsonObject, stringifyJson } from '../../../base/json.ts'
-import type { Manifest, FileProblem } from './manifest.ts'
+import type { FileProblem, Manifest } from './manifest.ts'
 
 /** Source: kubernetes-sigs/kustomize, api/types/kustomization.go. */
 const PATCHES = ['patches', 'patchesJson6902', 'patchesStrategicMerge', 'replacements']

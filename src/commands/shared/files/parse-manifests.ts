@@ -2,21 +2,21 @@
 import type { FieldPath } from '../../../api/schema/fault.ts'
 import { decodeText } from '../../../base/decode-text.ts'
 import { isObject, type Json, type JsonObject } from '../../../base/json.ts'
+import { nearestName } from '../../../cli/nearest-name.ts'
 import { checkObject } from './check-object.ts'
 import { type ReportProblem, typeName } from './check-schema.ts'
 import { intendedKind, isKnownKind } from './kinds.ts'
 import { inputMatcher, normalizedPath, patchWarnings } from './kustomize.ts'
 import {
-  MAX_INPUT_BYTES,
-  MAX_VALUES,
+  type FileProblem,
   type Manifest,
   type Manifests,
+  MAX_INPUT_BYTES,
+  MAX_VALUES,
   nameText,
-  type FileProblem,
   placeText,
   quote,
 } from './manifest.ts'
-import { nearestName } from '../../../cli/nearest-name.ts'
 import { splitDocuments } from './split-documents.ts'
 import { isEncrypted, toolOf } from './tool-files.ts'
 import { DocumentError } from './yaml-syntax.ts'

@@ -8,7 +8,7 @@ import { isObject, type Json } from '../../../base/json.ts'
 import { MAX_DEPTH, MAX_INPUT_TEXT, quote } from './manifest.ts'
 import { type Chunk, lineCounter } from './split-documents.ts'
 import { keyText, resolvePlain, resolveTagged, type Scalar } from './yaml-scalars.ts'
-import { type YamlContext, DocumentError, parseSyntax } from './yaml-syntax.ts'
+import { DocumentError, parseSyntax, type YamlContext } from './yaml-syntax.ts'
 
 export interface Document {
   readonly value: Json

@@ -13,10 +13,10 @@ import {
   ask,
   type Fleet,
   type Member,
+  type MemberReader,
   type Plans,
   poll,
   type Polling,
-  type MemberReader,
   type Reading,
 } from './members.ts'
 

@@ -6,7 +6,7 @@ import { minorName, parseVersion } from '../../../api/releases/version.ts'
 import { groupedBy } from '../../../base/cached.ts'
 import { plural } from '../../../base/text.ts'
 import type { Plans, Reading } from './members.ts'
-import { type RingEvidence, ringEvidenceOf, newestFirst } from './plan-evidence.ts'
+import { newestFirst, type RingEvidence, ringEvidenceOf } from './plan-evidence.ts'
 
 /** Versions are named as their releases are, with `+`. */
 export interface Ring {

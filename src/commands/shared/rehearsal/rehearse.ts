@@ -1,10 +1,10 @@
 /** Predicts the rollouts of a cluster: their order, their duration, and what will block them. */
-import { type Blocker, isRoutine, hasCause, obstructsDrain } from '../../../api/reasons/reasons.ts'
+import { type Blocker, hasCause, isRoutine, obstructsDrain } from '../../../api/reasons/reasons.ts'
 import type { PlanKey } from '../../../api/state/record.ts'
+import { type Halt, type LoopResult, runDecisions, type Upgrade } from './decision-loop.ts'
+import { type Durations, durationsFor, isMeasured } from './durations.ts'
 import type { RehearsedRelease } from './releases.ts'
 import { failedChannels, type Snapshot } from './snapshot.ts'
-import { type Durations, durationsFor, isMeasured } from './durations.ts'
-import { type Halt, runDecisions, type LoopResult, type Upgrade } from './decision-loop.ts'
 
 /** `drover rehearse -o json` prints this, so its keys are released names. */
 export interface Rehearsal {

@@ -1,9 +1,9 @@
 /** Warns that no controller is running, because Plans make no progress without one. */
-import { createClient } from '../../../kube/client/client.ts'
-import { createLeaderCheck, isInstalled } from './leader.ts'
-import { writeLines } from '../../../cli/terminal/write-lines.ts'
 import type { Session } from '../../../cli/connect.ts'
 import { widthOf, wrapMessage } from '../../../cli/terminal/wrap-message.ts'
+import { writeLines } from '../../../cli/terminal/write-lines.ts'
+import { createClient } from '../../../kube/client/client.ts'
+import { createLeaderCheck, isInstalled } from './leader.ts'
 
 const TAKEOVER_MS = 2_000
 

@@ -2,11 +2,11 @@
  * Shows a changing view. A terminal is redrawn in place; any other output gets one line for each
  * change.
  */
+import { wrap } from '../../../cli/terminal/format.ts'
+import { type Output, withStylesOnly, writeLines } from '../../../cli/terminal/write-lines.ts'
 import { changes, timestampOf } from './status-changes.ts'
 import { drawStatus, type StatusFormat } from './status-text.ts'
-import { wrap } from '../../../cli/terminal/format.ts'
 import type { View } from './view.ts'
-import { type Output, withStylesOnly, writeLines } from '../../../cli/terminal/write-lines.ts'
 
 type Env = Readonly<Record<string, string | undefined>>
 

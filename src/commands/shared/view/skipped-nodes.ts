@@ -1,7 +1,7 @@
 /** Draws the nodes that their Plans skip, each with its reason. */
 import { type Piece, wrap } from '../../../cli/terminal/format.ts'
 import type { TimeFormat } from '../../../cli/terminal/time-format.ts'
-import { nodesOf, HEADLINES } from './headline.ts'
+import { HEADLINES, nodesOf } from './headline.ts'
 import type { SkippedNode, View } from './view.ts'
 
 type Line = readonly Piece[]

@@ -3,11 +3,11 @@
  * since the last view.
  */
 import { stripControlCharacters } from '../../../base/plain-text.ts'
-import { endText } from './status-text.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
 import { formatSpan, timeFormatAt } from '../../../cli/terminal/time-format.ts'
-import { changeInWords, HEADLINES, headlineOf, headlineWords, phaseInWords } from './headline.ts'
-import type { Notice, NodeRow, View } from './view.ts'
+import { changeInWords, headlineOf, HEADLINES, headlineWords, phaseInWords } from './headline.ts'
+import { endText } from './status-text.ts'
+import type { NodeRow, Notice, View } from './view.ts'
 
 const GROUP_STATES: Readonly<Record<string, string>> = {
   D: 'Done',

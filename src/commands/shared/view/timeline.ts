@@ -2,7 +2,6 @@
  * Draws the timeline of `drover status`: when each node was upgraded, or is expected to be. With
  * many nodes, it draws the progress of each group instead.
  */
-import { type Axis, foldedAxis, type Interval } from './time-axis.ts'
 import { columns, cut, fit, type Piece, type Style } from '../../../cli/terminal/format.ts'
 import { formatSpan, type TimeFormat } from '../../../cli/terminal/time-format.ts'
 import {
@@ -13,6 +12,7 @@ import {
   phaseInWords,
   reasonInWords,
 } from './headline.ts'
+import { type Axis, foldedAxis, type Interval } from './time-axis.ts'
 import type { Group, NodeRow, View } from './view.ts'
 
 /** The symbol of each phase. Any other step is a blocker. */

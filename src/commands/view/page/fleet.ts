@@ -3,10 +3,10 @@
  * messages are untrusted, so they only ever become text nodes.
  */
 import {
+  clusterPagePath,
   type ClusterRow,
   type FleetState,
   type FleetView,
-  clusterPagePath,
   STATES,
   statesText,
   versionsText,

@@ -6,8 +6,8 @@
 import { posix } from 'node:path'
 import { runsExactly } from '../../../api/releases/version.ts'
 import { codeOf, messageOf } from '../../../base/errors.ts'
-import { type Journal, STATE_FOLDER, writeAtomically } from '../../journal/journal.ts'
 import { awaitsVerdict, currentJournal } from '../../journal/current-journal.ts'
+import { type Journal, STATE_FOLDER, writeAtomically } from '../../journal/journal.ts'
 import type { Host, MachineFiles } from '../../machine/host.ts'
 import type { Run } from '../../options.ts'
 import { asRefusal } from '../../swap/replace.ts'
@@ -15,7 +15,7 @@ import { syncUnpacked, unpackedFolder } from '../../swap/unpacked.ts'
 import { datastoreOf } from '../datastore.ts'
 import { mayNeedRestore } from '../one-way.ts'
 import { bootScript } from './boot-script.ts'
-import { type InitSystem, INIT_SYSTEMS } from './init-systems.ts'
+import { INIT_SYSTEMS, type InitSystem } from './init-systems.ts'
 
 const SCRIPT = `${STATE_FOLDER}/boot-rollback.sh`
 /** Each boot empties /run. Unlike the boot ID, that also holds for a machine that is a container. */

@@ -1,7 +1,7 @@
 /** The part of a restore script that changes a server. */
 import type { Distribution } from '../../../api/releases/version.ts'
-import { restoreK3sLinks } from '../rollback-commands.ts'
 import { K3S_TOOLS } from '../../swap/hard-links.ts'
+import { restoreK3sLinks } from '../rollback-commands.ts'
 import { CHECKED_FILE } from './checks.ts'
 import { sh } from './sh.ts'
 

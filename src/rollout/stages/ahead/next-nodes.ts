@@ -2,8 +2,8 @@
  * While supervised upgrades are in progress, the next nodes pull their images and run their checks.
  * That only saves time: a node without a usable result gets a check Job after its claim.
  */
-import { entrypointArgs } from '../../../api/plan/classify.ts'
 import { AHEAD_ROLE } from '../../../api/names.ts'
+import { entrypointArgs } from '../../../api/plan/classify.ts'
 import type { Blocker } from '../../../api/reasons/reasons.ts'
 import { runsExactly } from '../../../api/releases/version.ts'
 import { isRestartPlan } from '../../../api/state/restart.ts'

@@ -6,14 +6,13 @@ import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import type { Work } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { plural, upToFive } from '../../../base/text.ts'
+import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { upToThree } from '../../reconcile/events.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
-import type { DrainPod } from '../../reconcile/questions.ts'
-import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { isDetachedPod } from '../../workloads/identity.ts'
 import { podName } from './filters.ts'
-import { findEvictionObstacles, isLasting, type EvictionObstacle } from './obstacles.ts'
 import {
   askForPods,
   drainOptionsOf,
@@ -21,6 +20,7 @@ import {
   type ListedPods,
   type UnlistedPods,
 } from './list-pods.ts'
+import { type EvictionObstacle, findEvictionObstacles, isLasting } from './obstacles.ts'
 import { type Protection, protectWorkloads } from './protect.ts'
 import type { Completing, RuledVerdict } from './rules.ts'
 import { EVICTION_RETRY_MS, evictPods, lastAnswerFor } from './send-evictions.ts'

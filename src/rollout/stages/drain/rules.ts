@@ -4,8 +4,8 @@
  */
 import type { DrainRule } from '../../../api/policy/policy.ts'
 import { matchesSelector } from '../../../kube/objects/selector.ts'
-import type { DrainPod } from '../../reconcile/questions.ts'
 import { compiledSelector } from '../../policy/select.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
 import type { DrainVerdict } from './filters.ts'
 
 /**

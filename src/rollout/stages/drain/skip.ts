@@ -1,14 +1,14 @@
 /** Skips the drain of a node whose pods cannot leave, or have nowhere safe to run. */
-import { releaseUndoneBy, type RollbackStep } from '../../../api/state/rollback-request.ts'
 import { minorsBetween, parseCore } from '../../../api/releases/version.ts'
 import { isRestartPlan } from '../../../api/state/restart.ts'
+import { releaseUndoneBy, type RollbackStep } from '../../../api/state/rollback-request.ts'
 import { taintOutlook, untoleratedTaints } from '../../../kube/objects/taints.ts'
 import type { Taint } from '../../../kube/objects/types.ts'
 import { isCordonedByOthers } from '../../guards/node-in-use.ts'
+import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { isVirtual, recordOf, workOn } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
-import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { repairsUnready } from '../../reconcile/unready.ts'
 
 const DRAIN_SKIPPED = 'not drained, because no other node can run its pods'

@@ -2,10 +2,10 @@
 import type { DrainSpec } from '../../../api/plan/plan.ts'
 import { type Blocker, blocker } from '../../../api/reasons/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
-import { upToThree } from '../../reconcile/events.ts'
-import type { Reconcile } from '../../reconcile/reconcile.ts'
-import type { DrainPod } from '../../reconcile/questions.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
+import { upToThree } from '../../reconcile/events.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
 import { podName, skipWaitAfterMs } from './filters.ts'
 import { terminatingSince } from './list-pods.ts'
 

@@ -1,21 +1,21 @@
 /** The Job that upgrades one node. */
-import { type Attempt, attemptMark } from '../../../api/state/attempt.ts'
 import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, LABEL_CONTROLLER } from '../../../api/names.ts'
 import type { ContainerSpec, Plan } from '../../../api/plan/plan.ts'
-import type { Work } from '../../../api/state/record.ts'
 import { runsOwnPayload } from '../../../api/policy/supervision.ts'
+import { type Attempt, attemptMark } from '../../../api/state/attempt.ts'
+import type { Work } from '../../../api/state/record.ts'
 import { isRestartPlan } from '../../../api/state/restart.ts'
 import type { Job } from '../../../kube/objects/types.ts'
 import { jobOf } from '../../../suc/job.ts'
 import { withMarks } from '../../../suc/ownership.ts'
 import { jobHostname, type JobInput } from '../../../suc/pod.ts'
+import { isAllowedStep } from '../../guards/versions.ts'
+import type { NodeView } from '../../reconcile/cluster-state.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import { releaseToUndo, type Rollout } from '../../reconcile/rollout.ts'
-import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { NOT_READY_TAINT, planOfPods, withTolerations } from '../../reconcile/unready.ts'
-import { isAllowedStep } from '../../guards/versions.ts'
 import { payloadImageOf } from '../../supervision/payload-image.ts'
-import { type SupervisedPodOptions, supervised } from './supervised-pod.ts'
+import { supervised, type SupervisedPodOptions } from './supervised-pod.ts'
 
 /** Returns the input for the node's current work, or for a first attempt when there is none. */
 export function jobInputOf(

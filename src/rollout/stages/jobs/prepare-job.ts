@@ -15,7 +15,7 @@ import { backupJobName, checkJobName, prepareJobName } from '../../../suc/names.
 import { type JobNode, onNode, volumesOf } from '../../../suc/pod.ts'
 import { type AttemptInput, withAttempt, withTimeForPayload } from './apply-job.ts'
 import { roleLabels } from './labels.ts'
-import { type SupervisedPodOptions, supervised } from './supervised-pod.ts'
+import { supervised, type SupervisedPodOptions } from './supervised-pod.ts'
 
 /** A Job that is deleted before its result was seen would be created again. */
 const MIN_TTL_SECONDS = 600

@@ -2,8 +2,8 @@
  * Turns a Job of the stock script into a supervised one: an init container copies the binary out of
  * the Plan's image, and the payload installs it from Drover's image.
  */
-import { UNPRIVILEGED, withBundle } from '../../../api/pods/bundle.ts'
 import { ANNOTATION_SUPERVISED, COPY_CONTAINER } from '../../../api/names.ts'
+import { UNPRIVILEGED, withBundle } from '../../../api/pods/bundle.ts'
 import type { PayloadCommand, PayloadResult } from '../../../api/pods/payload-result.ts'
 import type { RpmMode } from '../../../api/policy/supervision.ts'
 import { imageBasename } from '../../../kube/objects/image.ts'

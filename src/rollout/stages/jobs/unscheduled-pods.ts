@@ -1,5 +1,5 @@
 /** Reports a pod that the scheduler cannot place on its node. */
-import { type Blocker, type BlockerReason, blocker } from '../../../api/reasons/reasons.ts'
+import { type Blocker, blocker, type BlockerReason } from '../../../api/reasons/reasons.ts'
 import { shortenLine } from '../../../base/log-excerpt.ts'
 import { untoleratedTaints } from '../../../kube/objects/taints.ts'
 import { tolerationsOf } from '../../../suc/pod.ts'

@@ -1,6 +1,6 @@
 /** Pods of Drover's that cannot be scheduled, or that the kubelet rejects or evicts. */
 import { expect, test } from '@jest/globals'
-import type { PlanStatus } from '../../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../../src/api/plan/status.ts'
 import { decideOnce } from '../../../../src/controller/decide-once.ts'
 import type { Machine } from '../../../../src/sandbox/machines/model.ts'
 import { explainNode } from '../../../support/cli/explain.ts'

@@ -1,5 +1,6 @@
 /** What `drover rollback` reads. By default, server-1 and agent-1 have gone from OLD to NEW. */
-import type { PlanSpec, PlanStatus } from '../../../../src/api/plan/plan.ts'
+import type { PlanSpec } from '../../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../../src/api/plan/status.ts'
 import { toTagForm, type Version } from '../../../../src/api/releases/version.ts'
 import type {
   AgentsRecord,

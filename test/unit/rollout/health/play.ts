@@ -1,8 +1,8 @@
+import type { PlanStatus } from '../../../../src/api/plan/status.ts'
 import type { PlanState } from '../../../../src/api/state/memory.ts'
-import type { PlanStatus } from '../../../../src/api/plan/plan.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import type { Moment, NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import type { AddOnFault, AddOnReport } from '../../../../src/rollout/reconcile/add-ons.ts'
+import type { Moment, NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aNode,

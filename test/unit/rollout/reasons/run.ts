@@ -2,17 +2,17 @@
  * Runs a few passes on a small world that has one hold reason, writes the status as the controller
  * does, and returns what it reports.
  */
+import type { PlanStatus } from '../../../../src/api/plan/status.ts'
+import type { BlockerReason, EndedBy } from '../../../../src/api/reasons/reasons.ts'
 import type { PlanState } from '../../../../src/api/state/memory.ts'
-import type { PlanStatus } from '../../../../src/api/plan/plan.ts'
-import type { EndedBy, BlockerReason } from '../../../../src/api/reasons/reasons.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import { questionKey, type GateSeen } from '../../../../src/rollout/reconcile/questions.ts'
 import type {
+  ClusterState,
   Moment,
   NodeView,
   PlanView,
-  ClusterState,
 } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import { type GateSeen, questionKey } from '../../../../src/rollout/reconcile/questions.ts'
 import {
   actions,
   aPolicy,

@@ -3,10 +3,10 @@
  * for them.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanStatus } from '../../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../../src/api/plan/status.ts'
 import { BLOCKER_REASONS, type BlockerReason } from '../../../../src/api/reasons/reasons.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import type { NodeView, ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import type { ClusterState, NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aFailed,

@@ -1,8 +1,8 @@
 /** What the status says of a Plan for which nothing can be decided. */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanCondition, PlanStatus } from '../../../../src/api/plan/plan.ts'
+import type { PlanCondition, PlanStatus } from '../../../../src/api/plan/status.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import type { PlanView, ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import type { ClusterState, PlanView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { reportRefusal } from '../../../../src/rollout/status/stopped.ts'
 import {
   actions,

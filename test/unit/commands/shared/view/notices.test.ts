@@ -1,7 +1,7 @@
 /** Notices follow from the fields of a Plan's status, whatever the wording of its messages. */
 import { describe, expect, test } from '@jest/globals'
+import type { NodeStatus, PlanStatus } from '../../../../../src/api/plan/status.ts'
 import { pluginPrefixes } from '../../../../../src/api/reasons/advice.ts'
-import type { NodeStatus, PlanStatus } from '../../../../../src/api/plan/plan.ts'
 import { noticesOf } from '../../../../../src/commands/shared/view/notices.ts'
 import { aPlan } from '../../../../support/rollout/build.ts'
 

@@ -1,13 +1,13 @@
 /** The outcome of a view, and what its text says in the same state. */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanStatus } from '../../../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../../../src/api/plan/status.ts'
 import { BLOCKER_REASONS, type BlockerReason } from '../../../../../src/api/reasons/reasons.ts'
-import type { NodeView, PlanView } from '../../../../../src/rollout/reconcile/cluster-state.ts'
 import { type ViewInput, viewOf } from '../../../../../src/commands/shared/view/build-view.ts'
 import { outcomeOf } from '../../../../../src/commands/shared/view/outcome.ts'
 import { changes } from '../../../../../src/commands/shared/view/status-changes.ts'
 import { drawStatus } from '../../../../../src/commands/shared/view/status-text.ts'
 import type { Notice, View } from '../../../../../src/commands/shared/view/view.ts'
+import type { NodeView, PlanView } from '../../../../../src/rollout/reconcile/cluster-state.ts'
 import {
   aFailed,
   aNode,

@@ -1,8 +1,8 @@
 /** What the view says about releases and the cluster's health, from hand-made Plans. */
 import { expect, test } from '@jest/globals'
-import type { PlanStatus } from '../../../../../src/api/plan/plan.ts'
-import { reportOf } from '../../../../../src/commands/report/report.ts'
+import type { PlanStatus } from '../../../../../src/api/plan/status.ts'
 import { reportMarkdown } from '../../../../../src/commands/report/markdown.ts'
+import { reportOf } from '../../../../../src/commands/report/report.ts'
 import { viewOf } from '../../../../../src/commands/shared/view/build-view.ts'
 import { isDegraded, outcomeOf } from '../../../../../src/commands/shared/view/outcome.ts'
 import { changes } from '../../../../../src/commands/shared/view/status-changes.ts'

@@ -3,15 +3,15 @@
  * `drover explain node`.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanStatus } from '../../../../../src/api/plan/plan.ts'
+import type { PlanStatus } from '../../../../../src/api/plan/status.ts'
+import { type ViewInput, viewOf } from '../../../../../src/commands/shared/view/build-view.ts'
 import { reasonInWords } from '../../../../../src/commands/shared/view/headline.ts'
+import { changes } from '../../../../../src/commands/shared/view/status-changes.ts'
+import { drawStatus } from '../../../../../src/commands/shared/view/status-text.ts'
+import type { View } from '../../../../../src/commands/shared/view/view.ts'
 import { decide } from '../../../../../src/rollout/decide.ts'
 import type { NodeView } from '../../../../../src/rollout/reconcile/cluster-state.ts'
 import { candidateOrder } from '../../../../../src/suc/order.ts'
-import { changes } from '../../../../../src/commands/shared/view/status-changes.ts'
-import { type ViewInput, viewOf } from '../../../../../src/commands/shared/view/build-view.ts'
-import { drawStatus } from '../../../../../src/commands/shared/view/status-text.ts'
-import type { View } from '../../../../../src/commands/shared/view/view.ts'
 import { explainNode } from '../../../../support/cli/explain.ts'
 import {
   aBlocked,
