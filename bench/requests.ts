@@ -11,11 +11,10 @@ import {
   serverPlan,
   type World,
 } from '../test/support/controller/harness.ts'
+import { HOUR, MINUTE } from '../test/support/time.ts'
 import type { Figure } from './figure.ts'
 import { countRefills } from './refill.ts'
 
-const MINUTE = 60_000
-const HOUR = 60 * MINUTE
 /** Longer than finished Jobs are kept (15 min) and than a status may lag. */
 const CLEANED_UP = 30 * MINUTE
 

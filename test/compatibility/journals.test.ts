@@ -1,10 +1,10 @@
 /** The current payload continues from the files that a released payload left when it was killed. */
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
-import type { MachineFiles } from '../../src/payload/machine/host.ts'
 import { readJournal } from '../../src/payload/journal/journal.ts'
+import type { MachineFiles } from '../../src/payload/machine/host.ts'
 import { readPrevious } from '../../src/payload/swap/replace.ts'
-import { BINARY, OLD, run } from '../support/payload/kit.ts'
+import { BINARY, installedFile, OLD, run, runningFile } from '../support/payload/kit.ts'
 import { type Machine, program } from '../support/payload/machine.ts'
 import { oneIn, sampleInQuickTests } from '../support/tiers.ts'
 import { FOLDERS, IMAGES, NEXT_POD_MS, restoreMachine, UPGRADES } from './journals/machines.ts'
@@ -15,8 +15,6 @@ import { recordedReleases } from './recordings.ts'
 const JOURNAL = '/var/lib/drover/journal.json'
 const OLD_BINARY = program({ version: OLD })
 
-const installed = (machine: Machine) => machine.inodeAt(BINARY)?.data
-const running = (machine: Machine) => machine.procs.get(machine.service?.pid ?? 0)?.inode?.data
 const temporaryFiles = (machine: Machine) =>
   FOLDERS.flatMap((folder) => machine.names(folder)).filter(
     (name) => name.startsWith('.') || name.endsWith('.next'),
@@ -71,13 +69,13 @@ describe.each(recordedReleases())('files of the payload of $commit', ({ folder }
     '$upgrade, step $step: the upgrade is finished',
     async (state) => {
       const { machine, next } = await restoreMachine(state)
-      const wasInstalled = installed(machine) === next
+      const wasInstalled = installedFile(machine) === next
       const starts = machine.service?.starts ?? 0
 
       const { result } = await run(machine)
 
       expect(result.result).toBe(phaseOf(state) === 'done' ? 'AlreadyThere' : 'Upgraded')
-      expect([installed(machine), running(machine)]).toEqual([next, next])
+      expect([installedFile(machine), runningFile(machine)]).toEqual([next, next])
       expect(replacedBinary(machine)).toBe(!wasInstalled)
       expect(machine.service?.starts).toBe(state.restarted ? starts : starts + 1)
       expect(machine.inodeAt(`${BINARY}.drover-previous`)?.data).toBe(OLD_BINARY)
@@ -99,7 +97,7 @@ describe.each(recordedReleases())('files of the payload of $commit', ({ folder }
       machine.advance(NEXT_POD_MS)
 
       expect(result.result).toBe(phaseOf(state) === 'failed' ? 'AlreadyTried' : 'RolledBack')
-      expect([installed(machine), running(machine)]).toEqual([OLD_BINARY, OLD_BINARY])
+      expect([installedFile(machine), runningFile(machine)]).toEqual([OLD_BINARY, OLD_BINARY])
       if (phaseOf(state) === 'roll-back' || phaseOf(state) === 'failed')
         expect(replacedBinary(machine)).toBe(false)
       expect((await run(machine)).result.result).toBe('AlreadyTried')
@@ -116,7 +114,7 @@ describe.each(recordedReleases())('files of the payload of $commit', ({ folder }
       const { result } = await run(machine)
 
       expect(result.result).toBe(phaseOf(state) === 'failed' ? 'AlreadyTried' : 'DatastoreTouched')
-      expect(installed(machine)).toBe(next)
+      expect(installedFile(machine)).toBe(next)
       expect(machine.inodeAt(`${BINARY}.drover-previous`)?.data).toBe(OLD_BINARY)
       expect(readJournal(machine.host.machine)?.wayBack).toContain('--cluster-reset')
     },

@@ -1,8 +1,9 @@
 /** The current controller continues a release's soaks, health, supervision and rollbacks. */
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from '@jest/globals'
-import { MINUTE, NEW, OLD, type Story, storyOf } from '../support/controller/story.ts'
+import { NEW, OLD, type Story, storyOf } from '../support/controller/story.ts'
 import { createdJobs, programsOn } from '../support/controller/supervision-kit.ts'
+import { MINUTE } from '../support/time.ts'
 import { hasHealth, hasLifecycle, recordedReleases } from './recordings.ts'
 import {
   BOTH_PLANS,

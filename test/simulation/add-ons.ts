@@ -1,13 +1,12 @@
 /** The charts, workloads and agents that a release may break, and the rules about them. */
 import type { JsonObject } from '../../src/base/json.ts'
 import type { WorkloadSpec } from '../../src/sandbox/standard-cluster.ts'
+import { MINUTE } from '../support/time.ts'
 import { recordOf, type SeenNode } from './checkers/seen.ts'
 import type { Dice } from './dice.ts'
 import { OPS } from './policy-surroundings.ts'
 import type { Action, Happening, PolicyObject, Scenario } from './scenario.ts'
 import { person, type Stage } from './stage.ts'
-
-const MINUTE = 60_000
 
 const INGRESS: WorkloadSpec = { name: 'ingress', namespace: 'kube-system', replicas: 1 }
 

@@ -1,16 +1,15 @@
 import { createHash } from 'node:crypto'
-import { policyCRD } from '../../src/api/policy/crd-policy.ts'
 import { planCRD } from '../../src/api/plan/crd.ts'
+import { policyCRD } from '../../src/api/policy/crd-policy.ts'
 import type { JsonObject } from '../../src/base/json.ts'
 import type { Sandbox } from '../../src/sandbox/cluster.ts'
 import { apply, type ApplyObject, standardCluster } from '../../src/sandbox/standard-cluster.ts'
+import { MINUTE } from '../support/time.ts'
 import { batchJob } from './batches.ts'
 import { type Selector, selects } from './checkers/seen.ts'
 import { NAMESPACE, type Scenario } from './scenario.ts'
 import { surroundingObjects } from './surroundings.ts'
 import { switchOff } from './switched-off.ts'
-
-const MINUTE = 60_000
 
 /**
  * Creates machines, workloads, Secrets, CRDs and policies, and lets time pass until all of them

@@ -2,6 +2,7 @@
  * One rollout, played again and again, and each time the controller is killed at another of its
  * writes. Random worlds kill controllers, too, but which writes they hit is a matter of luck.
  */
+import { rolloutPolicy } from '../support/policy.ts'
 import { missing } from './counters.ts'
 import { PHASES } from './phases.ts'
 import { ACK_AFTER, ACK_BEFORE, OPS } from './policy-surroundings.ts'
@@ -191,29 +192,24 @@ const plan = (name: string, spec: object): Scenario['plans'][number] => ({
   },
 })
 
-const policy: Scenario['policies'][number] = {
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: NAMESPACE },
-  spec: {
-    soak: '5s',
-    waves: [{ name: 'canary', size: 1, soak: '10s' }],
-    gates: [
-      {
+const policy: Scenario['policies'][number] = rolloutPolicy({
+  soak: '5s',
+  waves: [{ name: 'canary', size: 1, soak: '10s' }],
+  gates: [
+    {
+      name: 'first',
+      at: ['NodeStart', 'WaveEnd'],
+      object: {
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        namespace: OPS,
         name: 'first',
-        at: ['NodeStart', 'WaveEnd'],
-        object: {
-          apiVersion: 'v1',
-          kind: 'ConfigMap',
-          namespace: OPS,
-          name: 'first',
-          expect: [{ path: '.data.state', operator: 'in', values: ['green'] }],
-        },
+        expect: [{ path: '.data.state', operator: 'in', values: ['green'] }],
       },
-    ],
-    hooks: {
-      before: [{ name: 'cmdb', ackAnnotation: ACK_BEFORE }],
-      after: [{ name: 'smoke-test', ackAnnotation: ACK_AFTER }],
     },
+  ],
+  hooks: {
+    before: [{ name: 'cmdb', ackAnnotation: ACK_BEFORE }],
+    after: [{ name: 'smoke-test', ackAnnotation: ACK_AFTER }],
   },
-}
+})

@@ -1,9 +1,8 @@
 import { componentImage } from '../../src/sandbox/machines/static-pods.ts'
+import { MINUTE } from '../support/time.ts'
 import type { Dice } from './dice.ts'
 import type { Draft, PlanDraft } from './draft.ts'
 import { type Action, type ChannelAnswer, type Happening, STRIKES } from './scenario.ts'
-
-const MINUTE = 60_000
 
 /**
  * Kinds of trouble. Each world has only some of them, so that their effects are seen separately.

@@ -6,11 +6,11 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { runController } from '../../src/controller/run.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
+import { MINUTE } from '../support/time.ts'
 import type { AddOnAction } from './add-ons.ts'
 import { runScenario } from './run.ts'
 import type { Happening, Scenario } from './scenario.ts'
 
-const MINUTE = 60_000
 const version = 'v1.30.4+rke2r1'
 const base: Scenario = JSON.parse(readFileSync('test/simulation/found/late-baseline.json', 'utf8'))
 

@@ -1,12 +1,12 @@
 import { seededRandom } from '../../src/base/random.ts'
+import { rolloutPolicy } from '../support/policy.ts'
+import { MINUTE } from '../support/time.ts'
 import { dice, type Dice } from './dice.ts'
 import type { Draft, PlanDraft, PolicyDraft } from './draft.ts'
 import { withDrains } from './policy-drains.ts'
 import { withSurroundings } from './policy-surroundings.ts'
-import { type Action, type Happening, NAMESPACE, type PolicyObject } from './scenario.ts'
+import type { Action, Happening, PolicyObject } from './scenario.ts'
 import { WEBHOOKS } from './webhooks.ts'
-
-const MINUTE = 60_000
 
 const ZONE = 'topology.kubernetes.io/zone'
 
@@ -118,12 +118,7 @@ function telling(one: PolicyObject, seed: number): PolicyObject {
 }
 
 function policy(name: string, spec: Readonly<Record<string, unknown>>): PolicyObject {
-  return {
-    apiVersion: 'drover.io/v1alpha1',
-    kind: 'RolloutPolicy',
-    metadata: { name, namespace: NAMESPACE },
-    spec,
-  }
+  return rolloutPolicy(spec, name)
 }
 
 function makeSpec(

@@ -1,10 +1,9 @@
 import { seededRandom } from '../../src/base/random.ts'
+import { MINUTE } from '../support/time.ts'
 import { BATCH_LABELS } from './batches.ts'
 import { type Dice, dice } from './dice.ts'
 import type { Draft, PolicyDraft } from './draft.ts'
 import type { Happening, PolicyObject, Surroundings } from './scenario.ts'
-
-const MINUTE = 60_000
 
 export const OPS = 'ops'
 

@@ -3,6 +3,7 @@
  * that a change of one leaves the other worlds as they are.
  */
 import { seededRandom } from '../../src/base/random.ts'
+import { MINUTE } from '../support/time.ts'
 import { dice, type Dice } from './dice.ts'
 import { withNamesakes } from './namesakes.ts'
 import { withRecommended } from './recommended.ts'
@@ -16,8 +17,6 @@ import {
 } from './script-plans.ts'
 import { withSupervisionOfSeed } from './supervision.ts'
 import { makeScenario } from './world.ts'
-
-const MINUTE = 60_000
 
 interface Kind {
   readonly name: string

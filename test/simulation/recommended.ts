@@ -3,6 +3,7 @@
  * people copy.
  */
 import { fragmentsIn, objectsIn, read } from '../support/docs/snippets.ts'
+import { rolloutPolicy } from '../support/policy.ts'
 import type { Dice } from './dice.ts'
 import type { Action, PlanObject, PolicyObject, Scenario, Surroundings } from './scenario.ts'
 
@@ -25,12 +26,7 @@ function policyOf([page, field, name, scope]: Feature): PolicyObject {
     JSON.stringify(spec).includes(`"${field}":`),
   )
   if (fragment === undefined) throw new Error(`docs/${page} has no fragment with ${field}`)
-  return {
-    apiVersion: 'drover.io/v1alpha1',
-    kind: 'RolloutPolicy',
-    metadata: { name, namespace: 'system-upgrade' },
-    spec: { ...scope, ...fragment },
-  }
+  return rolloutPolicy({ ...scope, ...fragment }, name)
 }
 
 const AGENTS = { planNames: ['agent-plan'] }

@@ -2,23 +2,22 @@
  * Worlds in which Plans follow a release channel unattended: releases appear and are withdrawn, and
  * policies say which of them to take, and when.
  */
+import { rolloutPolicy } from '../support/policy.ts'
+import { MINUTE } from '../support/time.ts'
 import { withAddOns } from './add-ons.ts'
 import { redirectTo } from './channels.ts'
 import { isKnownImage } from './checkers/versions.ts'
 import type { Dice } from './dice.ts'
 import { WINDOWS } from './policies.ts'
-import {
-  type Action,
-  type ChannelAnswer,
-  type Happening,
-  NAMESPACE,
-  type PlanObject,
-  type PolicyObject,
-  type Scenario,
+import type {
+  Action,
+  ChannelAnswer,
+  Happening,
+  PlanObject,
+  PolicyObject,
+  Scenario,
 } from './scenario.ts'
 import { withoutMachines } from './shrink.ts'
-
-const MINUTE = 60_000
 
 const CHANNELS = 'https://update.example.org/v1-release/channels'
 
@@ -138,12 +137,7 @@ function makeRules(d: Dice, { behind }: Minors, { releases }: Story): object {
 }
 
 function withRules(policies: readonly PolicyObject[], rules: object): readonly PolicyObject[] {
-  const empty: PolicyObject = {
-    apiVersion: 'drover.io/v1alpha1',
-    kind: 'RolloutPolicy',
-    metadata: { name: 'default', namespace: NAMESPACE },
-    spec: {},
-  }
+  const empty: PolicyObject = rolloutPolicy({})
   return (policies.length > 0 ? policies : [empty]).map((one) => ({
     ...one,
     spec: { ...one.spec, ...rules },

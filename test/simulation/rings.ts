@@ -3,11 +3,12 @@
  * good and bad releases, and outages of clusters, controllers and channels. The checks read only
  * the API servers' writes and the channels' responses.
  */
+import { answerChannel } from '../../src/api/releases/channel-protocol.ts'
 import { toReleaseForm } from '../../src/api/releases/version.ts'
 import { TransportError } from '../../src/base/errors.ts'
 import { silentLog } from '../../src/base/log.ts'
 import { seededRandom } from '../../src/base/random.ts'
-import { parseSettings } from '../../src/controller/setup/settings.ts'
+import { type RingChannel, ringChannel } from '../../src/commands/channel/channel.ts'
 import {
   fleetOf,
   networkOf,
@@ -15,18 +16,17 @@ import {
   startCluster,
 } from '../../src/commands/demo/rings.ts'
 import { NAMESPACE } from '../../src/commands/demo/scenario.ts'
-import { type RingChannel, ringChannel } from '../../src/commands/channel/channel.ts'
-import { answerChannel } from '../../src/api/releases/channel-protocol.ts'
+import { parseSettings } from '../../src/controller/setup/settings.ts'
 import { createClient } from '../../src/kube/client/client.ts'
 import { virtualClock } from '../../src/sandbox/clock.ts'
 import { apply } from '../../src/sandbox/standard-cluster.ts'
+import { MINUTE } from '../support/time.ts'
 import { recordOf, type SeenNode } from './checkers/seen.ts'
 import { rankOf } from './checkers/versions.ts'
 import { isSupervisedSeed, SUPERVISED_ENV } from './supervision.ts'
 
 const FROM = 'v1.33.4+rke2r1'
 
-const MINUTE = 60_000
 /** One poll of the ring and one of its channel, with time for the writes between them. */
 const STOP_MS = 100_000
 /** After an outage, a controller may wait this long before it asks a channel again. */

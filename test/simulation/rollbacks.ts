@@ -1,5 +1,6 @@
 /** Worlds in which an operator rolls the Plans' release back, at any moment of its rollout. */
 import { seededRandom } from '../../src/base/random.ts'
+import { MINUTE } from '../support/time.ts'
 import { redirectTo } from './channels.ts'
 import type { SeenPlan } from './checkers/seen.ts'
 import { isKnownImage } from './checkers/versions.ts'
@@ -15,8 +16,6 @@ import { withoutMachines } from './shrink.ts'
 import { person, type Stage } from './stage.ts'
 import { withSupervisionOfSeed } from './supervision.ts'
 import { makeScenario } from './world.ts'
-
-const MINUTE = 60_000
 
 /** These worlds have up to three rollouts, so they get few machines. */
 const MOST = { server: 3, agent: 2 } as const

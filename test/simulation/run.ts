@@ -3,6 +3,7 @@ import type { Process } from '../../src/base/process.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { createSandbox, type Sandbox } from '../../src/sandbox/cluster.ts'
 import { createFaults } from '../../src/sandbox/faults.ts'
+import { MINUTE } from '../support/time.ts'
 import { act, createPlan } from './act.ts'
 import { goOnWithout } from './act-policy.ts'
 import { momentsOf, sprung } from './ambush.ts'
@@ -34,8 +35,6 @@ import { comeBack, weeksLater } from './switched-off.ts'
 import { clock as clockText, type Tracing } from './trace.ts'
 import { watchHistory } from './watch-history.ts'
 import { webhookServer } from './webhooks.ts'
-
-const MINUTE = 60_000
 
 /**
  * A run is over when no controller has written for this long and no work is live. Longer than every

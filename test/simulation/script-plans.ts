@@ -3,13 +3,12 @@
  * borrow an upgrade image.
  */
 import type { MachineSpec } from '../../src/sandbox/machines/model.ts'
+import { MINUTE } from '../support/time.ts'
 import { lengthOf } from './checkers/policy-seen.ts'
 import type { Dice } from './dice.ts'
 import { OS_PATCH, REBOOT } from './plans.ts'
 import { type Happening, NAMESPACE, type PlanObject, type Scenario } from './scenario.ts'
 import { withoutMachines } from './shrink.ts'
-
-const MINUTE = 60_000
 
 /** Every machine sends heartbeats while the cluster waits, so long waits are for small clusters. */
 const MAX_MACHINES = { noDeadline: 5, reboot: 10 }

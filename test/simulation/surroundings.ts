@@ -4,17 +4,16 @@
  */
 import { formatTime } from '../../src/base/clock.ts'
 import { seededRandom } from '../../src/base/random.ts'
+import { snapshotDefinition } from '../../src/sandbox/etcd-snapshots.ts'
 import type { ApplyObject } from '../../src/sandbox/standard-cluster.ts'
+import { MINUTE } from '../support/time.ts'
 import { BROKEN_ADD_ON } from './add-ons.ts'
 import { type HistoryWrite, took } from './checkers/fact.ts'
 import type { SeenNode } from './checkers/seen.ts'
-import { snapshotDefinition } from '../../src/sandbox/etcd-snapshots.ts'
 import { ACK_AFTER, ACK_BEFORE, OPS } from './policy-surroundings.ts'
 import { type Action, NAMESPACE, type Scenario, type Surroundings } from './scenario.ts'
 import { person, type Stage } from './stage.ts'
 import { WEBHOOKS } from './webhooks.ts'
-
-const MINUTE = 60_000
 
 export const KURED_LOCK = 'weave.works/kured-node-lock'
 

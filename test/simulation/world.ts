@@ -2,14 +2,13 @@ import { seededRandom } from '../../src/base/random.ts'
 import { type FaultKind, faultKinds } from '../../src/sandbox/faults.ts'
 import type { MachineSpec } from '../../src/sandbox/machines/model.ts'
 import type { WorkloadSpec } from '../../src/sandbox/standard-cluster.ts'
+import { MINUTE } from '../support/time.ts'
 import { dice, type Dice } from './dice.ts'
 import type { Draft, PlanDraft } from './draft.ts'
 import { makeHappenings } from './happenings.ts'
 import { makePlans } from './plans.ts'
 import { makePolicies } from './policies.ts'
 import type { Happening, Scenario } from './scenario.ts'
-
-const MINUTE = 60_000
 
 /** Makes a random world. The same seed always gives the same world. */
 export function makeScenario(seed: number): Scenario {

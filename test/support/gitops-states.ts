@@ -4,7 +4,9 @@
  */
 import type { JsonObject } from '../../src/base/json.ts'
 import { createWorld } from './controller/harness.ts'
-import { agents, agentsOnly, calm, HOUR, MINUTE, storyOf, type Story } from './controller/story.ts'
+import { agents, agentsOnly, calm, type Story, storyOf } from './controller/story.ts'
+import { agentsPolicy } from './policy.ts'
+import { HOUR, MINUTE } from './time.ts'
 
 /** `kubectl` and Flux, Fleet, and Argo CD with Drover's health check. */
 export interface Said {
@@ -24,13 +26,6 @@ export interface State {
   readonly tell: (s: Story) => Promise<void>
   readonly kind?: 'RolloutPolicy'
 }
-
-const policy = (spec: object, name = 'careful') => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name, namespace: 'system-upgrade' },
-  spec: { planNames: ['agents'], ...spec },
-})
 
 const says = (s: Story, reason: string) => (): boolean =>
   s.condition('agents', 'Complete').includes(reason)
@@ -84,7 +79,7 @@ export const STATES: Readonly<Record<string, State>> = {
     said: DONE,
     async tell(s) {
       await s.apply(
-        policy({
+        agentsPolicy({
           exclusions: [
             { from: '2000-01-01T00:00:00Z', to: '2100-01-01T00:00:00Z', reason: 'freeze' },
           ],
@@ -114,7 +109,7 @@ export const STATES: Readonly<Record<string, State>> = {
   'waits for approval': {
     said: ASKED_TO_WAIT,
     async tell(s) {
-      await s.apply(policy({ waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }))
+      await s.apply(agentsPolicy({ waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }))
       await s.apply(agents())
       await s.until('it waits', says(s, 'AwaitingApproval'))
     },
@@ -151,7 +146,7 @@ export const STATES: Readonly<Record<string, State>> = {
   'is done, and soaks its version': {
     said: GOES_ON,
     async tell(s) {
-      await s.apply(policy({ release: { soak: '1h' } }))
+      await s.apply(agentsPolicy({ release: { soak: '1h' } }))
       await s.apply(agents())
       await s.until('it is done', () => s.complete('agents'))
     },
@@ -159,7 +154,7 @@ export const STATES: Readonly<Record<string, State>> = {
   'has a soak, and waits for its window': {
     said: GOES_ON,
     async tell(s) {
-      await s.apply(policy({ release: { soak: '1h' } }))
+      await s.apply(agentsPolicy({ release: { soak: '1h' } }))
       await s.apply(agents(window(s)))
       await s.until('it waits', says(s, 'Waiting'))
     },
@@ -177,7 +172,7 @@ export const STATES: Readonly<Record<string, State>> = {
     kind: 'RolloutPolicy',
     said: DONE,
     async tell(s) {
-      await s.apply(policy({}))
+      await s.apply(agentsPolicy({}))
       await s.apply(agents())
       await s.until('it is in force', () => policyReady(s).startsWith('True InForce'))
     },
@@ -186,7 +181,7 @@ export const STATES: Readonly<Record<string, State>> = {
     kind: 'RolloutPolicy',
     said: STUCK,
     async tell(s) {
-      await s.apply(policy({ windows: [{ start: '0 22 * * Saturdays', duration: '6h' }] }))
+      await s.apply(agentsPolicy({ windows: [{ start: '0 22 * * Saturdays', duration: '6h' }] }))
       await s.until('it is reported', () => policyReady(s).startsWith('False PolicyUnreadable'))
     },
   },
@@ -194,8 +189,8 @@ export const STATES: Readonly<Record<string, State>> = {
     kind: 'RolloutPolicy',
     said: STUCK,
     async tell(s) {
-      await s.apply(policy({}))
-      await s.apply(policy({}, 'other'))
+      await s.apply(agentsPolicy({}))
+      await s.apply(agentsPolicy({}, 'other'))
       await s.apply(agents())
       await s.until('it is reported', () => policyReady(s).startsWith('False PolicyConflict'))
     },

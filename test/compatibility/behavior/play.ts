@@ -2,8 +2,9 @@
 import type { Sandbox } from '../../../src/sandbox/cluster.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import { CONTROLLER, createWorld, type World } from '../../support/controller/harness.ts'
-import { calm, HOUR, NEW, type Story, storyOf } from '../../support/controller/story-kit.ts'
-import { policy } from '../../support/controller/supervision-kit.ts'
+import { calm, NEW, type Story, storyOf } from '../../support/controller/story-kit.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR } from '../../support/time.ts'
 import { NOTIFY } from '../stored/phases.ts'
 import { nothingObserved, outsideFor } from '../stored/surroundings.ts'
 import type { CommandResult, Program } from './program.ts'
@@ -71,7 +72,7 @@ export async function play(scenario: Scenario, program: Program): Promise<readon
   }
   try {
     await s.begin()
-    await s.apply(policy({ ...NOTIFY, ...scenario.policy }))
+    await s.apply(rolloutPolicy({ ...NOTIFY, ...scenario.policy }))
     await scenario.play(s, operator)
     return steps
   } finally {

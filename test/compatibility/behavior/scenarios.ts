@@ -4,12 +4,13 @@ import {
   agents,
   agentsOnly,
   blocked,
-  MINUTE,
   NEW,
   OLD,
   type Story,
 } from '../../support/controller/story-kit.ts'
-import { AUTO, machine, policy } from '../../support/controller/supervision-kit.ts'
+import { AUTO, machine } from '../../support/controller/supervision-kit.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
 import { setBroken, untilAllRun } from '../stored/lifecycle.ts'
 import { CHANNEL } from '../stored/surroundings.ts'
 import type { Operator, Scenario } from './play.ts'
@@ -81,10 +82,10 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'file-with-an-unknown-field': validating(serverPlan({ cordn: true })),
   'file-with-a-warning': validating(serverPlan({ concurrency: 0 })),
   'file-with-an-invalid-window': validating(
-    policy({ windows: [{ start: 'soon', duration: '1h' }] }),
+    rolloutPolicy({ windows: [{ start: 'soon', duration: '1h' }] }),
   ),
-  'file-that-drops-a-window': validating(serverPlan(), agentPlan(), policy(NIGHTLY), {
-    ...policy({ planNames: ['server-plan'] }),
+  'file-that-drops-a-window': validating(serverPlan(), agentPlan(), rolloutPolicy(NIGHTLY), {
+    ...rolloutPolicy({ planNames: ['server-plan'] }),
     metadata: { name: 'servers', namespace: 'system-upgrade' },
   }),
   'file-that-restarts-all-servers': validating(
@@ -101,7 +102,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'file-with-a-gate-that-cannot-pass': validating(
     serverPlan(),
     agentPlan(),
-    policy({ gates: [{ name: 'ceph', at: ['NodeEnd'], object: HEALTHY_CEPH }] }),
+    rolloutPolicy({ gates: [{ name: 'ceph', at: ['NodeEnd'], object: HEALTHY_CEPH }] }),
   ),
   'etcd-too-old': {
     cluster: { servers: 3, version: 'v1.36.1+rke2r1' },

@@ -4,8 +4,9 @@
  */
 import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import { serverPlan } from '../../support/controller/harness.ts'
-import { MINUTE, NEW, OLD, SECOND, type Story } from '../../support/controller/story-kit.ts'
+import { NEW, OLD, type Story } from '../../support/controller/story-kit.ts'
 import { AUTO, machine } from '../../support/controller/supervision-kit.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 import type { ReleaseCode } from '../load-release.ts'
 import { hasHealth, hasLifecycle } from '../recordings.ts'
 import { NOTIFY, type Phase, PLAN, untilRecorded, untilUpgrading } from './phases.ts'

@@ -5,17 +5,9 @@
 import type { Pod } from '../../../src/kube/objects/types.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
-import {
-  agents,
-  agentsOnly,
-  blocked,
-  HOUR,
-  MINUTE,
-  NEW,
-  SECOND,
-  type Story,
-} from '../../support/controller/story-kit.ts'
+import { agents, agentsOnly, blocked, NEW, type Story } from '../../support/controller/story-kit.ts'
 import { sucJobOn, sucPlan } from '../../support/controller/suc.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 import type { ReleaseCode } from '../load-release.ts'
 import { CHANNEL, type Observed, WEBHOOK } from './surroundings.ts'
 

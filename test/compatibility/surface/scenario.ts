@@ -9,6 +9,7 @@ import { json } from 'node:stream/consumers'
 import { createSandbox, type Sandbox } from '../../../src/sandbox/cluster.ts'
 import { listen } from '../../../src/sandbox/listen.ts'
 import { apply, type ApplyObject, standardCluster } from '../../../src/sandbox/standard-cluster.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { readCrds } from './schemas.ts'
 
 export const NAMESPACE = 'system-upgrade'
@@ -88,12 +89,8 @@ function objects(webhook: string): WithSpec[] {
   ]
 }
 
-const policy = (name: string, spec: object): WithSpec => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name, namespace: NAMESPACE },
-  spec: { planNames: [name], ...spec },
-})
+const policy = (name: string, spec: object): WithSpec =>
+  rolloutPolicy({ planNames: [name], ...spec }, name)
 
 const plan = (name: string, nodes: readonly string[], script: string): WithSpec => ({
   apiVersion: 'upgrade.cattle.io/v1',

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { type RealCluster, untilNodesRun, withCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded } from './expectations.ts'
 import type { RealMachine } from './machine.ts'
@@ -18,12 +19,10 @@ const UNKNOWN_FLAG = 'event-tll=2h'
 const BAD_VALUE = 'max-requests-inflight=-1'
 
 /** A server without its API server cannot report its failure, so the timeout is shortened. */
-const TOLERANT_POLICY = {
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec: { verify: { timeout: '90s' }, failure: { maxFailures: 3, retries: 3 } },
-}
+const TOLERANT_POLICY = rolloutPolicy({
+  verify: { timeout: '90s' },
+  failure: { maxFailures: 3, retries: 3 },
+})
 
 function configure({ servers }: RealCluster, flag: string): void {
   for (const server of servers)

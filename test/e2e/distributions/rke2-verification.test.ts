@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { rejectFlagIn } from './faults.ts'
 import { startObserver } from './observer.ts'
@@ -12,12 +13,7 @@ test(
   () =>
     withCluster({ release: previousPatch, parts: ['founder'] }, async (cluster) => {
       await rejectFlagIn(cluster.machine('server-1'), newest, 'kube-controller-manager')
-      await cluster.apply({
-        apiVersion: 'drover.io/v1alpha1',
-        kind: 'RolloutPolicy',
-        metadata: { name: 'default', namespace: 'system-upgrade' },
-        spec: { planSelector: {}, verify: { timeout: '120s' } },
-      })
+      await cluster.apply(rolloutPolicy({ planSelector: {}, verify: { timeout: '120s' } }))
       const observer = startObserver(cluster)
 
       const upgrade = cluster.drover(...upgradeTo(newest))

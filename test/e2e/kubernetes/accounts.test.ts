@@ -7,6 +7,7 @@ import type { JsonObject } from '../../../src/base/json.ts'
 import type { Request } from '../../../src/base/process.ts'
 import type { View } from '../../../src/commands/shared/view/view.ts'
 import type { Manifest } from '../../support/manifests/objects.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { followAudit } from './asked.ts'
 import { agentPlan, type Cluster, DROVER, JOBS, NAMESPACE, PLANS, startCluster } from './cluster.ts'
 import { lacking } from './needs.ts'
@@ -305,12 +306,7 @@ group('people', () => {
 
     // Workloads are read only where they are protected. `rehearse` also tries reads that it can
     // do without.
-    await cluster.apply({
-      apiVersion: 'drover.io/v1alpha1',
-      kind: 'RolloutPolicy',
-      metadata: { name: 'default', namespace: NAMESPACE },
-      spec: { workloads: 'Protect' },
-    })
+    await cluster.apply(rolloutPolicy({ workloads: 'Protect' }))
     expect((await drover('rehearse')).text).toContain('drains')
     const after = followAudit(cluster.plane.auditLog)(OPERATOR).filter(({ allowed }) => allowed)
     const unused = rules.filter((rule) => !after.some((one) => covers(rule, one)))

@@ -7,15 +7,15 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import type { Json } from '../../../src/base/json.ts'
 import type { Request } from '../../../src/base/process.ts'
-import { ADMIN } from './control-plane.ts'
+import { AGENTS } from '../../support/names.ts'
+import { root } from '../../support/root.ts'
 import { agentPlan, type Cluster, NAMESPACE, NEW, PLANS, startCluster } from './cluster.ts'
+import { ADMIN } from './control-plane.ts'
 import { lacking } from './needs.ts'
 import { documentedRoles, granting } from './people.ts'
-import { root } from '../../support/root.ts'
 import { budget, deployment } from './workloads.ts'
 
 const PART = 'manifests/components/admission'
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 /** A machine with a node's identity that has not registered yet. */
 const NEWCOMER = 'agent-9'
 const KUBELET = 'system:node:agent-1'

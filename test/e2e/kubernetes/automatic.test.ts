@@ -9,6 +9,7 @@ import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import { toTagForm } from '../../../src/api/releases/version.ts'
 import { systemClock } from '../../../src/base/clock.ts'
 import { serve } from '../../support/kube/servers.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { NAMESPACE, startCluster } from './cluster.ts'
 import { testNeeding } from './needs.ts'
 
@@ -51,17 +52,17 @@ testNeeding('api-server', 'all-nodes')(
         await controller.stop()
         controller = await start()
       }
-      await c.apply({
-        apiVersion: 'drover.io/v1alpha1',
-        kind: 'RolloutPolicy',
-        metadata: { name: 'automatic', namespace: NAMESPACE },
-        spec: {
-          planNames: ['all'],
-          release: { minAge: '1h', soak: `${SOAK_MS}ms`, block: ['v1.34.9'] },
-          health: { onDegraded: 'Stop' },
-          notify: [{ url: `${server.url}/hook` }],
-        },
-      })
+      await c.apply(
+        rolloutPolicy(
+          {
+            planNames: ['all'],
+            release: { minAge: '1h', soak: `${SOAK_MS}ms`, block: ['v1.34.9'] },
+            health: { onDegraded: 'Stop' },
+            notify: [{ url: `${server.url}/hook` }],
+          },
+          'automatic',
+        ),
+      )
       await c.apply({
         apiVersion: 'upgrade.cattle.io/v1',
         kind: 'Plan',

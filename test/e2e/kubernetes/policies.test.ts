@@ -6,6 +6,7 @@ import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import type { ApiError } from '../../../src/kube/client/api-error.ts'
 import { json, serve } from '../../support/kube/servers.ts'
 import { manifestsOf } from '../../support/manifests/objects.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { NAMESPACE, NEW, OLD } from './cluster.ts'
 import { without } from './hang.ts'
 import type { Scenario } from './scenario.ts'
@@ -16,12 +17,7 @@ const { scenario } = shareCluster({})
 
 const RBAC = 'rbac.authorization.k8s.io/v1'
 
-const policy = (id: string, spec: object): object => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: id, namespace: NAMESPACE },
-  spec: { planNames: [id], ...spec },
-})
+const policy = (id: string, spec: object): object => rolloutPolicy({ planNames: [id], ...spec }, id)
 
 /** Merge patch of the scenario's policy. */
 const edit = (s: Scenario, spec: object): Promise<string> =>

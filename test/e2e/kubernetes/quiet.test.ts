@@ -5,9 +5,10 @@
  */
 import { afterEach, expect } from '@jest/globals'
 import { systemClock } from '../../../src/base/clock.ts'
+import { slotsOf } from '../../simulation/checkers/seen.ts'
+import { MINUTE } from '../../support/time.ts'
 import { agentPlan, type Cluster, NEW, startCluster } from './cluster.ts'
 import { testNeeding } from './needs.ts'
-import { slotsOf } from '../../simulation/checkers/seen.ts'
 
 const test = testNeeding('api-server')
 
@@ -16,7 +17,6 @@ const test = testNeeding('api-server')
  * cacher.go), which hides the silence.
  */
 const KUBERNETES = '1.29'
-const MINUTE = 60_000
 const QUIET_MS = 20 * MINUTE
 /**
  * Far less than the minutes for which a watch stays without bookmarks, and enough for a busy

@@ -9,6 +9,7 @@ import { systemClock } from '../../../src/base/clock.ts'
 import { MEMBER_POLL_MS } from '../../../src/commands/shared/fleet/members.ts'
 import { startChannel } from '../../support/fleet/channel-process.ts'
 import { startChannelServer } from '../../support/fleet/channel-server.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { type Cluster, NAMESPACE, startCluster } from './cluster.ts'
 import { testNeeding } from './needs.ts'
 
@@ -50,12 +51,10 @@ async function follow(c: Cluster, channel: string): Promise<void> {
   )
   await c.apply(
     alerts('green'),
-    {
-      apiVersion: 'drover.io/v1alpha1',
-      kind: 'RolloutPolicy',
-      metadata: { name: 'default', namespace: NAMESPACE },
-      spec: { release: { soak: '15s' }, gates: [{ name: 'alerts', at: ['PlanEnd'], object }] },
-    },
+    rolloutPolicy({
+      release: { soak: '15s' },
+      gates: [{ name: 'alerts', at: ['PlanEnd'], object }],
+    }),
     {
       apiVersion: 'upgrade.cattle.io/v1',
       kind: 'Plan',

@@ -5,6 +5,7 @@
 import { expect } from '@jest/globals'
 import { etcdSnapshot, snapshotDefinition } from '../../../src/sandbox/etcd-snapshots.ts'
 import { serve } from '../../support/kube/servers.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { NAMESPACE, startCluster } from './cluster.ts'
 import { testNeeding } from './needs.ts'
 
@@ -58,15 +59,12 @@ testNeeding('api-server', 'all-nodes')(
           () => false,
         ),
       )
-      await c.apply({
-        apiVersion: 'drover.io/v1alpha1',
-        kind: 'RolloutPolicy',
-        metadata: { name: 'default', namespace: NAMESPACE },
-        spec: {
+      await c.apply(
+        rolloutPolicy({
           versionPath: { stepThroughMinors: true },
           etcdSnapshot: { policy: 'Require', maxAge: '1h' },
-        },
-      })
+        }),
+      )
       const channel = `${server.url}/v1-release/channels/stable`
       await c.apply(plan('servers', 'Exists', channel), plan('agents', 'DoesNotExist', channel))
       await c.until('both are complete', async () =>

@@ -5,6 +5,7 @@
 import { readdirSync } from 'node:fs'
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import { manifestsOf } from '../../support/manifests/objects.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { type Cluster, type Controller, DROVER, NAMESPACE, startCluster } from './cluster.ts'
 import { everything, marksOn, nameOf, onlyLeft } from './everything.ts'
 import { testNeeding } from './needs.ts'
@@ -52,12 +53,8 @@ test('it lets the upgrade that runs end, and leaves the labels of finished nodes
     ),
   )
   const [runs, drains, fails, waves] = all as [Scenario, Scenario, Scenario, Scenario]
-  const policy = (id: string, spec: object): object => ({
-    apiVersion: 'drover.io/v1alpha1',
-    kind: 'RolloutPolicy',
-    metadata: { name: id, namespace: NAMESPACE },
-    spec: { planNames: [id], ...spec },
-  })
+  const policy = (id: string, spec: object): object =>
+    rolloutPolicy({ planNames: [id], ...spec }, id)
   await drains.workload(deployment('drains', 2), neverDisrupt())
   await drains.until(
     'the workload runs',

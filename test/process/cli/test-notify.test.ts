@@ -1,9 +1,10 @@
 /** `drover test-notify` as its own process. The test answers in place of the controller. */
 import { expect, test } from '@jest/globals'
-import { policyCRD } from '../../../src/api/policy/crd-policy.ts'
 import { ANNOTATION_TEST_NOTIFICATION, policiesPath } from '../../../src/api/names.ts'
-import { until } from '../../support/kube/servers.ts'
+import { policyCRD } from '../../../src/api/policy/crd-policy.ts'
 import { NAMESPACE, staticCluster, TIMEOUT_MS } from '../../support/cli/static-cluster.ts'
+import { until } from '../../support/kube/servers.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 
 const cluster = staticCluster()
 
@@ -11,12 +12,12 @@ const ACCEPTED = { field: 'spec.notify[0]', format: 'Teams', result: 'Accepted',
 
 async function runWith(webhooks: readonly object[], plans: readonly string[], ...args: string[]) {
   await cluster.add(policyCRD)
-  await cluster.add({
-    apiVersion: 'drover.io/v1alpha1',
-    kind: 'RolloutPolicy',
-    metadata: { name: 'told', namespace: NAMESPACE },
-    spec: { planNames: ['p'], notify: [{ url: 'https://hooks.example/secret-token' }] },
-  })
+  await cluster.add(
+    rolloutPolicy(
+      { planNames: ['p'], notify: [{ url: 'https://hooks.example/secret-token' }] },
+      'told',
+    ),
+  )
   const ended = cluster.drover('test-notify', ...args)
   const request = () =>
     cluster.sandbox().server.peek('rolloutpolicies.drover.io', 'told', NAMESPACE)?.metadata

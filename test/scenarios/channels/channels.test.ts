@@ -3,25 +3,23 @@
  * version), and a new version counts only when repeated answers agree.
  */
 import { describe, expect } from '@jest/globals'
-import { TransportError } from '../../../src/base/errors.ts'
-import type { Outside, OutsideResponse } from '../../../src/base/process.ts'
 import type { Clock } from '../../../src/base/clock.ts'
+import { TransportError } from '../../../src/base/errors.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
+import type { Outside, OutsideResponse } from '../../../src/base/process.ts'
 import {
   agents,
   agentsOnly,
   calm,
-  HOUR,
-  MINUTE,
   NEW,
   OLD,
-  SECOND,
   story,
   type Story,
   type StoryOptions,
 } from '../../support/controller/story.ts'
-import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
+import { AGENTS } from '../../support/names.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const NEWER = 'v1.33.5+rke2r1'
 const URL = 'https://channels.example.com/v1-release/channels/stable'
 const roomy = {

@@ -3,7 +3,8 @@ import { expect } from '@jest/globals'
 import type { Clock } from '../../../src/base/clock.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { Outside } from '../../../src/base/process.ts'
-import { agents, MINUTE, NEW, SECOND, story } from '../../support/controller/story.ts'
+import { agents, NEW, story } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 interface Condition {
   readonly type: string

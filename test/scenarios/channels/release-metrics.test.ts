@@ -1,7 +1,8 @@
 /** What the metrics say about a release, from its announcement to its withdrawal. */
 import { expect } from '@jest/globals'
 import { channelStory } from '../../support/controller/channel-story.ts'
-import { MINUTE, NEW, OLD } from '../../support/controller/story.ts'
+import { NEW, OLD } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const PLAN = 'plan="system-upgrade/agents"'
 const RELEASE = `${PLAN},version="${NEW}"`

@@ -2,7 +2,8 @@
 import { describe, expect } from '@jest/globals'
 import { formatTime } from '../../../src/base/clock.ts'
 import { POLICY, type Releases, releaseStory, v } from '../../support/controller/release-kit.ts'
-import { HOUR, MINUTE, OLD, SECOND, type Story } from '../../support/controller/story.ts'
+import { OLD, type Story } from '../../support/controller/story.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
 const outlook = (r: Releases) =>
   (r.status().upcoming ?? []).map(({ version, reason }) => `${version} ${reason}`)

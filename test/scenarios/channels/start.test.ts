@@ -5,18 +5,11 @@ import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { planStart, type StartOptions } from '../../../src/commands/start/propose.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
-import {
-  agents,
-  calm,
-  MINUTE,
-  NEW,
-  OLD,
-  SECOND,
-  type Story,
-  story,
-} from '../../support/controller/story.ts'
+import { agents, calm, NEW, OLD, type Story, story } from '../../support/controller/story.ts'
 import type { ActionName } from '../../support/operations/actions.ts'
 import { planAction } from '../../support/operations/plan-action.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const [NEWER, NEWEST] = ['v1.33.5+rke2r1', 'v1.33.6+rke2r1']
 const CHANNEL = 'https://channels.example.com/v1-release/channels/v1.33'
@@ -73,16 +66,16 @@ function channelStory(
     await s.apply(agents({ ...following, nodeSelector: SERVERS }, {}, 'servers'))
     await s.apply(agents(following))
     await s.until('the Plans are complete', () => s.complete('servers') && s.complete('agents'))
-    await s.apply({
-      apiVersion: 'drover.io/v1alpha1',
-      kind: 'RolloutPolicy',
-      metadata: { name: 'auto', namespace: 'system-upgrade' },
-      spec: {
-        planNames: ['servers', 'agents'],
-        windows: [{ start: '0 6 * * *', duration: '1h' }],
-        release: { minAge: '168h' },
-      },
-    })
+    await s.apply(
+      rolloutPolicy(
+        {
+          planNames: ['servers', 'agents'],
+          windows: [{ start: '0 6 * * *', duration: '1h' }],
+          release: { minAge: '168h' },
+        },
+        'auto',
+      ),
+    )
     await s.wait(SECOND)
     await tell(s, async (version) => {
       current = version

@@ -4,7 +4,10 @@
 import { expect } from '@jest/globals'
 import type { Outside } from '../../../src/base/process.ts'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
-import { HOUR, MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
+import { story, type Story } from '../../support/controller/story.ts'
+import { SERVERS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
 const FROM = 'v1.30.5+rke2r1'
 const TARGET = 'v1.33.4+rke2r1'
@@ -12,15 +15,9 @@ const STEPS: Readonly<Record<string, string>> = {
   'v1.31': 'v1.31.14+rke2r1',
   'v1.32': 'v1.32.9+rke2r1',
 }
-const SERVERS = ['server-1', 'server-2', 'server-3']
 const AGENTS = ['agent-1', 'agent-2']
 
-const policy = {
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec: { versionPath: { stepThroughMinors: true } },
-}
+const policy = rolloutPolicy({ versionPath: { stepThroughMinors: true } })
 
 /** A channel server. `stable` is the target. */
 function channelServer(steps: Record<string, string | undefined> = { ...STEPS }) {

@@ -13,7 +13,8 @@ import { runController } from '../../../src/controller/run.ts'
 import type { SandboxOptions } from '../../../src/sandbox/cluster.ts'
 import type { Spawned } from '../../../src/sandbox/spawn.ts'
 import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
-import { MINUTE, SECOND, type Story } from '../../support/controller/story-kit.ts'
+import type { Story } from '../../support/controller/story-kit.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 /** How long time runs normally after a write. Longer than the controller's short delays. */
 const AWAKE_MS = 80 * SECOND

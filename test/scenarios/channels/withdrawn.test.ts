@@ -1,7 +1,8 @@
 /** A channel that goes back to a lower version has withdrawn its release. */
 import { describe, expect } from '@jest/globals'
 import { PLAN_NAMES, releaseStory, v } from '../../support/controller/release-kit.ts'
-import { MINUTE, OLD, SECOND } from '../../support/controller/story.ts'
+import { OLD } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const BAD = v('33.5')
 

@@ -1,11 +1,11 @@
 /** Waits for a release, and the silence of a channel, keep their length whatever the clocks do. */
 import { expect } from '@jest/globals'
 import { decideOnce } from '../../../src/controller/decide-once.ts'
-import { settingsFor } from '../../support/controller/harness.ts'
 import { type ChannelStory, channelStory } from '../../support/controller/channel-story.ts'
-import { HOUR, MINUTE, NEW, OLD } from '../../support/controller/story.ts'
+import { settingsFor } from '../../support/controller/harness.ts'
+import { NEW, OLD } from '../../support/controller/story.ts'
+import { DAY, HOUR, MINUTE } from '../../support/time.ts'
 
-const DAY = 24 * HOUR
 const MIN_AGE = 12 * MINUTE
 
 /** Returns the monotonic time at which the cluster first saw the new release. */

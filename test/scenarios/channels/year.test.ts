@@ -11,11 +11,11 @@ import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import { toReleaseForm, toTagForm } from '../../../src/api/releases/version.ts'
 import type { Outside } from '../../../src/base/process.ts'
-import { HOUR, MINUTE, story, type Story } from '../../support/controller/story.ts'
+import { story, type Story } from '../../support/controller/story.ts'
 import { objectsIn, read } from '../../support/docs/snippets.ts'
+import { DAY, HOUR, MINUTE } from '../../support/time.ts'
 import { timeLapse, timeLapseSandbox } from './time-lapse.ts'
 
-const DAY = 24 * HOUR
 const IS_FULL = process.env['DROVER_TEST_FULL_YEAR'] === '1'
 const STEP_MS = IS_FULL ? 4 * HOUR : DAY
 const SOAK_MS = (IS_FULL ? 48 : 6) * HOUR

@@ -4,9 +4,10 @@
  */
 import { describe, expect } from '@jest/globals'
 import { planCRD } from '../../../src/api/plan/crd.ts'
+import { agents, story, type Story } from '../../support/controller/story.ts'
 import { sucPlan } from '../../support/controller/suc.ts'
-import { agents, HOUR, MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
 import { sampleInQuickTests } from '../../support/tiers.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
 const onAgent1 = { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } }
 const notAgent1 = {

@@ -3,16 +3,9 @@
  * own Node.
  */
 import { describe, expect } from '@jest/globals'
+import { agents, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
 import { forgedWork } from '../../support/forged-work.ts'
-import {
-  agents,
-  HOUR,
-  MINUTE,
-  NEW,
-  OLD,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane'
 const RECORD = 'drover.io/node-upgrade'

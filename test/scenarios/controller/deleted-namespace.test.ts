@@ -2,18 +2,10 @@
  * A namespace with Plans and their controller is deleted while one of its Plans works on a node.
  */
 import { describe, expect } from '@jest/globals'
-import {
-  agents,
-  HOUR,
-  MINUTE,
-  NEW,
-  OLD,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { agents, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const ENV = { SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: 'cattle-system' }
 
 /** Deletes `cattle-system` when `under way` is true of a node of its Plan; returns that node. */

@@ -8,7 +8,8 @@ import { TransportError } from '../../../src/base/errors.ts'
 import type { Transport } from '../../../src/base/process.ts'
 import { runController } from '../../../src/controller/run.ts'
 import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
-import { agents, HOUR, MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
+import { agents, story, type Story } from '../../support/controller/story.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
 const WATCHES = 7
 

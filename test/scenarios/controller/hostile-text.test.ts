@@ -6,15 +6,16 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { afterEach, expect, test } from '@jest/globals'
-import type { OutsideResponse } from '../../../src/base/process.ts'
 import { pinoLog } from '../../../src/base/pino-log.ts'
+import type { OutsideResponse } from '../../../src/base/process.ts'
 import { listen } from '../../../src/sandbox/listen.ts'
 import { folderWith } from '../../support/cli/folder.ts'
 import { agentPlan, createWorld, NEW, OLD, type World } from '../../support/controller/harness.ts'
 import { expectPlain, hostileTexts, PASSWORD, splitBy } from '../../support/hostile-text.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { isFirst, sampleInGate } from '../../support/tiers.ts'
+import { MINUTE } from '../../support/time.ts'
 
-const MINUTE = 60_000
 const CHANNEL = `http://user:${PASSWORD}@127.0.0.1:1/v1-release/channels/stable`
 let world: World
 afterEach(() => world.stop())
@@ -170,12 +171,7 @@ test('a long kubelet version is cut before it is stored, so the release qualifie
     (name) => (name === 'agent-1' ? long : NEW),
     () => ({}),
   )
-  await world.apply({
-    apiVersion: 'drover.io/v1alpha1',
-    kind: 'RolloutPolicy',
-    metadata: { name: 'default', namespace: 'system-upgrade' },
-    spec: { release: { soak: '1m' } },
-  })
+  await world.apply(rolloutPolicy({ release: { soak: '1m' } }))
   await world.apply(planNamed('agents', { drain: undefined }))
   await wait(8)
 

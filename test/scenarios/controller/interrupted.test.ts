@@ -8,16 +8,9 @@ import type { Clock } from '../../../src/base/clock.ts'
 import { TransportError } from '../../../src/base/errors.ts'
 import { runController } from '../../../src/controller/run.ts'
 import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
-import {
-  agents,
-  agentsOnly,
-  MINUTE,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
-
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
+import { agents, agentsOnly, story, type Story } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 interface Cut {
   /** From now on, watches of this resource are closed and refused with 500. */

@@ -15,6 +15,7 @@ import { createSandbox, type Sandbox } from '../../../src/sandbox/cluster.ts'
 import { listen } from '../../../src/sandbox/listen.ts'
 import { apply, standardCluster } from '../../../src/sandbox/standard-cluster.ts'
 import { agentPlan, CONTROLLER, NEW, OLD } from '../../support/controller/harness.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 
 const MB = 1_000_000
 const ROLLOUT_MS = 180_000
@@ -124,11 +125,8 @@ const largeBudget = (name: string) => ({
 })
 
 /** As many gates as are evaluated at the same time, all about the tenant's pods. */
-const gates = {
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'gates', namespace: 'system-upgrade' },
-  spec: {
+const gates = rolloutPolicy(
+  {
     planSelector: {},
     gates: ['a', 'b', 'c', 'd'].map((name) => ({
       name,
@@ -141,7 +139,8 @@ const gates = {
       onTimeout: 'Continue',
     })),
   },
-}
+  'gates',
+)
 
 test(
   'a tenant with 100 MB of PodDisruptionBudgets, and pods on the nodes, does not stop a drain or exceed the memory of the controller',

@@ -5,7 +5,8 @@ import { expect } from '@jest/globals'
 import type { Call } from '../../../src/sandbox/faults.ts'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import { CONTROLLER, serverPlan } from '../../support/controller/harness.ts'
-import { MINUTE, NEW, SECOND, story, type Story } from '../../support/controller/story.ts'
+import { NEW, story, type Story } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 /** From now on the controller hears of such changes a minute late. */
 function delay(s: Story, what: (call: Call) => boolean): void {

@@ -4,11 +4,13 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import type { Fields, Log } from '../../../src/base/log.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { Outside } from '../../../src/base/process.ts'
-import { neededPermissions, type Permission } from '../../../src/controller/setup/permissions.ts'
-import { type Access, OPTIONAL, permits } from '../../support/controller/access.ts'
 import { runController } from '../../../src/controller/run.ts'
+import { neededPermissions, type Permission } from '../../../src/controller/setup/permissions.ts'
+import { etcdSnapshot, snapshotDefinition } from '../../../src/sandbox/etcd-snapshots.ts'
 import type { Spawned } from '../../../src/sandbox/spawn.ts'
+import { type Access, OPTIONAL, permits } from '../../support/controller/access.ts'
 import {
   agentPlan,
   CONTROLLER,
@@ -18,11 +20,9 @@ import {
   settingsFor,
   type World,
 } from '../../support/controller/harness.ts'
-import { etcdSnapshot, snapshotDefinition } from '../../../src/sandbox/etcd-snapshots.ts'
-import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
-const SECOND = 1000
-const MINUTE = 60 * SECOND
 const NAMESPACE = 'system-upgrade'
 const LEASE = 'system-upgrade-controller'
 const CRD = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/plans.upgrade.cattle.io'
@@ -168,12 +168,7 @@ async function stage(granted: readonly Permission[], crd: boolean): Promise<Scen
       metadata: { name: 'script', namespace: NAMESPACE },
       data: { run: 'ZWNobwo=' },
     })
-    const policy = (name: string, spec: object) => ({
-      apiVersion: 'drover.io/v1alpha1',
-      kind: 'RolloutPolicy',
-      metadata: { name, namespace: NAMESPACE },
-      spec,
-    })
+    const policy = (name: string, spec: object) => rolloutPolicy(spec, name)
     await world.apply(
       policy('servers', { planNames: ['server-plan'], etcdSnapshot: { policy: 'Require' } }),
     )

@@ -6,17 +6,9 @@ import { describe, expect } from '@jest/globals'
 import type { Request, Response } from '../../../src/base/process.ts'
 import { runController } from '../../../src/controller/run.ts'
 import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
-import {
-  agents,
-  agentsOnly,
-  MINUTE,
-  NEW,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
-
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
+import { agents, agentsOnly, NEW, story, type Story } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const replaced = (s: Story, node: string) =>
   (s.sandbox.machines.get(node)?.timeline ?? []).filter((event) => event.what === 'replaced').length

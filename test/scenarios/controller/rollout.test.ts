@@ -1,8 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { NodeUpgrade } from '../../../src/api/plan/status.ts'
 import { agentPlan, createWorld, NEW, serverPlan } from '../../support/controller/harness.ts'
-
-const MINUTE = 60_000
+import { MINUTE } from '../../support/time.ts'
 
 describe('the Plans in the documentation', () => {
   test('upgrade servers, then agents; all are uncordoned and labeled with the hash, and nothing is left', async () => {

@@ -5,20 +5,18 @@ import { describe, expect, test } from '@jest/globals'
 import { runController } from '../../../src/controller/run.ts'
 import type { Spawned } from '../../../src/sandbox/spawn.ts'
 import { CONTROLLER, createWorld, settingsFor } from '../../support/controller/harness.ts'
-import { sucJobOn, sucPlan } from '../../support/controller/suc.ts'
 import {
   agents,
   agentsOnly,
-  HOUR,
-  MINUTE,
   NEW,
-  SECOND,
   story,
-  storyOf,
   type Story,
+  storyOf,
 } from '../../support/controller/story.ts'
+import { sucJobOn, sucPlan } from '../../support/controller/suc.ts'
+import { AGENTS } from '../../support/names.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const replaced = (s: Story, node: string) =>
   (s.sandbox.machines.get(node)?.timeline ?? []).filter((event) => event.what === 'replaced').length
 const inUpgrade = (s: Story) =>

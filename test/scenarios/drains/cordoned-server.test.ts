@@ -1,10 +1,11 @@
 /** Nodes that an operator has cordoned or tainted, before or after Drover took them. */
 import { describe, expect } from '@jest/globals'
 import { serverPlan } from '../../support/controller/harness.ts'
-import { agents, HOUR, MINUTE, story, type Story } from '../../support/controller/story.ts'
+import { agents, story, type Story } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 const NODES = ['server-1', 'server-2', 'server-3']
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 /** Waits until one of the nodes is taken, and returns its name. */
 async function firstTaken(s: Story, nodes: readonly string[]): Promise<string> {
   const taken = (): string | undefined => nodes.find((node) => s.record(node).work !== undefined)

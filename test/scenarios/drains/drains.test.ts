@@ -1,25 +1,15 @@
 /** The drain rules of a RolloutPolicy on a small cluster. */
 import { describe, expect } from '@jest/globals'
-import {
-  agents,
-  blocked,
-  HOUR,
-  MINUTE,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { agents, blocked, story, type Story } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const PDB = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/web'
 /** Like `blocked`, but without a PodDisruptionBudget. */
 const free = { ...blocked, workloads: [{ name: 'web', replicas: 3, spread: true }] }
-const policy = (drain: object, more: object = {}) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'careful', namespace: 'system-upgrade' },
-  spec: { planNames: ['agents'], drain, ...more },
-})
+const policy = (drain: object, more: object = {}) =>
+  rolloutPolicy({ planNames: ['agents'], drain, ...more }, 'careful')
 const atRest = (s: Story) =>
   expect(AGENTS.map((node) => [node, s.cordoned(node), s.record(node)])).toEqual(
     AGENTS.map((node) => [node, false, {}]),

@@ -3,7 +3,10 @@
  * `work.kubectl`.
  */
 import { expect } from '@jest/globals'
-import { agents, MINUTE, PLANS, SECOND, type Story, story } from '../../support/controller/story.ts'
+import { agents, type Story, story } from '../../support/controller/story.ts'
+import { PLANS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 /**
  * Stops the controller during an upgrade, and leaves the node uncordoned with a record as the first
@@ -83,12 +86,7 @@ story("an operator's cordon between the claim and the start stays", {}, async (s
   const ready = 'example.com/ready'
   const request = (name: string) => s.node(name).metadata.annotations?.['drover.io/hook-request']
   await s.begin()
-  await s.apply({
-    apiVersion: 'drover.io/v1alpha1',
-    kind: 'RolloutPolicy',
-    metadata: { name: 'default', namespace: 'system-upgrade' },
-    spec: { hooks: { before: [{ name: 'cmdb', ackAnnotation: ready }] } },
-  })
+  await s.apply(rolloutPolicy({ hooks: { before: [{ name: 'cmdb', ackAnnotation: ready }] } }))
   await s.apply(agents())
   await s.until('a claimed node waits for the hook', () =>
     s.slots().some((name) => request(name) !== undefined),

@@ -3,15 +3,8 @@
  * them.
  */
 import { expect } from '@jest/globals'
-import {
-  agents,
-  agentsOnly,
-  calm,
-  HOUR,
-  MINUTE,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { agents, agentsOnly, calm, story, type Story } from '../../support/controller/story.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 const NODES = Array.from({ length: 50 }, (_, index) => `agent-${index + 1}`)
 const [BLOCKED, FREE] = [NODES.slice(0, 35), NODES.slice(35)]

@@ -10,14 +10,13 @@ import {
   agentsOnly,
   blocked,
   calm,
-  HOUR,
-  MINUTE,
   NEW,
   story,
   type Story,
 } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const PDB = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/web'
 const spread = { ...blocked, workloads: [{ name: 'web', replicas: 3, spread: false }] }
 const draining = (drain: object = {}) => agents({ drain: { force: true, ...drain } })

@@ -2,14 +2,8 @@
 import { expect } from '@jest/globals'
 import type { RequestAttributes } from '../../../src/sandbox/server/core.ts'
 import { CONTROLLER } from '../../support/controller/harness.ts'
-import {
-  agents,
-  blocked,
-  hangInDrain,
-  MINUTE,
-  type Story,
-  story,
-} from '../../support/controller/story.ts'
+import { agents, blocked, hangInDrain, type Story, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const firstAgent = (drain: object = {}) =>
   agents({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } }, drain })

@@ -2,7 +2,8 @@
 import { expect } from '@jest/globals'
 import type { Sandbox } from '../../../src/sandbox/cluster.ts'
 import type { RequestAttributes } from '../../../src/sandbox/server/core.ts'
-import { agents, MINUTE, SECOND, story } from '../../support/controller/story.ts'
+import { agents, story } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 /**
  * A policy engine whose webhook fails closed: while its own pod does not run, no pod of another

@@ -2,25 +2,16 @@
  * Longhorn and KubeVirt guard their pods by budgets that allow nothing until the node is cordoned.
  */
 import { expect } from '@jest/globals'
-import {
-  agents,
-  agentsOnly,
-  HOUR,
-  MINUTE,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { agents, agentsOnly, story, type Story } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const MANAGER = { apiVersion: 'longhorn.io/v1beta2', kind: 'InstanceManager' }
 const MACHINE = { apiVersion: 'kubevirt.io/v1', kind: 'VirtualMachineInstance' }
 
-const policy = (forecast: string) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'careful', namespace: 'system-upgrade' },
-  spec: { planNames: ['agents'], drain: { forecast } },
-})
+const policy = (forecast: string) =>
+  rolloutPolicy({ planNames: ['agents'], drain: { forecast } }, 'careful')
 
 /**
  * A pod of that owner on each agent, with a budget of its own that is removed once the node is

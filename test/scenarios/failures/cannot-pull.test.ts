@@ -1,7 +1,8 @@
 /** Nodes that cannot pull the upgrade image stop nobody who can. */
 import { expect } from '@jest/globals'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
-import { agents, calm, HOUR, MINUTE, NEW, story } from '../../support/controller/story.ts'
+import { agents, calm, NEW, story } from '../../support/controller/story.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 const names = Array.from({ length: 14 }, (_, index) => `agent-${index + 1}`)
 const options = {

@@ -6,10 +6,11 @@ import { readFileSync } from 'node:fs'
 import { expect } from '@jest/globals'
 import { parse } from 'yaml'
 import type { ConfigMap } from '../../../src/kube/objects/types.ts'
-import { MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
 import { serverPlan } from '../../support/controller/harness.ts'
+import { story, type Story } from '../../support/controller/story.ts'
+import { SERVERS } from '../../support/names.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
-const SERVERS = ['server-1', 'server-2', 'server-3']
 const SHIPPED = (parse(readFileSync('manifests/config.yaml', 'utf8')) as ConfigMap).data ?? {}
 
 /** Machines that go down 60 s after the request. Returns how often each one has rebooted. */

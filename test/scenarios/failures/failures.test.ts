@@ -3,16 +3,8 @@
  * for it, and never made worse.
  */
 import { describe, expect } from '@jest/globals'
-import {
-  agents,
-  blocked,
-  MINUTE,
-  NEW,
-  OLD,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { agents, blocked, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const failed = (s: Story, plan = 'agents') => /JobFailed/.test(s.condition(plan, 'Complete'))
 /** The node that the Plan upgrades first. */

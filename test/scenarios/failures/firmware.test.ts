@@ -2,7 +2,8 @@
  * Plans that are judged by their Job, on machines that stay away for longer than `verify.timeout`.
  */
 import { describe, expect } from '@jest/globals'
-import { agents, MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
+import { agents, story, type Story } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 /**
  * Installs the firmware once: the machine goes down after 25 seconds and is away for 25 minutes.

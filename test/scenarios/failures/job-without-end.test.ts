@@ -3,10 +3,11 @@
  * Failed.
  */
 import { expect } from '@jest/globals'
-import { agents, MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
+import { agents, story, type Story } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const PLAN = 'system-upgrade/agents'
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const conditions = (s: Story) =>
   s.jobs().flatMap(({ status }) => status?.conditions?.map(({ type }) => type) ?? [])
 

@@ -1,15 +1,7 @@
 /** A site loses power while its machines are being upgraded. */
 import { describe, expect } from '@jest/globals'
-import {
-  agents,
-  calm,
-  HOUR,
-  MINUTE,
-  NEW,
-  OLD,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { agents, calm, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 const PLAN = 'system-upgrade/agents'
 const cluster = {

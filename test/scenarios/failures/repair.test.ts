@@ -1,8 +1,8 @@
 /** A second Plan repairs a node on which an upgrade has failed. */
 import { expect } from '@jest/globals'
-import { agents, HOUR, MINUTE, story } from '../../support/controller/story.ts'
-
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
+import { agents, story } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 story(
   'a Plan that disrupts nothing runs on a failed node, which stays cordoned and failed until it is tried again',

@@ -1,15 +1,9 @@
 /** Fleets in which some machines are switched off for weeks. All others are upgraded. */
 import { expect } from '@jest/globals'
-import {
-  agents,
-  calm,
-  HOUR,
-  MINUTE,
-  NEW,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { agents, calm, NEW, story, type Story } from '../../support/controller/story.ts'
 import { objectsIn, read } from '../../support/docs/snippets.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 const fleet = (count: number) => ({
   sandbox: calm,
@@ -19,13 +13,6 @@ const fleet = (count: number) => ({
     machine: <Spec extends { role: string }>(spec: Spec) =>
       spec.role === 'server' ? { ...spec, version: NEW } : spec,
   },
-})
-
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec,
 })
 
 const isDone = (s: Story, node: string) => s.label(node) !== undefined && s.label(node) === s.hash()
@@ -63,7 +50,7 @@ story('the canary is chosen among machines that are on', fleet(6), async (s) => 
     names(6).filter((name) => name !== 'agent-3'),
   )
   await s.begin()
-  await s.apply(policy({ waves: [{ name: 'canary', size: 1, soak: '5m' }] }))
+  await s.apply(rolloutPolicy({ waves: [{ name: 'canary', size: 1, soak: '5m' }] }))
   await s.apply(agents())
   await s.until('the only machine is done', () => isDone(s, 'agent-3'), 10 * MINUTE)
 })
@@ -78,7 +65,7 @@ story(
           ?.metadata?.annotations?.['drover.io/rollout'] ?? '{}',
       ).waves?.of ?? []
     await s.begin()
-    await s.apply(policy({ waves: [{ name: 'canary', size: 1, soak: '2h' }] }))
+    await s.apply(rolloutPolicy({ waves: [{ name: 'canary', size: 1, soak: '2h' }] }))
     await s.apply(agents({ concurrency: 4 }, { 'drover.io/paused': 'true' }))
     await s.until('the waves are laid out', () => waves().length > 0)
     const [canary] = waves()[0].members as string[]
@@ -105,7 +92,7 @@ story(
     await switchOff(s, ['agent-1'])
     await s.begin()
     await s.apply(
-      policy({ waves: [{ name: 'zone-a', nodeSelector: { matchLabels: { zone: 'a' } } }] }),
+      rolloutPolicy({ waves: [{ name: 'zone-a', nodeSelector: { matchLabels: { zone: 'a' } } }] }),
     )
     await s.apply(agents())
     await s.wait(30 * MINUTE)

@@ -1,8 +1,9 @@
 /** RKE2's order: servers, then charts, then agents. */
 import { expect } from '@jest/globals'
-import { STOP, unfinishedChart, untilQualified, upgradeWith } from './health-kit.ts'
 import { releaseStory, v } from '../../support/controller/release-kit.ts'
-import { MINUTE, NEW, OLD } from '../../support/controller/story.ts'
+import { NEW, OLD } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
+import { STOP, unfinishedChart, untilQualified, upgradeWith } from './health-kit.ts'
 
 const JOB = 'helm-install-rke2-flannel'
 const three = { cluster: { servers: 3, agents: 1 } }

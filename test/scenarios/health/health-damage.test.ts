@@ -1,6 +1,9 @@
 /** Harmful releases neither qualify nor pass Stop, and what users do is not blamed on a release. */
 import { expect } from '@jest/globals'
 import { agentPlan, CONTROLLER, serverPlan } from '../../support/controller/harness.ts'
+import { PLAN_NAMES, releaseStory, v } from '../../support/controller/release-kit.ts'
+import { calm, NEW, OLD, type Story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 import {
   deploymentPath,
   healthOfPlans,
@@ -10,8 +13,6 @@ import {
   untilQualified,
   upgradeWith,
 } from './health-kit.ts'
-import { PLAN_NAMES, releaseStory, v } from '../../support/controller/release-kit.ts'
-import { calm, MINUTE, NEW, OLD, type Story } from '../../support/controller/story.ts'
 
 const workloads = [
   { name: 'coredns', namespace: 'kube-system', replicas: 1 },

@@ -2,19 +2,15 @@
 import { expect } from '@jest/globals'
 import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import { agentPlan, CONTROLLER, serverPlan } from '../../support/controller/harness.ts'
-import { calm, HOUR, MINUTE, NEW, OLD, type Story, story } from '../../support/controller/story.ts'
+import { calm, NEW, OLD, type Story, story } from '../../support/controller/story.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 const NEXT = 'v1.33.5+rke2r1'
 const inSystem = (name: string) => ({ name, namespace: 'kube-system', replicas: 1 })
 const cluster = { servers: 1, agents: 1, workloads: [inSystem('dns'), inSystem('old')] }
 const small = { cluster, sandbox: calm }
 
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec,
-})
 const status = (s: Story, plan = 'server-plan') =>
   (s.plan(plan)?.status ?? {}) as unknown as PlanStatus
 const health = (s: Story, plan?: string) => status(s, plan).health?.state
@@ -78,7 +74,7 @@ story(
 
 story('Stop keeps the agents back until a retry', small, async (s) => {
   await s.begin()
-  await s.apply(policy({ health: { onDegraded: 'Stop' }, soak: '1m' }))
+  await s.apply(rolloutPolicy({ health: { onDegraded: 'Stop' }, soak: '1m' }))
   await breakWithServer(s)
   await s.until('it stops', () =>
     s.condition('agent-plan', 'Stalled').startsWith('True ClusterDegraded'),
@@ -95,7 +91,7 @@ story(
   small,
   async (s) => {
     await s.begin()
-    await s.apply(policy({ health: { onDegraded: 'Stop' }, release: { soak: '15m' } }))
+    await s.apply(rolloutPolicy({ health: { onDegraded: 'Stop' }, release: { soak: '15m' } }))
     await breakWithServer(s)
     await s.until('it is degraded', () =>
       s.condition('server-plan', 'Ready').startsWith('False ClusterDegraded'),
@@ -115,7 +111,7 @@ story(
 
 story('a soak outlasts a leader and a new node, but not a node that fails', small, async (s) => {
   await s.begin()
-  await s.apply(policy({ release: { soak: '40m' } }))
+  await s.apply(rolloutPolicy({ release: { soak: '40m' } }))
   await s.apply(serverPlan())
   await s.apply(agentPlan())
   const end = () => status(s, 'agent-plan').health?.qualifiesAt
@@ -172,7 +168,7 @@ story(
     }
     await s.begin()
     await s.apply(
-      policy({ release: { soak: '2m' }, gates: [{ name: 'ok', at: ['PlanEnd'], object }] }),
+      rolloutPolicy({ release: { soak: '2m' }, gates: [{ name: 'ok', at: ['PlanEnd'], object }] }),
     )
     await s.apply(serverPlan())
     await s.until('it is complete', () => s.complete('server-plan'))

@@ -1,6 +1,16 @@
 /** The payload or the machine crashes at each step. */
 import { describe, expect, test } from '@jest/globals'
-import { BINARY, carry, NEW, OLD, podInfo, rke2Machine, run } from '../../support/payload/kit.ts'
+import {
+  BINARY,
+  carry,
+  installedFile,
+  NEW,
+  OLD,
+  podInfo,
+  rke2Machine,
+  run,
+  runningFile,
+} from '../../support/payload/kit.ts'
 import { Crash, type Fault, type Machine, program } from '../../support/payload/machine.ts'
 
 const IMAGES = { 'rke2-images.linux-amd64.tar.zst': 'new images' }
@@ -29,8 +39,6 @@ async function dies(machine: Machine, at: number, fault: Fault): Promise<void> {
   })
 }
 
-const file = (machine: Machine) => machine.inodeAt(BINARY)?.data
-const running = (machine: Machine) => machine.procs.get(machine.service?.pid ?? 0)?.inode?.data
 const leftovers = (machine: Machine) =>
   [
     ...machine.names('/usr/local/bin'),
@@ -89,7 +97,7 @@ describe.each(['SIGKILL', 'power loss, renames kept', 'power loss, only what was
         expect(machine.state.steps).toHaveLength(at)
         dead(machine)
 
-        expect([OLD_FILE, next]).toContain(file(machine))
+        expect([OLD_FILE, next]).toContain(installedFile(machine))
         const placed = machine.inodeAt(
           '/var/lib/rancher/rke2/agent/images/rke2-images.linux-amd64.drover-v1.33.5-rke2r1.tar.zst',
         )
@@ -97,8 +105,8 @@ describe.each(['SIGKILL', 'power loss, renames kept', 'power loss, only what was
         const { result } = await run(machine)
 
         expect(['Upgraded', 'AlreadyThere']).toContain(result.result)
-        expect(file(machine)).toBe(next)
-        expect(running(machine)).toBe(next)
+        expect(installedFile(machine)).toBe(next)
+        expect(runningFile(machine)).toBe(next)
         expect(machine.inodeAt(`${BINARY}.drover-previous`)?.data).toBe(OLD_FILE)
         expect(machine.inodeAt(BINARY)?.attributes).toContain(
           'system_u:object_r:container_runtime_exec_t:s0',
@@ -118,16 +126,16 @@ describe.each(['SIGKILL', 'power loss, renames kept', 'power loss, only what was
         expect(machine.state.steps).toHaveLength(at)
         dead(machine)
 
-        expect([OLD_FILE, next]).toContain(file(machine))
+        expect([OLD_FILE, next]).toContain(installedFile(machine))
         const { result } = await run(machine)
 
         expect(['RolledBack', 'AlreadyTried']).toContain(result.result)
         // After the decision to roll back, the failed release is not tried again.
         if (at > decided)
           expect(machine.state.steps).not.toContain('create /usr/local/bin/.rke2.drover-next')
-        expect(file(machine)).toBe(OLD_FILE)
+        expect(installedFile(machine)).toBe(OLD_FILE)
         machine.advance(10_000)
-        expect(running(machine)).toBe(OLD_FILE)
+        expect(runningFile(machine)).toBe(OLD_FILE)
         expect((await run(machine)).result.result).toBe('AlreadyTried')
         expect(leftovers(machine)).toEqual([])
         expect(machine.names('/var/lib/rancher/rke2/agent/images')).toEqual([])
@@ -143,7 +151,7 @@ test('the record beside the program is gone after the crash: the journal knows w
   machine.host.machine.remove(`${BINARY}.drover-previous.json`)
 
   expect((await run(machine)).result.result).toBe('RolledBack')
-  expect(file(machine)).toBe(OLD_FILE)
+  expect(installedFile(machine)).toBe(OLD_FILE)
 })
 
 describe.each(['ENOSPC', 'EROFS', 'EIO'] as const)('%s', (fault) => {
@@ -156,10 +164,10 @@ describe.each(['ENOSPC', 'EROFS', 'EIO'] as const)('%s', (fault) => {
       await dies(machine, at, fault)
 
       const [message] = machine.state.messages
-      expect([OLD_FILE, next]).toContain(file(machine))
+      expect([OLD_FILE, next]).toContain(installedFile(machine))
       if (at <= beforeTheFile) {
-        expect(file(machine)).toBe(OLD_FILE)
-        expect(running(machine)).toBe(OLD_FILE)
+        expect(installedFile(machine)).toBe(OLD_FILE)
+        expect(runningFile(machine)).toBe(OLD_FILE)
         expect(JSON.parse(message ?? '{}')).not.toMatchObject({ result: 'Upgraded' })
         // No temporary file is left.
         expect(leftovers(machine).filter((name) => name.startsWith('.'))).toEqual([])
@@ -169,7 +177,7 @@ describe.each(['ENOSPC', 'EROFS', 'EIO'] as const)('%s', (fault) => {
       machine.revive()
 
       expect(['Upgraded', 'AlreadyThere']).toContain((await run(machine)).result.result)
-      expect(running(machine)).toBe(next)
+      expect(runningFile(machine)).toBe(next)
       expect(leftovers(machine)).toEqual([])
     },
   )

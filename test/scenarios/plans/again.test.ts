@@ -1,6 +1,7 @@
 /** An operator runs a Plan again on a node that is at its target already. */
 import { expect } from '@jest/globals'
-import { agents, MINUTE, story } from '../../support/controller/story.ts'
+import { agents, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 
 story('another value of the label on a node runs the Plan there again', {}, async (s) => {
   await s.begin()

@@ -8,24 +8,17 @@ import {
   agents,
   agentsOnly,
   calm,
-  HOUR,
-  MINUTE,
   NEW,
   OLD,
-  SECOND,
   story,
   type Story,
 } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { agentsPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const touched = (s: Story, nodes: readonly string[] = AGENTS) =>
   nodes.filter((node) => s.cordons(node) > 0 || s.runs(node) > 0)
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'careful', namespace: 'system-upgrade' },
-  spec: { planNames: ['agents'], ...spec },
-})
 
 describe('the next node', () => {
   story('is not touched before the previous one is back and Ready', {}, async (s) => {
@@ -167,7 +160,7 @@ describe('a reboot that comes after the Job has reported success', () => {
     async (s) => {
       s.sandbox.programs.set('os-patch', () => Promise.resolve(0))
       await s.begin()
-      await s.apply(policy({ verify: { reboot: 'Required' } }))
+      await s.apply(agentsPolicy({ verify: { reboot: 'Required' } }))
       await s.apply(agents({ upgrade: { image: 'os-patch' }, version: 'v7' }))
       await s.until('the first Job is complete', () =>
         s.jobs().some((job) => job.status?.conditions?.some(({ type }) => type === 'Complete')),

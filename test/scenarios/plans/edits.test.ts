@@ -8,14 +8,14 @@ import {
   agents,
   agentsOnly,
   blocked,
-  MINUTE,
   NEW,
   OLD,
   story,
   type Story,
 } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { MINUTE } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const NEWER = 'v1.33.5+rke2r1'
 /** The server runs a newer version than all Plans ask for, so agents may get any of these. */
 const roomy = (options: StandardClusterOptions): StandardClusterOptions => ({

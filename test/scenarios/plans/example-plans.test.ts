@@ -5,8 +5,9 @@ import { expect } from '@jest/globals'
 import type { JsonObject } from '../../../src/base/json.ts'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
+import { story, type Story } from '../../support/controller/story.ts'
 import { objectsIn, read } from '../../support/docs/snippets.ts'
-import { HOUR, story, type Story } from '../../support/controller/story.ts'
+import { HOUR } from '../../support/time.ts'
 
 type Roles = NonNullable<MachineSpec['roles']>
 type Example = JsonObject & {

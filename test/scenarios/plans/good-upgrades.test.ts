@@ -4,7 +4,8 @@
  */
 import { expect } from '@jest/globals'
 import type { ApiObject } from '../../../src/sandbox/server/types.ts'
-import { agents, SECOND, story } from '../../support/controller/story.ts'
+import { agents, story } from '../../support/controller/story.ts'
+import { SECOND } from '../../support/time.ts'
 
 type PodRead = ApiObject & { readonly status?: { readonly phase?: string } }
 

@@ -3,7 +3,8 @@
  * them there.
  */
 import { expect } from '@jest/globals'
-import { agents, agentsOnly, MINUTE, story } from '../../support/controller/story.ts'
+import { agents, agentsOnly, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const cluster = { ...agentsOnly, agents: 6, agentName: (i: number) => `node.store${i}.example.com` }
 

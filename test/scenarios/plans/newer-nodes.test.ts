@@ -5,7 +5,8 @@
 import { expect } from '@jest/globals'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
-import { agents, HOUR, NEW, story, type Story } from '../../support/controller/story.ts'
+import { agents, NEW, story, type Story } from '../../support/controller/story.ts'
+import { HOUR } from '../../support/time.ts'
 
 const NEWER = 'v1.33.6+rke2r1'
 const version = (s: Story, name: string) => s.node(name).status.nodeInfo.kubeletVersion

@@ -4,16 +4,12 @@
  */
 import { describe, expect } from '@jest/globals'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
-import { agents, blocked, MINUTE, NEW, SECOND, story } from '../../support/controller/story.ts'
+import { agents, blocked, NEW, story } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const LABEL = 'plan.upgrade.cattle.io/agents'
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec,
-})
 
 describe('the same hash', () => {
   story('a corrected upgrade.image is pulled', {}, async (s) => {
@@ -45,7 +41,7 @@ describe('the same hash', () => {
     s.sandbox.programs.set('os-patch', () => Promise.resolve(0))
     await s.begin()
     await s.apply(
-      policy({ hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ready' }] } }),
+      rolloutPolicy({ hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ready' }] } }),
     )
     await s.apply(
       agents({

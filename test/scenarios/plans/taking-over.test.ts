@@ -3,11 +3,11 @@
  * and 12).
  */
 import { describe, expect } from '@jest/globals'
+import { agents, blocked, NEW, OLD, story } from '../../support/controller/story.ts'
 import { sucJobOn, sucPlan } from '../../support/controller/suc.ts'
-import { agents, blocked, MINUTE, NEW, OLD, PLANS, story } from '../../support/controller/story.ts'
 import { AUTO, programsOn } from '../../support/controller/supervision-kit.ts'
-
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
+import { AGENTS, PLANS } from '../../support/names.ts'
+import { MINUTE } from '../../support/time.ts'
 
 describe('after SUC', () => {
   story("nodes with SUC's label and the right hash are left alone", {}, async (s) => {

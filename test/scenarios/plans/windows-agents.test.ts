@@ -4,7 +4,8 @@
  */
 import { expect } from '@jest/globals'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
-import { agents, agentsOnly, NEW, SECOND, story } from '../../support/controller/story.ts'
+import { agents, agentsOnly, NEW, story } from '../../support/controller/story.ts'
+import { SECOND } from '../../support/time.ts'
 
 const machine = (spec: MachineSpec): MachineSpec =>
   spec.name === 'agent-3'

@@ -1,15 +1,11 @@
 /** Policies that were written for an earlier release. */
 import { expect } from '@jest/globals'
-import { agents, MINUTE, story } from '../../support/controller/story.ts'
+import { agents, story } from '../../support/controller/story.ts'
+import { agentsPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const NODES = ['agent-1', 'agent-2', 'agent-3']
 
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'careful', namespace: 'system-upgrade' },
-  spec: { planNames: ['agents'], ...spec },
-})
 const warning = (reason: string, message: RegExp) => ({
   on: 'RolloutPolicy/careful',
   type: 'Warning',
@@ -21,7 +17,7 @@ const warning = (reason: string, message: RegExp) => ({
 for (const engine of ['Job', 'Controller'])
   story(`drain.engine: ${engine} is ignored, with one warning`, {}, async (s) => {
     await s.begin()
-    await s.apply(policy({ drain: { engine } }))
+    await s.apply(agentsPolicy({ drain: { engine } }))
     await s.apply(agents({ drain: { force: true } }))
     await s.until('complete', () => s.complete('agents'))
     // The event recorder merges repetitions for ten minutes, so they only show after that.
@@ -45,7 +41,7 @@ story(
       start,
       duration: '1h',
     }))
-    await s.apply(policy({ windows }))
+    await s.apply(agentsPolicy({ windows }))
     await s.wait(MINUTE)
     const writes = s.writes().length
     await s.wait(15 * MINUTE)

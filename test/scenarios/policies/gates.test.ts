@@ -1,26 +1,14 @@
 /** Gates and hooks, while objects and programs outside of Drover change during rollouts. */
 import { expect } from '@jest/globals'
-import type { Outside } from '../../../src/base/process.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
-import {
-  agents,
-  calm,
-  HOUR,
-  MINUTE,
-  SECOND,
-  type Story,
-  story,
-} from '../../support/controller/story.ts'
+import type { Outside } from '../../../src/base/process.ts'
+import { agents, calm, type Story, story } from '../../support/controller/story.ts'
+import { agentsPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
 const NODES = ['agent-1', 'agent-2', 'agent-3']
 const MAP = '/api/v1/namespaces/ops/configmaps/health'
 
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'careful', namespace: 'system-upgrade' },
-  spec: { planNames: ['agents'], ...spec },
-})
 const healthy = {
   apiVersion: 'v1',
   kind: 'ConfigMap',
@@ -51,7 +39,7 @@ story(
     await s.apply(operations)
     await s.begin()
     await s.apply(
-      policy({
+      agentsPolicy({
         gates: [
           { name: 'health', at: ['PlanStart', 'NodeStart'], object: healthy, stableFor: '1m' },
         ],
@@ -94,7 +82,7 @@ story(
     await s.apply(operations)
     await health(s, 'green')
     await s.begin()
-    await s.apply(policy({ gates: [{ name: 'health', at: ['NodeEnd'], object: healthy }] }))
+    await s.apply(agentsPolicy({ gates: [{ name: 'health', at: ['NodeEnd'], object: healthy }] }))
     await s.apply(agents())
     await s.until('one is under way', () => s.slots().length === 1)
     await health(s, 'red')
@@ -120,7 +108,7 @@ story(
     await health(s, 'red')
     await s.begin()
     await s.apply(
-      policy({
+      agentsPolicy({
         gates: [
           { name: 'health', at: ['NodeEnd'], object: healthy, timeout: '10m', onTimeout: 'Fail' },
         ],
@@ -157,7 +145,7 @@ story(
     await s.apply(pod)
     await s.begin()
     const podsAbsent = { selector: { matchLabels: { runtime: 'long' } }, onNode: true }
-    await s.apply(policy({ gates: [{ name: 'batch', at: ['NodeStart'], podsAbsent }] }))
+    await s.apply(agentsPolicy({ gates: [{ name: 'batch', at: ['NodeStart'], podsAbsent }] }))
     await s.apply(agents())
     await s.until('the others are done', () => done(s) === 2)
     await s.wait(15 * MINUTE)
@@ -204,7 +192,7 @@ story(
     }
     await s.begin()
     await s.apply(
-      policy({
+      agentsPolicy({
         waves: [{ name: 'canary', size: 1 }],
         gates: [{ name: 'alerts', at: ['WaveEnd'], prometheus: query }],
       }),
@@ -241,7 +229,7 @@ story(
     await s.begin()
     const [READY, OK] = ['example.com/ready', 'example.com/ok']
     await s.apply(
-      policy({
+      agentsPolicy({
         hooks: {
           before: [{ name: 'cmdb', ackAnnotation: READY, timeout: '30m' }],
           after: [{ name: 'smoke', ackAnnotation: OK }],
@@ -289,7 +277,7 @@ story(
   async (s) => {
     await s.begin()
     await s.apply(
-      policy({ hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ready' }] } }),
+      agentsPolicy({ hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ready' }] } }),
     )
     await s.apply(agents())
     const asks = () =>
@@ -311,7 +299,7 @@ story(
   async (s) => {
     const ready = 'example.com/ready'
     await s.begin()
-    await s.apply(policy({ hooks: { before: [{ name: 'cmdb', ackAnnotation: ready }] } }))
+    await s.apply(agentsPolicy({ hooks: { before: [{ name: 'cmdb', ackAnnotation: ready }] } }))
     await s.apply(agents())
     const request = (node: string) => s.node(node).metadata.annotations?.['drover.io/hook-request']
     const asking = () => NODES.find((node) => request(node) !== undefined)
@@ -350,7 +338,9 @@ story(
       (s.plan('agents')?.status as { leadingHold?: object } | undefined)?.leadingHold
     guarded.alerts = 0
     await s.begin()
-    await s.apply(policy({ gates: [{ name: 'alerts', at: ['PlanStart'], prometheus: check }] }))
+    await s.apply(
+      agentsPolicy({ gates: [{ name: 'alerts', at: ['PlanStart'], prometheus: check }] }),
+    )
     await s.apply(agents())
     await s.wait(2 * MINUTE)
     // Another controller may still create the Secret.

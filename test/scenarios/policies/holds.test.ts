@@ -3,23 +3,20 @@
  * without intervention once it is gone.
  */
 import { describe, expect } from '@jest/globals'
+import { type SeenPlan, slotsOf } from '../../simulation/checkers/seen.ts'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
 import {
   agents,
   agentsOnly,
   blocked,
   hangInDrain,
-  HOUR,
-  MINUTE,
   NEW,
-  SECOND,
   story,
   type Story,
 } from '../../support/controller/story.ts'
-import { type SeenPlan, slotsOf } from '../../simulation/checkers/seen.ts'
+import { AGENTS, SERVERS } from '../../support/names.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
-const SERVERS = ['server-1', 'server-2', 'server-3']
 const PDB = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/web'
 const inUpgrade = (s: Story) =>
   AGENTS.find((node) => s.record(node).work?.startedAt !== undefined && s.runs(node) > 0)

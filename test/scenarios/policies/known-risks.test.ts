@@ -1,7 +1,8 @@
 /** The controller and the table of known risks. A refusal is known before the release starts. */
 import { expect } from '@jest/globals'
 import { releaseStory, v } from '../../support/controller/release-kit.ts'
-import { HOUR, type Story } from '../../support/controller/story.ts'
+import type { Story } from '../../support/controller/story.ts'
+import { HOUR } from '../../support/time.ts'
 
 const SATURDAYS = { windows: [{ start: '0 22 * * SAT', duration: '6h' }] }
 

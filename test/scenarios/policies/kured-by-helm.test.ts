@@ -1,6 +1,8 @@
 /** kured installed by its Helm chart: in any namespace, under the release's name. */
 import { expect } from '@jest/globals'
-import { agents, agentsOnly, MINUTE, story } from '../../support/controller/story.ts'
+import { agents, agentsOnly, story } from '../../support/controller/story.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const ADDRESS = { namespace: 'cattle-system', name: 'reboots-kured' }
 const cluster = {
@@ -16,12 +18,7 @@ story(
       s.sandbox.server.peek('daemonsets.apps', ADDRESS.name, ADDRESS.namespace)?.metadata
         .annotations?.['weave.works/kured-node-lock']
     await s.begin('drover-1', { DROVER_KURED: `${ADDRESS.namespace}/${ADDRESS.name}` })
-    await s.apply({
-      apiVersion: 'drover.io/v1alpha1',
-      kind: 'RolloutPolicy',
-      metadata: { name: 'careful', namespace: 'system-upgrade' },
-      spec: { planNames: ['agents'], coordinate: { kured: true } },
-    })
+    await s.apply(rolloutPolicy({ planNames: ['agents'], coordinate: { kured: true } }, 'careful'))
     await s.apply(agents())
     await s.until('a node is taken', () => s.slots().length > 0, 10 * MINUTE)
     expect(lock()).toContain('drover/system-upgrade/')

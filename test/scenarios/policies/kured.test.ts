@@ -1,32 +1,21 @@
 /** kured and Drover on the same nodes, with a RolloutPolicy that coordinates them. */
 import { describe, expect } from '@jest/globals'
-import type { ApiObject } from '../../../src/sandbox/server/types.ts'
 import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
+import type { ApiObject } from '../../../src/sandbox/server/types.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
-import {
-  agents,
-  agentsOnly,
-  HOUR,
-  MINUTE,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { agents, agentsOnly, story, type Story } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const PATH = '/apis/apps/v1/namespaces/kube-system/daemonsets/kured'
 const KEY = 'weave.works/kured-node-lock'
 const cluster = {
   ...agentsOnly,
   workloads: [{ name: 'kured', namespace: 'kube-system', kind: 'DaemonSet', replicas: 1 } as const],
 }
-const policy = {
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'careful', namespace: 'system-upgrade' },
-  spec: { planNames: ['agents'], coordinate: { kured: true } },
-}
+const policy = rolloutPolicy({ planNames: ['agents'], coordinate: { kured: true } }, 'careful')
 const lockIn = (object: ApiObject | undefined): { nodeID?: string } | undefined => {
   const text = object?.metadata.annotations?.[KEY]
   return text === undefined ? undefined : (JSON.parse(text) as { nodeID?: string })

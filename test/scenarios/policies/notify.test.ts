@@ -1,22 +1,19 @@
 /** Webhooks of a policy: the messages that they receive, and that no rollout waits for them. */
 import { expect } from '@jest/globals'
-import { TransportError } from '../../../src/base/errors.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
+import type { Clock } from '../../../src/base/clock.ts'
+import { TransportError } from '../../../src/base/errors.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { OutsideResponse } from '../../../src/base/process.ts'
-import type { Clock } from '../../../src/base/clock.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
-import { agents, MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
+import { agents, story, type Story } from '../../support/controller/story.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const NODES = ['agent-1', 'agent-2', 'agent-3']
 const HOOK = 'https://hooks.slack.example/services/T0/B0/secret-token'
 
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'told', namespace: 'system-upgrade' },
-  spec: { planNames: ['agents'], ...spec },
-})
+const policy = (spec: object) => rolloutPolicy({ planNames: ['agents'], ...spec }, 'told')
 const slack = {
   apiVersion: 'v1',
   kind: 'Secret',

@@ -1,24 +1,20 @@
 /** RolloutPolicies that an operator applies, changes and removes during rollouts. */
 import { expect } from '@jest/globals'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
-import { agents, HOUR, MINUTE, PLANS, SECOND, story } from '../../support/controller/story.ts'
+import { agents, story } from '../../support/controller/story.ts'
+import { PLANS } from '../../support/names.ts'
+import { agentsPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
 const POLICIES = '/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies'
 const NODES = ['agent-1', 'agent-2', 'agent-3']
-
-const policy = (spec: object, name = 'careful') => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name, namespace: 'system-upgrade' },
-  spec: { planNames: ['agents'], ...spec },
-})
 
 story(
   'a budget of 1 limits a Plan with more concurrency, and a node is done only after the soak time',
   {},
   async (s) => {
     await s.begin()
-    await s.apply(policy({ budget: { maxUnavailable: 1 }, soak: '2m' }))
+    await s.apply(agentsPolicy({ budget: { maxUnavailable: 1 }, soak: '2m' }))
     await s.apply(agents({ concurrency: 3 }))
     const cordoned = () => NODES.filter((node) => s.cordoned(node)).length
     let most = 0
@@ -44,7 +40,7 @@ story(
   {},
   async (s) => {
     await s.begin()
-    await s.apply(policy({ paused: true }))
+    await s.apply(agentsPolicy({ paused: true }))
     await s.apply(agents())
     await s.until('paused', () => s.condition('agents', 'Complete').includes('Paused'))
     expect(s.condition('agents', 'Complete')).toBe(
@@ -68,7 +64,7 @@ story(
   {},
   async (s) => {
     await s.begin()
-    await s.apply(policy({ windows: [{ start: '0 22 * * Saturdays', duration: '6h' }] }))
+    await s.apply(agentsPolicy({ windows: [{ start: '0 22 * * Saturdays', duration: '6h' }] }))
     await s.apply(agents())
     await s.until(
       'it is reported',
@@ -110,7 +106,7 @@ story(
       soak: '1h',
     })
     await s.begin()
-    await s.apply(policy({ waves: [wave([])] }))
+    await s.apply(agentsPolicy({ waves: [wave([])] }))
     await s.apply(agents())
     await s.until(
       'it is reported',
@@ -134,7 +130,9 @@ story(
         (s.sandbox.machines.get(node) as Machine).trouble.programFailures = times
     }
     broken(100)
-    await s.apply(policy({ failure: { maxFailures: 2, retries: 1, backoff: { base: '2h' } } }))
+    await s.apply(
+      agentsPolicy({ failure: { maxFailures: 2, retries: 1, backoff: { base: '2h' } } }),
+    )
     await s.apply(agents({ concurrency: 1 }))
     await s.until(
       'stopped',
@@ -155,7 +153,7 @@ story(
 
 story('an edit of a policy during a rollout applies from the next node on', {}, async (s) => {
   await s.begin()
-  await s.apply(policy({}))
+  await s.apply(agentsPolicy({}))
   await s.apply(agents({ concurrency: 1 }))
   await s.until('one done', () => NODES.filter((node) => s.label(node) === s.hash()).length === 1)
   await s.patch(`${POLICIES}/careful`, {

@@ -2,8 +2,9 @@
 import { expect } from '@jest/globals'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { Outside } from '../../../src/base/process.ts'
+import { agents, story } from '../../support/controller/story.ts'
 import { objectsIn, read } from '../../support/docs/snippets.ts'
-import { agents, MINUTE, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const EXAMPLE = 'examples/removed-apis.yaml'
 const API = 'http://rancher-monitoring-prometheus.cattle-monitoring-system:9090/api/v1/query?'

@@ -1,6 +1,7 @@
 /** A named policy beside `default`. */
 import { expect } from '@jest/globals'
-import { agents, MINUTE, story } from '../../support/controller/story.ts'
+import { agents, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 import { policy } from '../../support/validate/kit.ts'
 
 story('a policy that drops the window causes one warning during a whole rollout', {}, async (s) => {

@@ -1,16 +1,17 @@
 /** A test notification, from the operator's request through the controller to the result. */
 import { expect } from '@jest/globals'
-import { policyCRD } from '../../../src/api/policy/crd-policy.ts'
 import { ANNOTATION_TEST_NOTIFICATION, policiesPath } from '../../../src/api/names.ts'
+import { policyCRD } from '../../../src/api/policy/crd-policy.ts'
 import { TransportError } from '../../../src/base/errors.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { Outside } from '../../../src/base/process.ts'
-import { createClient } from '../../../src/kube/client/client.ts'
 import {
-  type TestOptions,
   testNotification,
+  type TestOptions,
 } from '../../../src/commands/test-notify/test-notification.ts'
-import { MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
+import { createClient } from '../../../src/kube/client/client.ts'
+import { story, type Story } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const namespace = 'system-upgrade'
 

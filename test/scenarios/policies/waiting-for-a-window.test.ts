@@ -1,7 +1,8 @@
 /** A Plan that waits for its maintenance window, and the tools that deploy it. */
 import { expect } from '@jest/globals'
+import { agents, calm, story, type Story } from '../../support/controller/story.ts'
 import { fleetOf, kstatusOf, type Waited } from '../../support/rollout/kstatus.ts'
-import { agents, calm, HOUR, MINUTE, story, type Story } from '../../support/controller/story.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 /** The Plan as tools read it. */
 const waited = (s: Story, plan = 'agents'): Waited => {

@@ -1,24 +1,11 @@
 /** Maintenance windows: an upgrade that fits is begun, any other waits for the next window. */
 import { expect } from '@jest/globals'
 import { formatTime } from '../../../src/base/clock.ts'
-import {
-  agents,
-  calm,
-  HOUR,
-  MINUTE,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { agents, calm, story, type Story } from '../../support/controller/story.ts'
+import { agentsPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
 const NODES = ['agent-1', 'agent-2', 'agent-3']
-
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'careful', namespace: 'system-upgrade' },
-  spec: { planNames: ['agents'], ...spec },
-})
 
 const done = (s: Story) => NODES.filter((node) => s.label(node) === s.hash()).length
 const memory = (s: Story) =>
@@ -40,7 +27,7 @@ story(
   { sandbox: calm },
   async (s) => {
     await s.begin()
-    await s.apply(policy({ windows: [{ start: '0 * * * *', duration: '75s' }] }))
+    await s.apply(agentsPolicy({ windows: [{ start: '0 * * * *', duration: '75s' }] }))
     await untilHour(s, 50 * 60)
     await s.apply(agents({ concurrency: 1 }))
     await s.until(
@@ -101,7 +88,7 @@ const NEVER: readonly (readonly [
 for (const [what, plan, rules, says] of NEVER)
   story(`${what}: the Plan is Stalled and needs an operator`, {}, async (s) => {
     await s.begin()
-    if (rules !== undefined) await s.apply(policy(rules))
+    if (rules !== undefined) await s.apply(agentsPolicy(rules))
     await s.apply(agents(plan))
     await s.wait(MINUTE)
     expect(s.condition('agents', 'Complete')).toBe(`False Waiting: ${says}`)
@@ -113,7 +100,7 @@ for (const [what, plan, rules, says] of NEVER)
 
 story('without a window no duration is recorded', {}, async (s) => {
   await s.begin()
-  await s.apply(policy({}))
+  await s.apply(agentsPolicy({}))
   await s.apply(agents({ concurrency: 3 }))
   await s.until('complete', () => s.complete('agents'))
   expect(memory(s).durations).toBeUndefined()
@@ -121,7 +108,7 @@ story('without a window no duration is recorded', {}, async (s) => {
 
 story('a lead longer than every window is reported as an error of the policy', {}, async (s) => {
   await s.begin()
-  await s.apply(policy({ windows: [{ start: '0 * * * *', duration: '30m' }], lead: '1h' }))
+  await s.apply(agentsPolicy({ windows: [{ start: '0 * * * *', duration: '30m' }], lead: '1h' }))
   await s.apply(agents())
   await s.until(
     'it is reported',

@@ -5,7 +5,8 @@ import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { headlineOf } from '../../../src/commands/shared/view/headline.ts'
 import { outcomeOf } from '../../../src/commands/shared/view/outcome.ts'
-import { calm, MINUTE, NEW, OLD, type Story, story } from '../../support/controller/story.ts'
+import { calm, NEW, OLD, type Story, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 import { conditionOf, ENV, statusView } from './rancher-kit.ts'
 import {
   labelByRancher,

@@ -2,18 +2,19 @@
 import { expect } from '@jest/globals'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
-import { prometheusMetrics } from '../../../src/observability/prometheus.ts'
 import { checkCluster } from '../../../src/commands/check/check.ts'
 import { headlineOf, versionsShown } from '../../../src/commands/shared/view/headline.ts'
-import { followed } from '../../support/fleet/views.ts'
+import { prometheusMetrics } from '../../../src/observability/prometheus.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
+import { calm, NEW, OLD, story } from '../../support/controller/story.ts'
+import { followed } from '../../support/fleet/views.ts'
+import { MINUTE } from '../../support/time.ts'
 import { conditionOf, ENV, statusView, stored } from './rancher-kit.ts'
 import {
   addSystemAgentPlans,
   RANCHER_NAMESPACE as namespace,
   upgradeByRancher,
 } from './rancher-model.ts'
-import { calm, MINUTE, NEW, OLD, story } from '../../support/controller/story.ts'
 
 const LINUX = 'system-agent-upgrader'
 const WINDOWS = 'system-agent-upgrader-windows'

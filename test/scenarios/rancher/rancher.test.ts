@@ -5,7 +5,8 @@ import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import { formatTime } from '../../../src/base/clock.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
-import { MINUTE, NEW, OLD, type Story, story } from '../../support/controller/story.ts'
+import { NEW, OLD, type Story, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 import { RANCHER_NAMESPACE as namespace, upgradeByRancher } from './rancher-model.ts'
 
 const cluster = { servers: 3, agents: 3, version: OLD }

@@ -7,22 +7,15 @@ import { readFileSync } from 'node:fs'
 import { describe, expect } from '@jest/globals'
 import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
-import { agentPlan, CONTROLLER, serverPlan, settingsFor } from '../../support/controller/harness.ts'
-import {
-  agents,
-  HOUR,
-  MINUTE,
-  NEW,
-  PLANS,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
-import { sucJobOn, sucPlan } from '../../support/controller/suc.ts'
 import { type SeenPlan, slotsOf } from '../../simulation/checkers/seen.ts'
-import { policy, switchOffForWeeks } from './kit.ts'
+import { agentPlan, CONTROLLER, serverPlan, settingsFor } from '../../support/controller/harness.ts'
+import { agents, NEW, story, type Story } from '../../support/controller/story.ts'
+import { sucJobOn, sucPlan } from '../../support/controller/suc.ts'
+import { AGENTS, PLANS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
+import { switchOffForWeeks } from './kit.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const PAUSED = { 'drover.io/paused': 'true' }
 const EVERY_DAY = ['su', 'mo', 'tu', 'we', 'th', 'fr', 'sa']
 
@@ -105,7 +98,7 @@ describe('status.applying names the next node', () => {
 
   story('during a soak', {}, async (s) => {
     await s.begin()
-    await s.apply(policy({ waves: [{ name: 'canary', size: 1, soak: '30m' }] }))
+    await s.apply(rolloutPolicy({ waves: [{ name: 'canary', size: 1, soak: '30m' }] }))
     await s.apply(agents())
     await s.wait(15 * MINUTE)
     expect(AGENTS.filter((node) => s.label(node) !== undefined)).toHaveLength(1)
@@ -115,7 +108,7 @@ describe('status.applying names the next node', () => {
 
   story('while a wave waits for approval', {}, async (s) => {
     await s.begin()
-    await s.apply(policy({ waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }))
+    await s.apply(rolloutPolicy({ waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }))
     await s.apply(agents())
     await s.until('approval is needed', () =>
       s.condition('agents', 'Complete').includes('AwaitingApproval'),
@@ -128,7 +121,7 @@ describe('status.applying names the next node', () => {
   story('during a freeze', {}, async (s) => {
     await s.begin()
     await s.apply(
-      policy({
+      rolloutPolicy({
         exclusions: [
           { from: '2025-01-01T00:00:00Z', to: '2026-01-01T00:20:00Z', reason: 'freeze' },
         ],

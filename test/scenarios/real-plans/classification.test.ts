@@ -3,8 +3,9 @@
  * Such a Plan does not upgrade Kubernetes.
  */
 import { expect } from '@jest/globals'
-import { agents, MINUTE, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
-import { policy } from './kit.ts'
+import { agents, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const cluster = { servers: 1, agents: 2 }
 const IMAGE = 'rancher/rke2-upgrade'
@@ -19,7 +20,7 @@ async function nodesThatRan(s: Story, spec: object, policySpec?: object) {
       return 0
     })
   await s.begin()
-  if (policySpec !== undefined) await s.apply(policy(policySpec))
+  if (policySpec !== undefined) await s.apply(rolloutPolicy(policySpec))
   await s.apply(agents(spec))
   await s.wait(5 * MINUTE)
   return { ran: ran.sort(), complete: s.complete('agents') }

@@ -1,6 +1,7 @@
 /** A reboot that a script has scheduled outlives its Job. */
 import { expect } from '@jest/globals'
-import { agents, MINUTE, SECOND, story } from '../../support/controller/story.ts'
+import { agents, story } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 story(
   'an agent stays cordoned until its scheduled reboot when its Plan and Job are deleted',

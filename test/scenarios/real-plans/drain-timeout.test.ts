@@ -3,8 +3,10 @@
  * limit or its deadline.
  */
 import { expect } from '@jest/globals'
-import { agents, blocked, calm, MINUTE, story, type Story } from '../../support/controller/story.ts'
-import { failureOf, policy } from './kit.ts'
+import { agents, blocked, calm, story, type Story } from '../../support/controller/story.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
+import { failureOf } from './kit.ts'
 
 const options = { cluster: blocked, sandbox: calm }
 const MANY = { SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT: '99' }
@@ -43,7 +45,7 @@ story("a drain fails when the Job's attempts are used up", options, async (s) =>
 
 story("a policy's onTimeout applies at the Plan's first timeout", options, async (s) => {
   await s.begin('drover-1', MANY)
-  await s.apply(policy({ drain: { onTimeout: 'Fail' } }))
+  await s.apply(rolloutPolicy({ drain: { onTimeout: 'Fail' } }))
   expect(await minutesUntilFailure(s, 480)).toBe(3)
 })
 
@@ -52,7 +54,7 @@ story(
   options,
   async (s) => {
     await s.begin('drover-1', MANY)
-    await s.apply(policy({ drain: { forecast: 'Off' } }))
+    await s.apply(rolloutPolicy({ drain: { forecast: 'Off' } }))
     expect(await minutesUntilFailure(s, 480)).toBe(8)
   },
 )

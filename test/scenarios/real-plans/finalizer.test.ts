@@ -4,7 +4,8 @@
  */
 import { expect } from '@jest/globals'
 import type { PlanStatus } from '../../../src/api/plan/status.ts'
-import { agents, blocked, calm, MINUTE, type Story, story } from '../../support/controller/story.ts'
+import { agents, blocked, calm, type Story, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const options = {
   cluster: { ...blocked, workloads: [{ name: 'ci', replicas: 3, spread: true }] },

@@ -3,7 +3,8 @@
  * their old annotations.
  */
 import { expect } from '@jest/globals'
-import { agents, agentsOnly, MINUTE, story } from '../../support/controller/story.ts'
+import { agents, agentsOnly, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 
 story(
   "a node whose kubelet reports RKE2 is upgraded despite RKE1's annotations",

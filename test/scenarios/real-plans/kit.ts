@@ -1,13 +1,7 @@
 /** Objects and programs that several tests of real Plans use. */
 import type { Pod } from '../../../src/kube/objects/types.ts'
-import { HOUR, MINUTE, type Story } from '../../support/controller/story.ts'
-
-export const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec,
-})
+import type { Story } from '../../support/controller/story.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 /** The applications with a pod on the node. */
 export const appsOn = (s: Story, node: string): string[] =>

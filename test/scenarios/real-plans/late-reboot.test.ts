@@ -2,16 +2,10 @@
  * Many scripts end with `shutdown -r +1` and succeed, so that the reboot does not fail their Job.
  */
 import { expect } from '@jest/globals'
-import {
-  agents,
-  calm,
-  MINUTE,
-  PLANS,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
-import { policy } from './kit.ts'
+import { agents, calm, story, type Story } from '../../support/controller/story.ts'
+import { PLANS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const options = { cluster: { servers: 1, agents: 2 } }
 const script = (text: string) => ({
@@ -92,7 +86,7 @@ story('an annotation says that the script in an image reboots', options, async (
 
 story('a policy that requires a reboot keeps the agent cordoned until then', options, async (s) => {
   await s.begin()
-  await s.apply(policy({ verify: { reboot: 'Required' } }))
+  await s.apply(rolloutPolicy({ verify: { reboot: 'Required' } }))
   expect(await cordonedAtReboots(s, agents(script('patch')), 4 * MINUTE)).toEqual(['self', 'self'])
 })
 
@@ -114,7 +108,7 @@ story('an agent that needs no reboot after all is done two minutes later', optio
 
 story('a policy that ignores boots does not wait for one', options, async (s) => {
   await s.begin()
-  await s.apply(policy({ verify: { reboot: 'Off' } }))
+  await s.apply(rolloutPolicy({ verify: { reboot: 'Off' } }))
   expect(await secondsWithoutReboot(s, agents(conditional))).toBeLessThan(60)
 })
 
@@ -158,7 +152,7 @@ story(
 story('a required reboot is still waited for when the Job is deleted', options, async (s) => {
   s.sandbox.programs.set('os-patch', async () => 0)
   await s.begin()
-  await s.apply(policy({ verify: { reboot: 'Required' } }))
+  await s.apply(rolloutPolicy({ verify: { reboot: 'Required' } }))
   await s.apply(agents(script('shutdown -r +10')))
   const verifying = (): string | undefined =>
     ['agent-1', 'agent-2'].find((name) => s.nodeStatus('agents', name)?.phase === 'Verifying')

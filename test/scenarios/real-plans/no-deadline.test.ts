@@ -8,13 +8,13 @@ import {
   blocked,
   calm,
   hangInDrain,
-  HOUR,
-  MINUTE,
   OLD,
   story,
   type Story,
 } from '../../support/controller/story.ts'
-import { failureOf, policy } from './kit.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
+import { failureOf } from './kit.ts'
 
 const options = { cluster: { servers: 1, agents: 1 }, sandbox: calm }
 const patch = (jobActiveDeadlineSecs: number) =>
@@ -81,7 +81,7 @@ story(
   options,
   async (s) => {
     await s.begin()
-    await s.apply(policy({ verify: { timeout: '5m' } }))
+    await s.apply(rolloutPolicy({ verify: { timeout: '5m' } }))
     await goAway(s, 'during', patch(0))
     await s.wait(9 * MINUTE)
     expect(failureOf(s, 'agent-1')).toBe('NodeLost')
@@ -103,7 +103,7 @@ story(
 
 story("a machine that misses a policy's verify.timeout stays failed", options, async (s) => {
   await s.begin('drover-1', SLOW_CHECK)
-  await s.apply(policy({ verify: { timeout: '5m' } }))
+  await s.apply(rolloutPolicy({ verify: { timeout: '5m' } }))
   const machine = await goAway(s, 'after', patch(300))
   await s.until('the node fails', () => failureOf(s, 'agent-1') === 'NodeLost')
   machine.powerOn()

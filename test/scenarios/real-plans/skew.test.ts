@@ -3,7 +3,8 @@
  */
 import { expect } from '@jest/globals'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
-import { HOUR, MINUTE, story } from '../../support/controller/story.ts'
+import { story } from '../../support/controller/story.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 import { switchOffForWeeks } from './kit.ts'
 
 story(

@@ -8,11 +8,12 @@ import {
   blocked,
   calm,
   hangInDrain,
-  MINUTE,
   story,
   type Story,
 } from '../../support/controller/story.ts'
-import { appsOn, policy } from './kit.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
+import { appsOn } from './kit.ts'
 
 const single = { cluster: { servers: 1, agents: 0, workloads: [{ name: 'db', replicas: 1 }] } }
 const drained = (spec: object = {}, annotations = {}) =>
@@ -62,7 +63,7 @@ story(
   single,
   async (s) => {
     await s.begin()
-    await s.apply(policy({ verify: { reboot: 'Required' } }))
+    await s.apply(rolloutPolicy({ verify: { reboot: 'Required' } }))
     expect(await appsAtStart(s, drained())).toEqual([])
   },
 )

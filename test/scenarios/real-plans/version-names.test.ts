@@ -3,7 +3,8 @@
  * system-upgrade-controller accepts.
  */
 import { expect } from '@jest/globals'
-import { agents, MINUTE, story } from '../../support/controller/story.ts'
+import { agents, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const [K3S, COMMIT] = ['v1.33.4+k3s1', 'v1.33.4+k3s-1a2b3c4d']
 

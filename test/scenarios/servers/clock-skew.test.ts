@@ -4,9 +4,9 @@
  */
 import type { NodeCondition } from '../../../src/kube/objects/types.ts'
 import { serverPlan } from '../../support/controller/harness.ts'
-import { HOUR, MINUTE, story } from '../../support/controller/story.ts'
-
-const SERVERS = ['server-1', 'server-2', 'server-3']
+import { story } from '../../support/controller/story.ts'
+import { SERVERS } from '../../support/names.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 // The sandbox writes the condition by the node's own clock, so here the test writes it. K3s has no
 // pod for etcd.

@@ -4,9 +4,10 @@
  */
 import { describe, expect } from '@jest/globals'
 import { serverPlan } from '../../support/controller/harness.ts'
-import { HOUR, story, type Story } from '../../support/controller/story.ts'
+import { story, type Story } from '../../support/controller/story.ts'
+import { SERVERS } from '../../support/names.ts'
+import { HOUR } from '../../support/time.ts'
 
-const SERVERS = ['server-1', 'server-2', 'server-3']
 const versions = (s: Story) => s.nodes().map((node) => node.status.nodeInfo.kubeletVersion)
 
 describe('K3s with embedded etcd', () => {

@@ -5,9 +5,10 @@
  */
 import { expect } from '@jest/globals'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
-import { planAction } from '../../support/operations/plan-action.ts'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
-import { MINUTE, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
+import { NEW, OLD, story, type Story } from '../../support/controller/story.ts'
+import { planAction } from '../../support/operations/plan-action.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const PLAN = 'server-plan'
 const MEMBER = 'etcd.rke2.cattle.io/node-name'

@@ -2,7 +2,8 @@
 import { expect } from '@jest/globals'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import { serverPlan } from '../../support/controller/harness.ts'
-import { HOUR, MINUTE, story } from '../../support/controller/story.ts'
+import { story } from '../../support/controller/story.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 story(
   'no other server is taken while one of three members has no vote',

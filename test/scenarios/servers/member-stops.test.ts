@@ -2,7 +2,8 @@
 import { describe, expect } from '@jest/globals'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import { serverPlan } from '../../support/controller/harness.ts'
-import { MINUTE, SECOND, story, type Story } from '../../support/controller/story.ts'
+import { story, type Story } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const NODES = ['server-1', 'server-2', 'server-3']
 const NEW = 'v1.33.4+k3s1'

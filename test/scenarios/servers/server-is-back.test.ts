@@ -6,15 +6,8 @@ import { describe, expect } from '@jest/globals'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import { after } from '../../../src/sandbox/timers.ts'
 import { serverPlan } from '../../support/controller/harness.ts'
-import {
-  HOUR,
-  MINUTE,
-  NEW,
-  OLD,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { NEW, OLD, story, type Story } from '../../support/controller/story.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
 const servers = { cluster: { servers: 3, agents: 0 } } as const
 const NODES = ['server-1', 'server-2', 'server-3']

@@ -5,7 +5,8 @@
 import { expect } from '@jest/globals'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
-import { HOUR, NEW, story, type Story } from '../../support/controller/story.ts'
+import { NEW, story, type Story } from '../../support/controller/story.ts'
+import { HOUR } from '../../support/time.ts'
 
 const UPGRADE = 'upgrade.cattle.io/kubernetes-upgrade'
 const exists = { key: UPGRADE, operator: 'Exists' }

@@ -2,17 +2,14 @@
 import { expect } from '@jest/globals'
 import { etcdSnapshot, snapshotDefinition } from '../../../src/sandbox/etcd-snapshots.ts'
 import { agentPlan, CONTROLLER, NEW, serverPlan } from '../../support/controller/harness.ts'
-import { HOUR, MINUTE, story, type Story } from '../../support/controller/story.ts'
+import { story, type Story } from '../../support/controller/story.ts'
+import { SERVERS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 const cluster = { servers: 3, agents: 2 }
-const SERVERS = ['server-1', 'server-2', 'server-3']
 
-const policy = (etcdSnapshotSpec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec: { etcdSnapshot: etcdSnapshotSpec },
-})
+const policy = (etcdSnapshotSpec: object) => rolloutPolicy({ etcdSnapshot: etcdSnapshotSpec })
 
 const ago = (s: Story, ms: number): string => new Date(s.sandbox.clock.wall() - ms).toISOString()
 

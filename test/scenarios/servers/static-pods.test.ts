@@ -1,12 +1,12 @@
 /** An RKE2 node is done when every static pod that it ran before is new and Ready. */
 import { describe, expect } from '@jest/globals'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
+import { NEW, OLD, story, type Story } from '../../support/controller/story.ts'
 import { agentsOnly } from '../../support/controller/story-kit.ts'
-import { HOUR, MINUTE, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
+import { AGENTS, SERVERS } from '../../support/names.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 const servers = { cluster: { servers: 3, agents: 0 } } as const
-const SERVERS = ['server-1', 'server-2', 'server-3']
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 
 const done = (s: Story, nodes: readonly string[], plan: string): readonly string[] =>
   nodes.filter((node) => s.label(node, plan) !== undefined)

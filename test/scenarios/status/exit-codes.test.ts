@@ -1,8 +1,9 @@
 /** What scripts get from `status`, `rehearse` and `explain`, on real rollouts. */
 import { expect } from '@jest/globals'
 import { parse } from 'yaml'
+import { agents, agentsOnly, story, type Story } from '../../support/controller/story.ts'
+import { HOUR } from '../../support/time.ts'
 import { inShell } from './shell.ts'
-import { agents, agentsOnly, HOUR, story, type Story } from '../../support/controller/story.ts'
 
 /** The commands compare the controller's Lease with the real time. */
 const now = () => ({ cluster: agentsOnly, sandbox: { startWallMs: Date.now() } })

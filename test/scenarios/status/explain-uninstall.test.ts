@@ -12,14 +12,14 @@ import {
   agentsOnly,
   blocked,
   hangInDrain,
-  MINUTE,
   NEW,
-  SECOND,
   story,
   type Story,
 } from '../../support/controller/story.ts'
+import { AGENTS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
-const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const inUpgrade = (s: Story) =>
   AGENTS.find((node) => s.record(node).work?.startedAt !== undefined && s.runs(node) > 0)
 
@@ -168,17 +168,14 @@ describe('explain', () => {
         expect: { operator: 'eq', value: 1 },
       }
       await s.begin()
-      await s.apply({
-        apiVersion: 'drover.io/v1alpha1',
-        kind: 'RolloutPolicy',
-        metadata: { name: 'default', namespace: 'system-upgrade' },
-        spec: {
+      await s.apply(
+        rolloutPolicy({
           gates: [
             { name: 'gone', at: ['NodeStart'], object },
             { name: 'alerts', at: ['NodeStart'], prometheus },
           ],
-        },
-      })
+        }),
+      )
       await s.apply(agents())
       await s.until('it waits', () => s.condition('agents', 'Complete').includes('gate "gone"'))
       const [node = ''] = AGENTS.filter((name) =>

@@ -3,7 +3,8 @@ import { expect } from '@jest/globals'
 import { prometheusMetrics } from '../../../src/observability/prometheus.ts'
 import type { SandboxOptions } from '../../../src/sandbox/cluster.ts'
 import { CONTROLLER } from '../../support/controller/harness.ts'
-import { agents, MINUTE, NEW, SECOND, story, type Story } from '../../support/controller/story.ts'
+import { agents, NEW, story, type Story } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 /** Starts a controller. Returns a function that reads its time series about rollouts. */
 function observe(s: Story): () => Promise<readonly string[]> {

@@ -1,7 +1,9 @@
 /** The other commands, typed into a shell while a restart exists. */
 import { expect } from '@jest/globals'
-import { HOUR, type Story, story } from '../../support/controller/story.ts'
-import { AUTO, policy } from '../../support/controller/supervision-kit.ts'
+import { type Story, story } from '../../support/controller/story.ts'
+import { AUTO } from '../../support/controller/supervision-kit.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR } from '../../support/time.ts'
 import { inShell } from './shell.ts'
 
 async function type(s: Story, command: string): Promise<string> {
@@ -22,7 +24,7 @@ story(
   async (s) => {
     await s.begin('drover-1', AUTO)
     const hour = (new Date(s.sandbox.clock.wall()).getUTCHours() + 6) % 24
-    await s.apply(policy({ windows: [{ start: `0 ${hour} * * *`, duration: '2h' }] }))
+    await s.apply(rolloutPolicy({ windows: [{ start: `0 ${hour} * * *`, duration: '2h' }] }))
     await type(s, 'drover restart --yes --no-wait')
     await s.wait(120_000)
     expect(stopsOf(s)).toEqual([0, 0])

@@ -5,20 +5,21 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
-import { documentedKeys, keysOf } from '../../support/docs/json-keys.ts'
 import { OLD, serverPlan } from '../../support/controller/harness.ts'
-import { PROTECT } from '../../support/controller/supervision-kit.ts'
-import { anApp, failNewPods } from '../workloads/kit.ts'
-import { inShell } from './shell.ts'
 import {
   agents,
   agentsOnly,
   blocked,
-  HOUR,
   NEW,
   story,
   type Story,
 } from '../../support/controller/story.ts'
+import { PROTECT } from '../../support/controller/supervision-kit.ts'
+import { documentedKeys, keysOf } from '../../support/docs/json-keys.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR } from '../../support/time.ts'
+import { anApp, failNewPods } from '../workloads/kit.ts'
+import { inShell } from './shell.ts'
 
 const CONTROLS = 'Pause, abort or resume a rollout'
 
@@ -57,12 +58,6 @@ const waitsFor = (s: Story, reason: string, plan = 'server-plan') =>
 const completes = (s: Story, plan = 'server-plan') =>
   s.until('all is done', () => s.complete(plan), HOUR)
 const plan = (spec: object = {}, name = 'server-plan') => agents(spec, {}, name)
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec,
-})
 
 /** To the command's clock, the nodes are from the future, so its rehearsal discards their Jobs. */
 const RESTART_FLAGS = ' --no-wait --ignore-check-errors'
@@ -93,7 +88,7 @@ async function failPods(s: Story): Promise<void> {
 
 /** Drains end too late because of a budget, which is gone then. */
 const drainsInVain = (drain: object) => async (s: Story) => {
-  await s.apply(policy({ drain: { timeout: '2m', ...drain } }))
+  await s.apply(rolloutPolicy({ drain: { timeout: '2m', ...drain } }))
   await s.apply(plan({ drain: { force: true } }))
 }
 const unblocked = (s: Story) =>
@@ -108,7 +103,7 @@ const approval = (name: string): Case => ({
   in: name === 'server-plan' ? ['AwaitingApproval'] : [CONTROLS],
   command: `drover approve ${name}`,
   async before(s) {
-    await s.apply(policy(waves))
+    await s.apply(rolloutPolicy(waves))
     await s.apply(plan({}, name))
     await waitsFor(s, 'AwaitingApproval', name)
   },
@@ -125,7 +120,7 @@ const outside = {
   }),
 }
 async function waitForAge(s: Story, spec: object = {}): Promise<void> {
-  await s.apply(policy({ release: { minAge: '168h' }, ...spec }))
+  await s.apply(rolloutPolicy({ release: { minAge: '168h' }, ...spec }))
   await s.apply(plan({ version: undefined, channel: 'https://channels.example.com/stable' }))
   await s.until('the release waits', () =>
     JSON.stringify(s.plan('server-plan')?.status ?? {}).includes('"upcoming"'),
@@ -138,7 +133,7 @@ const withDNS = {
 }
 /** The Deployment `dns` breaks while the first node is upgraded. */
 async function degrade(s: Story, spec: object): Promise<void> {
-  await s.apply(policy(spec))
+  await s.apply(rolloutPolicy(spec))
   await s.apply(plan())
   await s.until('a node is claimed', () => s.slots('server-plan').length > 0)
   await s.patch('/apis/apps/v1/namespaces/kube-system/deployments/dns', {
@@ -214,7 +209,7 @@ const CASES: readonly Case[] = [
     cluster: { ...blocked, workloads: [anApp('web', 1)] },
     async before(s) {
       failNewPods(s, () => true)
-      await s.apply(policy({ workloads: 'Protect' }))
+      await s.apply(rolloutPolicy({ workloads: 'Protect' }))
       await s.apply(plan({ drain: {} }))
       await waitsFor(s, 'WorkloadNotReady')
     },
@@ -226,7 +221,7 @@ const CASES: readonly Case[] = [
     cluster: { ...blocked, agents: 2, workloads: [anApp('web', 2), anApp('mail', 2)] },
     async before(s) {
       failNewPods(s, (node) => node.running === NEW)
-      await s.apply(policy({ workloads: 'Protect' }))
+      await s.apply(rolloutPolicy({ workloads: 'Protect' }))
       await s.apply(plan({ drain: {} }))
       await waitsFor(s, 'WorkloadsFailing')
     },
@@ -293,7 +288,7 @@ const CASES: readonly Case[] = [
     in: ['PolicyGone'],
     command: RESUME,
     async before(s) {
-      await s.apply(policy(waves))
+      await s.apply(rolloutPolicy(waves))
       await s.apply(plan())
       await waitsFor(s, 'AwaitingApproval')
       await s.remove('/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/default')
@@ -349,7 +344,7 @@ const CASES: readonly Case[] = [
     command: 'drover explain node agent-1',
     async before(s) {
       await s.apply(
-        policy({
+        rolloutPolicy({
           hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ready', timeout: '5m' }] },
         }),
       )
@@ -389,7 +384,7 @@ const CASES: readonly Case[] = [
     in: ['MaxFailuresExceeded'],
     command: RETRY,
     async before(s) {
-      await s.apply(policy({ failure: { maxFailures: 1 } }))
+      await s.apply(rolloutPolicy({ failure: { maxFailures: 1 } }))
       await fail(s)
       await s.until(
         'no node is taken',
@@ -406,7 +401,7 @@ const CASES: readonly Case[] = [
       const expected = [{ path: '.metadata.labels.open', operator: 'eq', value: 'yes' }]
       const object = { apiVersion: 'v1', kind: 'Namespace', name: 'default', expect: expected }
       await s.apply(
-        policy({
+        rolloutPolicy({
           gates: [{ name: 'open', at: ['PlanStart'], object, timeout: '5m', onTimeout: 'Fail' }],
         }),
       )
@@ -547,7 +542,7 @@ const CASES: readonly Case[] = [
     async before(s) {
       const labels = { 'kubernetes.io/arch': 's390x' }
       await s.patch('/api/v1/nodes/agent-1', { metadata: { labels } })
-      await s.apply(policy({ supervise: 'Required' }))
+      await s.apply(rolloutPolicy({ supervise: 'Required' }))
       await s.apply(plan())
       await waitsFor(s, 'CannotSupervise')
     },

@@ -3,23 +3,15 @@ import { expect } from '@jest/globals'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
-import {
-  agents,
-  blocked,
-  calm,
-  HOUR,
-  MINUTE,
-  NEW,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
+import { agents, blocked, calm, NEW, story, type Story } from '../../support/controller/story.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec: { ...spec, notify: [{ url: 'https://hooks.example/x', events: ['RolloutStalled'] }] },
-})
+const policy = (spec: object) =>
+  rolloutPolicy({
+    ...spec,
+    notify: [{ url: 'https://hooks.example/x', events: ['RolloutStalled'] }],
+  })
 
 const cluster = {
   servers: 1,

@@ -3,26 +3,25 @@
  * the state of the simulated machines.
  */
 import { expect } from '@jest/globals'
+import { follow, type Follower } from '../../../src/commands/shared/view/follow.ts'
+import { headlineOf, HEADLINES } from '../../../src/commands/shared/view/headline.ts'
+import { drawStatus } from '../../../src/commands/shared/view/status-text.ts'
+import type { Situation, View } from '../../../src/commands/shared/view/view.ts'
 import { decideOnce } from '../../../src/controller/decide-once.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import { componentImage } from '../../../src/sandbox/machines/static-pods.ts'
-import { type Follower, follow } from '../../../src/commands/shared/view/follow.ts'
-import { drawStatus } from '../../../src/commands/shared/view/status-text.ts'
-import { HEADLINES, headlineOf } from '../../../src/commands/shared/view/headline.ts'
-import type { Situation, View } from '../../../src/commands/shared/view/view.ts'
 import { explainNode } from '../../support/cli/explain.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
 import {
   agents,
-  MINUTE,
   NEW,
   OLD,
-  SECOND,
   story,
   type Story,
   type StoryOptions,
 } from '../../support/controller/story.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const THREE_SERVERS: StoryOptions = { cluster: { servers: 3, agents: 1 } }
 /**

@@ -6,17 +6,19 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, expect } from '@jest/globals'
 import type { Plan } from '../../../src/api/plan/plan.ts'
-import { createClient } from '../../../src/kube/client/client.ts'
-import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
-import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
+import { timeFormatAt } from '../../../src/cli/terminal/time-format.ts'
 import { follow } from '../../../src/commands/shared/view/follow.ts'
 import { versionsShown } from '../../../src/commands/shared/view/headline.ts'
 import { endText } from '../../../src/commands/shared/view/status-text.ts'
-import { timeFormatAt } from '../../../src/cli/terminal/time-format.ts'
 import type { View } from '../../../src/commands/shared/view/view.ts'
-import { objectsIn, read } from '../../support/docs/snippets.ts'
+import { createClient } from '../../../src/kube/client/client.ts'
+import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
+import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
-import { calm, HOUR, MINUTE, NEW, story, type Story } from '../../support/controller/story.ts'
+import { calm, NEW, story, type Story } from '../../support/controller/story.ts'
+import { objectsIn, read } from '../../support/docs/snippets.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { HOUR, MINUTE } from '../../support/time.ts'
 
 const KEPT = 'test/support/view/states.json'
 const kept = JSON.parse(readFileSync(KEPT, 'utf8')) as Record<string, View>
@@ -96,12 +98,7 @@ async function roll(s: Story, ofAgents: object = {}): Promise<void> {
   await s.apply({ ...agents, spec: { ...agents.spec, concurrency: 2, ...ofAgents } })
 }
 
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'careful', namespace: 'system-upgrade' },
-  spec: { planNames: ['agent-plan'], ...spec },
-})
+const policy = (spec: object) => rolloutPolicy({ planNames: ['agent-plan'], ...spec }, 'careful')
 
 /** Upgrades take about as long as real ones, and workloads stay off the servers. */
 const machine = (spec: MachineSpec): MachineSpec => ({

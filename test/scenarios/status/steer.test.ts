@@ -2,8 +2,10 @@
  * The verbs `approve`, `abort`, `resume` and `retry` with what the controller writes into a Plan.
  */
 import { expect } from '@jest/globals'
-import { agents, MINUTE, story, type Story } from '../../support/controller/story.ts'
+import { agents, story, type Story } from '../../support/controller/story.ts'
 import { ACTIONS } from '../../support/operations/actions.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
 
 async function steer(s: Story, verb: keyof typeof ACTIONS): Promise<string> {
   const { metadata, status = {} } = s.plan('agents') as unknown as {
@@ -25,12 +27,9 @@ async function steer(s: Story, verb: keyof typeof ACTIONS): Promise<string> {
 story('each wave that waits is approved by itself', {}, async (s) => {
   await s.begin()
   const wave = (name: string) => ({ name, size: 1, approval: 'Manual' })
-  await s.apply({
-    apiVersion: 'drover.io/v1alpha1',
-    kind: 'RolloutPolicy',
-    metadata: { name: 'careful', namespace: 'system-upgrade' },
-    spec: { planNames: ['agents'], waves: [wave('canary'), wave('second')] },
-  })
+  await s.apply(
+    rolloutPolicy({ planNames: ['agents'], waves: [wave('canary'), wave('second')] }, 'careful'),
+  )
   await s.apply(agents({ concurrency: 3 }))
   await expect(steer(s, 'approve')).rejects.toThrow('is not waiting for approval')
   for (const [name, left] of [

@@ -9,14 +9,12 @@ import {
   agents,
   agentsOnly,
   blocked,
-  HOUR,
-  MINUTE,
   NEW,
-  SECOND,
   story,
   type Story,
   type StoryOptions,
 } from '../../support/controller/story.ts'
+import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
 /**
  * The longest time without such a status. Updates that nothing acts on may lag by

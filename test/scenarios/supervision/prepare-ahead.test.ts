@@ -3,24 +3,11 @@ import { expect } from '@jest/globals'
 import type { Pod } from '../../../src/kube/objects/types.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
-import {
-  agents,
-  agentsOnly,
-  MINUTE,
-  NEW,
-  OLD,
-  SECOND,
-  story,
-  type Story,
-} from '../../support/controller/story.ts'
-import {
-  AGENTS,
-  AUTO,
-  failureOf,
-  machine,
-  policy,
-  programsOn,
-} from '../../support/controller/supervision-kit.ts'
+import { agents, agentsOnly, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
+import { AUTO, failureOf, machine, programsOn } from '../../support/controller/supervision-kit.ts'
+import { AGENTS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE, SECOND } from '../../support/time.ts'
 
 const AHEAD = 'drover prepare --ahead'
 const CHECK = 'drover prepare'
@@ -224,7 +211,7 @@ story("a prepare of the user's own comes before anything else", {}, async (s) =>
 story('so does a before hook', {}, async (s) => {
   await s.begin(undefined, AUTO)
   const ackAnnotation = 'example.com/ready'
-  await s.apply(policy({ hooks: { before: [{ name: 'cmdb', ackAnnotation }] } }))
+  await s.apply(rolloutPolicy({ hooks: { before: [{ name: 'cmdb', ackAnnotation }] } }))
   await s.apply(agents())
   const request = () =>
     s.node(s.slots()[0] ?? 'agent-1').metadata.annotations?.['drover.io/hook-request']
@@ -239,7 +226,7 @@ story('so does a gate', {}, async (s) => {
   await s.begin(undefined, AUTO)
   const expected = [{ path: '.metadata.name', operator: 'in', values: ['default'] }]
   const object = { apiVersion: 'v1', kind: 'Namespace', name: 'default', expect: expected }
-  await s.apply(policy({ gates: [{ name: 'freeze', at: ['NodeStart'], object }] }))
+  await s.apply(rolloutPolicy({ gates: [{ name: 'freeze', at: ['NodeStart'], object }] }))
   await s.apply(agents())
   await s.until('complete', () => s.complete('agents'))
   expect(created(s)).toEqual([])
@@ -259,7 +246,7 @@ story(
   { cluster: { ...agentsOnly, agents: 6 } },
   async (s) => {
     await s.begin(undefined, AUTO)
-    await s.apply(policy({ failure: { maxFailures: 1 } }))
+    await s.apply(rolloutPolicy({ failure: { maxFailures: 1 } }))
     await s.apply(agents({ concurrency: 2 }))
     await s.until('two nodes are claimed', () => s.slots().length === 2)
     const [good = '', bad = ''] = s.slots()

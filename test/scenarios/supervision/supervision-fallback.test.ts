@@ -1,18 +1,26 @@
 /** When a supervised upgrade falls back to the stock script, and when it must not. */
 import { expect } from '@jest/globals'
 import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
-import { agents, agentsOnly, MINUTE, NEW, OLD, story } from '../../support/controller/story.ts'
-import type { Story, StoryOptions } from '../../support/controller/story.ts'
 import {
-  AGENTS,
+  agents,
+  agentsOnly,
+  NEW,
+  OLD,
+  story,
+  type Story,
+  type StoryOptions,
+} from '../../support/controller/story.ts'
+import {
   AUTO,
   createdJobs,
   failureOf,
   IMAGE,
   machine,
-  policy,
   programsOn,
 } from '../../support/controller/supervision-kit.ts'
+import { AGENTS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const STOCK = 'rancher/rke2-upgrade'
 
@@ -100,7 +108,7 @@ for (const { reason, says, options = {}, env, plan, arrange } of CASES) {
   story(`Required, ${reason}: the nodes are left alone`, options, async (s) => {
     arrange?.(s)
     await s.begin(undefined, { ...AUTO, ...env })
-    await s.apply(policy({ supervise: 'Required' }))
+    await s.apply(rolloutPolicy({ supervise: 'Required' }))
     await s.apply(agents(plan))
     await s.wait(20 * MINUTE)
     expect(s.condition('agents', 'Stalled')).toMatch(/^True /)
@@ -226,7 +234,7 @@ story('a retry after a refusal does not fall back', {}, async (s) => {
 story('after a rollback, no node gets that release from the stock script', {}, async (s) => {
   s.sandbox.releases.set(NEW, 'crash')
   await s.begin(undefined, AUTO)
-  await s.apply(policy({ failure: { maxFailures: 2 } }))
+  await s.apply(rolloutPolicy({ failure: { maxFailures: 2 } }))
   await s.apply(agents())
   await s.until('a node is cordoned', () => AGENTS.some((name) => s.cordoned(name)))
   const first = AGENTS.find((name) => s.cordoned(name))!

@@ -2,17 +2,18 @@
 import { expect } from '@jest/globals'
 import { etcdSnapshot, snapshotDefinition } from '../../../src/sandbox/etcd-snapshots.ts'
 import { agentPlan, DEPLOYMENT, serverPlan } from '../../support/controller/harness.ts'
-import { agents, MINUTE, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
+import { agents, NEW, OLD, story, type Story } from '../../support/controller/story.ts'
 import {
-  AGENTS,
   AUTO,
   createdJobs,
   failureOf,
   IMAGE,
   machine,
-  policy,
   programsOn,
 } from '../../support/controller/supervision-kit.ts'
+import { AGENTS, SERVERS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const SUPERVISED = ['drover prepare', 'drover upgrade']
 const withoutAhead = (program: string) => program.replace(' --ahead', '')
@@ -43,7 +44,7 @@ story('the checks run before the cordon, and the payload upgrades', {}, async (s
 
 story('the hash, and the names and labels of the Jobs stay the same', {}, async (s) => {
   await s.begin(undefined, AUTO)
-  await s.apply(policy({ supervise: 'Off' }))
+  await s.apply(rolloutPolicy({ supervise: 'Off' }))
   await s.apply(agents({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } } }))
   await s.until('complete', () => s.complete('agents'))
   expect([...new Set(programsOn(s, 'agent-1'))]).toEqual(['rancher/rke2-upgrade'])
@@ -145,7 +146,7 @@ story('a release that does not start is rolled back', {}, async (s) => {
 story('a downgrade that the policy allows is passed to the payload', {}, async (s) => {
   const older = 'v1.33.2+rke2r1'
   await s.begin(undefined, AUTO)
-  await s.apply(policy({ versionPath: { allow: [`${OLD}>${older}`] } }))
+  await s.apply(rolloutPolicy({ versionPath: { allow: [`${OLD}>${older}`] } }))
   await s.apply(agents({ version: older }))
   await s.until('complete', () => s.complete('agents'))
   expect(programsOn(s, 'agent-1').map(withoutAhead)).toEqual(
@@ -188,13 +189,12 @@ story("the checks are repeated when Drover's image changes in the meantime", {},
   expect(programsOn(s, node)).toEqual(['drover prepare', ...SUPERVISED])
 })
 
-const SERVERS = ['server-1', 'server-2', 'server-3']
 const servers = { cluster: { servers: 3, agents: 0 } }
 
 async function requireSnapshot(s: Story): Promise<void> {
   await s.begin(undefined, AUTO)
   await s.apply(snapshotDefinition)
-  await s.apply(policy({ etcdSnapshot: { policy: 'Require' } }))
+  await s.apply(rolloutPolicy({ etcdSnapshot: { policy: 'Require' } }))
   await s.apply(serverPlan({ drain: undefined, cordon: true }))
 }
 

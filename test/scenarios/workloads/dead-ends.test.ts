@@ -5,15 +5,10 @@ import { createClient } from '../../../src/kube/client/client.ts'
 import type { Pod } from '../../../src/kube/objects/types.ts'
 import { workloadObjects, type WorkloadSpec } from '../../../src/sandbox/standard-cluster.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
-import {
-  agents,
-  agentsOnly,
-  MINUTE,
-  NEW,
-  type Story,
-  story,
-} from '../../support/controller/story.ts'
-import { policy, PROTECT } from '../../support/controller/supervision-kit.ts'
+import { agents, agentsOnly, NEW, type Story, story } from '../../support/controller/story.ts'
+import { PROTECT } from '../../support/controller/supervision-kit.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
 import {
   anApp,
   beginProtected,
@@ -68,7 +63,7 @@ story(
   async (s) => {
     await startOnFirstAgent(s, anApp('other', 2, { ...ONLY_ON_AGENTS, minAvailable: 1 }))
     await s.begin(undefined, PROTECT)
-    await s.apply(policy({ health: { ignore: ['Deployment/default/other'] } }))
+    await s.apply(rolloutPolicy({ health: { ignore: ['Deployment/default/other'] } }))
     await s.apply(agents({ drain: {}, concurrency: 3 }))
     await completes(s)
     expect(fewestReady(s, 'db')).toBeGreaterThan(0)
@@ -163,7 +158,9 @@ story('an abort does not forget the damage', withApps(anApp('web', 3)), async (s
 story('drains that time out do not take one pod each', withApps(anApp('web', 6)), async (s) => {
   failNewPods(s, () => true)
   await s.begin(undefined, PROTECT)
-  await s.apply(policy({ drain: { timeout: '1m', onTimeout: 'Release', maxBlockedNodes: 2 } }))
+  await s.apply(
+    rolloutPolicy({ drain: { timeout: '1m', onTimeout: 'Release', maxBlockedNodes: 2 } }),
+  )
   await s.apply(agents({ drain: {} }))
   await s.wait(4 * MINUTE)
   expect(fewestReady(s, 'web')).toBe(5)
@@ -195,7 +192,9 @@ story(
     failNewPods(s, (_node, app) => app === 'web' && readyCounts(s, 'db').at(-1) === 0)
     await s.begin(undefined, PROTECT)
     await s.apply(
-      policy({ drain: { rules: [{ podSelector: { matchLabels: { app: 'web' } }, order: 1 }] } }),
+      rolloutPolicy({
+        drain: { rules: [{ podSelector: { matchLabels: { app: 'web' } }, order: 1 }] },
+      }),
     )
     await s.apply(agents({ drain: {}, nodeSelector: { matchLabels: FIRST_AGENT } }))
     await completes(s)

@@ -3,8 +3,9 @@ import { expect, test } from '@jest/globals'
 import { whenAborted } from '../../../src/base/abort.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
 import { NEW } from '../../support/controller/harness.ts'
+import { MINUTE } from '../../support/time.ts'
 import type { Cluster } from '../commands/upgrade/harness.ts'
-import { installs, MINUTE, supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
+import { installs, supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
 import { anApp, failNewPods, fewestReady, withApps } from './kit.ts'
 
 const APPS = ['web', 'api']

@@ -4,7 +4,8 @@ import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { workloadObjects } from '../../../src/sandbox/standard-cluster.ts'
 import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
-import { MINUTE, type Story, story } from '../../support/controller/story.ts'
+import { type Story, story } from '../../support/controller/story.ts'
+import { MINUTE } from '../../support/time.ts'
 import {
   anApp,
   beginProtected,

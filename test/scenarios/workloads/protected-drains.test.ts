@@ -2,8 +2,11 @@ import { expect, test } from '@jest/globals'
 import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
-import { MINUTE, PLANS, type Story, story } from '../../support/controller/story.ts'
-import { AGENTS, policy, PROTECT } from '../../support/controller/supervision-kit.ts'
+import { type Story, story } from '../../support/controller/story.ts'
+import { PROTECT } from '../../support/controller/supervision-kit.ts'
+import { AGENTS, PLANS } from '../../support/names.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
 import { supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
 import {
   anApp,
@@ -111,7 +114,7 @@ story(
 
 const ENDINGS: Record<string, (s: Story) => Promise<unknown>> = {
   'an abort': (s) => s.annotatePlan('agents', { 'drover.io/abort': s.hash().slice(0, 8) }),
-  'a drain timeout': (s) => s.apply(policy({ drain: { timeout: '30s' } })),
+  'a drain timeout': (s) => s.apply(rolloutPolicy({ drain: { timeout: '30s' } })),
   async 'a crash, during which the Plan is deleted and protection turned off'(s) {
     s.crash()
     await s.remove(`${PLANS}/agents`)

@@ -1,5 +1,6 @@
 /** What a controller rightly does or leaves, and a judge must not call broken. */
 import { describe, expect, test } from '@jest/globals'
+import { MINUTE } from '../../support/time.ts'
 import { itEnds } from './it-ends.ts'
 import type { Mirror } from './mirror.ts'
 import { nothingLeft } from './nothing-left.ts'
@@ -558,7 +559,6 @@ test('quorum: a server whose control plane never came back is not waited for whe
 })
 
 describe('more nodes could not be drained than allowed', () => {
-  const MINUTE = 60_000
   const key = `${NAMESPACE}/p`
   const entry = { hash: HASH, how: 'Quarantine', attempts: 1 }
 

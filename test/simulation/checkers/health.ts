@@ -1,4 +1,5 @@
 /** `ClusterDegraded` and `health.onDegraded: Stop`, judged by what was really broken. */
+import { MINUTE } from '../../support/time.ts'
 import { admissionOf } from './admission.ts'
 import { type Checker, took } from './fact.ts'
 import type { Mirror } from './mirror.ts'
@@ -10,8 +11,6 @@ import { isServer, kubeletOf, recordOf, type SeenNode, type SeenPlan } from './s
 import { hasKeptReturning, lasts, type Trouble } from './trouble-past.ts'
 import { sameVersion } from './versions.ts'
 import type { Witness } from './witness.ts'
-
-const MINUTE = 60_000
 
 /**
  * Shorter trouble never counts. Add-ons have ten minutes to recover, but are only polled.

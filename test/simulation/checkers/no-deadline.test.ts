@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals'
+import { MINUTE } from '../../support/time.ts'
 import { noDeadline } from './no-deadline.ts'
 import { HASH, NAMESPACE, story, working } from './story.ts'
 
-const MINUTE = 60_000
 const HEALTHY = 'after 90 min, though Job j has no deadline and a is healthy'
 const POD = { node: 'a', job: { name: 'j', uid: 'uid-j' } }
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
+import { MINUTE } from '../../support/time.ts'
 import type { Checker } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { policyDrain, policyGivenBack } from './policy-drain.ts'
@@ -8,7 +9,6 @@ import { policyKured } from './policy-kured.ts'
 import { policySnapshots } from './policy-snapshots.ts'
 import { HASH, NAMESPACE, story, working } from './story.ts'
 
-const MINUTE = 60_000
 const PLAN = `${NAMESPACE}/p`
 const CLAIMED = '2026-01-01T00:00:00Z'
 const wall = (_: string, mono: number) => Date.parse(CLAIMED) + mono

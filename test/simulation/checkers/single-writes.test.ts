@@ -3,15 +3,15 @@
  * that stay wrong.
  */
 import { describe, expect, test } from '@jest/globals'
+import { MINUTE } from '../../support/time.ts'
 import { doneMeansDone } from './done-means-done.ts'
 import { policyAfter } from './policy-after.ts'
+import { WATCH_LAG_MS } from './policy-past.ts'
 import { policyWaves } from './policy-waves.ts'
 import { quorum } from './quorum.ts'
 import type { SeenNode } from './seen.ts'
-import { WATCH_LAG_MS } from './policy-past.ts'
 import { HASH, NAMESPACE, story, working } from './story.ts'
 
-const MINUTE = 60_000
 const LAG = WATCH_LAG_MS + 1000
 const PLAN = `${NAMESPACE}/p`
 const truth = { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false }

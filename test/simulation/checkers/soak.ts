@@ -1,5 +1,6 @@
 /** `release.soak`: when a version is qualified, and what waits for that. */
 import { isDeepStrictEqual } from 'node:util'
+import { MINUTE } from '../../support/time.ts'
 import { CLOCK_ERROR_MS } from './channel-past.ts'
 import { type Checker, type HistoryWrite, took } from './fact.ts'
 import { hasBeenUpgraded } from './health.ts'
@@ -22,8 +23,6 @@ import { isServer, keyOf, type SeenPlan } from './seen.ts'
 import { hasKeptReturning, lasts, type Trouble } from './trouble-past.ts'
 import { rankOf, sameVersion } from './versions.ts'
 import type { Witness } from './witness.ts'
-
-const MINUTE = 60_000
 
 /** During a soak, what a controller knows of add-ons and gates is at most this old. */
 const NOTICE_MS = 4 * MINUTE

@@ -1,4 +1,5 @@
 /** The command that a message recommends makes progress. */
+import { PLANS } from '../../support/names.ts'
 import { isMachineUnwell, type OperatedCluster, plansMarked } from './cluster.ts'
 import { type FinishedCommand, type OperatorCommand, typedAs } from './commands.ts'
 import { hasFailingJobs } from './events.ts'
@@ -11,7 +12,6 @@ const COMMAND = new RegExp(
 const MISSING_FLAG = /add (--to v1\.\d+\.\d+\+\w+)/g
 const RETRY = /drover retry [\w -]+/g
 const UNBLOCK = /kubectl .* annotate plan (.+) drover\.io\/rollback-/
-const PLANS = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans'
 const RETRY_SECONDS = 180
 
 /** What a command that has not succeeded tells the operator to run. */

@@ -1,7 +1,7 @@
 /** What happens between two commands: time passes, and nodes fail, join, lag and are repaired. */
 import { noTrouble } from '../../../src/sandbox/machines/machine.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
-import { policy } from '../../support/controller/supervision-kit.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
 import { isMachineDown, type OperatedCluster, SUPERVISED_VERIFY_TIMEOUT } from './cluster.ts'
 import { isServerMachine } from './ledger.ts'
 import { addPatches } from './versions.ts'
@@ -118,5 +118,7 @@ async function joinAgent(cluster: OperatedCluster): Promise<void> {
 async function turnSupervisionOn(cluster: OperatedCluster): Promise<void> {
   if (cluster.isSupervised) return
   cluster.note('a RolloutPolicy turns supervision on')
-  await cluster.apply(policy({ supervise: 'Auto', verify: { timeout: SUPERVISED_VERIFY_TIMEOUT } }))
+  await cluster.apply(
+    rolloutPolicy({ supervise: 'Auto', verify: { timeout: SUPERVISED_VERIFY_TIMEOUT } }),
+  )
 }

@@ -1,6 +1,7 @@
 /** One seed: a rollout drains applications, and is disturbed while it does. */
 import type { Write } from '../../../src/sandbox/server/types.ts'
 import { NEW } from '../../support/controller/harness.ts'
+import { MINUTE } from '../../support/time.ts'
 import type { SeenPlan } from '../checkers/seen.ts'
 import type { SeedResult } from '../seed-series.ts'
 import {
@@ -19,7 +20,6 @@ import {
 } from './observed.ts'
 import type { Disturbance, WorkloadScenario } from './scenario.ts'
 
-const MINUTE = 60_000
 const LIMIT_MS = 120 * MINUTE
 /** When the owner of `ask-first` agrees to its interruption. */
 const CONSENT_MS = MINUTE

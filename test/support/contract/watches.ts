@@ -1,10 +1,8 @@
 import { describe, expect } from '@jest/globals'
 import type { Tree } from '../kube/collect.ts'
-import type { Contract, World } from './contract.ts'
-import { refused } from './contract.ts'
+import { SECOND } from '../time.ts'
+import { type Contract, refused, type World } from './contract.ts'
 import { defineThings } from './things.ts'
-
-const SECOND = 1000
 
 async function said(
   { until }: World,

@@ -6,7 +6,9 @@ import type { Outside } from '../../../src/base/process.ts'
 import { prometheusMetrics } from '../../../src/observability/prometheus.ts'
 import type { SandboxOptions } from '../../../src/sandbox/cluster.ts'
 import type { Spawned } from '../../../src/sandbox/spawn.ts'
-import { agents, agentsOnly, calm, MINUTE, OLD, story, type Story } from './story.ts'
+import { rolloutPolicy } from '../policy.ts'
+import { MINUTE } from '../time.ts'
+import { agents, agentsOnly, calm, OLD, story, type Story } from './story.ts'
 
 export interface ChannelStory extends Story {
   /** The channel's release; undefined while the channel is down. */
@@ -66,12 +68,12 @@ export function channelStory(
       setClock: (whose, byMs) =>
         shift(whose === 'leader' ? leader?.process.clock : s.sandbox.clock, byMs),
       async follow(release) {
-        await s.apply({
-          apiVersion: 'drover.io/v1alpha1',
-          kind: 'RolloutPolicy',
-          metadata: { name: 'careful', namespace: 'system-upgrade' },
-          spec: { planNames: ['agents'], release, notify: [{ url: 'https://example.com/hook' }] },
-        })
+        await s.apply(
+          rolloutPolicy(
+            { planNames: ['agents'], release, notify: [{ url: 'https://example.com/hook' }] },
+            'careful',
+          ),
+        )
         await s.apply(agents({ version: undefined, channel: 'https://example.com/stable' }))
         await s.wait(MINUTE)
       },

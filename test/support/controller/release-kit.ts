@@ -2,8 +2,10 @@
 import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import type { Outside } from '../../../src/base/process.ts'
+import { rolloutPolicy } from '../policy.ts'
+import { MINUTE } from '../time.ts'
 import { agentPlan, serverPlan } from './harness.ts'
-import { calm, MINUTE, OLD, story, type Story, type StoryOptions } from './story.ts'
+import { calm, OLD, story, type Story, type StoryOptions } from './story.ts'
 
 export const PLAN_NAMES = ['server-plan', 'agent-plan'] as const
 export const POLICY = '/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/default'
@@ -66,12 +68,9 @@ export function releaseStory(
       setPolicy: (spec) =>
         s.sandbox.server.peek('rolloutpolicies.drover.io', 'default', 'system-upgrade')
           ? s.patch(POLICY, { spec })
-          : s.apply({
-              apiVersion: 'drover.io/v1alpha1',
-              kind: 'RolloutPolicy',
-              metadata: { name: 'default', namespace: 'system-upgrade' },
-              spec: { notify: [{ url: 'https://hooks.example.com/drover' }], ...spec },
-            }),
+          : s.apply(
+              rolloutPolicy({ notify: [{ url: 'https://hooks.example.com/drover' }], ...spec }),
+            ),
       async follow(policy, spec = {}) {
         await self.begin()
         if (policy !== undefined) await self.setPolicy(policy)

@@ -2,17 +2,14 @@
  * Helpers for tests of whole rollouts: they change a small cluster and read the API server's
  * history and the machines' state.
  */
-import type { ApiObject, Write } from '../../../src/sandbox/server/types.ts'
-import { CONTROLLER, NEW, OLD, type World } from './harness.ts'
-import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
-import type { SandboxOptions } from '../../../src/sandbox/cluster.ts'
 import type { Outside } from '../../../src/base/process.ts'
+import type { SandboxOptions } from '../../../src/sandbox/cluster.ts'
+import type { ApiObject, Write } from '../../../src/sandbox/server/types.ts'
+import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import { slotsOf } from '../../simulation/checkers/seen.ts'
-
-export const SECOND = 1000
-export const MINUTE = 60 * SECOND
-export const HOUR = 60 * MINUTE
-export const PLANS = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans'
+import { PLANS } from '../names.ts'
+import { MINUTE, SECOND } from '../time.ts'
+import { CONTROLLER, NEW, OLD, type World } from './harness.ts'
 
 export interface Event {
   readonly on: string

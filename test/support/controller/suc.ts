@@ -2,15 +2,16 @@
  * What rancher/system-upgrade-controller leaves behind: Plans with a status, cordoned nodes, and
  * Jobs as its apply library creates them.
  */
+import { planCRD } from '../../../src/api/plan/crd.ts'
 import { decodePlan } from '../../../src/api/plan/decode-plan.ts'
 import type { Plan } from '../../../src/api/plan/plan.ts'
-import { planCRD } from '../../../src/api/plan/crd.ts'
-import { latestHash } from '../../../src/suc/hash.ts'
 import { toTagForm } from '../../../src/api/releases/version.ts'
 import type { Json } from '../../../src/base/json.ts'
+import { latestHash } from '../../../src/suc/hash.ts'
+import { PLANS } from '../names.ts'
 import { sucJob } from '../suc-job.ts'
 import { settingsFor } from './harness.ts'
-import { PLANS, type Story } from './story-kit.ts'
+import type { Story } from './story-kit.ts'
 
 export interface SucPlan {
   readonly name: string

@@ -6,15 +6,7 @@ export const IMAGE = 'drover:1'
 export const AUTO = { DROVER_SUPERVISE: 'Auto', DROVER_SUPERVISE_IMAGE: IMAGE }
 /** The settings of a first `drover install`. */
 export const PROTECT = { ...AUTO, DROVER_WORKLOADS: 'Protect' }
-export const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 export const PLAN = 'system-upgrade/agents'
-
-export const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec,
-})
 
 export const machine = (s: Story, name: string) => s.sandbox.machines.get(name)!
 

@@ -1,10 +1,13 @@
-import type { PayloadCommand, PayloadResult } from '../../../src/api/pods/payload-result.ts'
-import { parsePayloadResult } from '../../../src/api/pods/payload-result.ts'
+import {
+  parsePayloadResult,
+  type PayloadCommand,
+  type PayloadResult,
+} from '../../../src/api/pods/payload-result.ts'
 import { payloadOptions } from '../../../src/commands/payload/run.ts'
-import { lineOf } from '../cli/line.ts'
 import { DEFAULTS, type PayloadOptions } from '../../../src/payload/options.ts'
-import { runPayload } from '../../../src/payload/run.ts'
 import { standBy } from '../../../src/payload/rollback/standby.ts'
+import { runPayload } from '../../../src/payload/run.ts'
+import { lineOf } from '../cli/line.ts'
 import {
   Crash,
   createMachine,
@@ -156,3 +159,10 @@ export const podInfo = (machine: Machine, planUID: string, attempt: number, retr
     '/run/system-upgrade/pod/annotations',
     `drover.io/attempt="${planUID}/${attempt}/${retry}"\nkubernetes.io/config.seen="2026"\n`,
   )
+
+export const runningFile = (machine: Machine) =>
+  machine.procs.get(machine.service?.pid ?? 0)?.inode?.data
+
+export const installedFile = (machine: Machine) => machine.inodeAt(BINARY)?.data
+
+export const wasRestarted = (machine: Machine) => machine.state.steps.includes('systemctl restart')

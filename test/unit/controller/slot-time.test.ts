@@ -1,8 +1,7 @@
 /** A verified node does not keep its slot while Kubernetes finishes the bookkeeping for its Job. */
 import { expect, test } from '@jest/globals'
 import { agentPlan, createWorld, NEW } from '../../support/controller/harness.ts'
-
-const MINUTE = 60_000
+import { MINUTE } from '../../support/time.ts'
 
 test.each([
   ['fails, and its Job is deleted', 'Failed', 0, []],

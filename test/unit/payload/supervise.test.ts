@@ -1,7 +1,16 @@
 /** After the swap, neither an error nor a slow start decides the verdict. */
 import { describe, expect, test } from '@jest/globals'
 import type { MachineFiles } from '../../../src/payload/machine/host.ts'
-import { BINARY, carry, NEW, OLD, rke2Machine, run } from '../../support/payload/kit.ts'
+import {
+  BINARY,
+  carry,
+  NEW,
+  OLD,
+  rke2Machine,
+  run,
+  runningFile,
+  wasRestarted,
+} from '../../support/payload/kit.ts'
 import { type Machine, type Program, program } from '../../support/payload/machine.ts'
 
 const DATA = '/var/lib/rancher/rke2'
@@ -9,8 +18,6 @@ const LAYER = `${DATA}/agent/containerd/io.containerd.content.v1.content/ingest/
 const GOOD: Program = { version: NEW }
 const BAD: Program = { version: NEW, behaviour: 'bad flag' }
 const OLD_FILE = program({ version: OLD })
-const running = (machine: Machine) => machine.procs.get(machine.service?.pid ?? 0)?.inode?.data
-const restarted = (machine: Machine) => machine.state.steps.includes('systemctl restart')
 
 function server(about: Program): Machine {
   const machine = rke2Machine('server')
@@ -28,7 +35,7 @@ function failing(
 ): Machine {
   const files = machine.host.machine
   const faulty = (path: string, ...rest: never[]) => {
-    if (restarted(machine) && fails(path))
+    if (wasRestarted(machine) && fails(path))
       throw Object.assign(new Error(`EIO: ${path}`), { code: 'EIO' })
     return (files[operation] as (...given: unknown[]) => unknown)(path, ...rest)
   }
@@ -74,21 +81,21 @@ describe('an error does not end the supervision', () => {
     const machine = server(BAD)
 
     expect((await run(failing(machine, 'tail', () => true))).result.result).toBe('RolledBack')
-    expect(running(machine)).toBe(OLD_FILE)
+    expect(runningFile(machine)).toBe(OLD_FILE)
   })
 
   test('the journal cannot be written any more', async () => {
     const machine = server(BAD)
 
     expect((await run(failing(machine, 'write', () => true))).result.result).toBe('RolledBack')
-    expect(running(machine)).toBe(OLD_FILE)
+    expect(runningFile(machine)).toBe(OLD_FILE)
   })
 
   test('a rollback that could not be recorded is continued, and is not taken for a manual one', async () => {
     const machine = server({ version: NEW, behaviour: 'hang' })
     const refusal = { code: 1, stdout: '', effect: () => machine.state.programs.clear() }
     machine.state.onTime = () => {
-      if (!restarted(machine)) return
+      if (!wasRestarted(machine)) return
       machine.state.programs.set('systemctl restart', refusal)
       machine.state.onTime = undefined
     }
@@ -102,7 +109,7 @@ describe('an error does not end the supervision', () => {
         )
       ).result.result,
     ).toBe('RolledBack')
-    expect(running(machine)).toBe(OLD_FILE)
+    expect(runningFile(machine)).toBe(OLD_FILE)
   })
 
   test('an error while the verdict is reached is followed by another verification', async () => {
@@ -129,7 +136,7 @@ describe('a slow start', () => {
     const inode = machine.file(path, '')
     let until: number | undefined
     machine.state.onTime = () => {
-      if (restarted(machine)) until ??= machine.host.clock.mono() + ms
+      if (wasRestarted(machine)) until ??= machine.host.clock.mono() + ms
       if (machine.host.clock.mono() < (until ?? 0)) inode.data += '.'
     }
   }

@@ -1,9 +1,10 @@
 import { describe, expect, test } from '@jest/globals'
-import { fc } from '../../support/fast-check.ts'
-import type { OutsideResponse } from '../../../src/base/process.ts'
 import type { Track } from '../../../src/api/state/memory.ts'
+import type { OutsideResponse } from '../../../src/base/process.ts'
 import { considerSighting, trimmed } from '../../../src/rollout/plans/sightings.ts'
 import { channelHeaders, checkChannelURL, interpretAnswer } from '../../../src/suc/channel.ts'
+import { fc } from '../../support/fast-check.ts'
+import { MINUTE } from '../../support/time.ts'
 
 const URL_ = 'https://update.rke2.io/v1-release/channels/stable'
 
@@ -143,7 +144,6 @@ describe('interpretAnswer', () => {
   })
 })
 
-const MINUTE = 60_000
 const [A, B] = ['v1.33.3-rke2r1', 'v1.33.4-rke2r1']
 
 type Answers = readonly (readonly [atMs: number, version: string])[]

@@ -1,13 +1,12 @@
 import { describe, expect, test } from '@jest/globals'
-import { fc } from '../../support/fast-check.ts'
 import { DateTime, IANAZone } from 'luxon'
 import type { TimeWindowSpec } from '../../../src/api/plan/plan.ts'
-import { isInside, nextOpening, parseWindow, type Window } from '../../../src/suc/window.ts'
 import { dayStarts, instantOf, loadZone, offsetAt } from '../../../src/kube/objects/zone.ts'
+import { isInside, nextOpening, parseWindow, type Window } from '../../../src/suc/window.ts'
+import { fc } from '../../support/fast-check.ts'
+import { DAY, MINUTE } from '../../support/time.ts'
 
 const ALL_DAYS = ['su', 'mo', 'tu', 'we', 'th', 'fr', 'sa']
-const MINUTE = 60_000
-const DAY = 86_400_000
 
 function windowOf(spec: TimeWindowSpec): Window {
   const result = parseWindow(spec)

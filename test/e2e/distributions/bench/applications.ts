@@ -1,6 +1,7 @@
 /** Compares what applications notice of an upgrade. Each run has a new cluster of the same shape. */
 import { exceeded, type Figure, line, median } from '../../../../bench/figure.ts'
 import type { Distribution } from '../../../../src/api/releases/version.ts'
+import { rolloutPolicy } from '../../../support/policy.ts'
 import { type RealCluster, untilNodesRun } from '../cluster.ts'
 import type { PatchReleases, RealRelease } from '../releases.ts'
 import { deleteBlockingBudget } from '../traffic/applications.ts'
@@ -91,12 +92,7 @@ async function installDrover(cluster: RealCluster): Promise<void> {
 
 async function installReportingDrover(cluster: RealCluster): Promise<void> {
   await installDrover(cluster)
-  await cluster.apply({
-    apiVersion: 'drover.io/v1alpha1',
-    kind: 'RolloutPolicy',
-    metadata: { name: 'default', namespace: 'system-upgrade' },
-    spec: { workloads: 'Report' },
-  })
+  await cluster.apply(rolloutPolicy({ workloads: 'Report' }))
 }
 
 async function upgradeWithDrover(cluster: RealCluster, { version }: RealRelease): Promise<void> {

@@ -4,8 +4,9 @@ import type { Transport } from '../../../../src/base/process.ts'
 import { collectBugReport } from '../../../../src/commands/report/bundle/collect.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
 import { agents } from '../../../support/controller/story.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { type Cluster, createCluster, policy, withMetadata } from '../upgrade/harness.ts'
-import { MINUTE, stored } from '../upgrade/rollback-kit.ts'
+import { stored } from '../upgrade/rollback-kit.ts'
 
 const namespace = 'system-upgrade'
 

@@ -3,7 +3,9 @@ import { expect, test } from '@jest/globals'
 import { createLeaderCheck } from '../../../../src/commands/shared/view/leader.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
-import { agents, MINUTE, PLANS } from '../../../support/controller/story.ts'
+import { agents } from '../../../support/controller/story.ts'
+import { PLANS } from '../../../support/names.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { controllerDeployment, DEPLOYMENTS, emptyCluster, NS, SUC } from './kit.ts'
 
 async function besideSuc(container?: object, pod?: object) {

@@ -8,7 +8,8 @@ import { installController } from '../../../../src/commands/install/run.ts'
 import { uninstallController } from '../../../../src/commands/uninstall/run.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
-import { MINUTE, type Story } from '../../../support/controller/story.ts'
+import type { Story } from '../../../support/controller/story.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { buildNumber, controllerDeployment, DEPLOYMENTS, emptyCluster, NS, SUC } from './kit.ts'
 
 const { signal } = new AbortController()

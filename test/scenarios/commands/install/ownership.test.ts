@@ -1,6 +1,6 @@
 /** What `drover install` believes, and what it and `uninstall --delete` may delete. */
 import { expect, test } from '@jest/globals'
-import { MINUTE } from '../../../support/controller/story.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { buildNumber, controllerDeployment, emptyCluster, NS, SUC } from './kit.ts'
 
 const RBAC = 'rbac.authorization.k8s.io'

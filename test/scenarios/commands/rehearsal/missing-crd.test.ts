@@ -5,7 +5,8 @@
 import { expect } from '@jest/globals'
 import { readSnapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
-import { SECOND, story } from '../../../support/controller/story.ts'
+import { story } from '../../../support/controller/story.ts'
+import { SECOND } from '../../../support/time.ts'
 
 story(
   'a cluster without the kind Plan is rehearsed, or the answer says at once what is missing',

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals'
-import { rehearsalText } from '../../../../src/commands/shared/rehearsal/text.ts'
-import type { Snapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
 import {
   isIncomplete,
   type Rehearsal,
   rehearse,
 } from '../../../../src/commands/shared/rehearsal/rehearse.ts'
+import type { Snapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
+import { rehearsalText } from '../../../../src/commands/shared/rehearsal/text.ts'
 import type { Pod, PodDisruptionBudget } from '../../../../src/kube/objects/types.ts'
 import type { ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {
@@ -23,8 +23,8 @@ import {
   hashOf,
   NOW,
 } from '../../../support/rollout/build.ts'
+import { DAY, MINUTE } from '../../../support/time.ts'
 
-const MINUTE = 60_000
 const nodes = ['a', 'b', 'c'].map((name) => aNode(name))
 
 function snapshotOf(
@@ -269,7 +269,6 @@ describe('the outcome', () => {
 })
 
 test("a release's age goes by the API server's clock, and the result by this machine's", () => {
-  const DAY = 1440 * MINUTE
   const url = 'https://channels.test/stable'
   const { upgrades, releases } = rehearse(
     snapshotOf({

@@ -3,46 +3,33 @@ import { expect } from '@jest/globals'
 import { formatTime } from '../../../../src/base/clock.ts'
 import type { JsonObject } from '../../../../src/base/json.ts'
 import type { Outside } from '../../../../src/base/process.ts'
-import { rehearsalText } from '../../../../src/commands/shared/rehearsal/text.ts'
-import { decideOnce } from '../../../../src/controller/decide-once.ts'
-import { createClient } from '../../../../src/kube/client/client.ts'
-import { readHoldSources } from '../../../../src/commands/shared/actions/holds.ts'
-import { reportOf } from '../../../../src/commands/report/report.ts'
 import { reportMarkdown } from '../../../../src/commands/report/markdown.ts'
+import { reportOf } from '../../../../src/commands/report/report.ts'
+import { readHoldSources } from '../../../../src/commands/shared/actions/holds.ts'
 import {
   isIncomplete,
   type Rehearsal,
   rehearse,
 } from '../../../../src/commands/shared/rehearsal/rehearse.ts'
 import { readSnapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
+import { rehearsalText } from '../../../../src/commands/shared/rehearsal/text.ts'
 import { withManifests } from '../../../../src/commands/shared/rehearsal/unapplied-manifests.ts'
 import { follow } from '../../../../src/commands/shared/view/follow.ts'
 import { outcomeOf } from '../../../../src/commands/shared/view/outcome.ts'
 import { drawStatus } from '../../../../src/commands/shared/view/status-text.ts'
 import type { View } from '../../../../src/commands/shared/view/view.ts'
+import { decideOnce } from '../../../../src/controller/decide-once.ts'
+import { createClient } from '../../../../src/kube/client/client.ts'
 import { explainPlan } from '../../../support/cli/explain.ts'
 import { agentPlan, serverPlan, settingsFor } from '../../../support/controller/harness.ts'
-import {
-  calm,
-  HOUR,
-  MINUTE,
-  NEW,
-  OLD,
-  story,
-  type Story,
-} from '../../../support/controller/story.ts'
+import { calm, NEW, OLD, story, type Story } from '../../../support/controller/story.ts'
+import { rolloutPolicy } from '../../../support/policy.ts'
+import { DAY, HOUR, MINUTE } from '../../../support/time.ts'
 
-const DAY = 24 * HOUR
 const NEXT = 'v1.33.5+rke2r1'
 const settings = settingsFor()
 const byChannel = { version: undefined, channel: 'https://channels.test/channels/stable' }
 const plans = [serverPlan(byChannel), agentPlan(byChannel)]
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec,
-})
 const nightly = [{ start: '0 22 * * *', duration: '1h', timeZone: 'UTC' }]
 
 type Channels = Record<string, string | undefined>
@@ -67,7 +54,7 @@ async function install(s: Story, spec: object): Promise<void> {
   await s.begin('drover-1', { SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '2m' })
   for (const plan of plans) await s.apply(plan)
   await s.until('the Plans are complete', () => s.complete('agent-plan'))
-  await s.apply(policy(spec))
+  await s.apply(rolloutPolicy(spec))
 }
 
 const operator = ({ sandbox }: Story) => sandbox.process('operator')
@@ -171,7 +158,7 @@ scenario(
     })
     const versionPath = { stepThroughMinors: true }
     const release = { minAge: '168h', minorsBehind: 1 }
-    const rehearsal = await rehearsed(s, ...plans, policy({ release, versionPath }))
+    const rehearsal = await rehearsed(s, ...plans, rolloutPolicy({ release, versionPath }))
     const path = ['v1.34.9+rke2r1', 'v1.35.7+rke2r1', 'v1.36.4+rke2r1']
     expect(versionsOf(rehearsal, 'server-1').slice(-3)).toEqual(path)
     expect(versionsOf(rehearsal, 'agent-1').at(-1)).toBe('v1.36.4+rke2r1')
@@ -184,7 +171,7 @@ scenario(
     expect(textOf(rehearsal)).toContain('A channel gives no release dates')
 
     const pinned = [serverPlan, agentPlan].map((plan) => plan({ version: 'v1.36.4+rke2r1' }))
-    const stepped = await rehearsed(s, ...pinned, policy({ versionPath }))
+    const stepped = await rehearsed(s, ...pinned, rolloutPolicy({ versionPath }))
     expect(versionsOf(stepped, 'server-1').slice(-3)).toEqual(path)
   },
 )
@@ -195,9 +182,9 @@ scenario(
     await install(s, { release: { minAge: '168h' } })
     channels['stable'] = NEW
     await s.wait(5 * MINUTE)
-    const blocked = await rehearsed(s, policy({ release: { minAge: '168h', block: [NEW] } }))
+    const blocked = await rehearsed(s, rolloutPolicy({ release: { minAge: '168h', block: [NEW] } }))
     expect([blocked.upgrades, blocked.stops, isIncomplete(blocked)]).toEqual([[], [], false])
-    const sooner = await rehearsed(s, policy({ release: { minAge: '24h' } }))
+    const sooner = await rehearsed(s, rolloutPolicy({ release: { minAge: '24h' } }))
     expect(sooner.stops[0]?.message).toContain(`starts ${formatTime(startOf(sooner)).slice(0, 13)}`)
     expect(textOf(blocked)).toMatch(
       /- .*-plan, .*-plan: v1.33.4.*; blocked by RolloutPolicy default/,
@@ -236,7 +223,7 @@ scenario(
 scenario('the estimate of a new Plan ends with its own release', async (s, channels) => {
   channels['stable'] = NEW
   await s.begin('drover-1', { SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '2m' })
-  await s.apply(policy({ release: { minAge: '168h' } }))
+  await s.apply(rolloutPolicy({ release: { minAge: '168h' } }))
   const due = operator(s).clock.wall() + 7 * DAY
   for (const plan of plans) await s.apply(plan)
   await s.wait(15 * MINUTE)

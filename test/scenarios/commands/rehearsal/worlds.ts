@@ -2,21 +2,21 @@
  * Random clusters of the simulation, without its faults, in which a second rollout is foretold and
  * then takes place.
  */
-import { runController } from '../../../../src/controller/run.ts'
 import { type Rehearsal, rehearse } from '../../../../src/commands/shared/rehearsal/rehearse.ts'
 import { readSnapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
+import { runController } from '../../../../src/controller/run.ts'
 import { createSandbox, type Sandbox } from '../../../../src/sandbox/cluster.ts'
 import { apply } from '../../../../src/sandbox/standard-cluster.ts'
-import { CONTROLLER, settingsFor } from '../../../support/controller/harness.ts'
 import { buildCluster } from '../../../simulation/build.ts'
+import { slotsOf } from '../../../simulation/checkers/seen.ts'
 import { registerPrograms } from '../../../simulation/programs.ts'
 import type { PlanObject, PolicyObject, Scenario } from '../../../simulation/scenario.ts'
 import { makeScenario } from '../../../simulation/world.ts'
-import { slotsOf } from '../../../simulation/checkers/seen.ts'
+import { CONTROLLER, settingsFor } from '../../../support/controller/harness.ts'
+import { PLANS } from '../../../support/names.ts'
+import { HOUR } from '../../../support/time.ts'
 
-const HOUR = 3_600_000
 const MAX_MACHINES = 9
-const PLANS = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans'
 
 /** `from` names the version in the first rollout, `to` that in the second. */
 interface Version {

@@ -1,7 +1,7 @@
 /** Steps after which Helm would uninstall CRDs of which the user has objects. */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanHistory } from '../../../../src/api/state/history.ts'
 import { ANNOTATION_RECORD } from '../../../../src/api/names.ts'
+import type { PlanHistory } from '../../../../src/api/state/history.ts'
 import type { Transport } from '../../../../src/base/process.ts'
 import { runController } from '../../../../src/controller/run.ts'
 import { neededPermissions, type Verb } from '../../../../src/controller/setup/permissions.ts'
@@ -13,11 +13,11 @@ import {
   serverPlan,
   settingsFor,
 } from '../../../support/controller/harness.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { type Cluster, createCluster, flat, policy } from './harness.ts'
 import {
   cordoned,
   installs,
-  MINUTE,
   patchPlans,
   requesting,
   stored,

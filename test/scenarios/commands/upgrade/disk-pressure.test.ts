@@ -6,8 +6,9 @@ import type { Machine } from '../../../../src/sandbox/machines/model.ts'
 import { explainNode } from '../../../support/cli/explain.ts'
 import { NEW, OLD, serverPlan, settingsFor } from '../../../support/controller/harness.ts'
 import { AUTO } from '../../../support/controller/supervision-kit.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { type Cluster, createCluster, flat } from './harness.ts'
-import { cordoned, installs, MINUTE, supervisedCluster } from './rollback-kit.ts'
+import { cordoned, installs, supervisedCluster } from './rollback-kit.ts'
 
 const ONE_SERVER = { cluster: { agents: 0 } }
 const REMEDY = 'node server-1 has DiskPressure; free disk space on it'

@@ -9,7 +9,8 @@ import { createClient } from '../../../../src/kube/client/client.ts'
 import { upgradeProgram } from '../../../../src/sandbox/programs/upgrade.ts'
 import { explainNode } from '../../../support/cli/explain.ts'
 import { NEW, serverPlan, settingsFor } from '../../../support/controller/harness.ts'
-import { type Cluster, createCluster, flat, PLANS, policy } from './harness.ts'
+import { PLANS } from '../../../support/names.ts'
+import { type Cluster, createCluster, flat, policy } from './harness.ts'
 
 const [LOWER, INSTALLED, HIGHER] = ['v1.33.3+k3s1', 'v1.33.4+k3s1', 'v1.34.1+k3s1']
 const REFUSAL = `Error: Current k3s version ${INSTALLED} is higher than k3s version ${LOWER}`

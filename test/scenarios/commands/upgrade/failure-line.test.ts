@@ -4,8 +4,9 @@ import type { NotifyMessage } from '../../../../src/api/policy/notify.ts'
 import { check, found } from '../../../support/check/kit.ts'
 import { NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { AUTO } from '../../../support/controller/supervision-kit.ts'
-import { type Cluster, channels, createCluster, flat, policy } from './harness.ts'
-import { BOTH, MINUTE, supervisedCluster, takeSnapshot, upgraded } from './rollback-kit.ts'
+import { MINUTE } from '../../../support/time.ts'
+import { channels, type Cluster, createCluster, flat, policy } from './harness.ts'
+import { BOTH, supervisedCluster, takeSnapshot, upgraded } from './rollback-kit.ts'
 
 const ERROR = 'cp: No space left on device'
 const FORMATS = ['Generic', 'Teams', 'GoogleChat']

@@ -14,10 +14,10 @@ import { upgradeCluster } from '../../../../src/commands/upgrade/run.ts'
 import { planView } from '../../../../src/controller/watch/views.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { createWorld, settingsFor, type World } from '../../../support/controller/harness.ts'
+import { rolloutPolicy } from '../../../support/policy.ts'
+import { HOUR, MINUTE } from '../../../support/time.ts'
 
-export const PLANS = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans'
 export const USER = 'operator'
-const HOUR = 3_600_000
 
 export interface RunOptions {
   /** The address in the kubeconfig. */
@@ -181,12 +181,10 @@ export const withMetadata = <T extends { metadata: object }>(object: T, metadata
   metadata: { ...object.metadata, ...metadata },
 })
 
-export const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'rules', namespace: 'system-upgrade' },
-  spec,
-})
+export const policy = (spec: object) => rolloutPolicy(spec, 'rules')
 
 /** The text without its line breaks. */
 export const flat = (text: string): string => text.replaceAll(/\s+/g, ' ')
+
+export const idle = (cluster: Cluster, minutes: number) =>
+  cluster.wait(() => false, minutes * MINUTE)

@@ -1,16 +1,11 @@
 import { expect, test } from '@jest/globals'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { storyOf } from '../../../support/controller/story-kit.ts'
-import { IMAGE, policy, PROTECT } from '../../../support/controller/supervision-kit.ts'
+import { IMAGE, PROTECT } from '../../../support/controller/supervision-kit.ts'
+import { rolloutPolicy } from '../../../support/policy.ts'
+import { MINUTE } from '../../../support/time.ts'
 import type { Cluster } from './harness.ts'
-import {
-  cordoned,
-  installs,
-  MINUTE,
-  patchPlans,
-  supervisedCluster,
-  upgraded,
-} from './rollback-kit.ts'
+import { cordoned, installs, patchPlans, supervisedCluster, upgraded } from './rollback-kit.ts'
 
 const UPGRADE = `--to ${NEW} --yes`
 const labels = { 'k8s-app': 'kube-dns' }
@@ -235,7 +230,7 @@ test('a second policy that makes the rules unusable does not skip the probe', as
     { cluster: { agents: 0 } },
     { ...PROTECT, DROVER_WORKLOADS: 'Report' },
   )
-  const protecting = policy({ workloads: 'Protect', planNames: ['server-plan'] })
+  const protecting = rolloutPolicy({ workloads: 'Protect', planNames: ['server-plan'] })
   await cluster.apply(protecting)
   cluster.sandbox.releases.set(NEW, 'services')
   cluster.start(UPGRADE)

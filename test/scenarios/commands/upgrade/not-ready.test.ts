@@ -5,18 +5,12 @@ import type { Job } from '../../../../src/kube/objects/types.ts'
 import type { Machine } from '../../../../src/sandbox/machines/model.ts'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { AUTO } from '../../../support/controller/supervision-kit.ts'
+import { SERVERS } from '../../../support/names.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { type Cluster, createCluster, flat, policy } from './harness.ts'
-import {
-  cordoned,
-  installs,
-  MINUTE,
-  supervisedCluster,
-  takeSnapshot,
-  upgraded,
-} from './rollback-kit.ts'
+import { cordoned, installs, supervisedCluster, takeSnapshot, upgraded } from './rollback-kit.ts'
 
 const K3S = { old: 'v1.34.4+k3s1', patch: 'v1.34.5+k3s1', minor: 'v1.35.2+k3s1' }
-const SERVERS = ['server-1', 'server-2', 'server-3']
 const WEB = { name: 'web', replicas: 6 }
 
 function notReadyWhile({ sandbox }: Cluster, when: (machine: Machine) => boolean): void {

@@ -1,10 +1,10 @@
 /** What the operator is told about an upgrade that cannot be undone. */
 import { expect, test } from '@jest/globals'
+import { MINUTE } from '../../../support/time.ts'
 import { channels, createCluster, flat, policy } from './harness.ts'
 import {
   BOTH,
   installs,
-  MINUTE,
   patchPlans,
   requesting,
   supervisedCluster,

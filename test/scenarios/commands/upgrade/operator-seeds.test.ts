@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals'
 import type { MachineSpec } from '../../../../src/sandbox/machines/model.ts'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
-import { policy } from '../../../support/controller/supervision-kit.ts'
+import { rolloutPolicy } from '../../../support/policy.ts'
 import { installs, patchPlans, requesting, supervisedCluster, upgraded } from './rollback-kit.ts'
 
 const LATER = 'v1.33.5+rke2r1'
@@ -16,7 +16,7 @@ test('a rollback also removes the later release that an earlier failure left on 
   await cluster.wait(() => server.onDisk === LATER)
   server.trouble.programFailures = Infinity
   await upgrade.done()
-  await cluster.apply(policy({ supervise: 'Auto' }))
+  await cluster.apply(rolloutPolicy({ supervise: 'Auto' }))
   expect((await cluster.run(`--to ${NEW} --yes`)).out).toContain('drover --context prod rollback')
 
   const { code } = await cluster.run('rollback --yes')

@@ -1,8 +1,8 @@
 /** Models of what Longhorn, Rook and CloudNativePG do during a drain. Only the delays are made up. */
 import type { Story } from '../../../support/controller/story-kit.ts'
+import { MINUTE } from '../../../support/time.ts'
 
 export const HOSTS = ['agent-1', 'agent-2', 'agent-3']
-const MINUTE = 60_000
 const BUDGETS = '/apis/policy/v1/namespaces/default/poddisruptionbudgets'
 
 /** Called every few seconds. */

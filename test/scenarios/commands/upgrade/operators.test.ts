@@ -1,7 +1,8 @@
 /** `drover upgrade` beside programs that hold up a drain for a while, on virtual time. */
 import { expect, test } from '@jest/globals'
-import { HOUR, MINUTE, NEW, storyOf } from '../../../support/controller/story-kit.ts'
 import { check } from '../../../support/check/kit.ts'
+import { NEW, storyOf } from '../../../support/controller/story-kit.ts'
+import { HOUR, MINUTE } from '../../../support/time.ts'
 import { createCluster, flat, policy } from './harness.ts'
 import { cloudNativePG, longhorn, OSDS, rook } from './operators-kit.ts'
 

@@ -5,7 +5,8 @@ import { parseAllDocuments } from 'yaml'
 import type { MachineSpec } from '../../../../src/sandbox/machines/model.ts'
 import type { RequestAttributes } from '../../../../src/sandbox/server/core.ts'
 import { agentPlan, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
-import { channels, createCluster, flat, PLANS, policy, withMetadata } from './harness.ts'
+import { PLANS } from '../../../support/names.ts'
+import { channels, createCluster, flat, policy, withMetadata } from './harness.ts'
 
 const documents = (text: string) => parseAllDocuments(text).map((document) => document.toJS())
 const namesIn = (text: string) => documents(text).map(({ metadata }) => metadata.name)

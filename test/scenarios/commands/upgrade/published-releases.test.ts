@@ -7,7 +7,8 @@ import {
   RKE2_MINORS,
 } from '../../../support/published-releases.ts'
 import { sampleInGate } from '../../../support/tiers.ts'
-import { cordoned, MINUTE } from './rollback-kit.ts'
+import { MINUTE } from '../../../support/time.ts'
+import { cordoned } from './rollback-kit.ts'
 import { clusterAt, releasesOn } from './steps-kit.ts'
 
 const FOR_ETCD: Record<string, string[]> = {

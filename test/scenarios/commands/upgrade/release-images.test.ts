@@ -5,16 +5,10 @@ import type { Pod } from '../../../../src/kube/objects/types.ts'
 import { NEW, OLD, settingsFor } from '../../../support/controller/harness.ts'
 import { storyOf } from '../../../support/controller/story-kit.ts'
 import { AUTO, IMAGE } from '../../../support/controller/supervision-kit.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { type Cluster, createCluster, flat, type RunOptions } from './harness.ts'
 import { listFile, publish } from './images-kit.ts'
-import {
-  installs,
-  MINUTE,
-  patchPlans,
-  stored,
-  supervisedCluster,
-  upgraded,
-} from './rollback-kit.ts'
+import { installs, patchPlans, stored, supervisedCluster, upgraded } from './rollback-kit.ts'
 
 const DNS = 'docker.io/rancher/hardened-coredns:v2'
 const ETCD = 'docker.io/rancher/hardened-etcd:v3'

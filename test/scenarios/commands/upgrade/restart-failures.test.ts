@@ -4,7 +4,7 @@ import type { Job } from '../../../../src/kube/objects/types.ts'
 import { prometheusMetrics } from '../../../../src/observability/prometheus.ts'
 import { agentPlan, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { IMAGE, PROTECT } from '../../../support/controller/supervision-kit.ts'
-import { type Cluster, createCluster, policy, withMetadata } from './harness.ts'
+import { type Cluster, createCluster, idle, policy, withMetadata } from './harness.ts'
 import {
   abort,
   annotate,
@@ -12,7 +12,6 @@ import {
   expectExit,
   machine,
   ONLY_AGENTS,
-  pass,
   PLAN,
   restarts,
 } from './restart-kit.ts'
@@ -33,14 +32,14 @@ describe('while an agent does not come back', () => {
     const cluster = await supervisedCluster({ cluster: { agents: 3 } })
     configure(cluster, 'Bad')
     await expectExit(cluster, `restart --yes --no-wait ${ONLY_AGENTS}`, 0)
-    await pass(cluster, 2)
+    await idle(cluster, 2)
     return cluster
   }
 
   test('deleting its Node does not let the restart continue', async () => {
     const cluster = await down()
     await scaleAway(cluster, restarts(cluster)[0])
-    await pass(cluster, 5)
+    await idle(cluster, 5)
     expect(new Set(restarts(cluster)).size).toBe(1)
     expect(stored(cluster, PLAN).status.leadingHold?.reason).toBe('RestartStopped')
   })
@@ -48,7 +47,7 @@ describe('while an agent does not come back', () => {
   test('an upgrade waits until the restart is given up', async () => {
     const cluster = await down()
     await cluster.apply(serverPlan())
-    await pass(cluster, 20)
+    await idle(cluster, 20)
     expect(installs(cluster)).toEqual([])
     expect(stored(cluster).status.leadingHold?.message).toContain(`drover abort ${PLAN}`)
 
@@ -60,13 +59,13 @@ describe('while an agent does not come back', () => {
 
   test('it can be removed once a retry has verified it', async () => {
     const cluster = await down()
-    await pass(cluster, 16)
+    await idle(cluster, 16)
     configure(cluster, 'Good')
-    await pass(cluster, 5)
+    await idle(cluster, 5)
     await annotate(cluster, 'drover.io/retry', '1')
     await cluster.wait(() => new Set(restarts(cluster)).size > 1)
     await scaleAway(cluster, restarts(cluster)[0])
-    await pass(cluster, 5)
+    await idle(cluster, 5)
     expect([new Set(restarts(cluster)).size, cluster.complete(PLAN)]).toEqual([3, true])
   })
 })
@@ -83,9 +82,9 @@ test('an agent that is lost after its Job does not resume the restart when it re
   const first = machine(cluster, restarts(cluster)[0])
 
   first.powerOff()
-  await pass(cluster, 25)
+  await idle(cluster, 25)
   first.powerOn()
-  await pass(cluster, 5)
+  await idle(cluster, 5)
 
   expect([...new Set(restarts(cluster))]).toEqual([first.name])
 })
@@ -101,7 +100,7 @@ test.each([
   await expectExit(cluster, 'restart --yes', 3)
   await expectExit(cluster, 'restart --yes', 3)
   configure(cluster, 'Good')
-  await pass(cluster, 6)
+  await idle(cluster, 6)
   const since = cluster.sandbox.clock.mono()
 
   await expectExit(cluster, 'restart --yes --timeout 10m', 0)
@@ -114,7 +113,7 @@ test('a failed restart can be replaced after its window has closed', async () =>
   await cluster.apply(defaultPolicy({ windows: [{ start: '0 0 * * *', duration: '20m' }] }))
   machine(cluster, 'server-1').replaceBinary(NEW)
   await expectExit(cluster, 'restart --yes', 3)
-  await pass(cluster, 25)
+  await idle(cluster, 25)
 
   expect(await expectExit(cluster, 'restart --yes --no-wait', 0)).toContain('starts over')
 })
@@ -128,7 +127,7 @@ test('a waiting restart keeps its window when its policy is merged into default'
 
   await cluster.apply(defaultPolicy({ windows }))
   await remove(cluster, '/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/rules')
-  await pass(cluster, 2)
+  await idle(cluster, 2)
 
   expect(stored(cluster, PLAN).status.leadingHold?.reason).toBe('OutsideWindow')
 })
@@ -177,13 +176,13 @@ test('a restart that was given up is no stall, which would silence other alerts'
   const cluster = await createCluster({ installed: false })
   const metrics = prometheusMetrics()
   cluster.controller('drover-1', PROTECT, { metrics })
-  await pass(cluster, 0.1)
+  await idle(cluster, 0.1)
   machine(cluster, 'server-1').replaceBinary(NEW)
   await expectExit(cluster, 'restart --yes', 3)
   expect(await metrics.registry.metrics()).toContain('drover_stalled{')
 
   await abort(cluster)
-  await pass(cluster, 2)
+  await idle(cluster, 2)
 
   expect(await metrics.registry.metrics()).not.toContain('drover_stalled{')
 })

@@ -1,17 +1,15 @@
 /** What the tests of `drover restart` do to a cluster, and read from its machines. */
 import { storedHistoryOf } from '../../../../src/api/state/history.ts'
 import { planView } from '../../../../src/controller/watch/views.ts'
-import { type Cluster, flat, PLANS } from './harness.ts'
-import { MINUTE, stored, supervisedCluster } from './rollback-kit.ts'
+import { PLANS } from '../../../support/names.ts'
+import { type Cluster, flat } from './harness.ts'
+import { stored, supervisedCluster } from './rollback-kit.ts'
 
 export const PLAN = 'drover-restart'
-export const SERVERS = ['server-1', 'server-2', 'server-3']
 export const ONLY_AGENTS = '-l !node-role.kubernetes.io/control-plane'
 
 export const threeServers = () => supervisedCluster({ cluster: { servers: 3 } })
 export const machine = ({ sandbox }: Cluster, name = '') => sandbox.machines.get(name)!
-export const pass = (cluster: Cluster, minutes: number) =>
-  cluster.wait(() => false, minutes * MINUTE)
 
 /** The machines whose service has stopped, in order. */
 export const restarts = ({ sandbox }: Cluster, since = 0): string[] =>

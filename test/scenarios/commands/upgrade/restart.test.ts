@@ -6,8 +6,10 @@ import type { Job } from '../../../../src/kube/objects/types.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { IMAGE } from '../../../support/controller/supervision-kit.ts'
+import { SERVERS } from '../../../support/names.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { validateObjects } from '../../../support/validate/kit.ts'
-import { type Cluster, channels, flat, policy } from './harness.ts'
+import { channels, type Cluster, flat, idle, policy } from './harness.ts'
 import {
   abort,
   annotate,
@@ -15,22 +17,12 @@ import {
   expectExit,
   machine,
   ONLY_AGENTS,
-  pass,
   PLAN,
   recordsOf,
   restarts,
-  SERVERS,
   threeServers,
 } from './restart-kit.ts'
-import {
-  BOTH,
-  cordoned,
-  installs,
-  MINUTE,
-  stored,
-  supervisedCluster,
-  upgraded,
-} from './rollback-kit.ts'
+import { BOTH, cordoned, installs, stored, supervisedCluster, upgraded } from './rollback-kit.ts'
 
 test.each([OLD, 'v1.33.3+k3s1'])(
   'each run restarts every node of %s once, servers first',
@@ -50,7 +42,7 @@ test.each([OLD, 'v1.33.3+k3s1'])(
       outcome: 'Restarted',
       plans: [{ name: PLAN, action: 'update' }],
     })
-    await pass(cluster, 1)
+    await idle(cluster, 1)
     expect(restarts(cluster)).toHaveLength(10)
     const record = { kind: 'Restart', outcome: 'Complete', requestedBy: 'drover restart', nodes: 5 }
     expect(recordsOf(cluster)).toMatchObject([record, record])
@@ -60,7 +52,7 @@ test.each([OLD, 'v1.33.3+k3s1'])(
 test("it needs only Drover's image, with mixed versions and without supervised upgrades", async () => {
   const cluster = await supervisedCluster({}, { DROVER_SUPERVISE_IMAGE: IMAGE })
   cluster.sandbox.machine({ name: 'older', role: 'agent', version: 'v1.32.7+rke2r1' })
-  await pass(cluster, 1)
+  await idle(cluster, 1)
 
   await expectExit(cluster, 'restart --yes', 0)
 
@@ -105,11 +97,11 @@ test('nodes that join, are re-created or get the label later are not restarted',
 
   cluster.sandbox.machine({ name: 'late', role: 'agent', version: OLD })
   await cluster.sandbox.finish(machine(cluster, 'agent-1').recreate())
-  await pass(cluster, 1)
+  await idle(cluster, 1)
   const since = cluster.sandbox.clock.mono()
   await label('agent-1')
   await label('late')
-  await pass(cluster, 10)
+  await idle(cluster, 10)
   expect([restarts(cluster, since), cluster.complete(PLAN)]).toEqual([[], true])
   expect(stored(cluster, PLAN).status.nodeCounts).toMatchObject({ selected: 0 })
 })
@@ -137,7 +129,7 @@ describe('after a server has not started', () => {
     expect(cluster.status()).toContain('systemctl restart rke2-server')
     expect(output + cluster.status()).not.toMatch(/rollback|rolls back/)
     configure(cluster, 'Good')
-    await pass(cluster, 20)
+    await idle(cluster, 20)
     expect(restarts(cluster)).toHaveLength(1)
     return cluster
   }
@@ -153,7 +145,7 @@ describe('after a server has not started', () => {
   test('a new restart starts over', async () => {
     const cluster = await failed()
     await expectExit(cluster, 'restart --yes', 0)
-    await pass(cluster, 1)
+    await idle(cluster, 1)
     expect([restarts(cluster).length, cordoned(cluster)]).toEqual([6, []])
     expect(recordsOf(cluster).map(({ outcome }) => outcome)).toEqual(['Failed', 'Complete'])
   })
@@ -161,7 +153,7 @@ describe('after a server has not started', () => {
   test('an abort lets an upgrade run', async () => {
     const cluster = await failed()
     await abort(cluster)
-    await pass(cluster, 1)
+    await idle(cluster, 1)
     expect(cordoned(cluster)).toEqual([])
     expect((await upgraded(cluster)).versions()).toEqual([NEW])
   })
@@ -169,7 +161,7 @@ describe('after a server has not started', () => {
   test('replacing that server does not let the restart continue', async () => {
     const cluster = await failed()
     await cluster.sandbox.finish(machine(cluster, restarts(cluster)[0]).recreate())
-    await pass(cluster, 10)
+    await idle(cluster, 10)
     expect(new Set(restarts(cluster)).size).toBe(1)
     expect(stored(cluster, PLAN).status.leadingHold?.reason).toBe('RestartStopped')
     await expectExit(cluster, 'restart --yes', 0)
@@ -181,7 +173,7 @@ test('replacing a server before it is verified stops the restart', async () => {
   await expectExit(cluster, 'restart --yes --no-wait', 0)
   await cluster.wait(() => restarts(cluster).length > 0)
   await cluster.sandbox.finish(machine(cluster, restarts(cluster)[0]).recreate())
-  await pass(cluster, 10)
+  await idle(cluster, 10)
   expect(new Set(restarts(cluster)).size).toBe(1)
 })
 
@@ -191,7 +183,7 @@ test('a failed agent stops the others, whatever the policy tolerates', async () 
   configure(cluster, 'Bad')
   await expectExit(cluster, `restart --yes ${ONLY_AGENTS}`, 3)
   configure(cluster, 'Good')
-  await pass(cluster, 20)
+  await idle(cluster, 20)
   expect(restarts(cluster)).toHaveLength(1)
 })
 
@@ -236,7 +228,7 @@ test('it waits for the window of the policy that names the upgrade Plans, and no
   expect(await expectExit(cluster, 'restart --yes --timeout 30m', 1)).toContain('OutsideWindow')
   expect(restarts(cluster, since)).toEqual([])
   await cluster.wait(() => cluster.complete(PLAN), 120 * MINUTE)
-  await pass(cluster, 1)
+  await idle(cluster, 1)
   expect(restarts(cluster, since)).toHaveLength(3)
   expect(JSON.stringify(posted)).toContain('3 of 3 nodes restarted')
   expect(JSON.stringify(posted)).toMatch(/"restart\\?":true/)
@@ -265,7 +257,7 @@ describe('it refuses', () => {
   test.each(['server-2', 'agent-2'])('while %s is down', async (name) => {
     const cluster = await threeServers()
     machine(cluster, name).powerOff()
-    await pass(cluster, 2)
+    await idle(cluster, 2)
     expect(await expectExit(cluster, 'restart --yes', 3)).toContain('will not be restarted')
     expect(cluster.writes()).toEqual([])
   })

@@ -2,10 +2,10 @@
 import { expect, test } from '@jest/globals'
 import { formatTime } from '../../../../src/base/clock.ts'
 import { etcdSnapshot, snapshotDefinition } from '../../../../src/sandbox/etcd-snapshots.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { type Cluster, createCluster, flat } from './harness.ts'
 import {
   cordoned,
-  MINUTE,
   patchPlans,
   requesting,
   stored,

@@ -1,10 +1,11 @@
 import { expect, test } from '@jest/globals'
-import { createClient } from '../../../../src/kube/client/client.ts'
-import { applyChanges } from '../../../../src/commands/shared/actions/apply-changes.ts'
 import { planNodeRetries } from '../../../../src/commands/retry/retry-node.ts'
+import { applyChanges } from '../../../../src/commands/shared/actions/apply-changes.ts'
+import { createClient } from '../../../../src/kube/client/client.ts'
 import { agentPlan, NEW, serverPlan } from '../../../support/controller/harness.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { type Cluster, createCluster } from './harness.ts'
-import { MINUTE, stored } from './rollback-kit.ts'
+import { stored } from './rollback-kit.ts'
 
 function retry({ sandbox }: Cluster, node: string): Promise<string[]> {
   const client = createClient(sandbox.process('drover-cli', 'operator'))

@@ -2,8 +2,9 @@
 import { expect, test } from '@jest/globals'
 import { serverPlan } from '../../../support/controller/harness.ts'
 import { RKE2_CHANNELS } from '../../../support/published-releases.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { type Cluster, flat, policy } from './harness.ts'
-import { BOTH, installs, MINUTE, patchPlans, stored, supervisedCluster } from './rollback-kit.ts'
+import { BOTH, installs, patchPlans, stored, supervisedCluster } from './rollback-kit.ts'
 import { clusterAt, imageOf, proposedPath, releasesOn, YES } from './steps-kit.ts'
 
 const [FROM, R1, R2] = ['v1.35.7+rke2r1', 'v1.35.9+rke2r1', 'v1.35.9+rke2r2']

@@ -5,12 +5,12 @@ import { policiesPath } from '../../../../src/api/names.ts'
 import { ringOf } from '../../../../src/commands/shared/fleet/ring.ts'
 import { planView } from '../../../../src/controller/watch/views.ts'
 import { agentPlan, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
+import { MINUTE } from '../../../support/time.ts'
 import { channels, createCluster, flat, policy, withMetadata } from './harness.ts'
 import {
   BOTH,
   cordoned,
   installs,
-  MINUTE,
   patchPlans,
   requesting,
   stored,

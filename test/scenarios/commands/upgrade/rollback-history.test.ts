@@ -3,12 +3,12 @@ import { describe, expect, test } from '@jest/globals'
 import { formatTime } from '../../../../src/base/clock.ts'
 import { etcdSnapshot, snapshotDefinition } from '../../../../src/sandbox/etcd-snapshots.ts'
 import { agentPlan, serverPlan } from '../../../support/controller/harness.ts'
-import { type Cluster, channels, createCluster, flat, policy } from './harness.ts'
+import { MINUTE } from '../../../support/time.ts'
+import { channels, type Cluster, createCluster, flat, idle, policy } from './harness.ts'
 import {
   BOTH,
   cordoned,
   installs,
-  MINUTE,
   patchPlans,
   requesting,
   stored,
@@ -28,7 +28,6 @@ const FORBIDDEN = { status: 403, body: { kind: 'Status', message: 'forbidden' } 
 
 const onDisk = ({ sandbox }: Cluster) =>
   [...sandbox.machines.values()].map((machine) => machine.onDisk)
-const idle = (cluster: Cluster, minutes: number) => cluster.wait(() => false, minutes * MINUTE)
 const annotate = (cluster: Cluster, node: string, annotations: object) =>
   cluster.patch(`/api/v1/nodes/${node}`, { metadata: { annotations } })
 const recordsOf = (cluster: Cluster, plan: string) =>

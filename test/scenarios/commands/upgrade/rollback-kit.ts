@@ -4,9 +4,9 @@ import { formatTime } from '../../../../src/base/clock.ts'
 import { etcdSnapshot, snapshotDefinition } from '../../../../src/sandbox/etcd-snapshots.ts'
 import { NEW } from '../../../support/controller/harness.ts'
 import { PROTECT } from '../../../support/controller/supervision-kit.ts'
-import { type Cluster, createCluster, PLANS } from './harness.ts'
+import { PLANS } from '../../../support/names.ts'
+import { type Cluster, createCluster } from './harness.ts'
 
-export const MINUTE = 60_000
 export const BOTH = ['server-plan', 'agent-plan']
 
 type Options = NonNullable<Parameters<typeof createCluster>[0]>

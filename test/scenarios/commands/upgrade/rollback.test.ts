@@ -1,15 +1,16 @@
 /** `check`, the confirmation, `status` and `report` say whether nodes can roll back. */
 import { expect, test } from '@jest/globals'
 import type { PlanSpec } from '../../../../src/api/plan/plan.ts'
-import { planView } from '../../../../src/controller/watch/views.ts'
-import { reportOf } from '../../../../src/commands/report/report.ts'
-import { reportMarkdown } from '../../../../src/commands/report/markdown.ts'
 import { checkText } from '../../../../src/commands/check/text.ts'
+import { reportMarkdown } from '../../../../src/commands/report/markdown.ts'
+import { reportOf } from '../../../../src/commands/report/report.ts'
 import { viewOf } from '../../../../src/commands/shared/view/build-view.ts'
 import { drawStatus } from '../../../../src/commands/shared/view/status-text.ts'
-import { NEW, serverPlan, settingsFor } from '../../../support/controller/harness.ts'
-import { AUTO, policy } from '../../../support/controller/supervision-kit.ts'
+import { planView } from '../../../../src/controller/watch/views.ts'
 import { answering, check, found } from '../../../support/check/kit.ts'
+import { NEW, serverPlan, settingsFor } from '../../../support/controller/harness.ts'
+import { AUTO } from '../../../support/controller/supervision-kit.ts'
+import { rolloutPolicy } from '../../../support/policy.ts'
 import { type Cluster, createCluster, flat } from './harness.ts'
 
 const ROLLS_BACK = 'A release that does not start is rolled back automatically'
@@ -82,7 +83,7 @@ test.each<[Partial<PlanSpec>['upgrade'], boolean, string]>([
   [{ image: 'rancher/rke2-upgrade', command: ['sh'] }, false, 'CustomCommand'],
 ])('a Plan with %j rolls back: %s', async (upgrade, automatic, reason) => {
   const cluster = await clusterWith(AUTO)
-  await cluster.apply(policy({ paused: true, verify: { version: 'Kubelet' } }))
+  await cluster.apply(rolloutPolicy({ paused: true, verify: { version: 'Kubelet' } }))
   await cluster.apply(serverPlan({ nodeSelector: {}, upgrade }))
 
   expect((await check(cluster, { to: NEW })).rollback).toMatchObject([{ automatic, reason }])
@@ -93,7 +94,7 @@ test.each([
   ['Required', 'error CannotSupervise'],
 ])('under %s, a node of another architecture is a %s', async (supervise, finding) => {
   const cluster = await clusterWith({})
-  await cluster.apply(policy({ supervise }))
+  await cluster.apply(rolloutPolicy({ supervise }))
   const labels = { 'kubernetes.io/arch': 'arm' }
   await cluster.patch('/api/v1/nodes/agent-1', { metadata: { labels } })
 
@@ -129,7 +130,7 @@ test('the default of an earlier leader does not count', async () => {
 
 test('check accepts the etcd snapshot that Drover will take', async () => {
   const cluster = await clusterWith(AUTO)
-  await cluster.apply(policy({ etcdSnapshot: { policy: 'Require' } }))
+  await cluster.apply(rolloutPolicy({ etcdSnapshot: { policy: 'Require' } }))
 
   expect(found(await check(cluster, { to: NEW }), 'snapshot')).toEqual([])
 })

@@ -4,30 +4,23 @@ import { unfinishedStepsText } from '../../../../src/commands/shared/planning/de
 import { planView } from '../../../../src/controller/watch/views.ts'
 import { agentPlan, serverPlan } from '../../../support/controller/harness.ts'
 import { K3S_CHANNELS, RKE2_CHANNELS } from '../../../support/published-releases.ts'
+import { MINUTE } from '../../../support/time.ts'
 import {
   type Cluster,
   createCluster,
   flat,
+  idle,
   policy,
   type RunOptions,
   withMetadata,
 } from './harness.ts'
-import {
-  BOTH,
-  cordoned,
-  installs,
-  MINUTE,
-  patchPlans,
-  stored,
-  supervisedCluster,
-} from './rollback-kit.ts'
+import { BOTH, cordoned, installs, patchPlans, stored, supervisedCluster } from './rollback-kit.ts'
 import { clusterAt, NO, PATH, proposedPath, releasesOn, YES } from './steps-kit.ts'
 
 const [FROM, STEP, TARGET] = ['v1.34.5+rke2r1', 'v1.35.9+rke2r2', 'v1.36.5+rke2r1']
 const ALL = [`server-1 ${STEP}`, `agent-1 ${STEP}`, `server-1 ${TARGET}`, `agent-1 ${TARGET}`]
 const UNATTENDED = '--to stable --yes --step-through-minors'
 
-const idle = (cluster: Cluster, minutes: number) => cluster.wait(() => false, minutes * MINUTE)
 const finished = (cluster: Cluster) =>
   cluster.wait(() => BOTH.every((plan) => cluster.complete(plan)))
 const runs = (cluster: Cluster, name: string, version: string) =>

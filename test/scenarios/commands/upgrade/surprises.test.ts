@@ -1,9 +1,10 @@
 /** What `drover upgrade` must leave out or refuse. */
 import { expect, test } from '@jest/globals'
+import { check } from '../../../support/check/kit.ts'
 import { agentPlan, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { storyOf } from '../../../support/controller/story-kit.ts'
-import { check } from '../../../support/check/kit.ts'
-import { channels, createCluster, flat, PLANS } from './harness.ts'
+import { PLANS } from '../../../support/names.ts'
+import { channels, createCluster, flat } from './harness.ts'
 
 test.each([
   [{ 'liqo.io/type': 'virtual-node' }, 'virtual-node.liqo.io/not-allowed'],

@@ -4,7 +4,8 @@ import { expect, test } from '@jest/globals'
 import { UPGRADE_EXIT_CODES } from '../../../../src/commands/shared/execution/carry-out.ts'
 import { agentPlan, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { documentedKeys, keysOf } from '../../../support/docs/json-keys.ts'
-import { type Cluster, channels, createCluster, PLANS, policy, type Run } from './harness.ts'
+import { PLANS } from '../../../support/names.ts'
+import { channels, type Cluster, createCluster, policy, type Run } from './harness.ts'
 
 const ARGS = `--to ${NEW} --yes -o json`
 

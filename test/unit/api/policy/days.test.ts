@@ -6,8 +6,7 @@ import { durationOf } from '../../../../src/cli/flag-values.ts'
 import { timeoutIn } from '../../../../src/commands/shared/execution/timeout.ts'
 import { parseSettings } from '../../../../src/controller/setup/settings.ts'
 import { lineOf } from '../../../support/cli/line.ts'
-
-const HOUR = 3_600_000
+import { HOUR } from '../../../support/time.ts'
 
 const settingsWith = (env: Record<string, string>) =>
   parseSettings({ SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: 'a', ...env }, []).settings

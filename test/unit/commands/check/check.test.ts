@@ -2,11 +2,11 @@
 import { expect } from '@jest/globals'
 import { planCRD } from '../../../../src/api/plan/crd.ts'
 import { checkText } from '../../../../src/commands/check/text.ts'
+import { check, found } from '../../../support/check/kit.ts'
 import { agentPlan, NEW, serverPlan } from '../../../support/controller/harness.ts'
 import { story } from '../../../support/controller/story.ts'
-import { check, found } from '../../../support/check/kit.ts'
+import { MINUTE } from '../../../support/time.ts'
 
-const MINUTE = 60_000
 const healthy = [{ name: 'web', replicas: 3, maxUnavailable: 1 }]
 
 story(

@@ -2,11 +2,12 @@
 import { expect } from '@jest/globals'
 import type { DroverError } from '../../../../src/base/errors.ts'
 import type { Request, Response } from '../../../../src/base/process.ts'
-import { createClient } from '../../../../src/kube/client/client.ts'
 import { type LogQuery, nodeLogs } from '../../../../src/commands/logs/node-logs.ts'
+import { createClient } from '../../../../src/kube/client/client.ts'
 import { NEW } from '../../../support/controller/harness.ts'
-import { agents, HOUR, MINUTE, type Story, story } from '../../../support/controller/story.ts'
+import { agents, type Story, story } from '../../../support/controller/story.ts'
 import { AUTO } from '../../../support/controller/supervision-kit.ts'
+import { HOUR, MINUTE } from '../../../support/time.ts'
 
 const ONE = { cluster: { servers: 1, agents: 1 } }
 const script = (text: string) => ({ image: 'busybox', command: ['sh', '-c', text] })

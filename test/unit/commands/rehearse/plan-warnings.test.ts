@@ -7,10 +7,9 @@ import { createClient } from '../../../../src/kube/client/client.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
 import { listen } from '../../../../src/sandbox/listen.ts'
 import { standardCluster } from '../../../../src/sandbox/standard-cluster.ts'
-import { plan } from '../../../support/validate/kit.ts'
 import { folderWith } from '../../../support/cli/folder.ts'
-
-const PLANS = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans'
+import { PLANS } from '../../../support/names.ts'
+import { plan } from '../../../support/validate/kit.ts'
 
 test('rehearse warns about Plans from the cluster and from files, on standard error', async () => {
   const folder = folderWith({

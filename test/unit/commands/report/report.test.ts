@@ -1,20 +1,15 @@
 /** Reports and holds of rollouts that the controller has run. */
 import { expect } from '@jest/globals'
-import { createClient } from '../../../../src/kube/client/client.ts'
-import { readHoldSources } from '../../../../src/commands/shared/actions/holds.ts'
-import { reportOf } from '../../../../src/commands/report/report.ts'
 import { reportMarkdown } from '../../../../src/commands/report/markdown.ts'
+import { reportOf } from '../../../../src/commands/report/report.ts'
+import { readHoldSources } from '../../../../src/commands/shared/actions/holds.ts'
+import { createClient } from '../../../../src/kube/client/client.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
-import {
-  agents,
-  MINUTE,
-  NEW,
-  OLD,
-  PLANS,
-  type Story,
-  story,
-} from '../../../support/controller/story.ts'
+import { agents, NEW, OLD, type Story, story } from '../../../support/controller/story.ts'
 import { documentedKeys, keysOf } from '../../../support/docs/json-keys.ts'
+import { PLANS } from '../../../support/names.ts'
+import { rolloutPolicy } from '../../../support/policy.ts'
+import { MINUTE } from '../../../support/time.ts'
 
 async function report(s: Story, plans: readonly string[] = []) {
   const client = createClient(s.sandbox.process('cli', 'admin'))
@@ -86,12 +81,7 @@ story('a failure and all kinds of holds are reported, and stay text', {}, async 
   await s.apply(agents({ version: 'v1', upgrade }))
   await s.until('it fails', () => s.condition('agents', 'Stalled').startsWith('True'))
   s.crash()
-  await s.apply({
-    apiVersion: 'drover.io/v1alpha1',
-    kind: 'RolloutPolicy',
-    metadata: { name: 'default', namespace: 'system-upgrade' },
-    spec: { paused: true },
-  })
+  await s.apply(rolloutPolicy({ paused: true }))
   await s.annotatePlan('agents', { 'drover.io/abort': s.hash().slice(0, 8) })
   const annotations = { 'drover.io/hold': '`@all`\n# [x](y)\u001b' }
   await s.patch('/api/v1/namespaces/system-upgrade', { metadata: { annotations } })

@@ -32,7 +32,6 @@ export const OLDER = 'v1.33.2+rke2r1'
 export const NEWER = 'v1.33.5+rke2r1'
 export const STARTED_AT = '2026-03-02T10:00:00Z'
 export const START = Date.parse(STARTED_AT)
-export const HOUR = 3_600_000
 export const REQUEST = { 'drover.io/rollback': `${NEW}>${OLD}` }
 export const ON_CHANNEL = { version: '', channel: 'https://channels.example/stable' }
 

@@ -3,10 +3,10 @@ import { expect, test } from '@jest/globals'
 import type { RolloutRecord } from '../../../../src/api/state/history.ts'
 import type { RollbackWish } from '../../../../src/commands/rollback/propose.ts'
 import { NEW, OLD } from '../../../support/rollout/build.ts'
+import { HOUR } from '../../../support/time.ts'
 import {
   agent,
   type ClusterFacts,
-  HOUR,
   inventoryOf,
   NEWER,
   OLDER,

@@ -14,9 +14,9 @@ import {
   type SnapshotView,
 } from '../../../../src/rollout/public/state.ts'
 import { NEW, OLD } from '../../../support/rollout/build.ts'
+import { HOUR } from '../../../support/time.ts'
 import {
   agent,
-  HOUR,
   OLDER,
   planFor,
   release,

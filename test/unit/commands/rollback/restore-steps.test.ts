@@ -1,10 +1,11 @@
 /** The steps of a restore, as they are printed. */
 import { expect, test } from '@jest/globals'
+import type { Restore } from '../../../../src/commands/rollback/restore.ts'
 import { restoreSteps } from '../../../../src/commands/rollback/restore-steps.ts'
 import { restoreText } from '../../../../src/commands/rollback/restore-text.ts'
-import type { Restore } from '../../../../src/commands/rollback/restore.ts'
 import { NEW, OLD } from '../../../support/rollout/build.ts'
-import { HOUR, release, START, STARTED_AT } from './kit.ts'
+import { HOUR } from '../../../support/time.ts'
+import { release, START, STARTED_AT } from './kit.ts'
 
 const SCRIPT = `sh /var/lib/drover/restore.sh ${OLD}`
 

@@ -8,11 +8,11 @@ import {
 import { SNAPSHOTS_PATH } from '../../../../src/controller/public/reads.ts'
 import type { NodeView } from '../../../../src/rollout/public/state.ts'
 import { aFailed, NEW, OLD } from '../../../support/rollout/build.ts'
+import { HOUR } from '../../../support/time.ts'
 import { listingClient } from '../listing-client.ts'
 import {
   agent,
   type ClusterFacts,
-  HOUR,
   inventoryOf,
   planFor,
   proposalFor,

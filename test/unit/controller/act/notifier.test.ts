@@ -2,8 +2,8 @@
 import { afterEach, describe, expect, test } from '@jest/globals'
 import type http from 'node:http'
 import type { NotifyMessage } from '../../../../src/api/policy/notify.ts'
-import { createNotifier } from '../../../../src/controller/act/notifier.ts'
 import type { Outside } from '../../../../src/base/process.ts'
+import { createNotifier } from '../../../../src/controller/act/notifier.ts'
 import { ApiError } from '../../../../src/kube/client/api-error.ts'
 import type { Client } from '../../../../src/kube/client/client.ts'
 import type { EventDraft } from '../../../../src/kube/client/events.ts'
@@ -13,9 +13,8 @@ import type { Notification } from '../../../../src/rollout/reconcile/decision.ts
 import { virtualClock } from '../../../support/kube/clocks.ts'
 import { type Line, memoryLog, testProcess } from '../../../support/kube/process.ts'
 import { serve, until } from '../../../support/kube/servers.ts'
+import { MINUTE, SECOND } from '../../../support/time.ts'
 
-const SECOND = 1_000
-const MINUTE = 60 * SECOND
 const cleanups: (() => Promise<void> | void)[] = []
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup()

@@ -4,9 +4,9 @@ import {
   type Permission,
   type Verb,
 } from '../../../../src/controller/setup/permissions.ts'
-import { type Access, OPTIONAL, permits } from '../../../support/controller/access.ts'
-import { etcdSnapshot, snapshotDefinition } from '../../../../src/sandbox/etcd-snapshots.ts'
 import { uninstall } from '../../../../src/controller/uninstall.ts'
+import { etcdSnapshot, snapshotDefinition } from '../../../../src/sandbox/etcd-snapshots.ts'
+import { type Access, OPTIONAL, permits } from '../../../support/controller/access.ts'
 import {
   agentPlan,
   CONTROLLER,
@@ -15,8 +15,9 @@ import {
   serverPlan,
   settingsFor,
 } from '../../../support/controller/harness.ts'
+import { rolloutPolicy } from '../../../support/policy.ts'
+import { MINUTE } from '../../../support/time.ts'
 
-const MINUTE = 60_000
 const STOP: Permission = {
   group: 'apps',
   resource: 'deployments/scale',
@@ -133,25 +134,22 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
       data: { 'run.sh': 'ZWNobwo=' },
     })
     await sandbox.run(() => false, 1000)
-    await world.apply({
-      apiVersion: 'drover.io/v1alpha1',
-      kind: 'RolloutPolicy',
-      metadata: { name: 'careful', namespace: 'system-upgrade' },
-      spec: {
-        planNames: ['agent-plan'],
-        drain: { volumeDetachTimeout: '1m' },
-        workloads: 'Protect',
-        coordinate: { kured: true },
-      },
-    })
+    await world.apply(
+      rolloutPolicy(
+        {
+          planNames: ['agent-plan'],
+          drain: { volumeDetachTimeout: '1m' },
+          workloads: 'Protect',
+          coordinate: { kured: true },
+        },
+        'careful',
+      ),
+    )
     await world.apply(snapshotDefinition)
     await world.apply(etcdSnapshot('scheduled', new Date(sandbox.clock.wall()).toISOString()))
-    await world.apply({
-      apiVersion: 'drover.io/v1alpha1',
-      kind: 'RolloutPolicy',
-      metadata: { name: 'servers', namespace: 'system-upgrade' },
-      spec: { planNames: ['server-plan'], etcdSnapshot: { policy: 'Require' } },
-    })
+    await world.apply(
+      rolloutPolicy({ planNames: ['server-plan'], etcdSnapshot: { policy: 'Require' } }, 'servers'),
+    )
     const labels = { app: 'bare' }
     const containers = [{ name: 'main', image: 'registry.example/app:1' }]
     await world.apply({

@@ -2,9 +2,9 @@ import { expect, test } from '@jest/globals'
 import { createClient } from '../../../../src/kube/client/client.ts'
 import { createServerClock, parseHttpDate } from '../../../../src/kube/client/server-clock.ts'
 import { scriptedTransport, testProcess } from '../../../support/kube/process.ts'
+import { DAY } from '../../../support/time.ts'
 
 const START = Date.UTC(2026, 0, 1)
-const DAY = 86_400_000
 
 function setUp() {
   const time = { mono: 0, localAhead: 0 }

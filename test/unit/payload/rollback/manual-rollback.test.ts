@@ -9,6 +9,7 @@ import { readJournal } from '../../../../src/payload/journal/journal.ts'
 import {
   BINARY,
   carry,
+  installedFile,
   NEW,
   OLD,
   podInfo,
@@ -16,6 +17,7 @@ import {
   run,
   runAndKill,
   runStandby,
+  wasRestarted,
 } from '../../../support/payload/kit.ts'
 import { type Machine, type Program, program } from '../../../support/payload/machine.ts'
 
@@ -24,8 +26,6 @@ const BAD: Program = { version: MINOR, etcd: 'v3.6.4-k3s1', behaviour: 'bad flag
 const OLD_FILE = program({ version: OLD })
 const SNAPSHOTS = '/var/lib/rancher/rke2/server/db/snapshots'
 const QUICK = { stableMs: 1000, timeoutMs: 15_000, snapshot: false }
-const installed = (machine: Machine) => machine.inodeAt(BINARY)?.data
-const restarted = (machine: Machine) => machine.state.steps.includes('systemctl restart')
 const wayBack = (machine: Machine) => machine.inodeAt('/var/lib/drover/rollback.txt')?.data
 const resultOf = async (machine: Machine, command: 'upgrade' | 'prepare' = 'upgrade') =>
   (await run(machine, command, QUICK)).result.result
@@ -46,7 +46,7 @@ function rollBack(machine: Machine): void {
 const BEFORE: Readonly<Record<string, (retry?: string) => Promise<Machine>>> = {
   'the payload was killed without a verdict': async (retry) => {
     const machine = server(BAD, retry)
-    await runAndKill(machine, () => restarted(machine))
+    await runAndKill(machine, () => wasRestarted(machine))
     return machine
   },
   'the machine lost power right after the swap': async (retry) => {
@@ -82,7 +82,7 @@ describe.each(Object.entries(BEFORE))('a manual rollback after %s', (_, upgraded
       message: expect.stringContaining(`${MINOR} was rolled back manually to ${OLD}`),
     })
     expect(await resultOf(machine, 'prepare')).toBe('AlreadyTried')
-    expect([installed(machine), machine.service?.starts]).toEqual([OLD_FILE, starts])
+    expect([installedFile(machine), machine.service?.starts]).toEqual([OLD_FILE, starts])
   })
 
   test('is overruled only by a new value of drover.io/retry', async () => {
@@ -134,14 +134,14 @@ describe('an operator who acts before the verdict is not disturbed', () => {
 
   test('a service that was stopped is not started, and its binary is not changed', async () => {
     const machine = server(PATCH)
-    await runAndKill(machine, () => restarted(machine))
+    await runAndKill(machine, () => wasRestarted(machine))
     machine.stop()
 
     expect((await runStandby(machine)).at(-1)).toContain(
       'ManualIntervention: rke2-server.service was stopped',
     )
 
-    expect([installed(machine), machine.state.stopped]).toEqual([program(PATCH), true])
+    expect([installedFile(machine), machine.state.stopped]).toEqual([program(PATCH), true])
     rollBack(machine)
     podInfo(machine, 'uid-1', 2, '')
     expect(await resultOf(machine)).toBe('AlreadyTried')
@@ -149,13 +149,13 @@ describe('an operator who acts before the verdict is not disturbed', () => {
 
   test('also if it is stopped during the verification', async () => {
     const machine = server(PATCH)
-    machine.state.onTime = () => restarted(machine) && machine.stop()
+    machine.state.onTime = () => wasRestarted(machine) && machine.stop()
 
     expect(await run(machine)).toMatchObject({
       code: 33,
       result: { result: 'ManualIntervention', final: true },
     })
-    expect([installed(machine), machine.state.stopped]).toEqual([program(PATCH), true])
+    expect([installedFile(machine), machine.state.stopped]).toEqual([program(PATCH), true])
   })
 
   test('the old release that runs again is not taken for the new one', async () => {
@@ -163,12 +163,12 @@ describe('an operator who acts before the verdict is not disturbed', () => {
     machine.state.onTime = () => machine.service?.starts === 2 && rollBack(machine)
 
     expect(await resultOf(machine)).toBe('ManualIntervention')
-    expect([installed(machine), machine.service?.starts]).toEqual([OLD_FILE, 3])
+    expect([installedFile(machine), machine.service?.starts]).toEqual([OLD_FILE, 3])
   })
 
   test('also if the stop takes a while', async () => {
     const machine = server(PATCH)
-    await runAndKill(machine, () => restarted(machine))
+    await runAndKill(machine, () => wasRestarted(machine))
     machine.state.programs.set('systemctl show --property=ActiveState', {
       code: 0,
       stdout: 'ActiveState=deactivating\nRestart=always\nJob=7\n',
@@ -177,13 +177,13 @@ describe('an operator who acts before the verdict is not disturbed', () => {
     machine.state.onTime = () => machine.state.programs.clear()
 
     expect((await runStandby(machine)).at(-1)).toContain('ManualIntervention')
-    expect(restarted(machine)).toBe(false)
+    expect(wasRestarted(machine)).toBe(false)
   })
 
   test('a shutdown is no verdict: the next pod verifies the release after the reboot', async () => {
     const machine = server({ version: NEW })
     machine.state.programs.set('systemctl is-system-running', { code: 1, stdout: 'stopping\n' })
-    machine.state.onTime = () => restarted(machine) && machine.stop()
+    machine.state.onTime = () => wasRestarted(machine) && machine.stop()
     expect((await run(machine)).result).toMatchObject({
       result: 'Failed',
       final: false,
@@ -223,7 +223,7 @@ describe('the way back', () => {
 
     await expect(run(machine, 'upgrade', QUICK)).rejects.toThrow()
 
-    expect(installed(machine)).toBe(OLD_FILE)
+    expect(installedFile(machine)).toBe(OLD_FILE)
     expect(wayBack(machine)).toContain(` restore ${SNAPSHOTS}/drover-0a1b2c3d-server-1\n`)
     expect(wayBack(machine)).toContain('all changes to the cluster since 2023-11-14T22:14:32Z.')
   })
@@ -231,7 +231,7 @@ describe('the way back', () => {
   test('never names a snapshot that the new release took', async () => {
     const machine = server()
     machine.file(`${SNAPSHOTS}/before`, '')
-    machine.state.onTime = () => restarted(machine) && machine.file(`${SNAPSHOTS}/scheduled`, '')
+    machine.state.onTime = () => wasRestarted(machine) && machine.file(`${SNAPSHOTS}/scheduled`, '')
 
     expect(await resultOf(machine)).toBe('DatastoreTouched')
     expect(readJournal(machine.host.machine)?.wayBack).toContain(`${SNAPSHOTS}/before &&`)
@@ -240,7 +240,7 @@ describe('the way back', () => {
   test('names the same snapshot after another pod has continued the upgrade', async () => {
     const machine = server()
     machine.file(`${SNAPSHOTS}/before`, '')
-    await runAndKill(machine, () => restarted(machine))
+    await runAndKill(machine, () => wasRestarted(machine))
     machine.advance(5000)
     machine.file(`${SNAPSHOTS}/scheduled`, '')
 

@@ -1,29 +1,29 @@
 /** The payload is killed and no other pod follows, as on a server whose API server is down. */
 import { describe, expect, test } from '@jest/globals'
 import { payloadOptions } from '../../../../src/commands/payload/run.ts'
-import { lineOf } from '../../../support/cli/line.ts'
-import type { Host } from '../../../../src/payload/machine/host.ts'
 import { readJournal } from '../../../../src/payload/journal/journal.ts'
+import type { Host } from '../../../../src/payload/machine/host.ts'
 import { DEFAULTS } from '../../../../src/payload/options.ts'
+import { lineOf } from '../../../support/cli/line.ts'
 import {
   BINARY,
   carry,
+  installedFile,
   NEW,
   OLD,
   podInfo,
   rke2Machine,
   run,
   runAndKill,
+  runningFile,
   runStandby,
+  wasRestarted,
 } from '../../../support/payload/kit.ts'
 import { imagesOf, type Machine, type Program, program } from '../../../support/payload/machine.ts'
 
 const MINOR = 'v1.34.1+rke2r1'
 const OLD_FILE = program({ version: OLD })
-const installed = (machine: Machine) => machine.inodeAt(BINARY)?.data
-const running = (machine: Machine) => machine.procs.get(machine.service?.pid ?? 0)?.inode?.data
 const journal = (machine: Machine) => readJournal(machine.host.machine)
-const restarted = (machine: Machine) => machine.state.steps.includes('systemctl restart')
 /** Short waits, because these tests run once for each step. */
 const QUICK = { stableMs: 1000, timeoutMs: 15_000 }
 
@@ -63,7 +63,7 @@ describe('whichever step the payload is killed at after the swap', () => {
     async (step) => {
       const { machine, hadVerdict } = await killedAt(BAD, step)
 
-      expect([installed(machine), running(machine)]).toEqual([OLD_FILE, OLD_FILE])
+      expect([installedFile(machine), runningFile(machine)]).toEqual([OLD_FILE, OLD_FILE])
       expect(machine.answering('kube-apiserver')).toContain(
         imagesOf({ version: OLD })['kube-apiserver'],
       )
@@ -85,8 +85,8 @@ describe('whichever step the payload is killed at after the swap', () => {
     async (step) => {
       const { machine, next } = await killedAt(GOOD, step)
 
-      expect(installed(machine)).toBe(running(machine))
-      const done = running(machine) === next
+      expect(installedFile(machine)).toBe(runningFile(machine))
+      const done = runningFile(machine) === next
       expect(journal(machine)?.phase).toBe(done ? 'done' : 'replace')
       expect((await run(machine, 'upgrade', QUICK)).result.result).toBe(
         done ? 'AlreadyThere' : 'Upgraded',
@@ -99,13 +99,13 @@ describe('whichever step the payload is killed at after the swap', () => {
 test('a new minor version that has reached the datastore stays, and the way back is recorded', async () => {
   const { machine, next } = server({ version: MINOR, etcd: 'v3.6.4-k3s1', behaviour: 'bad flag' })
   machine.file('/var/lib/rancher/rke2/server/db/snapshots/drover-1', '')
-  await runAndKill(machine, () => restarted(machine), { snapshot: false })
+  await runAndKill(machine, () => wasRestarted(machine), { snapshot: false })
 
   expect((await runStandby(machine)).at(-1)).toMatch(
     /^DatastoreTouched: .*unknown flag: --old-flag/,
   )
 
-  expect(installed(machine)).toBe(next)
+  expect(installedFile(machine)).toBe(next)
   expect(journal(machine)).toMatchObject({
     phase: 'failed',
     wayBack: expect.stringContaining('snapshots/drover-1 '),
@@ -115,12 +115,12 @@ test('a new minor version that has reached the datastore stays, and the way back
 test('it takes over from a payload that was stopped, for example by the deadline of its Job', async () => {
   const { machine } = server(BAD)
   const stop = new AbortController()
-  machine.state.onTime = () => restarted(machine) && stop.abort()
+  machine.state.onTime = () => wasRestarted(machine) && stop.abort()
   expect((await run(machine, 'upgrade', {}, stop.signal)).result.result).toBe('Interrupted')
 
   await runStandby(machine)
 
-  expect(running(machine)).toBe(OLD_FILE)
+  expect(runningFile(machine)).toBe(OLD_FILE)
 })
 
 test('it undoes the swap if systemd never accepts the restart', async () => {
@@ -134,23 +134,23 @@ test('it undoes the swap if systemd never accepts the restart', async () => {
 
   await expect(runStandby(machine)).rejects.toThrow('Connection timed out')
 
-  expect(installed(machine)).toBe(OLD_FILE)
+  expect(installedFile(machine)).toBe(OLD_FILE)
   machine.state.programs.clear()
   expect((await run(machine)).result.result).toBe('Upgraded')
 })
 
 test('a rollback whose restart systemd never accepts is finished by the next pod', async () => {
   const { machine, next } = server({ version: NEW, behaviour: 'hang' })
-  await runAndKill(machine, () => running(machine) === next, QUICK)
+  await runAndKill(machine, () => runningFile(machine) === next, QUICK)
   machine.state.programs.set('systemctl restart', { code: 1, stdout: '', stderr: 'timed out' })
 
   await expect(runStandby(machine)).rejects.toThrow('timed out')
-  expect([installed(machine), running(machine)]).toEqual([OLD_FILE, next])
+  expect([installedFile(machine), runningFile(machine)]).toEqual([OLD_FILE, next])
   expect(journal(machine)?.phase).toBe('roll-back')
 
   machine.state.programs.clear()
   expect((await run(machine, 'upgrade', QUICK)).result.result).toBe('RolledBack')
-  expect(running(machine)).toBe(OLD_FILE)
+  expect(runningFile(machine)).toBe(OLD_FILE)
 })
 
 test.each([GOOD, BAD])('after a verdict it changes nothing: %j', async (about) => {
@@ -165,7 +165,7 @@ test.each([GOOD, BAD])('after a verdict it changes nothing: %j', async (about) =
 
 test('it rolls back although the disk is full and its first tries for the lock fail', async () => {
   const { machine } = server({ version: NEW, behaviour: 'crash' })
-  await runAndKill(machine, () => restarted(machine))
+  await runAndKill(machine, () => wasRestarted(machine))
   machine.advance(1000)
   const { host } = machine
   let tries = 0
@@ -178,12 +178,12 @@ test('it rolls back although the disk is full and its first tries for the lock f
 
   await runStandby({ ...machine, host: { ...host, lock, machine: { ...host.machine, write } } })
 
-  expect(running(machine)).toBe(OLD_FILE)
+  expect(runningFile(machine)).toBe(OLD_FILE)
 })
 
 test('it waits while the payload has the lock', async () => {
   const { machine } = server(BAD)
-  await runAndKill(machine, () => restarted(machine))
+  await runAndKill(machine, () => wasRestarted(machine))
   machine.state.lockedBy = 'the payload'
 
   await expect(runStandby(machine)).rejects.toThrow('another upgrade is in progress')

@@ -10,13 +10,13 @@ import {
   run,
   runAndKill,
   runStandby,
+  wasRestarted,
 } from '../../../support/payload/kit.ts'
 import { type Machine, program } from '../../../support/payload/machine.ts'
-import { type NodeAnswer, NO_NETWORK, serveOwnNode } from '../../../support/payload/own-node.ts'
+import { NO_NETWORK, type NodeAnswer, serveOwnNode } from '../../../support/payload/own-node.ts'
 import { B, k3sMachine, OLD as K3S_OLD } from '../k3s-machine.ts'
 
 const now = (machine: Machine): number => machine.host.clock.mono()
-const wasRestarted = (machine: Machine) => machine.state.steps.includes('systemctl restart')
 
 function agent(withNew: (machine: Machine) => NodeAnswer, withOld: NodeAnswer = 'True'): Machine {
   const machine = rke2Machine()

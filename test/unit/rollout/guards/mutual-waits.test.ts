@@ -5,7 +5,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { PlanState } from '../../../../src/api/state/memory.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import type { NodeView, ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import type { ClusterState, NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { candidateOrder } from '../../../../src/suc/order.ts'
 import {
   aBlocked,
@@ -31,8 +31,7 @@ import {
   remembering,
   settings,
 } from '../../../support/rollout/build.ts'
-
-const HOUR = 3_600_000
+import { HOUR } from '../../../support/time.ts'
 
 /** Carries out what is written, one pass an hour, until nodes are claimed. Returns their names. */
 function claimed(world: ClusterState): readonly string[] {

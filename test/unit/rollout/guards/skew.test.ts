@@ -8,10 +8,10 @@ import {
   warnAboutOfflineNodes,
 } from '../../../../src/rollout/guards/skew.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
+import { allBlockers } from '../../../../src/rollout/recheck.ts'
+import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type { Rollout } from '../../../../src/rollout/reconcile/rollout.ts'
-import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
-import { allBlockers } from '../../../../src/rollout/recheck.ts'
 import {
   actions,
   aNode,
@@ -22,8 +22,8 @@ import {
   NOW,
   remembering,
 } from '../../../support/rollout/build.ts'
+import { DAY } from '../../../support/time.ts'
 
-const DAY = 86_400_000
 const release = (minor: number): string => `v1.${minor}.5+rke2r1`
 const server = (name: string, minor: number, more: Partial<NodeView> = {}) =>
   aServer(name, { kubeletVersion: release(minor), etcd: false, ...more })

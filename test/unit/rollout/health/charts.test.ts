@@ -1,7 +1,8 @@
 import { describe, expect, test } from '@jest/globals'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { aNode, aPlan, aRecord, aServer, aWork, NOW, OLD } from '../../../support/rollout/build.ts'
-import { componentsOf, done, fault, MINUTE, play, WATCH } from './play.ts'
+import { MINUTE } from '../../../support/time.ts'
+import { componentsOf, done, fault, play, WATCH } from './play.ts'
 
 const STOP = { health: { onDegraded: 'Stop' } }
 const chart = () => [fault({ kind: 'Job', name: 'helm-install-rke2-canal', origin: 'Release' })]

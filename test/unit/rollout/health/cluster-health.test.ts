@@ -2,18 +2,8 @@ import { describe, expect, test } from '@jest/globals'
 import { formatTime } from '../../../../src/base/clock.ts'
 import { isIgnored, nodeNameOf, shortened } from '../../../../src/rollout/health/ids.ts'
 import { aNode, aServer, hashOf, NEW, NOW, OLD } from '../../../support/rollout/build.ts'
-import {
-  away,
-  componentsOf,
-  done,
-  fault,
-  MINUTE,
-  off,
-  play,
-  type Script,
-  view,
-  WATCH,
-} from './play.ts'
+import { MINUTE } from '../../../support/time.ts'
+import { away, componentsOf, done, fault, off, play, type Script, view, WATCH } from './play.ts'
 
 const at = (minute: number) => formatTime(NOW.wall + minute * MINUTE)
 const DOWN = 'Deployment/dns Down Unavailable'

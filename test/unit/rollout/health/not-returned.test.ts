@@ -1,7 +1,8 @@
 import { expect, test } from '@jest/globals'
 import type { WorkloadFault } from '../../../../src/rollout/health/not-returned.ts'
 import { NOW } from '../../../support/rollout/build.ts'
-import { away, done, fault, MINUTE, play, type Script } from './play.ts'
+import { MINUTE } from '../../../support/time.ts'
+import { away, done, fault, play, type Script } from './play.ts'
 
 const SOAK = { release: { soak: '5m' } }
 const web = (more: Partial<WorkloadFault> = {}) =>

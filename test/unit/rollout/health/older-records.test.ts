@@ -6,7 +6,8 @@ import type { Unread } from '../../../../src/rollout/reconcile/add-ons.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type { Rollout } from '../../../../src/rollout/reconcile/rollout.ts'
 import { aServer, aWorld, NOW, staticPodsOf } from '../../../support/rollout/build.ts'
-import { componentsOf, done, fault, MINUTE, off, type Script, WATCH } from './play.ts'
+import { MINUTE } from '../../../support/time.ts'
+import { componentsOf, done, fault, off, type Script, WATCH } from './play.ts'
 
 const TYPHA = fault({ namespace: 'calico-system', name: 'typha', origin: 'Release' })
 const EXCUSED = ['Deployment/calico-system/typha AlreadyDown']

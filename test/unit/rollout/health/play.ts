@@ -18,8 +18,8 @@ import {
   OLD,
   pulledAndTried,
 } from '../../../support/rollout/build.ts'
+import { MINUTE } from '../../../support/time.ts'
 
-export const MINUTE = 60_000
 export const view = aPlan('p')
 export const done = (name: string, more: Partial<NodeView> = {}, build = aNode): NodeView =>
   build(name, {

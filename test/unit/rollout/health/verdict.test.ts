@@ -1,7 +1,8 @@
 import { expect, test } from '@jest/globals'
 import type { Unread } from '../../../../src/rollout/reconcile/add-ons.ts'
 import { aNode, NOW } from '../../../support/rollout/build.ts'
-import { away, componentsOf, done, fault, MINUTE, off, play, WATCH } from './play.ts'
+import { MINUTE } from '../../../support/time.ts'
+import { away, componentsOf, done, fault, off, play, WATCH } from './play.ts'
 
 const STOP = { health: { onDegraded: 'Stop' } }
 const DEGRADED = { ...WATCH, baseline: {}, state: 'Degraded', problems: ['Deployment/dns'] }

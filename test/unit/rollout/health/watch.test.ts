@@ -13,7 +13,8 @@ import {
   NOW,
   OLD,
 } from '../../../support/rollout/build.ts'
-import { away, done, fault, MINUTE, off, play, type Script, view, WATCH } from './play.ts'
+import { MINUTE } from '../../../support/time.ts'
+import { away, done, fault, off, play, type Script, view, WATCH } from './play.ts'
 
 test.each([
   ['with its claim', aNode('b', { record: aRecord('b', { work: aWork(view) }) })],

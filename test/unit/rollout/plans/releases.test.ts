@@ -16,8 +16,8 @@ import {
   NOW,
   planHolds,
 } from '../../../support/rollout/build.ts'
+import { HOUR } from '../../../support/time.ts'
 
-const HOUR = 3_600_000
 const BASE = 'https://c.example/channels'
 const url = `${BASE}/stable`
 const [SERVERS, AGENTS] = ['system-upgrade/servers', 'system-upgrade/agents']

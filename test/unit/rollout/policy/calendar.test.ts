@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { opening, readCalendar } from '../../../../src/rollout/policy/calendar.ts'
+import { HOUR } from '../../../support/time.ts'
 
-const HOUR = 3_600_000
 const at = (text: string): number => Date.parse(text)
 const iso = (ms: number | undefined): string | undefined =>
   ms === undefined ? undefined : new Date(ms).toISOString()

@@ -5,15 +5,15 @@
 import { describe, expect, test } from '@jest/globals'
 import type { NodeRecord } from '../../../../src/api/state/record.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
-import { questionKey, type GateSeen } from '../../../../src/rollout/reconcile/questions.ts'
 import type {
+  ClusterState,
   Fresh,
   JobView,
   Moment,
   NodeView,
-  ClusterState,
 } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
+import { type GateSeen, questionKey } from '../../../../src/rollout/reconcile/questions.ts'
 import {
   actions,
   aFailure,
@@ -35,9 +35,9 @@ import {
   pulledAndTried,
   remembering,
 } from '../../../support/rollout/build.ts'
+import { MINUTE } from '../../../support/time.ts'
 
 const PLAN = 'system-upgrade/p'
-const MINUTE = 60_000
 
 const gate = (at: readonly string[], more: object = {}) => ({ name: 'g', at, object, ...more })
 

@@ -3,22 +3,22 @@
  * recorded, and which nodes are held.
  */
 import { describe, expect, test } from '@jest/globals'
-import { fc } from '../../../support/fast-check.ts'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
 import type { TimeWindowSpec } from '../../../../src/api/plan/plan.ts'
+import type { PlanState } from '../../../../src/api/state/memory.ts'
+import { lastOccurrence, nextOccurrence, parseCron } from '../../../../src/kube/objects/cron.ts'
+import { instantOf, loadZone, localDay, plusDays } from '../../../../src/kube/objects/zone.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { type Calendar, opening, readCalendar } from '../../../../src/rollout/policy/calendar.ts'
-import { fitsNoWindow } from '../../../../src/rollout/policy/openings.ts'
-import { lastOccurrence, nextOccurrence, parseCron } from '../../../../src/kube/objects/cron.ts'
 import {
+  firstLongEnoughOpening,
+  fitsNoWindow,
   openingFrom,
   openingsOf,
-  firstLongEnoughOpening,
 } from '../../../../src/rollout/policy/openings.ts'
 import { faultsOf } from '../../../../src/rollout/policy/rules.ts'
+import type { ClusterState, NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { isInside, overnightWarning, parseWindow } from '../../../../src/suc/window.ts'
-import type { NodeView, ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
-import { instantOf, loadZone, localDay, plusDays } from '../../../../src/kube/objects/zone.ts'
+import { fc } from '../../../support/fast-check.ts'
 import {
   actions,
   aNode,
@@ -36,10 +36,8 @@ import {
   remembering,
   settings,
 } from '../../../support/rollout/build.ts'
+import { DAY, HOUR, MINUTE } from '../../../support/time.ts'
 
-const MINUTE = 60_000
-const HOUR = 60 * MINUTE
-const DAY = 24 * HOUR
 const PLAN = 'system-upgrade/p'
 const at = (text: string): number => Date.parse(text)
 const iso = (ms: number | undefined): string | undefined =>

@@ -1,19 +1,19 @@
 import { describe, expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
 import { NOTIFY_EVENTS } from '../../../../src/api/policy/notify.ts'
 import type { PolicyView } from '../../../../src/api/policy/policy.ts'
+import type { PlanState } from '../../../../src/api/state/memory.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
 import type {
+  ClusterState,
   Moment,
   NodeView,
-  ClusterState,
 } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
 import {
-  answers,
   actions,
   aFailed,
   aNode,
+  answers,
   aPlan,
   aPolicy,
   aRecord,
@@ -25,9 +25,9 @@ import {
   NOW,
   OLD,
 } from '../../../support/rollout/build.ts'
+import { HOUR } from '../../../support/time.ts'
 
 const PLAN = 'system-upgrade/p'
-const HOUR = 3_600_000
 const HASH = hashOf(aPlan('p'))
 const SHORT = HASH.slice(0, 8)
 const WEBHOOK = { url: 'https://hooks.example.com/x' }

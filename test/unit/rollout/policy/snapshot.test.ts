@@ -7,18 +7,18 @@ import { listSnapshots } from '../../../../src/controller/gather/etcd-snapshots.
 import { ApiError } from '../../../../src/kube/client/api-error.ts'
 import type { Client } from '../../../../src/kube/client/client.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
-import type { SnapshotView } from '../../../../src/rollout/reconcile/questions.ts'
 import type {
+  ClusterState,
   Fresh,
   NodeView,
-  ClusterState,
 } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
+import type { SnapshotView } from '../../../../src/rollout/reconcile/questions.ts'
 import { etcdSnapshot } from '../../../../src/sandbox/etcd-snapshots.ts'
 import {
-  answers,
   actions,
   aNode,
+  answers,
   aPlan,
   aPolicy,
   aRecord,
@@ -30,9 +30,9 @@ import {
   NOW,
   remembering,
 } from '../../../support/rollout/build.ts'
+import { HOUR } from '../../../support/time.ts'
 
 const PLAN = 'system-upgrade/p'
-const HOUR = 3_600_000
 
 const policy = (etcdSnapshotSpec: object) => aPolicy({ etcdSnapshot: etcdSnapshotSpec })
 

@@ -1,16 +1,16 @@
 /** `versionPath.stepThroughMinors`, and the etcd versions in RKE2 and K3s. */
 import { describe, expect, test } from '@jest/globals'
+import { includesEtcd36, skippedEtcd } from '../../../../src/api/releases/etcd-version.ts'
+import { compareVersionTexts, parseVersion } from '../../../../src/api/releases/version.ts'
 import type { PlanState } from '../../../../src/api/state/memory.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
-import { includesEtcd36, skippedEtcd } from '../../../../src/api/releases/etcd-version.ts'
 import { channelOf } from '../../../../src/rollout/plans/ask-channel.ts'
-import { compareVersionTexts, parseVersion } from '../../../../src/api/releases/version.ts'
-import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
+import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
 import {
-  answers,
   actions,
   aNode,
+  answers,
   aPlan,
   aPolicy,
   aServer,
@@ -19,6 +19,7 @@ import {
   NOW,
   planHolds,
 } from '../../../support/rollout/build.ts'
+import { DAY } from '../../../support/time.ts'
 
 const RKE2 = 'https://update.rke2.io/v1-release/channels'
 const SERVERS = 'system-upgrade/server-plan'
@@ -420,7 +421,6 @@ describe('etcd 3.6', () => {
   })
 
   test('holds a single member only if another node shows that it has replaced one', () => {
-    const DAY = 24 * 3_600_000
     const worker = (createdAt: number) =>
       aNode('a1', { kubeletVersion: 'v1.33.5+rke2r1', labels: { role: 'agent' }, createdAt })
     const only = server('s1', 'v1.33.5+rke2r1', { createdAt: 10 * DAY })

@@ -1,10 +1,9 @@
 import { expect, test } from '@jest/globals'
 import type { Moment } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import type { Reconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
-import { isReached, correctedStamp } from '../../../../src/rollout/reconcile/stamps.ts'
+import { correctedStamp, isReached } from '../../../../src/rollout/reconcile/stamps.ts'
+import { DAY, HOUR } from '../../../support/time.ts'
 
-const HOUR = 3_600_000
-const DAY = 24 * HOUR
 const T = Date.UTC(2026, 0, 10)
 
 /** The leader first read the stamp at `first`, and it is `now` an hour later. */

@@ -13,8 +13,7 @@ import {
   pulledAndTried,
   settings,
 } from '../../../support/rollout/build.ts'
-
-const HOUR = 3_600_000
+import { HOUR } from '../../../support/time.ts'
 
 /** The Plan's condition Stalled when the world has been the same for so long. */
 function stalled(world: ClusterState, hours: number, plan = 'p'): string {

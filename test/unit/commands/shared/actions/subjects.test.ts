@@ -1,14 +1,10 @@
 /** What `retry` and `approve --wave` find out about a Plan that the controller works on. */
 import { expect } from '@jest/globals'
-import { agents, blocked, MINUTE, type Story, story } from '../../../../support/controller/story.ts'
+import { agents, blocked, type Story, story } from '../../../../support/controller/story.ts'
 import { planAction } from '../../../../support/operations/plan-action.ts'
+import { rolloutPolicy } from '../../../../support/policy.ts'
+import { MINUTE } from '../../../../support/time.ts'
 
-const policy = (spec: object) => ({
-  apiVersion: 'drover.io/v1alpha1',
-  kind: 'RolloutPolicy',
-  metadata: { name: 'default', namespace: 'system-upgrade' },
-  spec,
-})
 const retry = async (s: Story) => (await planAction(s, 'retry', 'agents')).outcome
 
 /** A pause hides other blockers from the status. */
@@ -30,7 +26,7 @@ story('retry writes for a failed node, but not while it is being upgraded', {}, 
 
 story('retry writes for a quarantined node', { cluster: blocked }, async (s) => {
   await s.begin()
-  await s.apply(policy({ drain: { timeout: '2m', onTimeout: 'Quarantine' } }))
+  await s.apply(rolloutPolicy({ drain: { timeout: '2m', onTimeout: 'Quarantine' } }))
   await s.apply(agents({ drain: { force: true } }))
   await s.until('a drain times out', () =>
     ['agent-1', 'agent-2', 'agent-3'].some((node) => 'blocked' in s.record(node)),
@@ -43,7 +39,7 @@ story('retry writes for a failed gate', {}, async (s) => {
   const expected = [{ path: '.metadata.labels.open', operator: 'eq', value: 'yes' }]
   const object = { apiVersion: 'v1', kind: 'Namespace', name: 'default', expect: expected }
   const gate = { name: 'open', at: ['PlanStart'], object, timeout: '2m', onTimeout: 'Fail' }
-  await s.apply(policy({ gates: [gate] }))
+  await s.apply(rolloutPolicy({ gates: [gate] }))
   await s.apply(agents())
   await s.until('the gate fails', () => s.condition('agents', 'Complete').includes('GateFailed'))
   await expectRetryWhilePaused(s)
@@ -65,7 +61,7 @@ story('approve warns of a wave that the Plan does not have', {}, async (s) => {
     expect((await approve('canery')).change.warning).toContain('Its waves are: canary')
   }
   s.crash()
-  await s.apply(policy({ waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }))
+  await s.apply(rolloutPolicy({ waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }))
   await expectOnlyCanary()
   await s.begin('drover-2')
   await s.wait(MINUTE)

@@ -6,8 +6,8 @@ import type {
 } from '../../../../../src/commands/shared/rehearsal/decision-loop.ts'
 import { scheduleOf } from '../../../../../src/commands/shared/view/estimate.ts'
 import type { Notice } from '../../../../../src/commands/shared/view/view.ts'
+import { MINUTE } from '../../../../support/time.ts'
 
-const MINUTE = 60_000
 const from = Date.parse('2026-12-17T01:00:00Z')
 const plan = 'system-upgrade/agents'
 const going: Notice = { text: '1 of 3 nodes upgraded, 1 in progress' }

@@ -1,13 +1,12 @@
 /** What follows a cluster for `drover status --watch` and `drover view`. */
 import { expect, test } from '@jest/globals'
 import { planCRD } from '../../../../../src/api/plan/crd.ts'
+import { follow } from '../../../../../src/commands/shared/view/follow.ts'
 import { createClient } from '../../../../../src/kube/client/client.ts'
 import { createSandbox } from '../../../../../src/sandbox/cluster.ts'
 import { apply } from '../../../../../src/sandbox/standard-cluster.ts'
-import { follow } from '../../../../../src/commands/shared/view/follow.ts'
 import { settingsFor } from '../../../../support/controller/harness.ts'
-
-const MINUTE = 60_000
+import { MINUTE } from '../../../../support/time.ts'
 
 test('a cluster in which nothing happens is not silent, and one that does not answer is', async () => {
   const sandbox = createSandbox()

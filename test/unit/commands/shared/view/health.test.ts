@@ -19,8 +19,8 @@ import {
   remembering,
   settings,
 } from '../../../../support/rollout/build.ts'
+import { MINUTE } from '../../../../support/time.ts'
 
-const MINUTE = 60_000
 const ago = (minutes: number): number => NOW.wall - minutes * MINUTE
 const plan = aPlan('p')
 

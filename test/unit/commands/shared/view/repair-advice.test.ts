@@ -4,8 +4,8 @@ import { formatTime } from '../../../../../src/base/clock.ts'
 import { viewOf } from '../../../../../src/commands/shared/view/build-view.ts'
 import { machineCommands } from '../../../../../src/commands/shared/view/repair-advice.ts'
 import { aPlan, aRecord, aServer, aWork, NOW, settings } from '../../../../support/rollout/build.ts'
+import { MINUTE } from '../../../../support/time.ts'
 
-const MINUTE = 60_000
 const INSTRUCTIONS = 'cat /var/lib/drover/rollback.txt'
 const at = formatTime(NOW.wall)
 
