@@ -2,11 +2,6 @@
 # ../survivors.ts explains the kinds.
 
 - file: src/rollout/guards/failures.ts
-  name: "drainTimeoutOf: never true: work?.plan === rollout.key"
-  kind: gap
-  reason: No unit test has a record of a drain timeout on a node that the Plan has claimed again.
-
-- file: src/rollout/guards/failures.ts
   name: "isNodeRetryRequested: always true: retry !== undefined"
   kind: gap
   reason: No unit test removes a node's retry annotation after it has been used.
