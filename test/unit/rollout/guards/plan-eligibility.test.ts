@@ -1,5 +1,10 @@
 /** What holds a whole Plan. */
 import { expect, test } from '@jest/globals'
+import { requestedStartGuards } from '../../../../src/rollout/guards/all-guards.ts'
+import {
+  requireNotAborted,
+  requireUsablePolicy,
+} from '../../../../src/rollout/guards/plan-eligibility.ts'
 import { allBlockers } from '../../../../src/rollout/recheck.ts'
 import {
   aNode,
@@ -82,4 +87,13 @@ test('a drain timeout that cannot be read holds it, unless the policy sets one',
   const timeout = 'soon' as never
   expect(held({ drain: { timeout } })).toEqual(['PlanInvalid'])
   expect(held({ drain: { timeout } }, {}, { drain: { timeout: '5m' } })).toEqual([])
+})
+
+test.each([
+  ['the abort of another version', requireNotAborted, { isTarget: false }],
+  ['a policy that the user may not read', requireUsablePolicy, { canReadPolicies: false }],
+])('a requested start is not said to be blocked by %s', (_what, guard, difference) => {
+  const usual = { isTarget: true, canReadPolicies: true }
+  expect(requestedStartGuards(usual)).toContain(guard)
+  expect(requestedStartGuards({ ...usual, ...difference })).not.toContain(guard)
 })
