@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals'
 import { BINARY, carry, NEW, OLD, podInfo, rke2Machine, run } from '../../../support/payload/kit.ts'
-import { Crash, type Machine, program } from '../../../support/payload/machine.ts'
+import { Crash, createMachine, type Machine, program } from '../../../support/payload/machine.ts'
 import { serveEtcd } from '../etcd/etcd.ts'
 import { k3sMachine } from '../k3s-machine.ts'
 
@@ -48,6 +48,12 @@ test('whichever step the pod dies at, the service restarts exactly once', async 
       1,
     ])
   }
+})
+
+test('a container without privileges is refused before it writes anything', async () => {
+  const machine = createMachine()
+  expect((await restart(machine)).result).toBe('NoPrivilege')
+  expect(machine.state.steps).toEqual([])
 })
 
 test('the old process does not count, although it is healthy', async () => {
