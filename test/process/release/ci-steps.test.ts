@@ -53,8 +53,10 @@ test('a step is charged its own CPU time, not that of a step beside it', () => {
   const idle = 'tail --pid=$! -f /dev/null'
   const { stdout } = runScript('a b', `step a ${busy} & step b ${idle}`, [], {})
 
-  expect(stdout).toMatch(/^a +\d+ s +1 CPU s +1 ok\nb +\d+ s +0 CPU s +1 ok$/m)
-  expect(stdout).toContain('The steps took 1 CPU s.')
+  // The system time of the busy step depends on the machine.
+  expect(stdout).toMatch(
+    /^a +\d+ s +([1-9]\d*) CPU s +1 ok\nb +\d+ s +0 CPU s +1 ok\nThe steps took \1 CPU s\.$/m,
+  )
 })
 
 describe('choosing steps', () => {

@@ -77,7 +77,7 @@ describe('commands', () => {
 
   test('npm scripts exist', () => {
     const named = commands.flatMap(({ where, command }) =>
-      [...command.matchAll(/\bnpm (?!install|pack|audit)(?:run )?([\w:-]+)/g)].map((match) => ({
+      [...command.matchAll(/\bnpm (?!install|uninstall|pack|audit)(?:run )?([\w:-]+)/g)].map((match) => ({
         where,
         script: match[1]!,
       })),

@@ -50,8 +50,9 @@ test('whichever step the pod dies at, the service restarts exactly once', async 
   }
 })
 
-test('a container without privileges is refused before it writes anything', async () => {
+test('a container without privileges is told so, although it cannot take the lock either', async () => {
   const machine = createMachine()
+  Object.assign(machine.host, { lock: () => Promise.reject(new Error('EACCES')) })
   expect((await restart(machine)).result).toBe('NoPrivilege')
   expect(machine.state.steps).toEqual([])
 })
