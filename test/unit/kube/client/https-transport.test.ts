@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import { afterEach, describe, expect, test } from '@jest/globals'
 import type { ServerResponse } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -14,6 +15,8 @@ import { testProcess } from '../../../support/kube/process.ts'
 import { type Handler, json, serve, type TestServer, until } from '../../../support/kube/servers.ts'
 
 const forever = new AbortController().signal
+// Concurrent requests share it. In the product, `createClient` lifts the limit.
+setMaxListeners(0, forever)
 const cleanups: (() => Promise<void>)[] = []
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup()
