@@ -147,7 +147,9 @@ export async function runAndKill(
 
 /** The steps that changed the machine, without those of the trial, which undoes its own. */
 export const lastingSteps = ({ state }: Machine): readonly string[] =>
-  state.steps.filter((step) => !/^sync |[/-]trial(?:-link|\.next)?$/.test(step))
+  state.steps.filter(
+    (step) => !/^sync |^folder \/var\/lib\/drover$|[/-]trial(?:-link|\.next)?$/.test(step),
+  )
 
 export const versionIn = (file = ''): string | undefined => /"version":"(.+?)"/.exec(file)?.[1]
 

@@ -402,9 +402,13 @@ export function createMachine() {
     makeFolders(posix.dirname(path))
   }
 
+  /** A lock creates its folder. These are kept apart, so that `makeDirectory` can still fail. */
+  const lockFolders = new Set<string>()
+
   /** Unlike the machine's own programs, the payload has to create the folder first. */
   function putInExistingFolder(path: string, entry: Entry): void {
-    if (!folders.has(real(posix.dirname(path)))) throw failure('ENOENT')
+    const folder = real(posix.dirname(path))
+    if (!folders.has(folder) && !lockFolders.has(folder)) throw failure('ENOENT')
     put(path, entry)
   }
 
@@ -895,7 +899,7 @@ export function createMachine() {
     image,
     async lock(path, owner) {
       alive()
-      makeFolders(posix.dirname(path))
+      lockFolders.add(real(posix.dirname(path)))
       if (state.lockedBy !== undefined) return { owner: state.lockedBy }
       state.lockedBy = owner
       return {
