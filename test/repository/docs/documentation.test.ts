@@ -77,10 +77,12 @@ describe('commands', () => {
 
   test('npm scripts exist', () => {
     const named = commands.flatMap(({ where, command }) =>
-      [...command.matchAll(/\bnpm (?!install|uninstall|pack|audit)(?:run )?([\w:-]+)/g)].map((match) => ({
-        where,
-        script: match[1]!,
-      })),
+      [...command.matchAll(/\bnpm (?!install|uninstall|pack|audit)(?:run )?([\w:-]+)/g)].map(
+        (match) => ({
+          where,
+          script: match[1]!,
+        }),
+      ),
     )
     expect(named.length).toBeGreaterThan(5)
     expect(named.filter(({ script }) => !scripts.includes(script))).toEqual([])
