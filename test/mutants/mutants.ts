@@ -126,8 +126,8 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/rollout/stages/pick-nodes.ts',
     find: 'const gated = nodeStartBlockers(selection.rollout, node, reconcile)',
     replace: 'const gated: readonly Blocker[] = []',
-    breaks: ['1 policy gates'],
-    seeds: [124],
+    breaks: ['an object gate stops the rollout'],
+    test: 'test/scenarios/policies/gates.test.ts',
   },
   {
     name: 'a verified node ends whatever its gates say',
