@@ -158,6 +158,10 @@ function jestProjects(args, projects, others = []) {
   return jest([...args, '--selectProjects', ...projects, ...(named ? others : [])])
 }
 
+/**
+ * @param {string[]} args
+ * @returns {Promise<number>}
+ */
 function testQuickly(args) {
   // See test/support/tiers.ts.
   if (args.every((arg) => arg.startsWith('-'))) process.env.DROVER_TEST_TIER ??= 'quick'
