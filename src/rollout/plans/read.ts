@@ -4,6 +4,7 @@
  */
 import { planLabel } from '../../api/names.ts'
 import { classify } from '../../api/plan/classify.ts'
+import { OPERATIONS, usualOperationOf } from '../../api/plan/operations.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { scriptsIn } from '../../api/plan/secret-scripts.ts'
 import { hasReleaseRules, isSameVersion, type StartRequest } from '../../api/policy/release.ts'
@@ -94,6 +95,7 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
     chosen: goal.chosen,
     channel: goal.channel,
     urgent: isUrgentStart(request, plan, goal) || isUrgentRollback(rollingBack, state),
+    operation: rollingBack === undefined ? usualOperationOf(plan) : OPERATIONS.rollback,
     rollingBack,
     state,
     stateError,

@@ -1,6 +1,7 @@
 /** A Plan as read in one reconcile, with everything derived from it. */
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import type { Classification } from '../../api/plan/classify.ts'
+import type { Operation } from '../../api/plan/operations.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import type { PlanCondition } from '../../api/plan/status.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
@@ -147,6 +148,7 @@ export interface Rollout extends Classification {
   readonly channel?: Channel | undefined
   /** An operator has asked to start this version outside the maintenance windows. */
   readonly urgent?: boolean | undefined
+  readonly operation: Operation
   /** Set while the rollout of this version is a requested rollback. `rules` are then relaxed. */
   readonly rollingBack?: RollbackRequest | undefined
   readonly state: PlanState

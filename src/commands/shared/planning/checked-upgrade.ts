@@ -87,7 +87,7 @@ export function plannedUpgrade(
   // Under a policy that steps through minor versions, the first step would replace the target.
   const base = { ...read, ...classify(read.plan, version), version: toTagForm(version) }
   const { nodes } = reconcile.cluster
-  const like = ({ plan: { spec }, rules, rollingBack }: Rollout): Rollout => {
+  const like = ({ plan: { spec }, rules, operation, rollingBack }: Rollout): Rollout => {
     const { drain: _drain, ...rest } = base.plan.spec
     const { drain, tolerations = [] } = spec
     // Whether a node can go back depends on the image.
@@ -96,6 +96,7 @@ export function plannedUpgrade(
       ...base,
       plan: { ...base.plan, spec: { ...rest, upgrade, tolerations, ...(drain && { drain }) } },
       rules,
+      operation,
       rollingBack,
       kubernetes: isVerifiedByKubelet(base.plan, base.version, rules),
     }
