@@ -237,8 +237,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'onDegraded: Stop does not stop',
     file: 'src/rollout/guards/all-guards.ts',
-    find: '  requireClusterHealthy,\n',
-    replace: '',
+    find: 'guard: requireClusterHealthy,',
+    replace: 'guard: () => undefined,',
     test: 'test/simulation/harmful-releases.test.ts',
     breaks: ['a broken Calico'],
   },

@@ -1,7 +1,7 @@
 /**
  * Every reason why a node is not picked: all guards in the order in which they run, first those of
- * the Plan, then those of the node. To add one, write a function in this folder and list it here. A
- * node that passes them all still needs a free slot and its image (`admit` in `stages/`).
+ * the Plan, then those of the node. To add one, write a function in this folder and give it a row.
+ * A node that passes them all still needs a free slot and its image (`admit` in `stages/`).
  */
 import { BUDGET_GUARDS } from './budget.ts'
 import { requireCrdsKept } from './bundled-crds.ts'
@@ -71,163 +71,133 @@ import { requireEarlierWavesDone } from './waves.ts'
 import { requireCalendarOpen, requireEnoughWindowLeft, requireWindowOpen } from './windows.ts'
 import { requireWorkloadsWorking } from './workloads.ts'
 
-export const PLAN_GUARDS: readonly PlanGuard[] = [
-  requireReadableCluster,
-  requireReadableState,
-  requireUsablePolicy,
-  requireValid,
-  requireValidSelector,
-  requireNotDisabledByRancher,
-  requireResolved,
-  requireNotUninstalling,
-  requireNamespaceNotOnHold,
-  requireNotPaused,
-  requireNotAborted,
-  requireReleaseNotWithdrawn,
-  requireReleaseNotBlocked,
-  requireKnownRollbackTarget,
-  requireNoAbandonedRestart,
-  requireLabeledByRancher,
-  requireNoEtcdReset,
-  requireImageMatchesVersion,
-  requireValidDrainTimeout,
-  requireConcurrency,
-  requireReleaseOldEnough,
-  requireWindowOpen,
-  requireCalendarOpen,
-  requireEnoughWindowLeft,
-  requireNextStepReady,
-  requireEarlierPlansDone,
-  requireRestartVerified,
-  requireWorkloadsWorking,
-  requireClusterHealthy,
-  requireNetworkAfterCharts,
-  requireNoFailedGate,
-  requireNoForeignJob,
-  requireReleaseConfirmed,
-]
+interface PlanRow {
+  readonly guard: PlanGuard
+  /** It runs again, against fresh reads, right before the upgrade Job starts. */
+  readonly start: boolean
+  /** It must pass for the Plan to keep the claimed nodes whose upgrade has not started. */
+  readonly keep: boolean
+  /**
+   * When `drover start` runs it, to say what will still block the Plan: see `RequestedStart`.
+   * A reason with the trait `FromPlan` needs this.
+   */
+  readonly request: 'Always' | 'SameTarget' | 'WithPolicy' | 'Never'
+}
 
-export const NODE_GUARDS: readonly NodeGuard[] = [
-  requireReadableRecord,
-  requireNodeNotOnHold,
-  requireNotDeleting,
-  requireHostname,
-  requireJobNameFree,
-  requireNotBusy,
-  requireDrainRetryDue,
-  requireEarlierWavesDone,
-  requireNotManagedElsewhere,
-  requireServersRestarted,
-  requireVersionAllowed,
-  requireEtcdUpgradePath,
-  requireOptionsAccepted,
-  requireCrdsKept,
-  requireSupervisable,
-  requireReady,
-  requireNotCordonedByOthers,
-  requireTaintsTolerated,
-  requireOneServerAtATime,
-  requireOtherControlPlanesReady,
-  requireEtcdQuorum,
-  requireEtcdSnapshot,
-  requireKuredUnlocked,
-  ...BUDGET_GUARDS,
-]
+/** Every guard of a node runs again before its upgrade Job starts. */
+interface NodeRow {
+  readonly guard: NodeGuard
+  /** It must pass before the node is prepared ahead. Not if it waits for nodes in progress. */
+  readonly ahead: boolean
+  /**
+   * When commands run it, to show why a node is skipped: `WithPolicy` if it depends on the
+   * RolloutPolicy. A reason with the trait `FromNode` needs this.
+   */
+  readonly view: 'Always' | 'WithPolicy' | 'Never'
+  /**
+   * When it runs for a release that still waits: `WithoutSteps` if steps avoid what it refuses.
+   * A reason with the trait `Refused` needs this.
+   */
+  readonly early: 'Always' | 'WithoutSteps' | 'Never'
+}
 
-/** A node is prepared ahead only if these pass. The others mostly wait for nodes in progress. */
-export const AHEAD_GUARDS: readonly NodeGuard[] = [
-  requireReadableRecord,
-  requireNodeNotOnHold,
-  requireNotDeleting,
-  requireHostname,
-  requireNotBusy,
-  requireDrainRetryDue,
-  requireEarlierWavesDone,
-  requireNotManagedElsewhere,
-  requireVersionAllowed,
-  requireEtcdUpgradePath,
-  requireOptionsAccepted,
-  requireCrdsKept,
-  requireReady,
-  requireNotCordonedByOthers,
-  requireTaintsTolerated,
-]
+const GUARDS: { readonly plan: readonly PlanRow[]; readonly node: readonly NodeRow[] } = {
+  plan: [
+    { guard: requireReadableCluster, start: false, keep: false, request: 'Never' },
+    { guard: requireReadableState, start: true, keep: false, request: 'Never' },
+    { guard: requireUsablePolicy, start: true, keep: false, request: 'WithPolicy' },
+    { guard: requireValid, start: true, keep: false, request: 'Never' },
+    { guard: requireValidSelector, start: false, keep: false, request: 'Never' },
+    { guard: requireNotDisabledByRancher, start: false, keep: false, request: 'Never' },
+    { guard: requireResolved, start: true, keep: false, request: 'Never' },
+    { guard: requireNotUninstalling, start: true, keep: true, request: 'Never' },
+    { guard: requireNamespaceNotOnHold, start: true, keep: true, request: 'Never' },
+    { guard: requireNotPaused, start: true, keep: false, request: 'Always' },
+    { guard: requireNotAborted, start: true, keep: true, request: 'SameTarget' },
+    { guard: requireReleaseNotWithdrawn, start: true, keep: true, request: 'Never' },
+    { guard: requireReleaseNotBlocked, start: true, keep: true, request: 'Never' },
+    { guard: requireKnownRollbackTarget, start: false, keep: false, request: 'Never' },
+    { guard: requireNoAbandonedRestart, start: false, keep: false, request: 'Never' },
+    { guard: requireLabeledByRancher, start: false, keep: false, request: 'Never' },
+    { guard: requireNoEtcdReset, start: true, keep: false, request: 'Never' },
+    { guard: requireImageMatchesVersion, start: true, keep: false, request: 'Never' },
+    { guard: requireValidDrainTimeout, start: false, keep: false, request: 'Never' },
+    { guard: requireConcurrency, start: false, keep: false, request: 'Always' },
+    { guard: requireReleaseOldEnough, start: false, keep: false, request: 'Never' },
+    { guard: requireWindowOpen, start: false, keep: true, request: 'Always' },
+    { guard: requireCalendarOpen, start: false, keep: true, request: 'Always' },
+    { guard: requireEnoughWindowLeft, start: false, keep: false, request: 'Always' },
+    { guard: requireNextStepReady, start: false, keep: false, request: 'Never' },
+    { guard: requireEarlierPlansDone, start: false, keep: false, request: 'Never' },
+    { guard: requireRestartVerified, start: false, keep: false, request: 'Never' },
+    { guard: requireWorkloadsWorking, start: false, keep: false, request: 'Never' },
+    { guard: requireClusterHealthy, start: false, keep: false, request: 'Never' },
+    { guard: requireNetworkAfterCharts, start: false, keep: false, request: 'Never' },
+    { guard: requireNoFailedGate, start: false, keep: false, request: 'Never' },
+    { guard: requireNoForeignJob, start: false, keep: false, request: 'Never' },
+    { guard: requireReleaseConfirmed, start: false, keep: false, request: 'Never' },
+  ],
+  node: [
+    { guard: requireReadableRecord, ahead: true, view: 'Always', early: 'Never' },
+    { guard: requireNodeNotOnHold, ahead: true, view: 'Always', early: 'Never' },
+    { guard: requireNotDeleting, ahead: true, view: 'Always', early: 'Never' },
+    { guard: requireHostname, ahead: true, view: 'Always', early: 'Never' },
+    { guard: requireJobNameFree, ahead: false, view: 'Never', early: 'Never' },
+    { guard: requireNotBusy, ahead: true, view: 'Always', early: 'Never' },
+    { guard: requireDrainRetryDue, ahead: true, view: 'WithPolicy', early: 'Never' },
+    { guard: requireEarlierWavesDone, ahead: true, view: 'Never', early: 'Never' },
+    { guard: requireNotManagedElsewhere, ahead: true, view: 'WithPolicy', early: 'Never' },
+    { guard: requireServersRestarted, ahead: false, view: 'Never', early: 'Never' },
+    { guard: requireVersionAllowed, ahead: true, view: 'WithPolicy', early: 'WithoutSteps' },
+    { guard: requireEtcdUpgradePath, ahead: true, view: 'WithPolicy', early: 'WithoutSteps' },
+    { guard: requireOptionsAccepted, ahead: true, view: 'Never', early: 'Always' },
+    { guard: requireCrdsKept, ahead: true, view: 'Never', early: 'Never' },
+    { guard: requireSupervisable, ahead: false, view: 'Never', early: 'Never' },
+    { guard: requireReady, ahead: true, view: 'Always', early: 'Never' },
+    { guard: requireNotCordonedByOthers, ahead: true, view: 'WithPolicy', early: 'Never' },
+    { guard: requireTaintsTolerated, ahead: true, view: 'Always', early: 'Never' },
+    { guard: requireOneServerAtATime, ahead: false, view: 'Never', early: 'Never' },
+    { guard: requireOtherControlPlanesReady, ahead: false, view: 'Never', early: 'Never' },
+    { guard: requireEtcdQuorum, ahead: false, view: 'Never', early: 'Never' },
+    { guard: requireEtcdSnapshot, ahead: false, view: 'Never', early: 'Never' },
+    { guard: requireKuredUnlocked, ahead: false, view: 'Never', early: 'Never' },
+    ...BUDGET_GUARDS.map(
+      (guard): NodeRow => ({ guard, ahead: false, view: 'Never', early: 'Never' }),
+    ),
+  ],
+}
 
-/**
- * Guards of the Plan that run again, against fresh reads, when a claim is confirmed and right
- * before the upgrade Job starts.
- */
-export const START_PLAN_GUARDS: readonly PlanGuard[] = [
-  requireReadableState,
-  requireUsablePolicy,
-  requireValid,
-  requireResolved,
-  requireNotUninstalling,
-  requireNamespaceNotOnHold,
-  requireNotPaused,
-  requireNotAborted,
-  requireReleaseNotWithdrawn,
-  requireReleaseNotBlocked,
-  requireNoEtcdReset,
-  requireImageMatchesVersion,
-]
+const planGuards = (applies: (row: PlanRow) => boolean): readonly PlanGuard[] =>
+  GUARDS.plan.filter(applies).map(({ guard }) => guard)
 
-/** When one of these blocks, the Plan releases its nodes whose upgrade has not started. */
-export const KEEP_PLAN_GUARDS: readonly PlanGuard[] = [
-  requireNotUninstalling,
-  requireNamespaceNotOnHold,
-  requireNotAborted,
-  requireReleaseNotWithdrawn,
-  requireReleaseNotBlocked,
-  requireWindowOpen,
-  requireCalendarOpen,
-]
+const nodeGuards = (applies: (row: NodeRow) => boolean): readonly NodeGuard[] =>
+  GUARDS.node.filter(applies).map(({ guard }) => guard)
 
-/** Those of VIEW_GUARDS that do not depend on the RolloutPolicy. */
-export const VIEW_GUARDS_WITHOUT_POLICY: readonly NodeGuard[] = [
-  requireReadableRecord,
-  requireNodeNotOnHold,
-  requireNotDeleting,
-  requireHostname,
-  requireNotBusy,
-  requireReady,
-  requireTaintsTolerated,
-]
+export const PLAN_GUARDS = planGuards(() => true)
+export const START_PLAN_GUARDS = planGuards(({ start }) => start)
+export const KEEP_PLAN_GUARDS = planGuards(({ keep }) => keep)
 
-/** Commands run these to show why a node is skipped. They cover each `FromNode` reason. */
+export const NODE_GUARDS = nodeGuards(() => true)
+export const AHEAD_GUARDS = nodeGuards(({ ahead }) => ahead)
+export const VIEW_GUARDS_WITHOUT_POLICY = nodeGuards(({ view }) => view === 'Always')
 export const VIEW_GUARDS: readonly NodeGuard[] = [
   ...VIEW_GUARDS_WITHOUT_POLICY,
-  requireDrainRetryDue,
-  requireNotManagedElsewhere,
-  requireVersionAllowed,
-  requireEtcdUpgradePath,
-  requireNotCordonedByOthers,
+  ...nodeGuards(({ view }) => view === 'WithPolicy'),
 ]
 
-/** These run ahead of time for a release that waits. They cover each `Refused` reason. */
-export const refusalGuards = (hasSteps: boolean): readonly NodeGuard[] => [
-  // Steps avoid what these refuse.
-  ...(hasSteps ? [] : [requireVersionAllowed, requireEtcdUpgradePath]),
-  requireOptionsAccepted,
-]
+export function refusalGuards(hasSteps: boolean): readonly NodeGuard[] {
+  const runs = { Always: true, WithoutSteps: !hasSteps, Never: false }
+  return nodeGuards(({ early }) => runs[early])
+}
 
 interface RequestedStart {
-  /** The requested version is the one that the Plan has taken. */
+  /** The requested version is the one that the Plan has taken. Another is another rollout. */
   readonly isTarget: boolean
   readonly canReadPolicies: boolean
 }
 
-/** `drover start` runs these to say what will still block the Plan. See `FromPlan` in the traits. */
-export const requestedStartGuards = ({
-  isTarget,
-  canReadPolicies,
-}: RequestedStart): readonly PlanGuard[] => [
-  requireNotPaused,
-  // Another version is another rollout.
-  ...(isTarget ? [requireNotAborted] : []),
-  ...(canReadPolicies ? [requireUsablePolicy] : []),
-  requireConcurrency,
-  requireWindowOpen,
-  requireCalendarOpen,
-  requireEnoughWindowLeft,
-]
+export function requestedStartGuards(start: RequestedStart): readonly PlanGuard[] {
+  const { isTarget, canReadPolicies } = start
+  const runs = { Always: true, SameTarget: isTarget, WithPolicy: canReadPolicies, Never: false }
+  return planGuards(({ request }) => runs[request])
+}

@@ -8,11 +8,27 @@ import { describe, expect, test } from '@jest/globals'
 import {
   BLOCKER_REASONS,
   type BlockerReason,
-  refusesRelease,
   traitsOf,
 } from '../../../../src/api/reasons/reasons.ts'
+import type { Traits } from '../../../../src/api/reasons/traits.ts'
 import { formatTime } from '../../../../src/base/clock.ts'
-import { refusalGuards, VIEW_GUARDS } from '../../../../src/rollout/guards/all-guards.ts'
+import {
+  AHEAD_GUARDS,
+  KEEP_PLAN_GUARDS,
+  NODE_GUARDS,
+  PLAN_GUARDS,
+  refusalGuards,
+  requestedStartGuards,
+  START_PLAN_GUARDS,
+  VIEW_GUARDS,
+} from '../../../../src/rollout/guards/all-guards.ts'
+import {
+  checkPlan,
+  everyBlocker,
+  type NodeGuard,
+  type PlanGuard,
+} from '../../../../src/rollout/guards/guard.ts'
+import { requireNamespaceNotOnHold } from '../../../../src/rollout/guards/plan-eligibility.ts'
 import { reconcileWithPlans } from '../../../../src/rollout/recheck.ts'
 import { NOW } from '../../../support/rollout/build.ts'
 import { OF_TAKEN_NODES } from './of-claimed-nodes.ts'
@@ -69,14 +85,63 @@ test.each(Object.entries(FOUND_WHEN_CARRIED_OUT))(
   },
 )
 
-describe.each([
-  ['VIEW_GUARDS', VIEW_GUARDS, (reason: string) => traitsOf(reason)?.recheck === 'FromNode'],
-  ['refusalGuards', refusalGuards(false), refusesRelease],
-] as const)('%s finds each reason whose traits rely on it', (_list, guards, hasTrait) => {
-  test.each(Object.entries(CASES).filter(([reason]) => hasTrait(reason)))('%s', (reason, found) => {
+interface Guards {
+  readonly plan?: readonly PlanGuard[]
+  readonly node?: readonly NodeGuard[]
+}
+
+/** Those of the reasons that the guards give, each in its own case. */
+const givenBy = ({ plan = [], node = [] }: Guards, reasons: readonly BlockerReason[]) =>
+  reasons.filter((reason) => {
+    const found = CASES[reason]!
     const reconcile = reconcileWithPlans(found.world(NOW))
-    const rollout = reconcile.rollouts.get(found.plan ?? 'system-upgrade/p')!
-    const node = rollout.selected.get(found.node!)!
-    expect(guards.map((guard) => guard(rollout, node, reconcile)?.reason)).toContain(reason)
+    const rollout = reconcile.rollouts.get(found.plan ?? 'system-upgrade/p')
+    if (rollout === undefined) return false
+    const nodes = [...rollout.selected.values()]
+    return checkPlan(plan, rollout, reconcile)
+      .concat(nodes.flatMap((one) => everyBlocker(node, rollout, one, reconcile)))
+      .some((blocker) => blocker.reason === reason)
+  })
+
+type HasTrait = (traits: Traits) => boolean
+
+const reasonsWith = (hasTrait: HasTrait) =>
+  (Object.keys(CASES) as BlockerReason[]).filter((reason) => hasTrait(traitsOf(reason)!))
+
+describe('the table of guards', () => {
+  // `drover start` reports a namespace's hold itself, once for all Plans.
+  const requested = [
+    requireNamespaceNotOnHold,
+    ...requestedStartGuards({ isTarget: true, canReadPolicies: true }),
+  ]
+
+  test.each<[string, Guards, HasTrait]>([
+    ['view', { node: VIEW_GUARDS }, ({ recheck }) => recheck === 'FromNode'],
+    ['early', { node: refusalGuards(false) }, ({ release }) => release === 'Refused'],
+    ['request', { plan: requested }, ({ recheck }) => recheck === 'FromPlan'],
+    [
+      'start',
+      { plan: START_PLAN_GUARDS },
+      ({ cause }) => cause === 'Stop' || cause === 'UnusablePolicy',
+    ],
+    [
+      'ahead',
+      { node: AHEAD_GUARDS },
+      ({ recheck, release }) => recheck === 'FromNode' || release === 'Refused',
+    ],
+  ])('column %s gives each reason whose traits rely on it', (_column, guards, hasTrait) => {
+    const reasons = reasonsWith(hasTrait)
+    expect(reasons).not.toEqual([])
+    expect(givenBy(guards, reasons)).toEqual(reasons)
+  })
+
+  test.each<[string, Guards, HasTrait]>([
+    ['ahead', { node: AHEAD_GUARDS }, ({ cause }) => cause === 'DisruptionLimit'],
+    ['keep', { plan: KEEP_PLAN_GUARDS }, ({ cause }) => cause === 'EarlierPlan'],
+    ['start', { plan: START_PLAN_GUARDS }, ({ cause }) => cause === 'Schedule'],
+  ])('column %s gives no reason that only delays a claim', (_column, guards, hasTrait) => {
+    const reasons = reasonsWith(hasTrait)
+    expect(givenBy({ plan: PLAN_GUARDS, node: NODE_GUARDS }, reasons)).not.toEqual([])
+    expect(givenBy(guards, reasons)).toEqual([])
   })
 })
