@@ -1,9 +1,9 @@
 /** The first line about a failed node, which is the same on screen and in notifications. */
 import { lastErrorOf, shortenLine } from '../../base/log-excerpt.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
+import type { OperationName } from '../plan/operations.ts'
 import { runsExactly } from '../releases/version.ts'
 import type { FailureRecord } from '../state/record.ts'
-import type { Operation } from '../state/rollback-request.ts'
 
 export const MAX_CAUSE_LENGTH = 512
 
@@ -15,7 +15,7 @@ export interface FailureFacts {
     readonly kubeletVersion: string
   }
   readonly failure: FailureRecord
-  readonly operation: Operation
+  readonly operation: OperationName
   /** When the next automatic attempt is due. */
   readonly retryAt?: string | undefined
 }

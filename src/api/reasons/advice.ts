@@ -4,7 +4,7 @@
  * runbook.
  */
 import { inNamespace, shellCommand } from '../../base/shell.ts'
-import type { Operation } from '../state/rollback-request.ts'
+import type { OperationName } from '../plan/operations.ts'
 import { type AdviceTemplate, type CommandTemplate, ROLLBACK } from './advice-template.ts'
 import { type Blocker, traitsOf } from './reasons.ts'
 
@@ -46,7 +46,7 @@ interface Names {
   /** The node has put its previous release back, or the release has broken its pod network. */
   readonly wasHarmed?: boolean
   /** Defaults to an upgrade. */
-  readonly operation?: Operation
+  readonly operation?: OperationName
 }
 
 export const undoAdvice = (command: string): readonly [what: string, command: string] => [

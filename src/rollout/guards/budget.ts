@@ -155,7 +155,7 @@ function checkLimit(
  * or for an earlier wave, so they must not use up the budget of those.
  */
 function awaitingRepair(rollout: Rollout, { cluster }: Reconcile): string[] {
-  if (rollout.rollingBack === undefined) return []
+  if (!rollout.operation.repairs) return []
   return cluster.nodes
     .filter((node) => node.ready === 'False' && goesBack(rollout, node))
     .filter((node) => !hasBegunRollback(rollout, node, cluster))

@@ -2,11 +2,11 @@
  * Enforces the policy's `etcdSnapshot`: a recent etcd snapshot must exist before a server is
  * claimed. Snapshots are listed only when a policy asks for it.
  */
+import { usualOperationOf } from '../../api/plan/operations.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { runsOwnPayload, skipsBackup } from '../../api/policy/supervision.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { runsExactly } from '../../api/releases/version.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
@@ -81,7 +81,7 @@ export function backupContainerOf(
   plan: Plan,
   isSupervised: boolean,
 ): 'prepare' | 'upgrade' | undefined {
-  if (isRestartPlan(plan)) return undefined
+  if (!usualOperationOf(plan).changesSoftware) return undefined
   const { prepare, upgrade } = plan.spec
   if (prepare !== undefined && runsOwnPayload(prepare) && !skipsBackup(prepare)) return 'prepare'
   return isSupervised && !skipsBackup(upgrade) ? 'upgrade' : undefined

@@ -5,7 +5,6 @@
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { DrainTimeoutRecord, FailureRecord, PlanKey } from '../../api/state/record.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { nodeCount } from '../reconcile/events.ts'
@@ -37,7 +36,7 @@ export function requireFailedNodesWithinLimit(
 ): Blocker | undefined {
   const { hash, rules } = rollout
   const { policy, failure } = rules
-  if (isRestartPlan(rollout.plan)) return requireNoFailedRestart(rollout, reconcile)
+  if (rollout.operation.stopsAtFirstFailure) return requireNoFailedRestart(rollout, reconcile)
   if (policy === undefined || hash === '') return undefined
   const limit = Math.max(1, scaleIntOrPercent(failure.maxFailures, rollout.selected.size, 'down'))
   const failed = failedNodesOf(rollout, reconcile)

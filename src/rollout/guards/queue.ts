@@ -12,7 +12,6 @@
  * waits cannot form a cycle.
  */
 import { type Blocker, hasCause } from '../../api/reasons/reasons.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../base/order.ts'
 import { hasKnownDamage } from '../health/known-damage.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
@@ -65,7 +64,7 @@ export function queueOf(
     (node) => !reconcile.hasSlot(key, node) && workOn(node, key) === undefined,
   )
   const hasOldServer = kubernetes && outdatedServer(version, reconcile) !== undefined
-  const serversLead = hasOldServer || isRestartPlan(rollout.plan)
+  const serversLead = hasOldServer || rollout.operation.ordersRoles
   const candidates = inSucOrder(rollout, waiting, reconcile.cluster).map(
     (node): Candidate => ({
       node,

@@ -86,8 +86,7 @@ function checkQuorum(
   if (!rollout.disruptive || !node.etcd) return undefined
   // While a member is in progress or its etcd is down, the guards below block all other servers.
   const mayBeHealthy = (member: NodeView): boolean =>
-    (member.ready === 'True' ||
-      (rollout.rollingBack !== undefined && runsEtcd(member, reconcile))) &&
+    (member.ready === 'True' || (rollout.operation.repairs && runsEtcd(member, reconcile))) &&
     member.etcdVoter !== false &&
     hasHeartbeat(member)
   const isHealthy = (member: NodeView): boolean =>

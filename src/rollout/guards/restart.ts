@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { blocker } from '../../api/reasons/reasons.ts'
 import { isAborted } from '../../api/state/abort.ts'
 import type { PlanState } from '../../api/state/memory.ts'
-import { isRestartPlan, RESTART_PLAN } from '../../api/state/restart.ts'
+import { RESTART_PLAN } from '../../api/state/restart.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, recordOf, workOn } from '../reconcile/node.ts'
@@ -17,7 +17,7 @@ const pendingServerOf = cachedByObject((rollout: Rollout) =>
 )
 
 export const requireServersRestarted: NodeGuard = (rollout, node) => {
-  if (!isRestartPlan(rollout.plan) || isLabeledServer(node)) return undefined
+  if (!rollout.operation.ordersRoles || isLabeledServer(node)) return undefined
   const server = pendingServerOf(rollout)
   if (server === undefined) return undefined
   return blocker('AheadOfServers', `waiting for server ${server.name} to be restarted first`, {
@@ -36,7 +36,7 @@ const storedUnverified = ({ state, hash }: Rollout): readonly string[] =>
 
 /** The nodes that have begun to restart or have failed, even if they are gone since. */
 function unverifiedNodesOf(rollout: Rollout, reconcile: Reconcile): string[] {
-  if (!isRestartPlan(rollout.plan) || unfinishedOf(rollout).length === 0) return []
+  if (!rollout.operation.stopsAtFirstFailure || unfinishedOf(rollout).length === 0) return []
   const current = reconcile
     .nodesInSlots(rollout.key)
     .filter((node) => hasStarted(rollout, node) || hasFailed(rollout, node))
@@ -76,8 +76,7 @@ export const requireRestartVerified: PlanGuard = (rollout, reconcile) => {
   const restart = reconcile.rollouts.get(`${rollout.ref.namespace}/${RESTART_PLAN}`)
   if (restart === undefined || isAborted(restart.plan.metadata.annotations, restart.hash))
     return undefined
-  if (!rollout.kubernetes || rollout.rollingBack !== undefined || !wouldInstall(rollout))
-    return undefined
+  if (!rollout.kubernetes || rollout.operation.repairs || !wouldInstall(rollout)) return undefined
   const [name] = unverifiedNodesOf(restart, reconcile)
   if (name === undefined) return undefined
   const node = restart.selected.get(name)

@@ -1,5 +1,6 @@
 /** Decides when a Plan's rollout begins, and makes its record. */
 import { COMMAND_FIELD_MANAGER } from '../../api/names.ts'
+import { OPERATIONS, usualOperationOf } from '../../api/plan/operations.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { compareVersionTexts, toReleaseForm } from '../../api/releases/version.ts'
 import {
@@ -9,7 +10,6 @@ import {
   storedHistoryOf,
 } from '../../api/state/history.ts'
 import { releasesLeftBy } from '../../api/state/record.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
@@ -119,8 +119,7 @@ export function beginRecord(
 
 /** A Plan can also be set back without a request, by an edit of its version. */
 function kindOfChange(rollout: Rollout, replaced: readonly string[]): RolloutRecord['kind'] {
-  if (isRestartPlan(rollout.plan)) return 'Restart'
-  if (!installsRelease(rollout)) return 'Upgrade'
+  if (!installsRelease(rollout)) return usualOperationOf(rollout.plan).kind
   if (replaced.length === 0) return 'Restart'
   const isNewer = (version: string): boolean => compareVersionTexts(version, rollout.version) === 1
   return replaced.every(isNewer) ? 'Rollback' : 'Upgrade'
@@ -148,8 +147,8 @@ function requesterOf(
   const view = reconcile.planNamed(key)
   const managers = view?.plan === undefined ? undefined : view.managers
   const manager = isRollback ? managers?.rollback : managers?.version
-  if (manager === COMMAND_FIELD_MANAGER && isRestartPlan(plan)) return 'drover restart'
-  if (manager === COMMAND_FIELD_MANAGER) return isRollback ? 'drover rollback' : 'drover upgrade'
+  const operation = isRollback ? OPERATIONS.rollback : usualOperationOf(plan)
+  if (manager === COMMAND_FIELD_MANAGER) return `drover ${operation.name}`
   return manager && boundedText(manager)
 }
 

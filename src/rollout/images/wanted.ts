@@ -37,7 +37,7 @@ const listIn = cachedByObject(
 export function imageCheckOf(rollout: Rollout): ImageCheck | InvalidList | undefined {
   const { annotations } = rollout.plan.metadata
   if (annotations[ANNOTATION_IMAGES] === undefined) return undefined
-  if (!rollout.kubernetesUpgrade || rollout.rollingBack !== undefined) return undefined
+  if (!rollout.kubernetesUpgrade || rollout.operation.repairs) return undefined
   const list = listIn(annotations)
   return isSameVersion(list.version ?? rollout.version, rollout.version) ? list : undefined
 }

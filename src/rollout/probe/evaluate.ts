@@ -47,7 +47,7 @@ export function isProbeEnabled({ rules, plan }: Rollout, version: string): boole
 export const wantsProbe = (rollout: Rollout): boolean =>
   rollout.rules.workloads === 'Protect' &&
   rollout.disruptive &&
-  rollout.rollingBack === undefined &&
+  !rollout.operation.repairs &&
   isProbeEnabled(rollout, rollout.version)
 
 /** Undefined until the pod has ended. */

@@ -28,5 +28,5 @@ export const withTolerations = (plan: Plan, added: readonly Toleration[]): Plan 
 })
 
 /** The Plan with the tolerations that its pods get. They are the same on all nodes. */
-export const planOfPods = ({ plan, rollingBack }: Rollout): Plan =>
-  rollingBack === undefined ? plan : withTolerations(plan, WITHOUT_NETWORK)
+export const planOfPods = ({ plan, operation }: Rollout): Plan =>
+  operation.repairs ? withTolerations(plan, WITHOUT_NETWORK) : plan

@@ -1,7 +1,6 @@
 /** Writes a claim to the node record, once the status write that claimed the node is confirmed. */
 import { createHash } from 'node:crypto'
 import type { Work } from '../../api/state/record.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import { parseDuration } from '../../kube/objects/duration.ts'
 import { reliesOnOwnSnapshot } from '../guards/etcd-snapshot.ts'
@@ -33,7 +32,7 @@ export function newWork(rollout: Rollout, node: NodeView, reconcile: Reconcile):
     ...triggersOf(rollout, node),
     kubernetes: rollout.kubernetes,
     disruptive: rollout.disruptive,
-    ...(isRestartPlan(rollout.plan) ? { restart: true } : {}),
+    ...(rollout.operation.changesSoftware ? {} : { restart: true }),
     // Of all writes that are based on one resource version, only one succeeds. The time covers a
     // restore of etcd.
     claim: createHash('sha256')

@@ -2,7 +2,6 @@
 import { type Blocker, blocker, wasOnlyUnavailable } from '../../api/reasons/reasons.ts'
 import { compareToTarget } from '../../api/releases/version.ts'
 import type { FailureRecord } from '../../api/state/record.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
 import { formatTime } from '../../base/clock.ts'
 import { doneLabels } from '../../suc/labels.ts'
 import { requireEarlierPlansDone } from '../guards/earlier-plans.ts'
@@ -54,7 +53,7 @@ export function handleFailedNode(
   if (past.lost !== undefined && past.attempts < MAX_ATTEMPTS) {
     if (node.ready !== 'True') {
       const message =
-        `${failure}; the upgrade will be retried when the node is Ready again, ` +
+        `${failure}; the ${rollout.operation.name} will be retried when the node is Ready again, ` +
         'but only if no upgrade pod started during the failed attempt'
       return {
         slot: 'failed',
@@ -85,7 +84,7 @@ export function handleFailedNode(
 
 /** Otherwise a restart that is no longer wanted would keep upgrades and rollbacks waiting. */
 const isGivenUp = (rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
-  isRestartPlan(rollout.plan) &&
+  !rollout.operation.changesSoftware &&
   requireNotAborted(rollout, reconcile) !== undefined &&
   isHealthy(rollout, node, reconcile)
 
@@ -225,7 +224,7 @@ function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodeRe
       rollout.key,
       'Normal',
       'UpgradeComplete',
-      `${rollout.rollingBack === undefined ? 'upgrade' : 'rollback'} complete: the node recovered from a failure and runs ${node.kubeletVersion}`,
+      `${rollout.operation.name} complete: the node recovered from a failure and runs ${node.kubeletVersion}`,
     ),
   ])
   return inPhase('Done')

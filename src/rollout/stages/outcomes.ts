@@ -1,6 +1,7 @@
 /** Finishes, fails or releases a claimed node. Each outcome is a single PATCH of the node. */
 import { MAX_CAUSE_LENGTH } from '../../api/messages/failure-line.ts'
 import { planLabel } from '../../api/names.ts'
+import { operationOnNode } from '../../api/plan/operations.ts'
 import type { FailureReason } from '../../api/reasons/reasons.ts'
 import {
   type DrainTimeoutRecord,
@@ -10,7 +11,6 @@ import {
   releasesLeftBy,
   type Work,
 } from '../../api/state/record.ts'
-import { operationOf } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
 import { excerptOf, shortenLine } from '../../base/log-excerpt.ts'
 import { doneLabels } from '../../suc/labels.ts'
@@ -61,7 +61,7 @@ export function finish(
       work.plan,
       'Normal',
       'UpgradeComplete',
-      `${operationOf(rollout?.plan, work)} complete: the node runs ${node.kubeletVersion}`,
+      `${operationOnNode(rollout?.plan, work).name} complete: the node runs ${node.kubeletVersion}`,
     ),
   ])
   return inPhase('Done')
@@ -177,7 +177,7 @@ export function fail(
   actions.push(
     uncordonIf(uncordons, node, { ...record, past: { ...record.past, [work.plan]: outcome } }),
   )
-  const isRollback = operationOf(rollout?.plan, work) === 'rollback'
+  const isRollback = operationOnNode(rollout?.plan, work).name === 'rollback'
   const text = isRollback ? `rollback failed: ${message}` : message
   actions.push(nodeEvent(node, work.plan, 'Warning', reason, text))
   if (rollout !== undefined) actions.push(planWarning(rollout.ref, node, reason, text))
@@ -251,7 +251,7 @@ export function releaseUnstarted(
   why: string,
   reconcile: Reconcile,
 ): NodeReport {
-  const operation = operationOf(reconcile.planNamed(work.plan)?.plan, work)
+  const operation = operationOnNode(reconcile.planNamed(work.plan)?.plan, work).name
   // A deleted upgrade Job may have changed the machine, even though the node is healthy.
   const when =
     work.deletions === undefined
@@ -292,7 +292,7 @@ export function releaseUndrained(
   }
   const what =
     how === 'Release'
-      ? `the node's ${operationOf(rollout.plan, work)} is postponed and will be retried later`
+      ? `the node's ${operationOnNode(rollout.plan, work).name} is postponed and will be retried later`
       : 'the node stays cordoned, and the rollout continues without it'
   reconcile.step(node.name, [
     uncordonIf(how === 'Release', node, {

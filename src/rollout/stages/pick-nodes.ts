@@ -3,7 +3,6 @@
  * checks. All selected nodes are claimed in one status write.
  */
 import { type Blocker, blocker, hasCause } from '../../api/reasons/reasons.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
 import { NODE_GUARDS } from '../guards/all-guards.ts'
 import { failureLimitBlockers, requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
 import { drainTimeoutOf } from '../guards/failures.ts'
@@ -96,7 +95,7 @@ const requireReleaseImages: ClaimCheck = (node, { rollout }, reconcile) =>
 const requireImagePulled: ClaimCheck = (node, selection, reconcile) => {
   const { rollout, pulls } = selection
   // A restart needs only Drover's image, which its check Job pulls before the cordon.
-  if (isRestartPlan(rollout.plan) || isPulledByAheadPod(node, selection, reconcile)) {
+  if (!rollout.operation.changesSoftware || isPulledByAheadPod(node, selection, reconcile)) {
     pulls.left--
     return undefined
   }
@@ -134,7 +133,7 @@ function awaitNode(node: NodeView, selection: Selection, reconcile: Reconcile): 
 
 /** A restart has only supervised pods, which get their dry run after the claim. */
 const requirePodAccepted: ClaimCheck = (node, { rollout }, reconcile) =>
-  isRestartPlan(rollout.plan) || isPodAccepted(rollout, node, reconcile) ? undefined : []
+  !rollout.operation.changesSoftware || isPodAccepted(rollout, node, reconcile) ? undefined : []
 
 const hasFreeSlot = (node: NodeView, { again, free }: Selection): boolean =>
   (again.has(node) ? free.again : free.others) > 0

@@ -165,9 +165,9 @@ function startText(visit: ClaimedNode, { name, deadlineSeconds }: JobView): stri
 }
 
 function purposeOf({ rollout, node, work }: ClaimedNode): string {
-  if (work.restart === true) return 'restart the service'
-  const verb = rollout.rollingBack === undefined ? 'upgrade' : 'roll back'
-  return `${verb} from ${node.kubeletVersion} to ${work.target}`
+  const { words, changesSoftware } = rollout.operation
+  if (!changesSoftware) return `${words.verb} the service`
+  return `${words.verb} from ${node.kubeletVersion} to ${work.target}`
 }
 
 function createUpgradeJob(

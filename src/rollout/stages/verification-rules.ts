@@ -1,4 +1,5 @@
 /** Decides when a node counts as upgraded, and when Drover stops waiting and fails it. */
+import { operationOnNode } from '../../api/plan/operations.ts'
 import { blocker, type FailureReason } from '../../api/reasons/reasons.ts'
 import { compareToTarget } from '../../api/releases/version.ts'
 import type { Work } from '../../api/state/record.ts'
@@ -249,7 +250,7 @@ function explainTimeout(
   const { node, work } = started
   if (node.ready === 'Unknown') {
     const seconds = timeoutOf(started, reconcile) / 1000
-    const operation = work.restart === true ? 'restart' : 'upgrade'
+    const operation = operationOnNode(started.rollout?.plan, work).name
     return {
       reason: 'NodeLost',
       message: `node ${node.name} sent no heartbeat for ${seconds} s after the ${operation} started`,

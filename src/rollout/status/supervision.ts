@@ -8,7 +8,6 @@ import { PAYLOAD_WARNINGS, SUPERVISED } from '../../api/policy/supervision.ts'
 import { reversibilityOf } from '../../api/releases/reversibility.ts'
 import type { PlanState, SupervisionNote } from '../../api/state/memory.ts'
 import type { Supervision } from '../../api/state/record.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
 import { parseRelease } from '../../api/state/rollback-request.ts'
 import { isTrustedEtcdMember, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -79,7 +78,7 @@ export function supervisedCondition(
   const { plan, rules } = rollout
   if (rules.problem !== undefined)
     return plan.status.conditions.find(({ type }) => type === SUPERVISED)
-  if (!wantsSupervision(rollout) || isRestartPlan(plan)) return undefined
+  if (!wantsSupervision(rollout) || !rollout.operation.changesSoftware) return undefined
   const obstacle = planObstacle(rollout, reconcile)
   if (obstacle !== undefined) {
     const message = `upgrades are not supervised and cannot roll back automatically: ${obstacle.message}`

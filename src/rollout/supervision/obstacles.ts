@@ -1,6 +1,6 @@
 /** Decides whether an upgrade is to be supervised, and whether it may do without. */
+import { usualOperationOf } from '../../api/plan/operations.ts'
 import { runsStockScript, type SupervisionObstacle } from '../../api/policy/supervision.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -13,7 +13,8 @@ const ARCHITECTURES: ReadonlySet<string> = new Set(['amd64', 'arm64'])
 type Intent = Pick<Rollout, 'plan' | 'rules'>
 
 export const wantsSupervision = ({ plan, rules }: Intent): boolean =>
-  isRestartPlan(plan) || (rules.supervise !== 'Off' && runsStockScript(plan.spec.upgrade))
+  !usualOperationOf(plan).changesSoftware ||
+  (rules.supervise !== 'Off' && runsStockScript(plan.spec.upgrade))
 
 /** An obstacle on all of the Plan's nodes. */
 export function planObstacle(
@@ -62,7 +63,7 @@ export function fallbackBan(
   node: NodeView,
   reconcile: Reconcile,
 ): string | undefined {
-  if (isRestartPlan(rollout.plan)) return 'it cannot restart a service'
+  if (!rollout.operation.changesSoftware) return 'it cannot restart a service'
   if (rollout.rules.supervise === 'Required') return 'supervise is set to Required'
   if (goesBack(rollout, node) && rollout.rollingBack?.to.distribution === 'k3s')
     return 'it refuses older versions'

@@ -6,7 +6,6 @@ import { AHEAD_ROLE } from '../../../api/names.ts'
 import { entrypointArgs } from '../../../api/plan/classify.ts'
 import type { Blocker } from '../../../api/reasons/reasons.ts'
 import { runsExactly } from '../../../api/releases/version.ts'
-import { isRestartPlan } from '../../../api/state/restart.ts'
 import { checkJobName } from '../../../suc/names.ts'
 import { AHEAD_GUARDS } from '../../guards/all-guards.ts'
 import { earlierPlans } from '../../guards/earlier-plans.ts'
@@ -31,9 +30,9 @@ function allowsAhead(rollout: Rollout): boolean {
   const { prepare } = rollout.plan.spec
   return (
     wantsSupervision(rollout) &&
-    !isRestartPlan(rollout.plan) &&
+    rollout.operation.changesSoftware &&
     rollout.hash !== '' &&
-    rollout.rollingBack === undefined &&
+    !rollout.operation.repairs &&
     !hasGates(rollout.rules, 'NodeStart') &&
     rollout.rules.hooks.before.length === 0 &&
     (prepare === undefined || entrypointArgs(prepare)?.[0] === 'prepare')

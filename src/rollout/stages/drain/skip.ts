@@ -1,6 +1,5 @@
 /** Skips the drain of a node whose pods cannot leave, or have nowhere safe to run. */
 import { minorsBetween, parseCore } from '../../../api/releases/version.ts'
-import { isRestartPlan } from '../../../api/state/restart.ts'
 import { releaseUndoneBy, type RollbackStep } from '../../../api/state/rollback-request.ts'
 import { taintOutlook, untoleratedTaints } from '../../../kube/objects/taints.ts'
 import type { Taint } from '../../../kube/objects/types.ts'
@@ -47,8 +46,8 @@ export function skippedDrainText(rollout: Rollout, node: NodeView, reconcile: Re
     : DRAIN_SKIPPED
 }
 
-const avoidsBadRelease = ({ rules, rollingBack }: Rollout): boolean =>
-  rules.workloads === 'Protect' && rollingBack !== undefined
+const avoidsBadRelease = ({ rules, operation }: Rollout): boolean =>
+  rules.workloads === 'Protect' && operation.repairs
 
 /** Kubernetes requires a drain before a kubelet changes its minor version. */
 export function keepsMinorVersion({ kubeletVersion }: NodeView, { to }: RollbackStep): boolean {
@@ -78,8 +77,13 @@ export const isOnlyPlaceForPods = (node: NodeView, { cluster }: Reconcile): bool
  * left alone. Evicting an admission webhook that fails closed would even block the upgrade pod.
  * Containers do not survive a reboot, and the effect of another Plan's script is unknown.
  */
-const onlyRestartsService = ({ plan, kubernetesUpgrade, rebootSeconds, rules }: Rollout): boolean =>
-  (kubernetesUpgrade || isRestartPlan(plan)) &&
+const onlyRestartsService = ({
+  operation,
+  kubernetesUpgrade,
+  rebootSeconds,
+  rules,
+}: Rollout): boolean =>
+  (kubernetesUpgrade || !operation.changesSoftware) &&
   rebootSeconds === undefined &&
   rules.reboot !== 'Required'
 

@@ -1,10 +1,10 @@
 /** The Job that upgrades one node. */
 import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, LABEL_CONTROLLER } from '../../../api/names.ts'
+import { usualOperationOf } from '../../../api/plan/operations.ts'
 import type { ContainerSpec, Plan } from '../../../api/plan/plan.ts'
 import { runsOwnPayload } from '../../../api/policy/supervision.ts'
 import { type Attempt, attemptMark } from '../../../api/state/attempt.ts'
 import type { Work } from '../../../api/state/record.ts'
-import { isRestartPlan } from '../../../api/state/restart.ts'
 import type { Job } from '../../../kube/objects/types.ts'
 import { jobOf } from '../../../suc/job.ts'
 import { withMarks } from '../../../suc/ownership.ts'
@@ -88,7 +88,7 @@ export function applyJob(input: AttemptInput): Job {
   const hasPayload = supervisor !== undefined || runsOwnPayload(plan.spec.upgrade)
   const timed = hasPayload ? withTimeForPayload(input) : input
   const stock = jobOf(supervisor === undefined ? timed : keptWhileNotReady(timed))
-  const command = isRestartPlan(plan) ? 'restart' : 'upgrade'
+  const command = usualOperationOf(plan).payload.apply
   const job = supervisor === undefined ? stock : supervised(stock, command, supervisor)
   return hiddenIfMisnamed(
     withMarks(withAttempt(withoutTtl(job), attempt), plan, settings.name),

@@ -1,7 +1,7 @@
 /** The Jobs that run before a node's cordon: the Plan's `prepare`, the check and the backup. */
 import { LABEL_CONTROLLER } from '../../../api/names.ts'
+import { usualOperationOf } from '../../../api/plan/operations.ts'
 import type { HostPathVolume } from '../../../api/plan/plan.ts'
-import { isRestartPlan } from '../../../api/state/restart.ts'
 import type { Container, Job } from '../../../kube/objects/types.ts'
 import {
   jobDeadlineSeconds,
@@ -43,7 +43,7 @@ export function checkJob(input: AttemptInput & { readonly supervisor: Supervised
     { ...upgradeContainer(input), name: 'prepare' },
     plan.spec.upgrade.volumes,
   )
-  return supervised(stock, isRestartPlan(plan) ? 'prepare-restart' : 'prepare', supervisor)
+  return supervised(stock, usualOperationOf(plan).payload.check, supervisor)
 }
 
 /**

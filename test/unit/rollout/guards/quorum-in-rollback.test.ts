@@ -1,5 +1,6 @@
 /** A bad release can leave servers NotReady while etcd is healthy. When do they count for quorum? */
 import { describe, expect, test } from '@jest/globals'
+import { OPERATIONS } from '../../../../src/api/plan/operations.ts'
 import type { Work } from '../../../../src/api/state/record.ts'
 import { parseRollbackRequest } from '../../../../src/api/state/rollback-request.ts'
 import { requireEtcdQuorum } from '../../../../src/rollout/guards/quorum.ts'
@@ -62,7 +63,8 @@ function blockerOf({
   const rollout = reconcile.rollouts.get(plan.key)
   if (rollout === undefined) throw new Error('no rollout')
   const rollingBack = isRollback ? parseRollbackRequest(`${NEW}>${OLD}`) : undefined
-  return requireEtcdQuorum({ ...rollout, rollingBack }, node, reconcile)
+  const operation = isRollback ? OPERATIONS.rollback : OPERATIONS.upgrade
+  return requireEtcdQuorum({ ...rollout, operation, rollingBack }, node, reconcile)
 }
 
 const without = (name: string) => (pods: readonly StaticPodView[]) =>
