@@ -7,17 +7,21 @@
  * gives the member a new random name (k3s, `Reset` and `setName` in pkg/etcd/etcd.go; RKE2 uses the
  * same code). The name is otherwise kept in etcd's data directory.
  */
-import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
 import type { PlanState } from '../../api/state/memory.ts'
+import { isNewRetry, lastRetry } from '../../api/state/retry.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { retryOf, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { PlanGuard } from './guard.ts'
 
 export const requireNoEtcdReset: PlanGuard = (rollout, reconcile) => {
   const { etcd } = rollout.state
-  if (!rollout.kubernetes || etcd?.hash !== rollout.hash || retryOf(rollout) !== etcd.retrySeen)
+  if (
+    !rollout.kubernetes ||
+    etcd?.hash !== rollout.hash ||
+    isNewRetry(retryOf(rollout), etcd.retrySeen)
+  )
     return undefined
   for (const { name, uid, etcdMemberName } of reconcile.etcdMembers) {
     const recorded = etcd.members[uid]
@@ -47,14 +51,10 @@ export function rememberEtcdMembers(rollout: Rollout, reconcile: Reconcile): Pla
   const names = reconcile.etcdMembers.flatMap(({ uid, etcdMemberName }) =>
     etcdMemberName === undefined ? [] : [[uid, etcdMemberName] as const],
   )
-  const retrySeen = retryOf(rollout)
+  const retrySeen = lastRetry(retryOf(rollout), state.etcd?.retrySeen)
   const recorded =
     state.etcd?.hash === hash && state.etcd.retrySeen === retrySeen ? state.etcd.members : {}
   return names.every(([uid, name]) => recorded[uid] === name)
     ? undefined
     : { hash, retrySeen, members: Object.fromEntries(names) }
 }
-
-/** Removing the annotation, as a GitOps tool may do, is not a retry. */
-const retryOf = ({ plan, state }: Rollout): string =>
-  plan.metadata.annotations[ANNOTATION_RETRY] ?? state.etcd?.retrySeen ?? ''

@@ -5,6 +5,7 @@
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { DrainTimeoutRecord, FailureRecord, PlanKey } from '../../api/state/record.ts'
+import { isNewRetry } from '../../api/state/retry.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { nodeCount } from '../reconcile/events.ts'
@@ -60,11 +61,8 @@ export function isRetryRequested(
 ): boolean {
   // A recreated Plan starts at the first generation again, so compare the UID too.
   if (past.planUID !== undefined && past.planUID !== ref.uid) return true
-  const retry = plan.metadata.annotations[ANNOTATION_RETRY]
-  return (
-    (retry !== undefined && retry !== past.retrySeen) ||
-    plan.metadata.generation !== past.generation
-  )
+  const { annotations, generation } = plan.metadata
+  return isNewRetry(annotations[ANNOTATION_RETRY], past.retrySeen) || generation !== past.generation
 }
 
 /** Like `isRetryRequested`, but the node's own drover.io/retry counts too. */
@@ -72,8 +70,7 @@ export const isNodeRetryRequested = (
   rollout: Rollout,
   { retry }: NodeView,
   past: FailureRecord | DrainTimeoutRecord,
-): boolean =>
-  isRetryRequested(rollout, past) || (retry !== undefined && retry !== past.nodeRetrySeen)
+): boolean => isRetryRequested(rollout, past) || isNewRetry(retry, past.nodeRetrySeen)
 
 /** A failure record can outlive its slot, so check both. */
 export const occupiesSlotAfterFailure = (

@@ -6,6 +6,7 @@ import { knownProbeChecks, type PlanProbe } from '../../api/pods/probe.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
 import { runsExactly } from '../../api/releases/version.ts'
+import { isNewRetry, lastRetry } from '../../api/state/retry.ts'
 import { verifyNetwork, wantsProbe } from '../probe/evaluate.ts'
 import { storedProbeOf } from '../probe/plan-state.ts'
 import { isLabeledServer, isServer, recordOf } from '../reconcile/node.ts'
@@ -65,7 +66,7 @@ function nextOutcome(rollout: Rollout, baseline: Baseline, reconcile: Reconcile)
   const stored = storedProbeOf(rollout)?.afterCharts
   const failure = stored?.state === 'Failed' ? stored : undefined
   if (failure !== undefined) {
-    if (failure.retrySeen !== retryOf(rollout))
+    if (isNewRetry(retryOf(rollout), failure.retrySeen))
       return { state: 'Done', unchecked: `a retry accepted that ${failure.message}` }
     if (!isReached(failure.at + REPEAT_MS, reconcile)) return undefined
   }
@@ -76,8 +77,8 @@ function nextOutcome(rollout: Rollout, baseline: Baseline, reconcile: Reconcile)
   const verdict = verifyNetwork(node, occasion, knownProbeChecks(baseline.passed), reconcile)
   if (verdict.is === 'Pending') return undefined
   const at = stampNow(reconcile)
-  if (verdict.is !== 'Done')
-    return { state: 'Failed', message: verdict.message, at, retrySeen: retryOf(rollout) }
+  const retrySeen = lastRetry(retryOf(rollout), failure?.retrySeen)
+  if (verdict.is !== 'Done') return { state: 'Failed', message: verdict.message, at, retrySeen }
   // Only a probe that passes shows a repair.
   if (failure !== undefined && verdict.unchecked !== undefined) return { ...failure, at }
   return { state: 'Done', unchecked: verdict.unchecked }

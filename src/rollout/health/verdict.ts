@@ -1,5 +1,6 @@
 /** What the cluster's health means for one Plan: Healthy, Degraded or Unknown, and what it accepts. */
 import type { HealthState } from '../../api/state/memory.ts'
+import { isNewRetry, lastRetry } from '../../api/state/retry.ts'
 import { upToFive } from '../../base/text.ts'
 import { componentsSummary, type HealthResult } from './cluster-health.ts'
 import { aliasOf, excusesFor } from './excuses.ts'
@@ -82,7 +83,7 @@ export function advanceWatch(
     state,
     message,
     since: state === before.state ? before.since : now,
-    retrySeen: retry,
+    retrySeen: lastRetry(retry, before.retrySeen),
     excused: excusedBy(before, health, retry),
     refused: isPending(addOns) ? before.refused : unreadableVerdict(addOns) && true,
   }
@@ -104,7 +105,7 @@ function excusedBy(
   retry: string,
 ): string[] | undefined {
   // A node that has just failed is still Settling, and must not need a second retry.
-  if (retry !== retrySeen)
+  if (isNewRetry(retry, retrySeen))
     return excusesFor(
       components
         .filter(({ id, state }) => state === 'Down' || (state === 'Settling' && nodeNameOf(id)))

@@ -4,6 +4,7 @@
  */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { Work } from '../../api/state/record.ts'
+import { isNewRetry } from '../../api/state/retry.ts'
 import { formatTime } from '../../base/clock.ts'
 import { prepareJobName } from '../../suc/names.ts'
 import { KEEP_PLAN_GUARDS } from '../guards/all-guards.ts'
@@ -108,7 +109,7 @@ export const requireClaimNotRestored: Stage<ClaimedNode> = (
 ) => {
   const reset = requireNoEtcdReset(rollout, reconcile)
   if (reset !== undefined) return inPhase('Preflight', reset)
-  const retried = retryOf(rollout) !== work.retry
+  const retried = isNewRetry(retryOf(rollout), work.retry)
   const renewed = renewedAt(work)
   if (isClaimStale(work, claimSeenAt.wall) && !retried) {
     const message =

@@ -4,6 +4,7 @@
  */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { PlanState } from '../../api/state/memory.ts'
+import { isNewRetry } from '../../api/state/retry.ts'
 import { isIgnored } from '../health/ids.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -33,7 +34,7 @@ function storedStalls(rollout: Rollout): Stored {
   const empty = { hash, retrySeen: retryOf(rollout), stalled: {}, accepted: [] }
   const stored = state.workloads
   if (stored === undefined || (hash !== '' && stored.hash !== hash)) return empty
-  if (stored.retrySeen === empty.retrySeen) return stored
+  if (!isNewRetry(retryOf(rollout), stored.retrySeen)) return stored
   const accepted = [...stored.accepted, ...Object.keys(stored.stalled)].slice(-MAX_ACCEPTED)
   return { ...empty, accepted }
 }
