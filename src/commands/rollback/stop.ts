@@ -22,7 +22,7 @@ const POLL_MS = 5_000
 /** Longer than a server's restart, including its automatic rollback. */
 export const JOB_WAIT_MS = 1_800_000
 
-/** An abort applies to one version, so it does not hold a Plan that follows a channel or steps. */
+/** An abort ends with a channel's next release and, under an older controller, with the next step. */
 const canChangeVersion = ({ spec, status }: Plan): boolean =>
   !isSameVersion(spec.version ?? '', status.latestVersion)
 

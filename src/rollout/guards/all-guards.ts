@@ -14,6 +14,7 @@ import type { NodeGuard, PlanGuard } from './guard.ts'
 import { requireClusterHealthy } from './health.ts'
 import { requireOptionsAccepted } from './known-risks.ts'
 import { requireKuredUnlocked } from './kured.ts'
+import { requireLastStepObserved, requireLastStepUndamaged } from './last-step.ts'
 import { requireNetworkAfterCharts } from './network.ts'
 import {
   requireHostname,
@@ -132,6 +133,7 @@ const GUARDS: { readonly plan: readonly PlanRow[]; readonly node: readonly NodeR
     { guard: requireRestartVerified, start: false, keep: false, request: 'Never' },
     { guard: requireWorkloadsWorking, start: false, keep: false, request: 'Never' },
     { guard: requireClusterHealthy, start: false, keep: false, request: 'Never' },
+    { guard: requireLastStepObserved, start: false, keep: false, request: 'Never' },
     { guard: requireNetworkAfterCharts, start: false, keep: false, request: 'Never' },
     { guard: requireNoFailedGate, start: false, keep: false, request: 'Never' },
     { guard: requireNoForeignJob, start: false, keep: false, request: 'Never' },
@@ -174,7 +176,11 @@ const nodeGuards = (applies: (row: NodeRow) => boolean): readonly NodeGuard[] =>
   GUARDS.node.filter(applies).map(({ guard }) => guard)
 
 export const PLAN_GUARDS = planGuards(() => true)
-export const START_PLAN_GUARDS = planGuards(({ start }) => start)
+export const START_PLAN_GUARDS: readonly PlanGuard[] = [
+  ...planGuards(({ start }) => start),
+  // It has no row, because it only repeats two of them for the first server of a step.
+  requireLastStepUndamaged,
+]
 export const KEEP_PLAN_GUARDS = planGuards(({ keep }) => keep)
 
 export const NODE_GUARDS = nodeGuards(() => true)

@@ -26,6 +26,7 @@ import {
   unfinishedOf,
   wouldInstall,
 } from '../reconcile/rollout.ts'
+import { isNextStepDue } from '../reconcile/steps.ts'
 import { unmetPlanEndGates } from './gates.ts'
 import type { PlanGuard } from './guard.ts'
 
@@ -78,7 +79,7 @@ const AWAITING_ADD_ONS = 'waiting for the state of the charts and workloads'
 export const requireClusterHealthy: PlanGuard = (rollout, reconcile) => {
   const { health } = rollout.state
   if (!rollout.kubernetesUpgrade || health?.target !== targetOf(rollout)) return undefined
-  const isNextStep = beginsMinorStep(rollout, reconcile)
+  const isNextStep = beginsMinorStep(rollout, reconcile) || isNextStepDue(rollout, reconcile)
   const dependsOnHealth = stopsIfDegraded(rollout) || isNextStep || needsBaseline(rollout)
   if (!dependsOnHealth || !wouldInstall(rollout)) return undefined
 
@@ -92,7 +93,7 @@ export const requireClusterHealthy: PlanGuard = (rollout, reconcile) => {
   return isPending(addOns) ? blocker('ClusterSettling', AWAITING_ADD_ONS) : undefined
 }
 
-const stopsIfDegraded = ({ rules }: Rollout): boolean => rules.health.onDegraded === 'Stop'
+export const stopsIfDegraded = ({ rules }: Rollout): boolean => rules.health.onDegraded === 'Stop'
 
 /** Without a baseline, an add-on that was already broken would keep the version from qualifying. */
 const needsBaseline = ({ rules, state: { health } }: Rollout): boolean =>

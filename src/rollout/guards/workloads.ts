@@ -1,9 +1,10 @@
 /** No further node is claimed while the workloads that earlier drains have moved do not work. */
 import { FAILING_WORKLOADS, WORKLOADS_FAILING_MS } from '../../api/policy/workloads.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
-import { runsExactly } from '../../api/releases/version.ts'
+import { kubernetesPlansOf } from '../health/watch.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { isBetweenSteps, isUpgradedByRequest } from '../reconcile/steps.ts'
 import { allMoves } from '../workloads/moves.ts'
 import {
   ACCEPT_ADVICE,
@@ -36,21 +37,23 @@ export const requireWorkloadsWorking: PlanGuard = (rollout, reconcile) => {
 
 function failingOnUpgradedNodes(rollout: Rollout, reconcile: Reconcile): readonly Tally[] {
   if (!rollout.kubernetesUpgrade || rollout.rollingBack !== undefined) return []
+  // Another Plan has drained the last node of the step before.
+  const plans = isBetweenSteps(rollout, reconcile) ? kubernetesPlansOf(reconcile) : [rollout]
   const ids = new Set([
     ...allMoves(reconcile).keys(),
-    ...Object.keys(rollout.state.shortfalls ?? {}),
+    ...plans.flatMap(({ state }) => Object.keys(state.shortfalls ?? {})),
   ])
   const tallies = [...ids].flatMap((id) => tallyOf(id, reconcile) ?? [])
   const moving = tallies.filter(({ id }) => allMoves(reconcile).has(id))
   if (moving.some(isDownUntilUncordon)) return []
-  const isUpgraded = (name: string): boolean =>
-    runsExactly(reconcile.nodeNamed(name)?.kubeletVersion ?? '', rollout.version)
   return tallies.filter(({ id, replacements }) => {
     if (replacements.are === 'NotNeeded' || replacements.are === 'Unplaced') return false
     const hasFailed = replacements.are === 'Failing' || stalledWorkloads(rollout, reconcile).has(id)
     return (
       hasFailed &&
-      replacements.pods.some(({ node }) => isUpgraded(node)) &&
+      replacements.pods.some(({ node }) =>
+        isUpgradedByRequest(rollout, reconcile.nodeNamed(node)),
+      ) &&
       !isAcceptedWorkload(id, rollout, reconcile)
     )
   })

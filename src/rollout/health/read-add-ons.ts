@@ -11,6 +11,9 @@ export const ADD_ON_POLL_MS = {
   idle: 600_000,
 } as const
 
+/** How long the cluster is observed after the last node of an upgrade or a step. */
+export const OBSERVE_MS = ADD_ON_POLL_MS.rollout + 5_000
+
 /** A read that takes more requests is repeated less often. */
 const REQUESTS_PER_POLL = 4
 

@@ -4,42 +4,27 @@
  * the nodes and the slots, so nothing is stored.
  */
 import { planLabel } from '../../api/names.ts'
-import { classify } from '../../api/plan/classify.ts'
 import type { Plan } from '../../api/plan/plan.ts'
-import { isSameVersion } from '../../api/policy/release.ts'
 import { revisionWithImage } from '../../api/releases/revisions.ts'
 import {
-  compareToTarget,
   compareVersionTexts,
-  isKubernetesVersion,
   minorsBetween,
   parseVersion,
   toTagForm,
   type Version,
 } from '../../api/releases/version.ts'
-import { isAborted } from '../../api/state/abort.ts'
-import type { PlanKey } from '../../api/state/record.ts'
 import {
   canFollow,
-  hasListedSteps,
   pathOf,
   type PathRelease,
+  type UpgradePath,
 } from '../../api/state/upgrade-path.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
-import { isLabeledServer, recordOf, slotName } from '../reconcile/node.ts'
+import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { cannotResolve } from '../reconcile/rollout.ts'
-import { selectedBy } from './node-selector.ts'
 import { revisionFacts } from './revision-facts.ts'
-import { type Goal, withoutOffline } from './stepping.ts'
-
-interface UpgradePlan {
-  readonly key: PlanKey
-  readonly plan: Plan
-  /** Without those that have been offline for long. */
-  readonly nodes: readonly NodeView[]
-  readonly hasServers: boolean
-}
+import { isOvertaken, type Participant, upgradePlans, whyStepIsOpen } from './step-barrier.ts'
+import type { Goal } from './stepping.ts'
 
 /** The goal with the revision of the release that has an image. */
 export function withRelease(goal: Goal, release: PathRelease, reconcile: Reconcile): Goal {
@@ -53,20 +38,39 @@ export function withRelease(goal: Goal, release: PathRelease, reconcile: Reconci
 const versionOf = ({ version, revision }: PathRelease, reconcile: Reconcile): Version =>
   revision === 'OrLower' ? revisionWithImage(version, revisionFacts(reconcile)) : version
 
+/** A channel may have moved since the path was written. */
+function stepsToward(target: Version, path: UpgradePath): PathRelease[] {
+  const hasMoved = minorsBetween(path.target.version, target) > 0
+  const listed = hasMoved ? [...path.steps, path.target] : path.steps
+  return listed.filter(({ version }) => canFollow(version, target))
+}
+
+/** Empty if the path is left over from an earlier release of the Plan's channel. */
+export function listedReleases(plan: Plan, target: Version, reconcile: Reconcile): Version[] {
+  const path = pathOf(plan)
+  if (path === undefined || path.steps.length === 0) return []
+  const steps = stepsToward(target, path).map((step) => versionOf(step, reconcile))
+  const isLeftOver =
+    canFollow(path.target.version, target) &&
+    steps.every((step) => isOvertaken(step, revisionFacts(reconcile).running))
+  return isLeftOver ? [] : steps
+}
+
 /** Undefined if the Plan lists no steps that lead to its version. */
 export function listedStep(goal: Goal, plan: Plan, reconcile: Reconcile): Goal | undefined {
   const path = pathOf(plan)
   const target = parseVersion(goal.version)
   if (path === undefined || path.steps.length === 0 || target === undefined) return undefined
-  // A channel may have moved since the path was written.
-  const moved = minorsBetween(path.target.version, target)
-  const listed = moved > 0 ? [...path.steps, path.target] : path.steps
-  const steps = listed.filter(({ version }) => canFollow(version, target))
 
+  // Plans without the path count too. They are written one by one, and the first that leaves the
+  // path must not release the others.
   const plans = upgradePlans(reconcile)
   const own = plans.find((entry) => entry.plan === plan)
-  const step = steps.find((next) => whyOpen(next, plans, reconcile) !== undefined)
-  if (own === undefined || step === undefined) return moved === 0 ? goal : undefined
+  const step = stepsToward(target, path).find(
+    (next) => whyOpen(next, plans, reconcile) !== undefined,
+  )
+  if (own === undefined || step === undefined)
+    return minorsBetween(path.target.version, target) === 0 ? goal : undefined
 
   const version = versionOf(step, reconcile)
   // A rollback leaves the spec of a Plan on a channel, and so its path.
@@ -84,74 +88,30 @@ export function listedStep(goal: Goal, plan: Plan, reconcile: Reconcile): Goal |
 }
 
 /** A node that already ran the release still needs its label, for which other Plans wait. */
-function hasWork(entry: UpgradePlan, step: Version): boolean {
+function hasWork(entry: Participant, step: Version): boolean {
   const { metadata, status } = entry.plan
   return (
-    whyUnfinished(entry, step) !== undefined ||
+    whyStepIsOpen(step, [entry]) !== undefined ||
     entry.nodes.some(({ labels }) => labels[planLabel(metadata.name)] !== status.latestHash)
   )
 }
 
-/**
- * Those without the path count too. Plans are written one by one, and the first that leaves the path
- * must not release the others.
- */
-function upgradePlans(reconcile: Reconcile): readonly UpgradePlan[] {
-  const { plans, settings } = reconcile.cluster
-  return reconcile.once('plans of a path', () =>
-    plans.flatMap(({ key, plan, namespace }) => {
-      if (plan === undefined || namespace !== settings.namespace) return []
-      const hasOwnCommand =
-        reconcile.rules(key).version === 'Kubelet' && isKubernetesVersion(plan.status.latestVersion)
-      const upgrades = hasListedSteps(plan) || classify(plan).installs || hasOwnCommand
-      if (!upgrades || plan.metadata.deletionTimestamp !== undefined) return []
-      const nodes = withoutOffline([...selectedBy(plan, reconcile).selected.values()], reconcile)
-      return { key, plan, nodes, hasServers: nodes.some(isLabeledServer) }
-    }),
-  )
-}
-
-/** A server is never downgraded to a step, so one that is beyond it has ended it for all nodes. */
-export const isOvertaken = (step: Version, running: readonly Version[]): boolean =>
-  running.some((version) => canFollow(step, version))
-
 /** What the step waits for; undefined once the cluster is past it. */
 function whyOpen(
   step: PathRelease,
-  plans: readonly UpgradePlan[],
+  plans: readonly Participant[],
   reconcile: Reconcile,
 ): string | undefined {
   const version = versionOf(step, reconcile)
   if (isOvertaken(version, revisionFacts(reconcile).running)) return undefined
   // An agent that joins with an old version must not call back a server that is in progress.
   const hasNextBegun = plans.some(
-    ({ hasServers, plan: { status } }) =>
-      hasServers &&
+    ({ nodes, plan: { status } }) =>
+      nodes.some(isLabeledServer) &&
       status.applying.length > 0 &&
       compareVersionTexts(status.latestVersion, version.text) === 1,
   )
-  for (const entry of plans) {
-    const nodes = hasNextBegun ? entry.nodes.filter(isLabeledServer) : entry.nodes
-    const why = whyUnfinished({ ...entry, nodes }, version)
-    if (why !== undefined) return why
-  }
-  return undefined
-}
-
-/** A node reports the version before it is verified, and may still fail. */
-function whyUnfinished({ key, plan, nodes }: UpgradePlan, { text }: Version): string | undefined {
-  const { metadata, status } = plan
-  const isAtStep = isSameVersion(status.latestVersion, text)
-  // An abort names one hash, so the next step would lift it.
-  if (isAtStep && isAborted(metadata.annotations, status.latestHash))
-    return `waiting for Plan ${metadata.name}, which was aborted`
-  const slots = new Set(isAtStep ? status.applying : [])
-  const unfinished = nodes.find(
-    (node) =>
-      (compareToTarget(node.kubeletVersion, text) ?? -1) < 0 ||
-      slots.has(slotName(node)) ||
-      isSameVersion(recordOf(node).past?.[key]?.target ?? '', text),
-  )
-  if (unfinished === undefined) return undefined
-  return `waiting for node ${unfinished.name} of Plan ${metadata.name} to finish this step`
+  if (!hasNextBegun) return whyStepIsOpen(version, plans)
+  const servers = plans.map((entry) => ({ ...entry, nodes: entry.nodes.filter(isLabeledServer) }))
+  return whyStepIsOpen(version, servers)
 }

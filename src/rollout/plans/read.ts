@@ -29,6 +29,7 @@ import {
   type VersionProblem,
 } from '../reconcile/rollout.ts'
 import { selectedBy } from './node-selector.ts'
+import { heldByStop, releasesOfRequest } from './request.ts'
 import { rollbackInProgress, rollbackPhaseOf, withRollbackTracked } from './rollback.ts'
 import { openRequest, withRequestTracked } from './start-request.ts'
 import type { Goal } from './stepping.ts'
@@ -68,10 +69,14 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
   const invalid = whyInvalid(plan, secrets)
   const { selected, leftOut } = selectedBy(plan, reconcile)
   const request = openRequest(plan, state)
-  const goal = resolveVersion(
+  const next = resolveVersion(
     { plan, rules, selected, state, writable, urgent: request?.version },
     reconcile,
   )
+  const hashFor = (version: string): string => hashOf(plan, version, secrets)
+  const requester = { plan, rules, state, hashFor }
+  const releases = releasesOfRequest(next, requester, reconcile)
+  const goal = heldByStop(next, releases, requester, reconcile)
   const changed = writable
     ? withRequestsTracked(plan, rules, goal.state, state, reconcile)
     : goal.state
@@ -80,7 +85,7 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
     { key, version: goal.version, state },
     selected,
   )
-  const hash = hashOf(plan, goal.version, secrets)
+  const hash = hashFor(goal.version)
   return {
     key,
     plan,
@@ -92,6 +97,7 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
     versionProblem: goal.problem ?? secrets.problem,
     hash,
     stepping: goal.stepping,
+    releases,
     chosen: goal.chosen,
     channel: goal.channel,
     urgent: isUrgentStart(request, plan, goal) || isUrgentRollback(rollingBack, state),

@@ -7,12 +7,12 @@
  */
 import type { Plan } from '../../api/plan/plan.ts'
 import { isBlocked, type ReleaseSpec } from '../../api/policy/release.ts'
-import { prepares, preparingReleases, skippedEtcd } from '../../api/releases/etcd-version.ts'
+import { prepares, skippedEtcd } from '../../api/releases/etcd-version.ts'
 import { revisionWithImage } from '../../api/releases/revisions.ts'
+import { installedInstead, preparingRelease } from '../../api/releases/step-choice.ts'
 import {
   compareToTarget,
   compareVersions,
-  minorName,
   minorsBetween,
   parseCore,
   parseVersion,
@@ -22,7 +22,6 @@ import {
 import type { PlanState } from '../../api/state/memory.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, isTrustedApiServer } from '../reconcile/node.ts'
-import { isLongOffline } from '../reconcile/offline.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import {
   type Channel,
@@ -30,9 +29,16 @@ import {
   type Stepping,
   type VersionProblem,
 } from '../reconcile/rollout.ts'
-import { askStep } from './ask-channel.ts'
-import { isUsable } from './choose-release.ts'
-import { revisionFacts } from './revision-facts.ts'
+import { revisionFacts, serverVersions } from './revision-facts.ts'
+import {
+  isAtStep,
+  isBelow,
+  type Participant,
+  upgradePlans,
+  whyStepIsOpen,
+  withoutOffline,
+} from './step-barrier.ts'
+import { releaseOfMinor } from './step-release.ts'
 
 /** The version that a Plan upgrades to now. `version` is empty while the first step is unknown. */
 export interface Goal {
@@ -49,8 +55,6 @@ interface StepContext {
   readonly plan: Plan
   readonly release: ReleaseSpec
   readonly nodes: readonly NodeView[]
-  /** A node of another stepping Plan in the namespace that is below this minor version. */
-  readonly otherBelow: (low: Version) => NodeView | undefined
   readonly state: PlanState
   readonly writable: boolean
 }
@@ -88,11 +92,6 @@ export function nextStep(goal: Goal, given: StepContext, reconcile: Reconcile): 
       : stepOfAgents(goal, target, context, reconcile)) ?? withoutStep(goal, context)
   )
 }
-
-export const withoutOffline = (
-  nodes: readonly NodeView[],
-  reconcile: Reconcile,
-): readonly NodeView[] => nodes.filter((node) => !isLongOffline(node, reconcile))
 
 /** A step that may not be installed gives way to the next release of its minor version. */
 const isBarred = ({ text }: Version, goal: Goal, { release, plan }: StepContext): boolean =>
@@ -148,25 +147,36 @@ function continueStep(route: Route, reconcile: Reconcile): Goal | undefined {
 function awaitOtherPlans(route: Route, reconcile: Reconcile): Goal | undefined {
   const { goal, low, stored } = route
   if (stored === undefined || minorsBetween(low, stored) > 0) return undefined
-  const behind = route.otherBelow(low)
-  if (behind === undefined) return undefined
+  const waits = whyStepIsOpen(low, followersOf(low, reconcile))
+  if (waits === undefined) return undefined
   // The agents follow the servers, which therefore need a version that the agents may install.
   if (route.current === undefined && minorsBetween(low, route.target) > 0) {
-    const instead = newestOf(low, route, reconcile)
+    const instead = releaseOfMinor(low, route, reconcile)
     if (instead.ok && compareVersions(instead.version, stored) > 0)
       return beginChosenStep(highest(instead.version, route.servers), route, reconcile)
   }
-  return atStep(
-    goal,
-    stored,
-    `waiting for node ${behind.name} (${behind.kubeletVersion}) of another Plan to reach ` +
-      `${minorName(low)} before the servers are upgraded to ${minorName(nextMinor(route))}`,
-  )
+  return atStep(goal, stored, waits)
+}
+
+/**
+ * The Plans that take steps. One that is not at this step yet takes it for nodes of an older minor
+ * version, unless those have the Plan's own version.
+ */
+function followersOf(step: Version, reconcile: Reconcile): Participant[] {
+  return upgradePlans(reconcile)
+    .filter(({ key }) => reconcile.rules(key).stepThroughMinors)
+    .map((entry) => {
+      if (isAtStep(entry.plan, step)) return entry
+      const { version = '' } = entry.plan.spec
+      const follows = (node: NodeView): boolean =>
+        isBelowMinor(node, step) && (version === '' || isBelow(node, version))
+      return { ...entry, nodes: entry.nodes.filter(follows) }
+    })
 }
 
 function beginNextStep(route: Route, reconcile: Reconcile): Goal | undefined {
   if (isTargetNext(route)) return prepareEtcdFor(route.target, route, reconcile)
-  const next = newestOf(nextMinor(route), route, reconcile)
+  const next = releaseOfMinor(nextMinor(route), route, reconcile)
   if (!next.ok) return unresolved(route, next.error)
   return (
     prepareEtcdFor(next.version, route, reconcile) ??
@@ -180,10 +190,13 @@ function prepareEtcdFor(next: Version, route: Route, reconcile: Reconcile): Goal
   if (!servers.some(({ etcd }) => etcd)) return undefined
   const risk = skippedEtcd(low, next)
   if (risk === undefined) return undefined
-  const newest = newestOf(low, route, reconcile)
+  const newest = releaseOfMinor(low, route, reconcile)
   if (!newest.ok) return unresolved(route, newest.error)
   // The channel may have moved on to a release with the new etcd.
-  const [known] = risk.severity === 'Blocks' ? preparingReleases(risk, low) : []
+  const known =
+    risk.severity === 'Blocks'
+      ? preparingRelease(risk, low, serverVersions(servers), route.release.block)
+      : undefined
   const step = prepares(risk, newest.version) ? newest.version : known
   return step?.minor === low.minor ? beginChosenStep(step, route, reconcile) : undefined
 }
@@ -235,20 +248,9 @@ function lowest(nodes: readonly NodeView[], target: Version): Version | undefine
   return low
 }
 
-/**
- * Raises the step to the newest version that a server already runs within the minor, so that no
- * server is downgraded.
- */
-function highest(step: Version, servers: readonly NodeView[]): Version {
-  const same = servers
-    .map(({ kubeletVersion }) => parseVersion(kubeletVersion))
-    .filter((version) => version?.minor === step.minor)
-  return same.reduce<Version>(
-    (high, version) =>
-      version !== undefined && compareVersions(version, high) > 0 ? version : high,
-    step,
-  )
-}
+/** No server is downgraded to a step. */
+const highest = (step: Version, servers: readonly NodeView[]): Version =>
+  installedInstead(step, serverVersions(servers)) ?? step
 
 export function isBelowMinor({ kubeletVersion }: NodeView, than: Version): boolean {
   const version = parseCore(kubeletVersion)
@@ -279,12 +281,7 @@ function currentStep(
  * are done.
  */
 function isStepInProgress(step: Version, { nodes, plan }: StepContext): boolean {
-  return (
-    plan.status.applying.length > 0 ||
-    nodes.some(
-      ({ kubeletVersion }) => (compareToTarget(kubeletVersion, toTagForm(step.text)) ?? -1) < 0,
-    )
-  )
+  return plan.status.applying.length > 0 || nodes.some((node) => isBelow(node, step.text))
 }
 
 const atStep = (goal: Goal, step: Version, waits: string | undefined): Goal => ({
@@ -321,30 +318,4 @@ function unresolved({ goal, current }: Route, problem: VersionProblem): Goal {
   return current === undefined
     ? { ...goal, version: '', problem }
     : atStep(goal, current, problem.message)
-}
-
-type Newest =
-  | { readonly ok: true; readonly version: Version }
-  | { readonly ok: false; readonly error: VersionProblem }
-
-/**
- * The newest release of a minor, from its channel. A Plan that follows a channel itself takes the
- * newest one that is old enough, or else waits for the oldest.
- */
-function newestOf(minor: Version, { goal, plan }: Route, reconcile: Reconcile): Newest {
-  const name = minorName(minor)
-  const seen = (goal.channel?.steps ?? []).filter(({ version }) => version.startsWith(`${name}.`))
-  const usable = seen.filter(isUsable)
-  const chosen =
-    usable.findLast(({ dueAt }) => dueAt === undefined) ??
-    usable[0] ??
-    seen.findLast(({ withdrawnAt }) => withdrawnAt === undefined)
-  const asked =
-    chosen === undefined
-      ? askStep(minor, { plan, latestVersion: goal.version }, reconcile)
-      : { ok: true as const, ...chosen }
-  // `askStep` has checked the version.
-  return asked.ok
-    ? { ok: true, version: parseVersion(asked.version) ?? minor }
-    : { ok: false, error: asked.problem }
 }

@@ -4,28 +4,15 @@
  */
 import { classify } from '../../api/plan/classify.ts'
 import type { Plan } from '../../api/plan/plan.ts'
-import {
-  compareToTarget,
-  isKubernetesVersion,
-  toTagForm,
-  type Version,
-} from '../../api/releases/version.ts'
+import { isKubernetesVersion, toTagForm } from '../../api/releases/version.ts'
 import { pathOf } from '../../api/state/upgrade-path.ts'
 import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { listedStep, withRelease } from './listed-steps.ts'
-import { selectedBy } from './node-selector.ts'
 import { type ChannelFollower, resolveChannel } from './resolve-channel.ts'
 import { rolledBackGoal } from './rollback.ts'
-import {
-  type Goal,
-  isBelowMinor,
-  keepStep,
-  nextStep,
-  withoutOffline,
-  withoutStep,
-} from './stepping.ts'
+import { type Goal, keepStep, nextStep, withoutStep } from './stepping.ts'
 
 interface Unresolved extends ChannelFollower {
   readonly selected: ReadonlyMap<string, NodeView>
@@ -51,45 +38,15 @@ function nextGoal(
   const context = { plan, state, writable }
   const listed = listedStep(goal, plan, reconcile)
   if (listed !== undefined) return withoutStep(listed, context)
-  const otherBelow = (low: Version) =>
-    nodesBelow(low, goal.version, reconcile).find((other) => other.plan !== plan)?.node
   if (rules.stepThroughMinors && isVerifiedByKubelet(plan, goal.version, rules))
     return nextStep(
       goal,
-      { ...context, release: rules.release, nodes: [...selected.values()], otherBelow },
+      { ...context, release: rules.release, nodes: [...selected.values()] },
       reconcile,
     )
   // The policy is unknown, so keep the step; a guard blocks the Plan with PolicyUnreadable or
   // PolicyGone.
   return isPolicyUnknown(plan, rules) ? keepStep(goal, context) : withoutStep(goal, context)
-}
-
-/**
- * The first node below that minor version of each stepping Plan. Nodes that have the version of
- * their Plan do not count: they stay there.
- */
-function nodesBelow(
-  low: Version,
-  target: string,
-  reconcile: Reconcile,
-): readonly { readonly plan: Plan; readonly node: NodeView }[] {
-  return reconcile.once(`nodes below ${low.text} ${target}`, () =>
-    reconcile.cluster.plans.flatMap(({ plan, key }) => {
-      if (plan?.metadata.namespace !== reconcile.cluster.settings.namespace) return []
-      const { version = '' } = plan.spec
-      const rules = reconcile.rules(key)
-      // A channel may not have responded yet; assume the same target as the calling Plan.
-      if (!rules.stepThroughMinors || !isVerifiedByKubelet(plan, version || target, rules))
-        return []
-      const isBelowTarget = (node: NodeView): boolean =>
-        version === '' || (compareToTarget(node.kubeletVersion, toTagForm(version)) ?? -1) < 0
-      const node = withoutOffline(
-        [...selectedBy(plan, reconcile).selected.values()].filter(isBelowTarget),
-        reconcile,
-      ).find((server) => isBelowMinor(server, low))
-      return node === undefined ? [] : [{ plan, node }]
-    }),
-  )
 }
 
 function targetVersion(unresolved: Unresolved, reconcile: Reconcile): Goal {

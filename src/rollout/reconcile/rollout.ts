@@ -87,7 +87,7 @@ export const wouldInstall = (rollout: Rollout): boolean =>
       !rollout.kubernetesUpgrade || !runsExactly(kubeletVersion, rollout.version),
   )
 
-export const retryOf = ({ plan }: Rollout): string =>
+export const retryOf = ({ plan }: Pick<Rollout, 'plan'>): string =>
   plan.metadata.annotations[ANNOTATION_RETRY] ?? ''
 
 export const hasReadyNode = (rollout: Rollout): boolean =>
@@ -142,6 +142,8 @@ export interface Rollout extends Classification {
   readonly hash: string
   /** Set when the Plan goes to its target in steps; `version` is the current step then. */
   readonly stepping: Stepping | undefined
+  /** The known steps of the request, and its target. Empty if it has no steps. */
+  readonly releases: readonly RequestedRelease[]
   /** Set if Drover chose the revision. `version` is a lower one if this one has no image. */
   readonly chosen?: Version | undefined
   /** Undefined for a pinned version, and until the channel has returned a release. */
@@ -228,6 +230,13 @@ export const findRelease = (
 export const isWithdrawn = (rollout: Pick<Rollout, 'channel'>, version: string): boolean =>
   findRelease(rollout, version)?.withdrawnAt !== undefined ||
   rollout.channel?.withdrawnByPeers.includes(version) === true
+
+export interface RequestedRelease {
+  /** Munged. */
+  readonly version: string
+  /** The Plan's hash while it installs that version. */
+  readonly hash: string
+}
 
 /** The progress of a Plan that upgrades through minor versions. */
 export interface Stepping {

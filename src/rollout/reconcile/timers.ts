@@ -121,6 +121,7 @@ const CONTINUOUS = [
     'unsettled',
     'addOnsUnreadable',
     'serversDone',
+    'stepEnded',
     'watching',
   ],
   // A time in the persisted state (`stamps.ts`).

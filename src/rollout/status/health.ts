@@ -1,6 +1,6 @@
 /** Keeps a Plan's watch over the cluster's health, for the persisted state and `status.health`. */
 import type { ClusterHealth, ComponentHealth, PlanStatus } from '../../api/plan/status.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { HealthState, PlanState } from '../../api/state/memory.ts'
 import { formatTime } from '../../base/clock.ts'
 import { clusterHealth, healthFor } from '../guards/health.ts'
 import { beginWatch } from '../health/begin-watch.ts'
@@ -11,11 +11,13 @@ import { isSameWhenStored } from '../health/record.ts'
 import type { Component } from '../health/states.ts'
 import { advanceWatch, UNREADABLE_TEXT, unreadableVerdict } from '../health/verdict.ts'
 import { dependsOnHealth, kubernetesPlansOf, watchEnd, watchOf } from '../health/watch.ts'
+import { isBelow } from '../plans/step-barrier.ts'
 import { planEvent } from '../reconcile/events.ts'
-import { workOn } from '../reconcile/node.ts'
+import { isLabeledServer, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { retryOf, type Rollout, targetOf } from '../reconcile/rollout.ts'
 import { correctedStamp, isReached, stampNow } from '../reconcile/stamps.ts'
+import { isUpgradedByRequest } from '../reconcile/steps.ts'
 import type { Progress } from './progress.ts'
 import { advanceSoak, isFinished, soakEnd } from './soak.ts'
 
@@ -40,6 +42,8 @@ export function assessHealth(progress: Progress, reconcile: Reconcile): Assessme
   if (isUndecided(rollout)) return { changed: {} }
   const soaks = rules.release.soakMs !== undefined
   if (!soaks && state.soak !== undefined) return { changed: { soak: undefined } }
+  if (state.health !== undefined && hasChannelMovedDuringSteps(rollout, state.health, reconcile))
+    return { changed: { health: { ...state.health, target: targetOf(rollout) } } }
   const isActive =
     counts.inFlight > 0 &&
     (soaks || rollout.kubernetesUpgrade) &&
@@ -67,6 +71,21 @@ export function assessHealth(progress: Progress, reconcile: Reconcile): Assessme
       parts.filter(([name, part]) => !isSameWhenStored(part, state[name])),
     ),
   }
+}
+
+/** A new watch would excuse what the steps have broken, although they only end elsewhere now. */
+function hasChannelMovedDuringSteps(
+  rollout: Rollout,
+  { target }: HealthState,
+  reconcile: Reconcile,
+): boolean {
+  const { plan, releases } = rollout
+  if (plan.spec.version || releases.length === 0 || target === targetOf(rollout)) return false
+  const servers = reconcile.servers.filter(isLabeledServer)
+  return (
+    servers.every((server) => isBelow(server, target)) &&
+    servers.some((server) => isUpgradedByRequest(rollout, server))
+  )
 }
 
 function warn({ key, ref }: Rollout, message: string, reconcile: Reconcile): void {

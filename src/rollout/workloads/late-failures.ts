@@ -3,12 +3,12 @@
  * workloads shows which to read, so no request is made while they work.
  */
 import { WORKLOAD_ID } from '../../api/policy/workloads.ts'
-import { runsExactly } from '../../api/releases/version.ts'
 import { newlyShortWorkloads } from '../health/not-returned.ts'
 import { lastAddOnReport } from '../health/read-add-ons.ts'
 import { storedRecord } from '../health/record.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
+import { isUpgradedByRequest } from '../reconcile/steps.ts'
 import type { WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
 import { isCrashingPod } from './crashes.ts'
 import { isAcceptedWorkload } from './stalls.ts'
@@ -35,6 +35,12 @@ export function findLateFailures(rollout: Rollout, reconcile: Reconcile): readon
   })
 }
 
+/** A workload lacks pods, and the request that shows why has not ended yet. */
+export const hasUnreadSuspects = (rollout: Rollout, reconcile: Reconcile): boolean =>
+  suspects(rollout, reconcile).some(
+    (id) => reconcile.ask('workload', id, POLL_MS, {}) === undefined,
+  )
+
 function suspects(rollout: Rollout, reconcile: Reconcile): readonly WorkloadID[] {
   const report = lastAddOnReport(reconcile)
   if (report === undefined) return []
@@ -47,12 +53,12 @@ function suspects(rollout: Rollout, reconcile: Reconcile): readonly WorkloadID[]
 /** Undefined if anything points to another cause: a new template, or a failure on an old node. */
 function lateFailureOf(
   { id, pods, serving, crashingTemplateAt }: Tally,
-  { version }: Rollout,
+  rollout: Rollout,
   reconcile: Reconcile,
 ): LateFailure | undefined {
   const { beganAt = 0 } = storedRecord(reconcile)
   const isNewOnUpgradedNode = ({ node, createdAt }: WorkloadPod): boolean =>
-    createdAt >= beganAt && runsExactly(reconcile.nodeNamed(node)?.kubeletVersion ?? '', version)
+    createdAt >= beganAt && isUpgradedByRequest(rollout, reconcile.nodeNamed(node))
   const failing = pods.filter(isCrashingPod)
   const [first] = failing
   if (first === undefined || !failing.every(isNewOnUpgradedNode)) return undefined

@@ -9,6 +9,7 @@ import type { NodeView } from '../reconcile/cluster-state.ts'
 import { cordonIsOurs, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow } from '../reconcile/stamps.ts'
+import { releasesSoFar } from '../reconcile/steps.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
 
 export interface Move {
@@ -48,7 +49,9 @@ const shortfallsOf = (id: WorkloadID, { rollouts }: Reconcile): { ready: number;
   [...rollouts.values()].flatMap(({ state }) => state.shortfalls?.[id] ?? [])
 
 export const crashesOnTarget = (id: WorkloadID, { rollouts }: Reconcile): boolean =>
-  [...rollouts.values()].some(({ state, version }) => state.shortfalls?.[id]?.crashesOn === version)
+  [...rollouts.values()].some((rollout) =>
+    releasesSoFar(rollout).some((version) => rollout.state.shortfalls?.[id]?.crashesOn === version),
+  )
 
 export function readyBefore(id: WorkloadID, reconcile: Reconcile): number {
   const known = [...movesOf(id, reconcile), ...shortfallsOf(id, reconcile)]

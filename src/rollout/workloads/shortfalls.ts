@@ -2,11 +2,13 @@
  * A node's record forgets its moves when the node fails or is released. So the Plan stores what is
  * still missing, or the next drain would take that damage for the normal state and add to it.
  */
+import { FAILING_WORKLOADS } from '../../api/policy/workloads.ts'
 import type { PlanState } from '../../api/state/memory.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import { wasRecentlyActive } from '../health/watch.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import { hasNodesAhead } from '../reconcile/steps.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
 import { findLateFailures } from './late-failures.ts'
 import { allMoves } from './moves.ts'
@@ -34,11 +36,16 @@ export function rememberShortfalls(rollout: Rollout, reconcile: Reconcile): Shor
 function nextShortfalls(stored: Shortfalls, rollout: Rollout, reconcile: Reconcile): Shortfalls {
   const { rules, rollingBack, state, version } = rollout
   if (rules.workloads !== 'Protect' || rollingBack !== undefined) return {}
-  if (unfinishedOf(rollout).length > 0) return currentShortfalls(stored, rollout, reconcile)
+  if (hasNodesAhead(rollout)) return currentShortfalls(stored, rollout, reconcile)
   // No drain is left to hold back, but crashes still decide the rollout's result.
-  if (state.health === undefined || !wasRecentlyActive(state.health, reconcile)) return {}
   const crashes = Object.entries(stored).filter(([, { crashesOn }]) => crashesOn === version)
-  return currentShortfalls(Object.fromEntries(crashes), rollout, reconcile)
+  if (state.health !== undefined && wasRecentlyActive(state.health, reconcile))
+    return currentShortfalls(Object.fromEntries(crashes), rollout, reconcile)
+  // What crashes much later has other causes, but known damage lasts until it is repaired.
+  if (crashes.length < FAILING_WORKLOADS) return {}
+  const stands = (id: WorkloadID): boolean =>
+    !isAcceptedWorkload(id, rollout, reconcile) && !hasRecovered(id, reconcile)
+  return Object.fromEntries(crashes.filter(([id]) => stands(id)))
 }
 
 function currentShortfalls(stored: Shortfalls, rollout: Rollout, reconcile: Reconcile): Shortfalls {

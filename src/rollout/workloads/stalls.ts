@@ -1,15 +1,19 @@
 /**
  * The deadline of a wait for a workload. Once it has passed, the Plan's persisted state names the
- * workload until it recovers, or until drover.io/retry accepts its state for this version.
+ * workload until it recovers, or until drover.io/retry accepts its state for this request.
  */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import type { PlanState } from '../../api/state/memory.ts'
 import { isNewRetry } from '../../api/state/retry.ts'
 import { isIgnored } from '../health/ids.ts'
+import { ADD_ON_POLL_MS } from '../health/read-add-ons.ts'
 import { isSameWhenStored } from '../health/record.ts'
+import { kubernetesPlansOf } from '../health/watch.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { retryOf, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { retryOf, type Rollout, targetOf, unfinishedOf } from '../reconcile/rollout.ts'
+import { isHashOfRequest, isNextStepDue } from '../reconcile/steps.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
+import { isCrashingPod } from './crashes.ts'
 import { workloadText } from './identity.ts'
 import { readyBefore, workloadPollMs } from './moves.ts'
 import { shortageText, tallyOf } from './tally.ts'
@@ -28,12 +32,12 @@ export const ACCEPT_ADVICE = 'to continue anyway, set annotation drover.io/retry
 
 type Stored = NonNullable<PlanState['workloads']>
 
-/** What is stored for the Plan's current version, with a new retry applied. */
+/** What is stored for the Plan's request, with a new retry applied. */
 function storedStalls(rollout: Rollout): Stored {
   const { hash, state } = rollout
   const empty = { hash, retrySeen: retryOf(rollout), stalled: {}, accepted: [] }
   const stored = state.workloads
-  if (stored === undefined || (hash !== '' && stored.hash !== hash)) return empty
+  if (stored === undefined || (hash !== '' && !isHashOfRequest(rollout, stored.hash))) return empty
   if (!isNewRetry(retryOf(rollout), stored.retrySeen)) return stored
   const accepted = [...stored.accepted, ...Object.keys(stored.stalled)].slice(-MAX_ACCEPTED)
   return { ...empty, accepted }
@@ -47,7 +51,9 @@ export function isAcceptedWorkload(
 ): boolean {
   const accepted = reconcile.once(`accepted workloads ${rollout.key}`, () => {
     const isPeer = (other: Rollout): boolean =>
-      rollout.kubernetesUpgrade && other.kubernetesUpgrade && other.version === rollout.version
+      rollout.kubernetesUpgrade &&
+      other.kubernetesUpgrade &&
+      (other.version === rollout.version || targetOf(other) === targetOf(rollout))
     const plans = [rollout, ...[...reconcile.rollouts.values()].filter(isPeer)]
     return new Set(plans.flatMap((plan) => storedStalls(plan).accepted))
   })
@@ -113,11 +119,27 @@ export function awaitWorkload(
   return stallBlocker(id, reconcile)
 }
 
+/** A workload that has recovered by the end of a step is protected again in the next. */
+function stillAccepted(accepted: WorkloadID[], reconcile: Reconcile): WorkloadID[] {
+  if (!kubernetesPlansOf(reconcile).some((plan) => isNextStepDue(plan, reconcile))) return accepted
+  return accepted.filter((id) => {
+    reconcile.ask('workload', id, ADD_ON_POLL_MS.rollout, {})
+    const tally = tallyOf(id, reconcile)
+    return tally === undefined || tally.ready < tally.desired || tally.pods.some(isCrashingPod)
+  })
+}
+
 /** Undefined when the persisted state does not change. */
 export function rememberStalls(rollout: Rollout, reconcile: Reconcile): Stored | undefined {
   if (rollout.hash === '' || rollout.rules.problem !== undefined) return undefined
   const stalled = stalledWorkloads(rollout, reconcile)
   if (rollout.state.workloads === undefined && stalled.size === 0) return undefined
-  const next = { ...storedStalls(rollout), stalled: Object.fromEntries(stalled) }
+  const stored = storedStalls(rollout)
+  const next = {
+    ...stored,
+    hash: rollout.hash,
+    stalled: Object.fromEntries(stalled),
+    accepted: stillAccepted(stored.accepted, reconcile),
+  }
   return isSameWhenStored(next, rollout.state.workloads) ? undefined : next
 }

@@ -180,10 +180,12 @@ function aboutPlan(
 ): string[] {
   const { target } = proposal
   const { policies, hasServiceAccount } = inventory
-  const [next = target] = stepsAhead(proposal, inventory)
+  const releases = [...stepsAhead(proposal, inventory), target]
   const { metadata, spec, status } = plan
   const { name, annotations } = metadata
-  const isRetargeted = action === 'update' && status.latestVersion !== toTagForm(next.version.text)
+  const isRetargeted =
+    action === 'update' &&
+    !releases.some(({ version }) => toTagForm(version.text) === status.latestVersion)
   const wasAborted = isAborted(annotations, status.latestHash)
   const isUnfinished = status.latestVersion !== '' && !hasCompleteCondition(status.conditions)
   const failed = status.nodeCounts?.failed ?? 0

@@ -1,5 +1,6 @@
 /** Finds the path that `drover upgrade` writes on the Plans. */
 import { isBlocked, isSameVersion } from '../../../api/policy/release.ts'
+import { highestOf } from '../../../api/releases/step-choice.ts'
 import {
   compareVersions,
   minorName,
@@ -28,14 +29,7 @@ import { cannotUpgrade } from './error.ts'
 import { askChannels } from './minor-channels.ts'
 import type { PlanChange, UpgradeProposal } from './propose.ts'
 import { obtainable, type ReleaseChoice, type ReleaseSource } from './release-source.ts'
-import {
-  exactStep,
-  highestOf,
-  minorSteps,
-  onePerMinor,
-  withCatchUp,
-  withEtcdSteps,
-} from './steps.ts'
+import { exactStep, minorSteps, onePerMinor, withCatchUp, withEtcdSteps } from './steps.ts'
 import { isBehind, specHasTarget } from './target.ts'
 
 export type UpgradeRoute =

@@ -3,6 +3,7 @@ import {
   ANNOTATION_ABORT,
   ANNOTATION_ALLOW_VERSION,
   ANNOTATION_IMAGES,
+  ANNOTATION_MEMORY,
   ANNOTATION_PATH,
   ANNOTATION_PAUSED,
   ANNOTATION_ROLLBACK,
@@ -19,7 +20,9 @@ import {
   toTagForm,
   type Version,
 } from '../../../api/releases/version.ts'
+import { isAborted } from '../../../api/state/abort.ts'
 import { formatImageList } from '../../../api/state/image-list.ts'
+import { parseMemory } from '../../../api/state/memory.ts'
 import { type RollbackRequest, rollbackRequestOf } from '../../../api/state/rollback-request.ts'
 import { formatPath, pathOf, type UpgradePath } from '../../../api/state/upgrade-path.ts'
 import { groupedBy } from '../../../base/cached.ts'
@@ -170,6 +173,7 @@ export function missingAnnotations(plan: Plan, target: Target): Record<string, s
   if (list !== undefined && annotations[ANNOTATION_IMAGES] !== list)
     missing[ANNOTATION_IMAGES] = list
   if (path !== undefined && !hasPath(plan, path)) missing[ANNOTATION_PATH] = annotationFor(path)
+  if (wouldAbortOutlastRequest(plan, target)) missing[ANNOTATION_ABORT] = null
   if (rollback === undefined) return missing
   if (rollback.value !== rollbackRequestOf(plan)?.value)
     missing[ANNOTATION_ROLLBACK] = rollback.value
@@ -185,6 +189,16 @@ export function missingAnnotations(plan: Plan, target: Target): Record<string, s
     missing[ANNOTATION_ALLOW_VERSION] = version.text
   if (annotations[ANNOTATION_PAUSED] === PAUSED_FOR_RESTORE) missing[ANNOTATION_PAUSED] = null
   return missing
+}
+
+/** A policy keeps its step for a new target, and so the hash that the abort names. */
+function wouldAbortOutlastRequest(plan: Plan, target: Target): boolean {
+  const { metadata, spec, status } = plan
+  if (specHasTarget(spec, target) || !isAborted(metadata.annotations, status.latestHash))
+    return false
+  const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
+  const step = state.ok ? state.memory?.step?.version : undefined
+  return step !== undefined && compareVersionTexts(step, target.version.text) === -1
 }
 
 /** A path that says no more than the spec is not written. */

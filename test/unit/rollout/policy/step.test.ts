@@ -77,7 +77,9 @@ function decided(
   named: Record<string, string | Error> = {},
   more: { policies?: ReturnType<typeof policy>[] } = {},
 ): Decided {
-  const world = aWorld({ plans, nodes, policies: [policy()], ...more, answers: channels(named) })
+  // The targets are the newest releases of their minor versions.
+  const newest = { 'v1.33': 'v1.33.4-rke2r1', 'v1.34': 'v1.34.1-rke2r1', ...named }
+  const world = aWorld({ plans, nodes, policies: [policy()], ...more, answers: channels(newest) })
   const decision = decide(world)
   const writes = actions(decision, 'annotatePlan')
   const written = plans.map((view) => {
@@ -173,7 +175,7 @@ describe('servers', () => {
     })
     expect(planHolds(decision, SERVERS)).toEqual(['Stepping'])
     expect(decision.reports.get(SERVERS)?.blockers[0]?.message).toBe(
-      'reached intermediate version v1.31.9-rke2r1 (target v1.33.4-rke2r1); waiting for node a1 (v1.30.5+rke2r1) of another Plan to reach v1.31 before the servers are upgraded to v1.32',
+      'reached intermediate version v1.31.9-rke2r1 (target v1.33.4-rke2r1); waiting for node a1 of Plan agent-plan to finish this step',
     )
     expect(versionAndReason(decision)).toEqual(['v1.31.9-rke2r1', 'Stepping'])
     // Before the first step servers do not wait for agents.
