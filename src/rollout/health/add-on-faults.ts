@@ -8,6 +8,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow } from '../reconcile/stamps.ts'
 import { doServersDiffer } from './charts.ts'
 import type { ComponentFault } from './evidence.ts'
+import { disturbsByFailedRestart } from './failed-restarts.ts'
 import { idOf } from './ids.ts'
 import { isBeingUpgraded } from './node-faults.ts'
 import { includes } from './read-add-ons.ts'
@@ -35,8 +36,11 @@ export function counts(addOn: AddOn, record: HealthRecord, reconcile: Reconcile)
 }
 
 /** The nodes that any Plan has taken out of service. They are few. */
-export const nodesAway = ({ recorded }: Reconcile): readonly NodeView[] =>
-  recorded.filter((node) => isBeingUpgraded(node) && !isAvailable(node))
+export const nodesAway = (reconcile: Reconcile): readonly NodeView[] =>
+  reconcile.recorded.filter(
+    (node) =>
+      (isBeingUpgraded(node) || disturbsByFailedRestart(node, reconcile)) && !isAvailable(node),
+  )
 
 /**
  * Whether a DaemonSet's status counts the node. It leaves out one that is off unless the pods
@@ -120,6 +124,7 @@ function explanationOf(
   // A large rollout always has a node away, so one that left later explains only a missing
   // replica, not an outage or an update that is stuck.
   const isExplained =
+    away.some((node) => disturbsByFailedRestart(node, reconcile)) ||
     away.some((node) => Date.parse(recordOf(node).work?.claimedAt ?? '') <= firstSeen) ||
     (fault.updated === undefined && increase <= away.length)
   return isExplained ? 'NodeInProgress' : undefined

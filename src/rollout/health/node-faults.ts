@@ -8,6 +8,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { stampNow } from '../reconcile/stamps.ts'
 import type { ComponentFault } from './evidence.ts'
+import { isLeftByFailedRestart } from './failed-restarts.ts'
 import { nodeNameOf, shortened } from './ids.ts'
 import { listed } from './record.ts'
 import { staticPodsDown } from './static-pods-down.ts'
@@ -77,7 +78,10 @@ export function nodeFaults(record: HealthRecord, reconcile: Reconcile): readonly
       message,
       graceMs: NODE_GRACE_MS,
       extent: offline.includes(id) ? 'AsBefore' : 'Outage',
-      explanation: isBeingUpgraded(node) ? 'NodeInProgress' : undefined,
+      explanation:
+        isBeingUpgraded(node) || isLeftByFailedRestart(node, reconcile)
+          ? 'NodeInProgress'
+          : undefined,
     }))
 }
 
