@@ -97,6 +97,7 @@ const PACKAGES: Readonly<Record<string, Rules>> = {
   'commands/payload': command('payload'),
   'commands/rehearse': command('commands/validate'),
   'commands/report': command('commands/history', 'commands/install'),
+  'commands/restart': command('commands/check'),
   'commands/rollback': command('commands/check', 'commands/upgrade', 'payload/rollback'),
   'commands/sandbox': command('commands/install', 'sandbox'),
   'commands/uninstall': command('commands/install'),

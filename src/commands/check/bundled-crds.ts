@@ -12,7 +12,12 @@ import type { Version } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import { readCrdInventory, readInstalledChart } from '../../controller/public/reads.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { allowsCrdLoss, crdOverride, crdRisksOf } from '../../rollout/public/decisions.ts'
+import {
+  allowsCrdLoss,
+  crdOverride,
+  type CrdRisks,
+  crdRisksOf,
+} from '../../rollout/public/decisions.ts'
 import { isLabeledServer } from '../../rollout/public/state.ts'
 import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
@@ -46,14 +51,38 @@ async function checkStep(
     const { key, plan } = intentOf(node)
     return crdRisksOf({ ...rolloutOf(node), key, plan }, node, reconcile)
   })
-  const known = new Set(risks.flatMap((risk) => risk.known))
-  const [stepBack] = risks.flatMap((risk) => risk.stepBack ?? [])
-  if (known.size === 0 && stepBack === undefined) return {}
-  const recorded = await compareWithRecord(client, stepBack)
+  if (risks.every(({ known, stepBack }) => known.length === 0 && stepBack === undefined)) return {}
   // The annotation names one release. The controller asks again for a later one.
   const isAllowed = [...earlier, to].some(({ text }) =>
     servers.every((node) => allowsCrdLoss(intentOf(node).plan, text)),
   )
+  const problems = await crdProblems(client, risks, { earlier, isAllowed, kubectl })
+  return {
+    problems: problems.map((problem) =>
+      problem.severity === 'error'
+        ? { ...problem, fix: `${problem.fix} ${crdOverride(to)}` }
+        : problem,
+    ),
+    passed: `the known changes of CRDs in ${to.text} delete no objects`,
+  }
+}
+
+interface Circumstances {
+  readonly earlier?: readonly Version[]
+  /** An operator has accepted the loss. */
+  readonly isAllowed: boolean
+  readonly kubectl: string | undefined
+}
+
+/** @param risks of servers that will all start with the same release */
+export async function crdProblems(
+  client: Client,
+  risks: readonly CrdRisks[],
+  { earlier = [], isAllowed, kubectl }: Circumstances,
+): Promise<CheckProblem[]> {
+  const known = new Set(risks.flatMap((risk) => risk.known))
+  const [stepBack] = risks.flatMap((risk) => risk.stepBack ?? [])
+  const recorded = await compareWithRecord(client, stepBack)
   const problems: CheckProblem[] = []
   for (const change of [...known, ...recorded.changes]) {
     const report = await readReport(client, change, earlier, kubectl)
@@ -62,21 +91,17 @@ async function checkStep(
     const object = `HelmChart/${CHART_NAMESPACE}/${change.chart.name}`
     const isReported = problems.some((other) => other.object === object && other.code === code)
     if (change.source === 'Record' && isReported) continue
-    const blocks = report.blocks && !isAllowed
-    problems.push({
-      code,
-      severity: blocks ? 'error' : 'warning',
-      object,
-      message,
-      fix: blocks ? `${fix} ${crdOverride(to)}` : fix,
-      commands,
-    })
+    const severity = report.blocks && !isAllowed ? 'error' : 'warning'
+    problems.push({ code, severity, object, message, fix, commands })
   }
-  return {
-    problems: [...problems, ...recorded.problems],
-    passed: `the known changes of CRDs in ${to.text} delete no objects`,
-  }
+  return [...problems, ...recorded.problems]
 }
+
+/** --ignore-check-errors does not lift it, because an older controller would carry the step out. */
+export const refusalToLoseObjects = (problems: readonly CheckProblem[]): string | undefined =>
+  problems.some(({ code, severity }) => code === 'CrdsAtRisk' && severity === 'error')
+    ? 'Helm could delete your objects, so nothing was changed. Apply the fix for CrdsAtRisk, and run this command again.'
+    : undefined
 
 /** Any rollback comes here, so a user who may not list CRDs is not refused. */
 async function compareWithRecord(

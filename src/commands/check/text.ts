@@ -3,7 +3,7 @@ import { groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
 import { endSentence, wrap } from '../../cli/terminal/format.ts'
 import { capitalize } from '../shared/view/notices.ts'
-import type { CheckResult, Finding, Note } from './result.ts'
+import type { CheckProblem, CheckResult, Finding, Note } from './result.ts'
 
 const WIDTH = 80
 const MAX_LINES = 10
@@ -21,15 +21,18 @@ export function checkText(result: CheckResult, versions: Block = [], what = 'upg
     notesText('Not checked', result.notChecked),
     rollbackSentences(result).flatMap((text) => indented('Rollback:', text)),
     protectionSentences(result).flatMap((text) => indented('Protection:', text)),
-    ...findingBlocks(result, ['info', 'warning', 'error']),
+    ...findingBlocks(result.findings, ['info', 'warning', 'error']),
     versions,
   ]
   return [...paragraphs(blocks), verdictText(result, what)]
 }
 
+export const problemsText = (problems: readonly CheckProblem[]): string[] =>
+  findingBlocks(problems, ['warning', 'error']).flat()
+
 /** Only what the verdict counts. */
 export const concernsText = (result: CheckResult): string[] => [
-  ...findingBlocks(result, ['warning', 'error']).flat(),
+  ...problemsText(result.findings),
   ...indented('Not checked:', [...new Set(result.notChecked.map(({ check }) => check))].join(', ')),
 ]
 
@@ -39,7 +42,7 @@ const paragraphs = (blocks: readonly Block[]): string[] =>
   blocks.flatMap((lines) => (lines.length === 0 ? [] : [...lines, '']))
 
 function findingBlocks(
-  { findings }: CheckResult,
+  findings: readonly CheckProblem[],
   severities: readonly Finding['severity'][],
 ): Block[] {
   const groups = groupedBy(findings, ({ severity, code, fix }) => `${severity} ${code} ${fix}`)
@@ -78,7 +81,7 @@ function notesText(title: string, notes: readonly Note[]): readonly string[] {
   ]
 }
 
-function groupText(group: readonly Finding[]): readonly string[] {
+function groupText(group: readonly CheckProblem[]): readonly string[] {
   const [first] = group
   if (first === undefined) return []
   const more = group.length - MAX_PER_GROUP

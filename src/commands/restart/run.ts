@@ -1,25 +1,28 @@
 /** `drover restart`: rehearses, asks, writes the Plan and watches. */
+import { OPERATIONS } from '../../api/plan/operations.ts'
 import { RESTART_PLAN } from '../../api/state/restart.ts'
-import { stripControlCharacters } from '../../base/plain-text.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
-import { serialize, serializeObjects } from '../../cli/output.ts'
-import { endSentence } from '../../cli/terminal/format.ts'
+import { serializeObjects } from '../../cli/output.ts'
 import { bullets, clusterName, ownTerminal, type Terminal } from '../../cli/terminal/terminal.ts'
 import { createClient } from '../../kube/client/client.ts'
+import { refusalToLoseObjects } from '../check/bundled-crds.ts'
+import { problemsText } from '../check/text.ts'
 import {
-  openProgress,
+  carryOut,
+  type CommandContext,
+  printResult,
   printText,
+  type Procedure,
   UNWRITTEN,
-  UPGRADE_EXIT_CODES,
   type UpgradeResult,
 } from '../shared/execution/carry-out.ts'
 import { requireController } from '../shared/execution/refusals.ts'
 import { timeoutIn } from '../shared/execution/timeout.ts'
-import type { Ending } from '../shared/execution/watch.ts'
 import { cannotRestart } from '../shared/planning/error.ts'
 import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
+import { checkCrdsOfRestart } from './bundled-crds.ts'
 import type { RestartFlag } from './definition.ts'
 import { restartConsequences, restartedNodesText } from './describe.ts'
 import { matchingUIDs } from './matching-nodes.ts'
@@ -40,14 +43,11 @@ interface RestartFlags {
   readonly timeoutMs: number | undefined
 }
 
-interface RestartContext {
+interface RestartContext extends CommandContext {
   readonly session: Session<RestartFlag>
-  readonly terminal: Terminal
-  readonly signal: AbortSignal
   readonly inventory: Inventory
   readonly wish: RestartWish
   readonly proposal: RestartProposal
-  readonly timeoutMs: number | undefined
 }
 
 /** @throws UsageError */
@@ -93,10 +93,8 @@ export async function restartCluster(
   }
   if (!flags['dry-run']) await dryRunRestart(client, proposal)
   const context = { session, terminal, signal, inventory, wish, proposal, timeoutMs }
-  const result = await carryOut(context)
-  printText(context, ['', ...result.message.split('\n')])
-  if (output !== 'text') terminal.stdout.write(await serialize(output, dataOf(result, proposal)))
-  return UPGRADE_EXIT_CODES[result.outcome]
+  const result = await previewAndRestart(context)
+  return printResult(context, result, dataOf(result, proposal))
 }
 
 const actionOf = ({ previous }: RestartProposal) => (previous === undefined ? 'create' : 'update')
@@ -114,9 +112,15 @@ function dataOf(
   }
 }
 
-async function carryOut(context: RestartContext): Promise<UpgradeResult> {
-  const { session, terminal, proposal, inventory, signal } = context
+async function previewAndRestart(context: RestartContext): Promise<UpgradeResult> {
+  const { session, proposal, inventory, signal } = context
   const { flags, settings } = session
+  const problems = await checkCrdsOfRestart(session, proposal, inventory, signal)
+  const refusal = refusalToLoseObjects(problems)
+  if (refusal !== undefined) {
+    printText(context, problemsText(problems))
+    return { outcome: 'CheckFailed', message: refusal }
+  }
   printText(context, ['Rehearsing the restart.'])
   const preview = await previewRestart(session, proposal, signal)
   printText(context, [
@@ -126,6 +130,7 @@ async function carryOut(context: RestartContext): Promise<UpgradeResult> {
     ...bullets(restartConsequences(proposal, inventory)),
     '',
     ...preview.lines,
+    ...problemsText(problems),
   ])
   if (preview.verdict === 'Failed' && !flags['ignore-check-errors'])
     return {
@@ -134,87 +139,45 @@ async function carryOut(context: RestartContext): Promise<UpgradeResult> {
         'The rehearsal did not pass, so nothing was changed. Fix that, leave nodes out with --selector, or add --ignore-check-errors to restart each node once it is no longer blocked.',
     }
   if (flags['dry-run']) return { outcome: 'Started', message: 'Dry run. Nothing was changed.' }
-  printText(context, [''])
-  if (!flags['yes'] && !(await terminal.confirm(signal)))
-    return { outcome: 'Declined', message: 'Nothing was changed.' }
-  await writeIfUnchanged(context)
-  if (flags['no-wait']) return { outcome: 'Started', message: continuesText(session) }
-  return watch(context)
+  return carryOut(context, procedureOf(context))
+}
+
+function procedureOf(context: RestartContext): Procedure<RestartProposal> {
+  const { session, wish, proposal, signal } = context
+  const { process, settings, command } = session
+  const abort = shellCommand(command, ['abort', RESTART_PLAN])
+  const continues = [
+    'The restart continues in the cluster.',
+    `Follow it with: ${command} status --watch`,
+    `Stop it with: ${abort}`,
+  ].join('\n')
+  const repair = [
+    'No further node is restarted. Drover cannot put an earlier configuration back, so correct the cause on every node that has it. If the node is down, also restart its service on the machine.',
+    `Then continue with: ${shellCommand(command, ['retry', RESTART_PLAN])}`,
+    `Or give up, so that upgrades can run, with: ${abort}`,
+  ].join('\n')
+  return {
+    operation: OPERATIONS.restart,
+    proposal,
+    plans: [RESTART_PLAN],
+    hasWrites: true,
+    proposeAgain: (inventory) => proposeRestart(inventory, wish, settings, session),
+    fingerprintOf,
+    refuse: cannotRestart,
+    async write(client, current) {
+      await writeRestart(client, current)
+      printText(context, [`Plan ${RESTART_PLAN} ${actionOf(current)}d.`])
+    },
+    watch: (options) => watchRestart(process, { ...options, proposal }, signal),
+    continues,
+    adviceAfter: () => ({
+      Interrupted: `\n${continues}`,
+      TimedOut: `\n${continues}`,
+      Stalled: `\nFor what it waits for, run: ${command} status`,
+      Failed: `\n${repair}`,
+    }),
+  }
 }
 
 const fingerprintOf = ({ plan, previous }: RestartProposal): string =>
   JSON.stringify([plan, previous?.metadata.uid, previous?.metadata.generation])
-
-/** The question may have been on the screen for hours. */
-async function writeIfUnchanged(context: RestartContext): Promise<void> {
-  const { session, wish, proposal, signal } = context
-  const { process, settings } = session
-  const inventory = await readInventory(createClient(process, { signal }), settings.namespace)
-  const current = proposeRestart(inventory, wish, settings, session)
-  if (fingerprintOf(current) !== fingerprintOf(proposal))
-    throw cannotRestart(
-      'the nodes or their Plans have changed since they were shown',
-      'Nothing was written. Run the command again',
-    )
-  signal.throwIfAborted()
-  // Without the signal: after a first Ctrl-C, it must be known whether the restart has begun.
-  await writeRestart(createClient(process), current)
-  printText(context, [`Plan ${RESTART_PLAN} ${actionOf(current)}d.`])
-}
-
-const continuesText = ({ command }: Session<RestartFlag>): string =>
-  [
-    'The restart continues in the cluster.',
-    `Follow it with: ${command} status --watch`,
-    `Stop it with: ${shellCommand(command, ['abort', RESTART_PLAN])}`,
-  ].join('\n')
-
-async function watch(context: RestartContext): Promise<UpgradeResult> {
-  const { session, proposal, timeoutMs, signal } = context
-  const { process, settings, cluster } = session
-  printText(context, ['', 'Watching the restart. Ctrl-C stops watching, but not the restart.'])
-  const { onProgress } = openProgress(context)
-  const ending = await watchRestart(
-    process,
-    {
-      settings,
-      cluster,
-      prefixes: session,
-      plans: [RESTART_PLAN],
-      proposal,
-      timeoutMs,
-      onProgress,
-    },
-    signal,
-  )
-  const summary = endSentence(stripControlCharacters(ending.message))
-  return {
-    outcome: resultOf(ending),
-    workloadsNotReturned: ending.workloadsNotReturned ?? [],
-    message: [summary, ...adviceAfter(ending, session)].join('\n'),
-  }
-}
-
-function resultOf({ outcome, failsProtection }: Ending): UpgradeResult['outcome'] {
-  if (outcome !== 'Upgraded') return outcome
-  return failsProtection === true ? 'Degraded' : 'Restarted'
-}
-
-function adviceAfter({ outcome }: Ending, session: Session<RestartFlag>): readonly string[] {
-  const { command } = session
-  switch (outcome) {
-    case 'Interrupted':
-    case 'TimedOut':
-      return [continuesText(session)]
-    case 'Stalled':
-      return [`For what it waits for, run: ${command} status`]
-    case 'Failed':
-      return [
-        'No further node is restarted. Drover cannot put an earlier configuration back, so correct the cause on every node that has it. If the node is down, also restart its service on the machine.',
-        `Then continue with: ${shellCommand(command, ['retry', RESTART_PLAN])}`,
-        `Or give up, so that upgrades can run, with: ${shellCommand(command, ['abort', RESTART_PLAN])}`,
-      ]
-    default:
-      return []
-  }
-}

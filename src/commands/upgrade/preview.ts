@@ -1,4 +1,5 @@
 /** Checks and rehearses the Plans that `drover upgrade` or `drover rollback` would write. */
+import { OPERATIONS } from '../../api/plan/operations.ts'
 import { refusesRelease } from '../../api/reasons/reasons.ts'
 import type { PathRelease } from '../../api/state/upgrade-path.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -6,6 +7,7 @@ import type { Session } from '../../cli/connect.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
 import { bullets } from '../../cli/terminal/terminal.ts'
 import type { ClusterState, PlanView } from '../../rollout/public/state.ts'
+import { refusalToLoseObjects } from '../check/bundled-crds.ts'
 import { checkCluster } from '../check/check.ts'
 import type { CheckResult } from '../check/result.ts'
 import {
@@ -35,12 +37,6 @@ export interface Preview {
   /** Why the upgrade must not start. */
   readonly refusal: string | undefined
 }
-
-/** --ignore-check-errors does not lift it, because an older controller would carry the step out. */
-const refusalToLoseObjects = ({ findings }: CheckResult): string | undefined =>
-  findings.some(({ code, severity }) => code === 'CrdsAtRisk' && severity === 'error')
-    ? 'Helm could delete your objects, so nothing was changed. Apply the fix for CrdsAtRisk, and run this command again.'
-    : undefined
 
 /** Does not offer --ignore-check-errors, with which the rollout would only stall. */
 function refusalOfController(
@@ -82,11 +78,11 @@ export async function previewUpgrade(
   const isForced = flags['ignore-check-errors'] === true
   const isDryRun = flags['dry-run'] === true
   const isRollback = target.rollback !== undefined
-  const [what, verb] = isRollback ? ['rollback', 'roll back'] : ['upgrade', 'upgrade']
+  const { name: what, words } = isRollback ? OPERATIONS.rollback : OPERATIONS.upgrade
   const refuse = (problem: string): string | undefined =>
     isForced
       ? undefined
-      : `${problem}, so nothing was changed. Fix that, or add --ignore-check-errors to ${verb} anyway.`
+      : `${problem}, so nothing was changed. Fix that, or add --ignore-check-errors to ${words.verb} anyway.`
   const manifests = changes.map((change) => manifestOf(change, target))
   const skipped = new Set(target.skipped?.map(({ name }) => name))
   const amend = (cluster: ClusterState): ClusterState => {
@@ -101,7 +97,7 @@ export async function previewUpgrade(
     signal,
   )
   const failure =
-    refusalToLoseObjects(checked) ??
+    refusalToLoseObjects(checked.findings) ??
     (isForced ? undefined : refusalOfController(checked, steps)) ??
     (checked.verdict === 'Ready' ? undefined : refuse('The check did not pass'))
   // A rollback may skip its drains. How to turn protection on is in the details.
@@ -138,7 +134,7 @@ export async function previewUpgrade(
       return previewWith([`Warning: ${snapshot}`], [`Warning: ${snapshot}`])
     throw refusalFor(target)(
       snapshot,
-      `Nothing was changed. Fix that, or add --ignore-check-errors to ${verb} without a rehearsal`,
+      `Nothing was changed. Fix that, or add --ignore-check-errors to ${words.verb} without a rehearsal`,
     )
   }
   const keys = changes.map(({ plan }) => `${settings.namespace}/${plan.metadata.name}`)

@@ -30,6 +30,7 @@ import { isLabeledServer, isServer, recordOf, workOn } from '../reconcile/node.t
 import type { Answer } from '../reconcile/questions.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { awaitsRollback, type Rollout } from '../reconcile/rollout.ts'
+import { installsRelease, releaseAtStart } from '../reconcile/service-start.ts'
 import type { NodeGuard } from './guard.ts'
 
 /** How often the CRDs are read while a server waits. */
@@ -47,15 +48,15 @@ export interface CrdRisks {
 const NO_RISKS: CrdRisks = { known: [] }
 
 /**
- * What the node's start with the Plan's version could do harm with. The installed charts are those
- * of the server that started last, which can be any.
+ * What the node's next start could do harm with. The installed charts are those of the server
+ * that started last, which can be any.
  */
 export function crdRisksOf(rollout: Rollout, node: NodeView, reconcile: Reconcile): CrdRisks {
-  if (!isServer(node) || !(rollout.kubernetes || rollout.kubernetesUpgrade)) return NO_RISKS
-  const to = parseRelease(rollout.version)
+  const to = isServer(node) ? releaseAtStart(rollout, node) : undefined
+  if (to === undefined) return NO_RISKS
   const bad = awaitsRollback(rollout, node) ? rollout.rollingBack?.from.text : undefined
-  if (to === undefined || (bad === undefined && runsExactly(node.kubeletVersion, to.text)))
-    return NO_RISKS
+  const isInstalled = installsRelease(rollout) && runsExactly(node.kubeletVersion, to.text)
+  if (isInstalled && bad === undefined) return NO_RISKS
   const running = reconcile.servers
     .filter(isLabeledServer)
     .map(({ kubeletVersion }) => kubeletVersion)
@@ -109,13 +110,14 @@ function undoneReleases({ plan }: Rollout, reconcile: Reconcile): readonly strin
 export const allowsCrdLoss = ({ metadata }: Plan, version: string): boolean =>
   isSameVersion(metadata.annotations[ANNOTATION_ALLOW_CRD_LOSS] ?? '', version)
 
-export const crdOverride = (to: Version): string =>
-  `To accept the loss instead, annotate the servers' Plans with ${ANNOTATION_ALLOW_CRD_LOSS}=${to.text}.`
+export const crdOverride = (to: Version, plans = "the servers' Plans"): string =>
+  `To accept the loss instead, annotate ${plans} with ${ANNOTATION_ALLOW_CRD_LOSS}=${to.text}.`
 
 export const requireCrdsKept: NodeGuard = (rollout, node, reconcile) => {
   const { known, stepBack } = crdRisksOf(rollout, node, reconcile)
   if (known.length === 0 && stepBack === undefined) return undefined
-  if (allowsCrdLoss(rollout.plan, rollout.version)) return undefined
+  const to = releaseAtStart(rollout, node)
+  if (to !== undefined && allowsCrdLoss(rollout.plan, to.text)) return undefined
   return firstBlocker(known, reconcile) ?? (stepBack && blockerForStepBack(stepBack, reconcile))
 }
 
@@ -151,7 +153,7 @@ const checking = (to: Version): Blocker =>
 
 function refusal(report: CrdReport, to: Version, seen: Fresh<unknown>): Blocker {
   const isTemporary = !seen.ok && seen.refused !== true
-  const fix = `${report.fix} ${crdOverride(to)}`
+  const fix = `${report.fix} ${crdOverride(to, 'this Plan')}`
   return blocker('CrdsAtRisk', textOf({ ...report, fix }), {
     endedBy: isTemporary ? 'cluster' : 'person',
   })

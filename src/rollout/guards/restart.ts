@@ -9,6 +9,7 @@ import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { isDone, type Rollout, unfinishedOf, wouldInstall } from '../reconcile/rollout.ts'
+import { startsService } from '../reconcile/service-start.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
 
 /** A worker can claim a server's role, but cannot set its label. */
@@ -71,12 +72,18 @@ export const requireNoAbandonedRestart: PlanGuard = (rollout, reconcile) => {
   )
 }
 
-/** An upgrade applies the same configuration, and its rollback would not undo that. */
+/** An upgrade or a reboot applies the same configuration, and a rollback would not undo that. */
 export const requireRestartVerified: PlanGuard = (rollout, reconcile) => {
   const restart = reconcile.rollouts.get(`${rollout.ref.namespace}/${RESTART_PLAN}`)
   if (restart === undefined || isAborted(restart.plan.metadata.annotations, restart.hash))
     return undefined
-  if (!rollout.kubernetes || rollout.operation.repairs || !wouldInstall(rollout)) return undefined
+  if (
+    rollout === restart ||
+    !startsService(rollout) ||
+    rollout.operation.repairs ||
+    !wouldInstall(rollout)
+  )
+    return undefined
   const [name] = unverifiedNodesOf(restart, reconcile)
   if (name === undefined) return undefined
   const node = restart.selected.get(name)
@@ -85,7 +92,7 @@ export const requireRestartVerified: PlanGuard = (rollout, reconcile) => {
     return blocker('WaitingForPlan', `waiting for the restart of node ${name}`, { blockedBy })
   return blocker(
     'WaitingForPlan',
-    `a restart has stopped at node ${name}, and an upgrade would apply the same configuration; ` +
+    `a restart has stopped at node ${name}, and this Plan would apply the same configuration; ` +
       `finish the restart, or give it up with "drover abort ${RESTART_PLAN}"`,
     { blockedBy, endedBy: 'person' },
   )

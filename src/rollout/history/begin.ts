@@ -15,6 +15,7 @@ import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, wouldInstall } from '../reconcile/rollout.ts'
+import { installsRelease } from '../reconcile/service-start.ts'
 import {
   boundedText,
   countByVersion,
@@ -23,9 +24,6 @@ import {
   rolloutID,
 } from './before.ts'
 import { type ClusterRollout, clusterRolloutsOf } from './cluster-rollouts.ts'
-
-const installsRelease = ({ kubernetes, kubernetesUpgrade }: Rollout): boolean =>
-  kubernetes || kubernetesUpgrade
 
 const recordedTarget = (rollout: Rollout): string =>
   boundedText(installsRelease(rollout) ? toReleaseForm(rollout.version) : rollout.version)

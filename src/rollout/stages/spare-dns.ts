@@ -71,12 +71,13 @@ function detachingOf(
 
 /** Each server applies its manifests when it starts. In a rollback, others may never have changed. */
 function mayChangeManifests({ rollout, node }: ClaimedNode, { servers }: Reconcile): boolean {
-  if (!rollout.kubernetesUpgrade || !isTrustedApiServer(node)) return false
+  const { kubernetesUpgrade, operation, version } = rollout
+  if (!isTrustedApiServer(node)) return false
   if (parseVersion(node.kubeletVersion)?.distribution !== 'k3s') return false
-  if (rollout.rollingBack !== undefined) return true
-  return !servers.some(
-    (other) => isTrustedApiServer(other) && runsExactly(other.kubeletVersion, rollout.version),
-  )
+  const running = servers.filter(isTrustedApiServer).map(({ kubeletVersion }) => kubeletVersion)
+  if (!operation.changesSoftware) return running.some((other) => other !== node.kubeletVersion)
+  if (!kubernetesUpgrade) return false
+  return operation.repairs || !running.some((other) => runsExactly(other, version))
 }
 
 /** The second pod would take half of the queries there, even if the rollback leaves CoreDNS alone. */

@@ -157,7 +157,7 @@ export const HEALTH_REASONS = {
     message: 'Shown',
     advice: {
       text: 'The cluster may have been restored from an etcd snapshot',
-      run: ['Continue the upgrade anyway', RETRY],
+      run: ['Continue anyway', RETRY],
       rollbackFirst: 'Always',
     },
   },

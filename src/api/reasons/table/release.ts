@@ -164,7 +164,7 @@ export const RELEASE_REASONS = {
     recheck: 'None',
     message: 'Shown',
     advice: {
-      text: 'Changing the release of {node} could make Helm delete your objects',
+      text: 'The next start of {node} could make Helm delete your objects',
       run: ['Show how to keep them', EXPLAIN],
       rollbackFirst: 'Never',
     },

@@ -1,6 +1,8 @@
-/** What `drover upgrade` and `drover rollback` share: asking, writing the Plans and watching. */
+/** What `drover upgrade`, `rollback` and `restart` share: asking, writing the Plans and watching. */
+import { type Operation, OPERATIONS } from '../../../api/plan/operations.ts'
 import type { MissingWorkload } from '../../../api/plan/status.ts'
 import { undoAdvice } from '../../../api/reasons/advice.ts'
+import type { DroverError } from '../../../base/errors.ts'
 import { stripControlCharacters } from '../../../base/plain-text.ts'
 import { shellCommand } from '../../../base/shell.ts'
 import { withoutPassword } from '../../../base/url.ts'
@@ -9,7 +11,7 @@ import { EXIT_TROUBLE, serialize, serializeObjects } from '../../../cli/output.t
 import { endSentence } from '../../../cli/terminal/format.ts'
 import { bullets, print as printTo, type Terminal } from '../../../cli/terminal/terminal.ts'
 import type { Output } from '../../../cli/terminal/write-lines.ts'
-import { createClient } from '../../../kube/client/client.ts'
+import { type Client, createClient } from '../../../kube/client/client.ts'
 import { refusalFor } from '../planning/error.ts'
 import { type Inventory, readInventory } from '../planning/inventory.ts'
 import { type UpgradeProposal, writesOf } from '../planning/propose.ts'
@@ -72,17 +74,20 @@ export const textOutput = ({ session, terminal }: Screen): Output =>
 export const printText = (screen: Screen, lines: readonly string[]): void =>
   printTo(textOutput(screen), lines)
 
-/** Prints the result, and returns the exit code. */
-export async function report(context: UpgradeContext, result: UpgradeResult): Promise<number> {
-  const { output } = context.session
-  printText(context, [
-    ...(result.outcome === 'UpToDate' ? [] : ['']),
-    ...result.message.split('\n'),
-  ])
-  if (output !== 'text')
-    context.terminal.stdout.write(await serialize(output, dataOf(result, context.proposal)))
+/** Prints the result, or with `-o` also its data, and returns the exit code. */
+export async function printResult(
+  screen: Screen,
+  result: UpgradeResult,
+  data: object,
+): Promise<number> {
+  const { output } = screen.session
+  printText(screen, [...(result.outcome === 'UpToDate' ? [] : ['']), ...result.message.split('\n')])
+  if (output !== 'text') screen.terminal.stdout.write(await serialize(output, data))
   return UPGRADE_EXIT_CODES[result.outcome]
 }
+
+export const report = (context: UpgradeContext, result: UpgradeResult): Promise<number> =>
+  printResult(context, result, dataOf(result, context.proposal))
 
 function dataOf(
   { outcome, message, unhealthy = [], workloadsNotReturned = [], data }: UpgradeResult,
@@ -127,91 +132,100 @@ export async function printPlans(
   return 0
 }
 
+export type CommandContext = Pick<UpgradeContext, 'session' | 'terminal' | 'signal' | 'timeoutMs'>
+
+type Advice = Partial<Record<Ending['outcome'], string>>
+
+/** The parts of `carryOut` that depend on the Plans that a command proposes. */
+export interface Procedure<Proposal> {
+  readonly operation: Operation
+  readonly proposal: Proposal
+  readonly plans: readonly string[]
+  /** False if the Plans are already as proposed, and are only watched. */
+  readonly hasWrites: boolean
+  readonly proposeAgain: (inventory: Inventory) => Proposal
+  /** Covers what the operator has confirmed. */
+  readonly fingerprintOf: (proposal: Proposal) => string
+  readonly refuse: (message: string, hint: string) => DroverError
+  readonly requireWritable?: (proposal: Proposal, inventory: Inventory) => void
+  readonly write: (client: Client, proposal: Proposal) => Promise<void>
+  readonly watch: (options: Omit<WatchOptions, 'target'>) => Promise<Ending>
+  /** For an operator who does not watch to the end. */
+  readonly continues: string
+  /** What follows the ending's message. */
+  readonly adviceAfter: (ending: Ending, lastView: View | undefined) => Advice
+}
+
 /** Call this when the changes are on the screen. */
-export async function writeAndWatch(context: UpgradeContext): Promise<UpgradeResult> {
-  const { session, proposal } = context
-  const { flags, command } = session
-  if (writesOf(proposal).length > 0 && !(await confirmAndWrite(context)))
+export async function carryOut<Proposal>(
+  context: CommandContext,
+  procedure: Procedure<Proposal>,
+): Promise<UpgradeResult> {
+  const { session, timeoutMs } = context
+  const { flags, settings, cluster } = session
+  const { operation, plans } = procedure
+  if (procedure.hasWrites && !(await confirmAndWrite(context, procedure)))
     return { outcome: 'Declined', message: 'Nothing was changed.' }
-  const names = proposal.changes.map(({ plan }) => plan.metadata.name)
-  const follow = `Follow it with: ${command} status --watch`
-  const continues = `The rollout continues in the cluster.\n${follow}\nPause it with: ${shellCommand(command, ['pause', ...names])}`
-  if (flags['no-wait']) return { outcome: 'Started', message: continues }
+  if (flags['no-wait']) return { outcome: 'Started', message: procedure.continues }
   printText(context, ['', 'Watching the rollout. Ctrl-C stops watching, but not the rollout.'])
-  const { ending, lastView } = await watch(context, names)
-  const { outcome, message, unhealthy = [] } = ending
-  const { version, rollback } = proposal.target
-  const undo = rollback === undefined ? `\nTo undo the upgrade, run: ${command} rollback` : ''
-  const offeredUndo = offersRollback(lastView, command) ? undo : ''
-  const advice: Partial<Record<Ending['outcome'], string>> = {
-    Interrupted: ` ${continues}`,
-    TimedOut: ` ${continues}${offeredUndo}`,
-    Scheduled: `\n${follow}\nStart it now with: ${shellCommand(command, ['start'], { '--version': version.text })}`,
-    Failed: `${undo}\nFor details and other options, run: ${command} status`,
-    Stalled: `\nThe rollout continues once that is resolved. ${follow}${offeredUndo}`,
-    Upgraded: unhealthy.length > 0 || ending.failsProtection === true ? undo : '',
-  }
+  const { onProgress, lastView } = openProgress(context)
+  const ending = await procedure.watch({
+    settings,
+    cluster,
+    prefixes: session,
+    plans,
+    timeoutMs,
+    onProgress,
+  })
+  const advice = procedure.adviceAfter(ending, lastView())[ending.outcome] ?? ''
   return {
-    outcome: finalOutcome(ending, proposal),
-    data: { version: (ending.version ?? version).text },
-    unhealthy,
-    workloadsNotReturned: ending.workloadsNotReturned ?? notReturnedIn(lastView),
-    message: `${endSentence(stripControlCharacters(message))}${advice[outcome] ?? ''}`,
+    outcome: finalOutcome(ending, operation),
+    data: ending.version === undefined ? {} : { version: ending.version.text },
+    unhealthy: ending.unhealthy ?? [],
+    workloadsNotReturned: ending.workloadsNotReturned ?? notReturnedIn(lastView()),
+    message: `${endSentence(stripControlCharacters(ending.message))}${advice}`,
   }
 }
 
 function finalOutcome(
   { outcome, failsProtection }: Ending,
-  { target }: UpgradeProposal,
+  operation: Operation,
 ): UpgradeResult['outcome'] {
   if (outcome !== 'Upgraded') return outcome
-  if (target.rollback !== undefined) return 'RolledBack'
-  return failsProtection === true ? 'Degraded' : 'Upgraded'
-}
-
-function offersRollback(view: View | undefined, command: string): boolean {
-  const [, undo] = undoAdvice(command)
-  const offers = view?.say.flatMap(({ run = [] }) => run) ?? []
-  return offers.some(([, offered]) => offered === undo)
+  return failsProtection === true && !operation.repairs ? 'Degraded' : operation.success
 }
 
 const notReturnedIn = (view: View | undefined): readonly MissingWorkload[] =>
   view?.plans.find((plan) => plan.workloadsNotReturned !== undefined)?.workloadsNotReturned ?? []
 
-async function confirmAndWrite(context: UpgradeContext): Promise<boolean> {
-  const { session, proposal, terminal, signal } = context
+async function confirmAndWrite<Proposal>(
+  context: CommandContext,
+  procedure: Procedure<Proposal>,
+): Promise<boolean> {
+  const { session, terminal, signal } = context
   const { process, settings, flags } = session
   printText(context, [''])
   if (!flags['yes'] && !(await terminal.confirm(signal))) return false
   // The question may have been on the screen for hours.
   const inventory = await readInventory(createClient(process, { signal }), settings.namespace)
-  const current = context.proposeAgain(inventory)
-  if (fingerprintOf(current) !== fingerprintOf(proposal))
-    throw refusalFor(proposal.target)(
-      'the Plans have changed since they were shown',
+  const current = procedure.proposeAgain(inventory)
+  if (procedure.fingerprintOf(current) !== procedure.fingerprintOf(procedure.proposal))
+    throw procedure.refuse(
+      'the nodes or the Plans have changed since they were shown',
       'Nothing was written. Run the command again',
     )
-  context.requireWritable(current, inventory)
+  procedure.requireWritable?.(current, inventory)
   signal.throwIfAborted()
-  // Without the signal: a first Ctrl-C must not leave half of the Plans written.
-  await writePlans(createClient(process), current, ({ action, plan }) =>
-    printText(context, [`Plan ${plan.metadata.name} ${action}d.`]),
-  )
+  // Without the signal: a first Ctrl-C must not leave it unknown which Plans are written.
+  await procedure.write(createClient(process), current)
   return true
 }
-
-const fingerprintOf = ({ changes, target }: UpgradeProposal): string =>
-  changes
-    .map(({ plan: { metadata, spec }, raw }) =>
-      JSON.stringify([metadata.name, metadata.uid, raw?.spec ?? spec, target.rollback?.value]),
-    )
-    .join()
 
 interface ProgressScreen extends Pick<WatchOptions, 'onProgress'> {
   readonly lastView: () => View | undefined
 }
 
-export function openProgress(context: Screen): ProgressScreen {
+function openProgress(context: Screen): ProgressScreen {
   const show = openScreen(textOutput(context), context.terminal.env)
   let shown: View | undefined
   let noted = ''
@@ -226,24 +240,55 @@ export function openProgress(context: Screen): ProgressScreen {
   }
 }
 
-async function watch(
-  context: UpgradeContext,
-  plans: readonly string[],
-): Promise<{ readonly ending: Ending; readonly lastView: View | undefined }> {
-  const { session, proposal, timeoutMs, signal } = context
-  const { onProgress, lastView } = openProgress(context)
-  const ending = await watchUpgrade(
-    session.process,
-    {
-      settings: session.settings,
-      cluster: session.cluster,
-      prefixes: session,
-      plans,
-      target: proposal.target,
-      timeoutMs,
-      onProgress,
-    },
-    signal,
-  )
-  return { ending, lastView: lastView() }
+/** Carries out an upgrade or a rollback. */
+export function writeAndWatch(context: UpgradeContext): Promise<UpgradeResult> {
+  const { session, proposal, proposeAgain, requireWritable, signal } = context
+  const { command } = session
+  const { target } = proposal
+  const operation = target.rollback === undefined ? OPERATIONS.upgrade : OPERATIONS.rollback
+  const plans = proposal.changes.map(({ plan }) => plan.metadata.name)
+  const follow = `Follow it with: ${command} status --watch`
+  const continues = `The rollout continues in the cluster.\n${follow}\nPause it with: ${shellCommand(command, ['pause', ...plans])}`
+  const undo = operation.repairs ? '' : `\nTo undo the upgrade, run: ${command} rollback`
+  function adviceAfter({ unhealthy = [], failsProtection }: Ending, lastView?: View): Advice {
+    const offeredUndo = offersRollback(lastView, command) ? undo : ''
+    return {
+      Interrupted: ` ${continues}`,
+      TimedOut: ` ${continues}${offeredUndo}`,
+      Scheduled: `\n${follow}\nStart it now with: ${shellCommand(command, ['start'], { '--version': target.version.text })}`,
+      Failed: `${undo}\nFor details and other options, run: ${command} status`,
+      Stalled: `\nThe rollout continues once that is resolved. ${follow}${offeredUndo}`,
+      Upgraded: unhealthy.length > 0 || failsProtection === true ? undo : '',
+    }
+  }
+  return carryOut(context, {
+    operation,
+    proposal,
+    plans,
+    hasWrites: writesOf(proposal).length > 0,
+    proposeAgain,
+    fingerprintOf,
+    refuse: refusalFor(target),
+    requireWritable,
+    write: (client, current) =>
+      writePlans(client, current, ({ action, plan }) =>
+        printText(context, [`Plan ${plan.metadata.name} ${action}d.`]),
+      ),
+    watch: (options) => watchUpgrade(session.process, { ...options, target }, signal),
+    continues,
+    adviceAfter,
+  })
 }
+
+function offersRollback(view: View | undefined, command: string): boolean {
+  const [, undo] = undoAdvice(command)
+  const offers = view?.say.flatMap(({ run = [] }) => run) ?? []
+  return offers.some(([, offered]) => offered === undo)
+}
+
+const fingerprintOf = ({ changes, target }: UpgradeProposal): string =>
+  changes
+    .map(({ plan: { metadata, spec }, raw }) =>
+      JSON.stringify([metadata.name, metadata.uid, raw?.spec ?? spec, target.rollback?.value]),
+    )
+    .join()

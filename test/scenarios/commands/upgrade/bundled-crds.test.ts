@@ -14,6 +14,17 @@ import {
   settingsFor,
 } from '../../../support/controller/harness.ts'
 import { MINUTE } from '../../../support/time.ts'
+import {
+  addChart,
+  CHART,
+  definition,
+  GROUP_SNAPSHOTS,
+  HELM_CHART,
+  NEWER,
+  OLDER,
+  store,
+  UNMANAGED,
+} from './crds-kit.ts'
 import { type Cluster, createCluster, flat, policy } from './harness.ts'
 import {
   cordoned,
@@ -25,42 +36,11 @@ import {
   upgraded,
 } from './rollback-kit.ts'
 
-const [OLDER, NEWER] = ['v1.34.5+rke2r1', 'v1.34.6+rke2r1']
-const CHART = 'rke2-snapshot-controller-crd'
-const HELM_CHART = `/apis/helm.cattle.io/v1/namespaces/kube-system/helmcharts/${CHART}`
-const GROUP_SNAPSHOTS =
-  '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/volumegroupsnapshots.groupsnapshot.storage.k8s.io'
-const UNMANAGED = { metadata: { annotations: { 'helmcharts.helm.cattle.io/unmanaged': 'true' } } }
 const GRANTED = [
   ...neededPermissions('system-upgrade', 'system-upgrade-controller'),
   ...OPTIONAL,
   ...CRD_PERMISSIONS,
 ]
-
-/** The last version is the storage version. */
-function definition(kind: string, group: string, versions: readonly string[], release: string) {
-  const plural = `${kind.toLowerCase()}s`
-  const schema = { openAPIV3Schema: { type: 'object' } }
-  return {
-    apiVersion: 'apiextensions.k8s.io/v1',
-    kind: 'CustomResourceDefinition',
-    metadata: { name: `${plural}.${group}`, annotations: { 'meta.helm.sh/release-name': release } },
-    spec: {
-      group,
-      scope: 'Namespaced',
-      names: { kind, plural },
-      versions: versions.map((name) => ({
-        name,
-        served: true,
-        storage: name === versions.at(-1),
-        schema,
-      })),
-    },
-  }
-}
-
-const store = (cluster: Cluster, storedVersions: readonly string[]) =>
-  cluster.patch(`${GROUP_SNAPSHOTS}/status`, { status: { storedVersions } })
 
 /** One server with the older release, whose controller has the permissions of the manifests. */
 async function clusterWithChart({
@@ -83,23 +63,7 @@ async function clusterWithChart({
       },
     },
   })
-  await cluster.apply(definition('HelmChart', 'helm.cattle.io', ['v1'], ''))
-  await cluster.apply(definition('VolumeSnapshot', 'snapshot.storage.k8s.io', ['v1'], release))
-  await cluster.apply(
-    definition('VolumeGroupSnapshot', 'groupsnapshot.storage.k8s.io', versions, release),
-  )
-  await store(cluster, versions)
-  await cluster.apply({
-    apiVersion: 'helm.cattle.io/v1',
-    kind: 'HelmChart',
-    metadata: { name: CHART, namespace: 'kube-system' },
-  })
-  if (hasObject)
-    await cluster.apply({
-      apiVersion: 'snapshot.storage.k8s.io/v1',
-      kind: 'VolumeSnapshot',
-      metadata: { name: 'nightly', namespace: 'default' },
-    })
+  await addChart(cluster, { versions, release, hasObject })
   return { cluster, forbidden, asked }
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { RESTART_IMAGE } from '../../../../src/api/state/restart.ts'
 import type { PresentWorkload } from '../../../../src/rollout/reconcile/workload.ts'
 import { requireSpareDNS } from '../../../../src/rollout/stages/spare-dns.ts'
 import { aBudget, aPlan, aServer, NOW, OLD } from '../../../support/rollout/build.ts'
@@ -60,4 +61,19 @@ test.each([{ desired: 2 }, { isAddOn: false }, { surgeObstacle: 'its maxSurge is
 
 test('RKE2 needs no spare', () => {
   expect(beforeUpgrade(listed, {}, OLD)).toMatchObject(CONTINUES)
+})
+
+test.each([
+  ['v1.33.4+k3s1', 'WaitingForWorkload'],
+  ['v1.33.3+k3s1', undefined],
+])('the restart of a v1.33.3 server beside one with %s waits for: %s', (other, reason) => {
+  const { waitsFor } = runStage(requireSpareDNS, {
+    plan: aPlan('p', { version: 'restart-1', upgrade: { image: RESTART_IMAGE } }),
+    policy: PROTECT,
+    nodes: [
+      aServer('a', { kubeletVersion: 'v1.33.3+k3s1', ...claimed('a') }),
+      aServer('b', { kubeletVersion: other }),
+    ],
+  })
+  expect(waitsFor).toBe(reason)
 })

@@ -1,0 +1,23 @@
+/** A Plan need not install RKE2 or K3s to start it. Each start applies the configuration and charts. */
+import type { Version } from '../../api/releases/version.ts'
+import { parseRelease } from '../../api/state/rollback-request.ts'
+import type { NodeView } from './cluster-state.ts'
+import type { Rollout } from './rollout.ts'
+
+export const installsRelease = ({ kubernetes, kubernetesUpgrade }: Rollout): boolean =>
+  kubernetes || kubernetesUpgrade
+
+export const rebootsMachine = ({ rebootSeconds, rules }: Rollout): boolean =>
+  rebootSeconds !== undefined || rules.reboot === 'Required'
+
+/** False if that is unknown, as with most scripts. */
+export const startsService = (rollout: Rollout): boolean =>
+  installsRelease(rollout) || !rollout.operation.changesSoftware || rebootsMachine(rollout)
+
+/** The release with which the Plan will start the node's service, if it is known to start it. */
+export function releaseAtStart(rollout: Rollout, node: NodeView): Version | undefined {
+  if (!startsService(rollout)) return undefined
+  const named = parseRelease(rollout.version)
+  // A script whose Plan names a release presumably installs it before its reboot.
+  return installsRelease(rollout) ? named : (named ?? parseRelease(node.kubeletVersion))
+}
