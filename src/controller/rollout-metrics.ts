@@ -5,7 +5,6 @@
 import type { NodeCounts } from '../api/plan/status.ts'
 import { defaultEndedBy, isFailureReason } from '../api/reasons/reasons.ts'
 import type { PlanKey } from '../api/state/record.ts'
-import { isRestartPlan } from '../api/state/restart.ts'
 import type { Clock } from '../base/clock.ts'
 import type {
   BlockerCount,
@@ -121,8 +120,6 @@ function stallsIn({ plans, settings }: ClusterState): readonly Stall[] {
     const stalled = conditions.find(({ type, status }) => type === 'Stalled' && status === 'True')
     if (view.namespace !== settings.namespace || stalled === undefined) return []
     const reason = stalled.reason ?? ''
-    // The Plan of a restart stays for its history, and a stall silences other alerts.
-    if (reason === 'Aborted' && isRestartPlan(view.plan)) return []
     // The only reason that is not a blocker's is NodeFailed.
     return [{ plan: view.key, reason, endedBy: defaultEndedBy(reason) ?? 'person' }]
   })

@@ -24,8 +24,6 @@ type Scope =
   | 'Node'
   /** All waiting nodes. A pending node in `leadingHold` is merely the first of them. */
   | 'Rollout'
-  /** Nodes that the Plan fails to select. The stall is notified even if all others are done. */
-  | 'UnselectedNodes'
 
 /** The causes that get special treatment. */
 type Cause =

@@ -10,11 +10,13 @@ import type { Settings } from '../../base/settings.ts'
 import { withoutPassword } from '../../base/url.ts'
 import { isVerifiedByKubelet } from '../../rollout/public/decisions.ts'
 import {
-  isComplete,
+  areNodesDone,
   MAX_UPGRADES,
   type NodeView,
   type Reconcile,
   recordOf,
+  type Verdict,
+  type VerdictState,
   workOn,
 } from '../../rollout/public/state.ts'
 import {
@@ -34,6 +36,7 @@ import {
   withEarlierSteps,
 } from '../shared/view/current-rollout.ts'
 import { isInProgress, type ReadPlan, rowsOf, withPlus } from '../shared/view/node-rows.ts'
+import { observedVerdict } from '../shared/view/outcome.ts'
 import { type Outlook, outlookOf } from '../shared/view/outlook.ts'
 import { reconcileOf } from '../shared/view/pending-nodes.ts'
 import type { NodeRow } from '../shared/view/view.ts'
@@ -45,20 +48,26 @@ import {
   timesOfReport,
 } from './period.ts'
 
-/** If Plans differ, the first of these that one of them has is the outcome of the report. */
-const OUTCOMES = [
-  'Failed',
-  'Unknown',
-  'Aborted',
-  'Paused',
-  'Stalled',
-  'InProgress',
-  'Waiting',
-  'Complete',
-  'NoNodes',
-] as const
+const OUTCOMES = {
+  Failed: 'Failed',
+  Unreadable: 'Unknown',
+  Aborted: 'Aborted',
+  Stalled: 'Stalled',
+  NodeLost: 'Failed',
+  Held: 'Stalled',
+  Unreported: 'Unknown',
+  Paused: 'Paused',
+  AwaitingApproval: 'Waiting',
+  Running: 'InProgress',
+  Waiting: 'Waiting',
+  Starting: 'Waiting',
+  // The outcome is about the nodes. Damage is reported beside it.
+  Degraded: 'Complete',
+  Complete: 'Complete',
+  Abandoned: 'Aborted',
+} as const satisfies Record<VerdictState, string>
 
-type Outcome = (typeof OUTCOMES)[number]
+type Outcome = (typeof OUTCOMES)[VerdictState] | 'NoNodes'
 
 export interface Report extends Period {
   readonly now: string
@@ -71,7 +80,7 @@ export interface Report extends Period {
   readonly rollouts: readonly ListedRollout[]
   readonly plans: readonly ReportedPlan[]
   readonly holds: readonly Hold[]
-  /** What the report cannot know, as sentences. */
+  /** Applications that crash, and what the report cannot know, as sentences. */
   readonly notes: readonly string[]
 }
 
@@ -140,21 +149,32 @@ export function reportOf(inventory: HoldSources, options: ReportOptions): Report
   const reconcile = reconcileOf({ settings, plans: inventory.plans, nodes, policies, now })
   const { holds, notes } = holdsOf({ ...inventory, plans: views })
   const readable = views.filter((view): view is ReadPlan => view.plan !== undefined)
+  const rows = readable.flatMap((view) => rowsOf(view, reconcile, recorded))
   const plans = readable
-    .map((view) => planReport(view, reconcile, holds, recorded))
+    .map((view) =>
+      planReport(
+        view,
+        rows.filter(({ plan }) => plan === view.name),
+        reconcile,
+        recorded,
+      ),
+    )
     .toSorted(
       (a, b) => Number(!a.start) - Number(!b.start) || (a.start ?? '').localeCompare(b.start ?? ''),
     )
-  const outcomes = new Set(plans.map(({ outcome }) => outcome))
-  if (readable.length < views.length) outcomes.add('Unknown')
-  const outcome = OUTCOMES.find((candidate) => outcomes.has(candidate)) ?? 'NoNodes'
+  const verdict = observedVerdict(views, reconcile, rows)
+  const main = mainRolloutOf(views, recorded, now)
   const all = plans.flatMap((plan) => plan.nodes)
+  // A restart that was given up is the subject of the report until another rollout begins.
+  const isAboutAbort =
+    areNodesDone(verdict) && main?.kind === 'Restart' && main.outcome === 'Aborted'
+  const outcome = isAboutAbort ? OUTCOMES.Abandoned : outcomeOf(verdict, all)
   const selected = new Set(all.map(({ name }) => name))
   return {
     now: formatTime(now),
     cluster,
     namespace,
-    kind: mainRolloutOf(views, recorded, now)?.kind,
+    kind: main?.kind,
     outcome,
     ...periodSpanning(timesOfReport(plans, steps), outcome === 'Complete'),
     rollouts,
@@ -162,6 +182,10 @@ export function reportOf(inventory: HoldSources, options: ReportOptions): Report
     holds: holds.filter(({ kind, name }) => kind !== 'Node' || selected.has(name)),
     notes: [
       ...(warning === undefined ? [] : [`${warning}. The status may be out of date.`]),
+      // The section of each Plan shows the other damage, as its health.
+      ...verdict.damage
+        .filter(({ to }) => to === 'Applications')
+        .map(({ message }) => `The cluster is degraded: ${message}.`),
       ...notes,
       ...nodes.flatMap(({ name, record }) =>
         record?.ok === false && selected.has(name)
@@ -191,8 +215,8 @@ function notesOn({ name, outcome, nodes, earlier }: ReportedPlan): string[] {
 
 function planReport(
   view: ReadPlan,
+  rows: readonly NodeRow[],
   reconcile: Reconcile,
-  holds: readonly Hold[],
   recorded: Rollouts,
 ): ReportedPlan {
   const { name, key, plan, state } = view
@@ -202,12 +226,11 @@ function planReport(
   const rollout = currentRolloutOf(plan, recorded)
   const current = currentUpgradesOf(plan, recorded)
   const upgrades = new Map(current.map((entry) => [entry.node, entry]))
-  const nodes = rowsOf(view, reconcile, recorded).flatMap((row) => {
+  const nodes = rows.flatMap((row) => {
     const node = reconcile.nodeNamed(row.name)
     return node === undefined ? [] : nodeReport(view, row, node, upgrades.get(row.name), kubernetes)
   })
-  const own = holds.filter((hold) => hold.kind === 'Plan' && hold.name === name)
-  const outcome = outcomeOf(view, nodes, own)
+  const outcome = outcomeOf(observedVerdict([view], reconcile, rows), nodes)
   const { policy, step } = (state.ok && state.memory) || {}
   const isPolicyStep =
     step?.version === latestVersion && withPlus(latestVersion) !== withPlus(plan.spec.version ?? '')
@@ -242,26 +265,8 @@ function planReport(
   }
 }
 
-function outcomeOf(
-  view: ReadPlan,
-  nodes: readonly ReportedNode[],
-  holds: readonly Hold[],
-): Outcome {
-  const { metadata, status } = view.plan
-  const { conditions, observedGeneration = metadata.generation } = status
-  if (conditions.length === 0 || observedGeneration !== metadata.generation) return 'Unknown'
-  const has = (wanted: ReportedNode['result']): boolean =>
-    nodes.some(({ result }) => result === wanted)
-  const retrying = status.nodeStatuses?.filter(({ reason }) => reason === 'BackingOff') ?? []
-  if (nodes.filter(({ result }) => result === 'Failed').length > retrying.length) return 'Failed'
-  if (isComplete(view) && nodes.every(({ result }) => result === 'Done'))
-    return nodes.length === 0 ? 'NoNodes' : 'Complete'
-  if (holds.some(({ state }) => state === 'Aborted')) return 'Aborted'
-  if (holds.length > 0) return 'Paused'
-  if (conditions.some(({ type, status }) => type === 'Stalled' && status === 'True'))
-    return 'Stalled'
-  return has('InProgress') ? 'InProgress' : 'Waiting'
-}
+const outcomeOf = (verdict: Verdict, nodes: readonly ReportedNode[]): Outcome =>
+  areNodesDone(verdict) && nodes.length === 0 ? 'NoNodes' : OUTCOMES[verdict.is]
 
 function resultOf(row: NodeRow): ReportedNode['result'] {
   if (row.phase === 'Done' || row.phase === 'Failed') return row.phase

@@ -3,17 +3,17 @@ import type { Plan } from '../../api/plan/plan.ts'
 import type { Process } from '../../base/process.ts'
 import { plural } from '../../base/text.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { hasCompleteCondition } from '../../rollout/public/state.ts'
 import { aftermathOf } from '../shared/execution/aftermath.ts'
 import {
   type Ending,
+  hasFinished,
   isUnseen,
   NO_CONTROLLER_MS,
+  type PendingEnding,
   readWatchedPlans,
   type RolloutObserver,
   startFollowing,
   troubleOf,
-  type Verdict,
   type WatchOptions,
   watchRollout,
 } from '../shared/execution/watch.ts'
@@ -24,13 +24,13 @@ interface RestartWatch extends Omit<WatchOptions, 'target'> {
   readonly proposal: RestartProposal
 }
 
-const REPLACED: Verdict = {
+const REPLACED: PendingEnding = {
   outcome: 'Superseded',
   message: 'The Plan of this restart was deleted or replaced',
   afterMs: 0,
 }
 
-const UNREAD: Verdict = {
+const UNREAD: PendingEnding = {
   outcome: 'Stalled',
   message: `The controller did not read the Plan within ${NO_CONTROLLER_MS / 60_000} minutes`,
   afterMs: NO_CONTROLLER_MS,
@@ -52,7 +52,7 @@ function observeRestart(
   const { settings, plans, proposal, onProgress } = options
   const client = createClient(process, { signal })
   let follower: ClusterFollower | undefined
-  async function look(): Promise<Verdict | undefined> {
+  async function look(): Promise<PendingEnding | undefined> {
     const [plan] = await readWatchedPlans(client, settings, plans)
     if (plan === undefined || plan.spec.version !== proposal.plan.spec.version) return REPLACED
     if (isUnseen(plan)) {
@@ -62,15 +62,15 @@ function observeRestart(
     follower ??= await startFollowing(process, options, signal)
     const view = follower.view()
     onProgress(view, [])
-    const isComplete =
-      hasCompleteCondition(plan.status.conditions) && view.plans.every(({ complete }) => complete)
-    return isComplete ? completion(plan, proposal) : troubleOf([plan], view, 'restart')
+    return hasFinished([plan], view)
+      ? completion(plan, proposal)
+      : troubleOf([plan], view, 'restart')
   }
   return { look, follower: () => follower }
 }
 
 /** A complete Plan says nothing about the nodes that it no longer selects. */
-function completion(plan: Plan, { nodes }: RestartProposal): Verdict {
+function completion(plan: Plan, { nodes }: RestartProposal): PendingEnding {
   const done = plan.status.nodeCounts?.done ?? 0
   if (done < nodes.length) {
     const message = `Only ${done} of ${plural(nodes.length, 'node')} are known to have restarted. The others were deleted, replaced or excluded, or an older controller has taken over`

@@ -9,10 +9,9 @@ import { createClient } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { ObjectMeta } from '../../kube/objects/types.ts'
 import { follow } from '../shared/view/follow.ts'
-import { hasTrouble } from '../shared/view/outcome.ts'
+import { hasTrouble, type ViewWithVerdict } from '../shared/view/outcome.ts'
 import { terminalFormatOf } from '../shared/view/screen.ts'
 import { drawStatus } from '../shared/view/status-text.ts'
-import type { View } from '../shared/view/view.ts'
 import type { StatusFlag } from './definition.ts'
 
 export async function statusOfAll(
@@ -32,7 +31,7 @@ export async function statusOfAll(
       `${PLAN_PATH_PREFIX}/plans`,
       ({ metadata }: { readonly metadata: ObjectMeta }) => metadata.namespace,
     )
-    const namespaces: (View & { readonly namespace: string })[] = []
+    const namespaces: (ViewWithVerdict & { readonly namespace: string })[] = []
     for (const namespace of new Set(found.toSorted()))
       namespaces.push({ ...(await viewIn(namespace, session, signal)), namespace })
     const format = terminalFormatOf(process.stdout, process.env)
@@ -55,7 +54,7 @@ async function viewIn(
   namespace: string,
   session: Session<StatusFlag>,
   signal: AbortSignal,
-): Promise<View> {
+): Promise<ViewWithVerdict> {
   const { controller: end, unlink } = linkedController(signal)
   const settings = { ...session.settings, namespace }
   const prefixes = prefixesOf(session, settings, isPlugin())

@@ -4,10 +4,13 @@ import type { CommandLine } from '../../cli/command-line.ts'
 import { EXIT_TROUBLE, outputFormat, printChange, printResult } from '../../cli/output.ts'
 import { exitCodeOf } from '../shared/fleet/each-cluster.ts'
 import { followFleet } from '../shared/fleet/follow.ts'
+import type { RowWithVerdict } from '../shared/fleet/rows.ts'
 import { openFleetScreen, tableFormat } from '../shared/fleet/screen.ts'
 import type { FleetState, FleetView } from '../shared/fleet/states.ts'
 import { drawFleet, drawSummary } from '../shared/fleet/table.ts'
+import { VERDICT } from '../shared/view/outcome.ts'
 import type { StatusFlag } from './definition.ts'
+import { createEndCheck } from './watch-end.ts'
 
 const WATCH_MS = 2_000
 
@@ -20,6 +23,18 @@ const codeOf = ({ states, clusters }: FleetView): number =>
   TROUBLE.some((state) => state in states)
     ? EXIT_TROUBLE
     : exitCodeOf(states.Unreachable ?? 0, clusters.length)
+
+function createFleetEndCheck(): (rows: readonly RowWithVerdict[], now: number) => boolean {
+  const checks = new Map<string, ReturnType<typeof createEndCheck>>()
+  return (rows, now) => {
+    const ended = rows.filter(({ cluster, [VERDICT]: verdict }) => {
+      const hasEnded = checks.get(cluster) ?? createEndCheck()
+      checks.set(cluster, hasEnded)
+      return verdict !== undefined && hasEnded(verdict, now)
+    })
+    return ended.length === rows.length
+  }
+}
 
 export async function fleetStatus(
   line: CommandLine<StatusFlag>,
@@ -35,6 +50,7 @@ export async function fleetStatus(
     return exitCode ? codeOf(shown) : 0
   }
   const show = openFleetScreen()
+  const haveEnded = createFleetEndCheck()
   let [previous, troubleSince] = [undefined as FleetView | undefined, Number.POSITIVE_INFINITY]
   while (!signal.aborted) {
     const shown = view()
@@ -44,8 +60,7 @@ export async function fleetStatus(
     const now = fleet.clock.mono()
     troubleSince = codeOf(shown) === EXIT_TROUBLE ? Math.min(troubleSince, now) : Infinity
     if (exitCode && now - troubleSince >= SETTLE_MS) return EXIT_TROUBLE
-    if (exitCode && codeOf(shown) === 0 && shown.clusters.every(({ complete }) => complete))
-      return 0
+    if (exitCode && haveEnded(shown.clusters, now) && codeOf(shown) === 0) return 0
     await fleet.clock.sleep(WATCH_MS, signal).catch(() => undefined)
   }
   if (!exitCode) return 0

@@ -7,12 +7,13 @@ import { EXIT_TROUBLE, printChange, printResult } from '../../cli/output.ts'
 import { timeFormatAt } from '../../cli/terminal/time-format.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { follow } from '../shared/view/follow.ts'
-import { hasTrouble, outcomeOf } from '../shared/view/outcome.ts'
+import { hasTrouble, outcomeOf, VERDICT } from '../shared/view/outcome.ts'
 import { openScreen, terminalFormatOf } from '../shared/view/screen.ts'
 import { drawStatus } from '../shared/view/status-text.ts'
 import type { View } from '../shared/view/view.ts'
 import { statusOfAll } from './all-namespaces.ts'
 import type { StatusFlag } from './definition.ts'
+import { createEndCheck } from './watch-end.ts'
 import { startWatchdog } from './watchdog.ts'
 
 const WATCH_MS = 2_000
@@ -48,6 +49,7 @@ export async function run(line: CommandLine<StatusFlag>, signal: AbortSignal): P
       return exitCode && hasTrouble(view) ? EXIT_TROUBLE : 0
     }
     const show = openScreen(process.stdout, process.env)
+    const hasEnded = createEndCheck()
     let previous: View | undefined
     let troubleSince: number | undefined
     // Not just any pod: a CI job may watch a rollout for hours.
@@ -61,7 +63,8 @@ export async function run(line: CommandLine<StatusFlag>, signal: AbortSignal): P
       else await printChange(output, view, previous)
       previous = view
       troubleSince = hasTrouble(view) ? (troubleSince ?? clock.mono()) : undefined
-      if (exitCode && troubleSince === undefined && outcomeOf(view) === 'complete') return 0
+      if (exitCode && hasEnded(view[VERDICT], clock.mono()) && outcomeOf(view) === 'complete')
+        return 0
       if (exitCode && clock.mono() - (troubleSince ?? Infinity) >= SETTLE_MS) return EXIT_TROUBLE
       await clock.sleep(WATCH_MS, signal).catch(() => undefined)
     }

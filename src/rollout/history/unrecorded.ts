@@ -17,7 +17,8 @@ import { parseRelease } from '../../api/state/rollback-request.ts'
 import { selectNodes } from '../plans/node-selector.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
-import { hasCompleteCondition, keyOfPlan } from '../reconcile/rollout.ts'
+import { keyOfPlan } from '../reconcile/rollout.ts'
+import { verdictOf } from '../verdict/verdict.ts'
 import {
   boundedText,
   boundedTime,
@@ -26,6 +27,7 @@ import {
   replacedVersions,
   rolloutID,
 } from './before.ts'
+import { recordedOutcome } from './outcome.ts'
 
 /** The stored records, and then those of later rollouts that have none. Oldest first. */
 export function rolloutRecordsOf(plan: Plan, allNodes: readonly NodeView[]): RolloutRecord[] {
@@ -171,9 +173,10 @@ function wasSupervised([first]: Run, { spec, status }: Plan, isCurrent: boolean)
   return condition?.status === 'True' && since !== undefined && since <= first.claimedAt
 }
 
-function currentOutcome({ status }: Plan): RolloutRecord['outcome'] {
-  if (hasCompleteCondition(status.conditions)) return 'Complete'
-  return (status.nodeCounts?.failed ?? 0) > 0 ? 'Failed' : 'InProgress'
+/** The record is about the status, even if the spec has changed since. */
+function currentOutcome(plan: Plan): RolloutRecord['outcome'] {
+  const status = { ...plan.status, observedGeneration: plan.metadata.generation }
+  return recordedOutcome(verdictOf([{ ...plan, status }]))
 }
 
 function serverOf(node: NodeView, upgrade: NodeUpgrade | undefined, plan: Plan): ServerRecord {

@@ -71,3 +71,18 @@ export type {
   WorkloadView,
 } from '../reconcile/workload.ts'
 export { MAX_UPGRADES } from '../status/history.ts'
+export {
+  type Cause,
+  isAwaited,
+  isIntended,
+  reportedCauses,
+  waitsOnPurpose,
+} from '../verdict/causes.ts'
+export {
+  areNodesDone,
+  isWorking,
+  unfinishedPlans,
+  type Verdict,
+  verdictOf,
+  type VerdictState,
+} from '../verdict/verdict.ts'

@@ -10,8 +10,9 @@ import { withoutPassword } from '../../base/url.ts'
 import { warningTexts } from '../guards/known-risks.ts'
 import { planEvent } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { targetOf } from '../reconcile/rollout.ts'
+import { type Rollout, targetOf } from '../reconcile/rollout.ts'
 import { isReached } from '../reconcile/stamps.ts'
+import { areApplicationsCrashing, damageOf } from '../verdict/damage.ts'
 import { type Occurrence, send } from './notifications.ts'
 import type { Progress } from './progress.ts'
 
@@ -114,18 +115,57 @@ function silentChannel({ rollout }: Progress, reconcile: Reconcile): readonly An
   return [{ key: `${event}/${silenceID}`, event, type: 'Warning', text, about: { message } }]
 }
 
-function clusterHealth({ rollout }: Progress): readonly Announcement[] {
-  const { health } = rollout.state
-  if (health?.degradedAt === undefined) return []
-  const release = toReleaseForm(health.target)
-  const isDegraded = health.state === 'Degraded'
-  const event = isDegraded ? 'ClusterDegraded' : 'ClusterRecovered'
-  const text = isDegraded
-    ? `the cluster is degraded with version ${release}: ${health.message}`
-    : `the cluster has recovered with version ${release}`
-  const about = { release, message: (isDegraded && health.message) || text }
-  const type = isDegraded ? 'Warning' : 'Normal'
-  return [{ key: `${event}/${health.degradedAt}`, event, type, text, about }]
+/** The cluster has recovered only when no damage of any kind is left. */
+function clusterHealth({ rollout }: Progress, reconcile: Reconcile): readonly Announcement[] {
+  const all = [componentHealth(rollout), applicationHealth(rollout, reconcile)].filter(
+    (announcement) => announcement !== undefined,
+  )
+  const alarms = all.filter(({ event }) => event === 'ClusterDegraded')
+  return alarms.length > 0 ? alarms : all
+}
+
+function componentHealth({ state: { health } }: Rollout): Announcement | undefined {
+  if (health?.degradedAt === undefined) return undefined
+  const episode = String(health.degradedAt)
+  return health.state === 'Degraded'
+    ? degraded(episode, health.target, health.message)
+    : recovered(episode, health.target)
+}
+
+/** No time is stored for crashes, so their episodes are numbered by the earlier announcements. */
+function applicationHealth(
+  { plan, state }: Rollout,
+  { rollouts }: Reconcile,
+): Announcement | undefined {
+  const { latestVersion: version, workloads } = plan.status
+  if (workloads !== 'Protect') return undefined
+  const { announced = [] } = state
+  const series = `crashes/${version}/`
+  const ended = `ClusterRecovered/${series}`
+  const last = announced.findLast((key) => key.startsWith(ended))?.slice(ended.length) ?? 0
+  const episode = `${series}${Number(last) + 1}`
+  const plans = [...rollouts.values()].map((other) => other.plan)
+  const crashes = damageOf(plans).find(({ to }) => to === 'Applications')
+  if (crashes?.plans.includes(plan)) return degraded(episode, version, crashes.message)
+  const hasRecovered =
+    announced.includes(`ClusterDegraded/${episode}`) && !areApplicationsCrashing(plans)
+  return hasRecovered ? recovered(episode, version) : undefined
+}
+
+function degraded(episode: string, version: string, message: string | undefined): Announcement {
+  const event = 'ClusterDegraded'
+  const release = toReleaseForm(version)
+  const text = `the cluster is degraded with version ${release}: ${message}`
+  const about = { release, message: message || text }
+  return { key: `${event}/${episode}`, event, type: 'Warning', text, about }
+}
+
+function recovered(episode: string, version: string): Announcement {
+  const event = 'ClusterRecovered'
+  const release = toReleaseForm(version)
+  const text = `the cluster has recovered with version ${release}`
+  const about = { release, message: text }
+  return { key: `${event}/${episode}`, event, type: 'Normal', text, about }
 }
 
 function qualifiedRelease({ rollout }: Progress): readonly Announcement[] {

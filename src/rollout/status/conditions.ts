@@ -21,6 +21,7 @@ import type { Moment } from '../reconcile/cluster-state.ts'
 import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasCompleteCondition, type Rollout, type Stepping } from '../reconcile/rollout.ts'
+import { type Verdict, verdictOf } from '../verdict/verdict.ts'
 import { healthStatus, workloadStatus } from './health.ts'
 import { historyOf } from './history.ts'
 import { replacementText } from './missing-revisions.ts'
@@ -70,7 +71,7 @@ export interface WantedCondition {
 
 export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus {
   const { now, cluster } = reconcile
-  const { rollout, applying, queued, counts, report, leading, upcoming } = progress
+  const { rollout, applying, queued, counts, leading, upcoming } = progress
   const { kstatus } = cluster.settings
   const old = rollout.plan.status
   const wanted = [
@@ -96,7 +97,7 @@ export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus
     queued,
     observedGeneration: rollout.plan.metadata.generation,
     nodeCounts: counts,
-    nodeStatuses: nodeStatuses(report, now),
+    nodeStatuses: listedNodes(progress, reconcile),
     ...(first === undefined
       ? {}
       : { leadingHold: leadingBlocker(first.blocker, first.node, old.leadingHold, now) }),
@@ -107,6 +108,27 @@ export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus
     ...workloadStatus(rollout, reconcile),
   }
 }
+
+/** The verdict on the Plan's nodes after this reconcile, whose status may be written later. */
+export function currentVerdict(progress: Progress, reconcile: Reconcile): Verdict {
+  const { rollout, counts, leading } = progress
+  const { plan } = rollout
+  const status: PlanStatus = {
+    latestVersion: rollout.version,
+    latestHash: rollout.hash,
+    applying: progress.applying,
+    conditions: conditions(progress, reconcile),
+    nodeCounts: counts,
+    nodeStatuses: listedNodes(progress, reconcile),
+    ...(leading && {
+      leadingHold: leadingBlocker(leading.blocker, leading.node, undefined, reconcile.now),
+    }),
+  }
+  return verdictOf([{ ...plan, status }])
+}
+
+const listedNodes = ({ rollout, report }: Progress, reconcile: Reconcile): NodeStatus[] =>
+  reconcile.once(`node statuses ${rollout.key}`, () => nodeStatuses(report, reconcile.now))
 
 export const isSameCondition = (a: PlanCondition | undefined, b: PlanCondition): boolean =>
   a?.type === b.type &&
@@ -163,7 +185,7 @@ function resolvedCondition(rollout: Rollout): WantedCondition[] {
 }
 
 function completeCondition(progress: Progress): WantedCondition {
-  const { rollout, applying, counts, awaitingLabel, failure, leading } = progress
+  const { rollout, applying, counts, awaitingLabel, failure, leading, closedBy } = progress
   const not = (reason: string, message: string): WantedCondition => ({
     type: 'Complete',
     status: 'False',
@@ -172,6 +194,13 @@ function completeCondition(progress: Progress): WantedCondition {
   })
   const done = nodesDone(counts, rollout)
   if (rollout.invalid !== undefined || rollout.hash === '') return not('NotReady', NOT_READY)
+  if (closedBy !== undefined)
+    return {
+      type: 'Complete',
+      status: 'True',
+      reason: closedBy.reason,
+      message: `given up with ${done}`,
+    }
   if (failure !== undefined) return not('JobFailed', failure)
   if (rollout.stepping !== undefined)
     return not('Stepping', steppingText(rollout.stepping, progress))
@@ -215,10 +244,7 @@ function steppingText(
 }
 
 const nodesDone = ({ done, selected }: NodeCounts, rollout: Rollout): string =>
-  [
-    `${done} of ${selected} nodes ${rollout.rollingBack ? 'rolled back' : 'upgraded'}`,
-    leftOut(rollout),
-  ]
+  [`${done} of ${selected} nodes ${rollout.operation.words.done}`, leftOut(rollout)]
     .filter(Boolean)
     .join(', ')
 
@@ -256,6 +282,7 @@ function kstatusConditions(
 ): WantedCondition[] {
   const { rollout, counts, report, upcoming } = progress
   const tally = nodesDone(counts, rollout)
+  if (progress.closedBy !== undefined) return closedConditions(complete)
   if (complete.status === 'True') {
     const unready = heldWithoutPolicy(upcoming) ?? unreadyOf(rollout)
     if (unready !== undefined) return unreadyConditions(unready, tally)
@@ -280,6 +307,12 @@ function whyStuck({ stalled, failure }: Progress): Unready | undefined {
 const readyConditions = (reason: string, progress: string): WantedCondition[] => [
   { type: 'Ready', status: 'True', reason, message: progress },
   { type: 'Reconciling', status: 'False', reason, message: progress },
+  { type: 'Stalled', status: 'False', reason, message: '' },
+]
+
+const closedConditions = ({ reason, message }: WantedCondition): WantedCondition[] => [
+  { type: 'Ready', status: 'False', reason, message },
+  { type: 'Reconciling', status: 'False', reason, message },
   { type: 'Stalled', status: 'False', reason, message: '' },
 ]
 

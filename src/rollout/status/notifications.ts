@@ -11,12 +11,17 @@ import {
 } from '../../api/messages/failure-line.ts'
 import { slackText } from '../../api/messages/notify-formats.ts'
 import { MAX_TEXT, summaryOf } from '../../api/messages/notify-summary.ts'
+import {
+  type Operation,
+  operationOnNode,
+  OPERATIONS,
+  usualOperationOf,
+} from '../../api/plan/operations.ts'
 import type { NotifyEvent, NotifyMessage } from '../../api/policy/notify.ts'
 import { adviceFor } from '../../api/reasons/advice.ts'
-import { type Blocker, hasCause, traitsOf } from '../../api/reasons/reasons.ts'
+import { type Blocker, hasCause } from '../../api/reasons/reasons.ts'
 import type { PlanState } from '../../api/state/memory.ts'
-import { isRestartPlan } from '../../api/state/restart.ts'
-import { canUndo, operationOf } from '../../api/state/rollback-request.ts'
+import { canUndo } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
 import { createTextMask } from '../../base/mask-text.ts'
 import { wavesDone, waveToApprove } from '../guards/waves.ts'
@@ -24,6 +29,8 @@ import type { Notification } from '../reconcile/decision.ts'
 import { recordOf, wasHarmedByRelease } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
+import type { VerdictState } from '../verdict/verdict.ts'
+import { currentVerdict } from './conditions.ts'
 import type { Progress } from './progress.ts'
 import { clusterInMessage, webhookOf } from './webhooks.ts'
 
@@ -41,6 +48,28 @@ const ALARMS: ReadonlySet<NotifyEvent> = new Set([
   'RolloutStalled',
   'ClusterDegraded',
 ])
+
+/** What is sent when a rollout comes to rest. announcements.ts adds the events about damage. */
+const EVENTS: Readonly<Record<VerdictState, NotifyEvent | undefined>> = {
+  Failed: 'RolloutStalled',
+  Unreadable: 'RolloutStalled',
+  Aborted: 'RolloutStalled',
+  Stalled: 'RolloutStalled',
+  NodeLost: 'RolloutStalled',
+  Held: 'RolloutStalled',
+  Unreported: undefined,
+  Paused: 'RolloutStalled',
+  AwaitingApproval: 'ApprovalNeeded',
+  Running: undefined,
+  Waiting: undefined,
+  Starting: undefined,
+  Degraded: 'RolloutComplete',
+  Complete: 'RolloutComplete',
+  Abandoned: 'RolloutStalled',
+}
+
+const eventOf = (progress: Progress, reconcile: Reconcile): NotifyEvent | undefined =>
+  EVENTS[currentVerdict(progress, reconcile).is]
 
 export interface Occurrence {
   /** Unique within the scope; ends up in the message's id. */
@@ -76,7 +105,12 @@ export function notify(progress: Progress, reconcile: Reconcile): Delivered | un
   // Nothing is sent about a Plan that is complete when it is first seen.
   if (delivered === undefined)
     return isInProgress(progress) || stall !== undefined
-      ? { hash: rollout.hash, keys: [], stalls: 0, ...(rollout.rollingBack && { rollback: true }) }
+      ? {
+          hash: rollout.hash,
+          keys: [],
+          stalls: 0,
+          ...(rollout.operation.repairs && { rollback: true }),
+        }
       : undefined
   const notes = notificationsOf(progress, delivered, stall, reconcile).filter(
     ({ event }) => !contested || event === 'RolloutStalled',
@@ -143,17 +177,17 @@ function notificationsOf(
 ): readonly Occurrence[] {
   const { rollout } = progress
   // The request may count as served before the last notification is delivered.
-  const isRollback = rollout.rollingBack !== undefined || delivered.rollback === true
-  const wording = isRollback ? rollbackWording(progress) : rolloutWording(progress)
+  const operation = delivered.rollback === true ? OPERATIONS.rollback : rollout.operation
+  const wording = wordingOf(operation, progress)
   const found = [
     startOf(progress, wording),
     ...wavesDone(rollout).map((wave) => endOfWave(wave, wording)),
     approvalNeeded(rollout, reconcile),
     ...failuresOf(rollout, reconcile),
     unreportedStall(stall, delivered, wording),
-    completionOf(progress, wording),
+    completionOf(progress, wording, reconcile),
   ].filter((occurrence) => occurrence !== undefined)
-  if (!isRollback) return found
+  if (!operation.repairs) return found
   return found.map((occurrence) => ({
     ...occurrence,
     about: { ...occurrence.about, rollback: true },
@@ -166,19 +200,11 @@ interface Wording {
   readonly tally: string
 }
 
-const rollbackWording = ({ rollout, counts }: Progress): Wording => ({
-  noun: 'rollback',
-  subject: `rollback to ${rollout.version}`,
-  tally: `${counts.done} of ${counts.selected} nodes done`,
-})
-
-function rolloutWording({ rollout, counts }: Progress): Wording {
-  const change = isRestartPlan(rollout.plan) ? 'restarted' : 'upgraded'
-  return {
-    noun: 'rollout',
-    subject: `rollout of ${rollout.version}`,
-    tally: `${counts.done} of ${counts.selected} nodes ${change}`,
-  }
+function wordingOf({ repairs, words }: Operation, { rollout, counts }: Progress): Wording {
+  const nodes = `${counts.done} of ${counts.selected} nodes`
+  return repairs
+    ? { noun: 'rollback', subject: `rollback to ${rollout.version}`, tally: `${nodes} done` }
+    : { noun: 'rollout', subject: `rollout of ${rollout.version}`, tally: `${nodes} ${words.done}` }
 }
 
 function startOf(
@@ -235,13 +261,12 @@ function unreportedStall(
 }
 
 function completionOf(
-  { rollout, counts, awaitingLabel }: Progress,
+  progress: Progress,
   { subject, tally }: Wording,
+  reconcile: Reconcile,
 ): Occurrence | undefined {
-  if (counts.selected === 0 || counts.done !== counts.selected) return undefined
-  if (awaitingLabel.length > 0) return undefined
-  // An intermediate version does not complete the rollout.
-  if (rollout.stepping !== undefined) return undefined
+  if (progress.counts.selected === 0 || eventOf(progress, reconcile) !== 'RolloutComplete')
+    return undefined
   return {
     key: 'RolloutComplete',
     event: 'RolloutComplete',
@@ -267,7 +292,7 @@ function failureOn(
   const failure = hidesLog ? { ...past, log: undefined, cause: undefined } : past
   // The cause can be a line of any script's log, and it leaves the cluster.
   const cause = createTextMask([])(failureCause(failure))
-  return { node, failure: { ...failure, cause }, operation: operationOf(plan, past) }
+  return { node, failure: { ...failure, cause }, operation: operationOnNode(plan, past).name }
 }
 
 function failuresOf({ key, hash, plan }: Rollout, reconcile: Reconcile): readonly Occurrence[] {
@@ -283,7 +308,7 @@ function failuresOf({ key, hash, plan }: Rollout, reconcile: Reconcile): readonl
     found.push({
       key: `NodeFailed/${node.name}/${at}`,
       event: 'NodeFailed',
-      text: `${operationOf(plan, past)} of node ${node.name} failed (attempt ${attempts}): ${reason}: ${message}`,
+      text: `${operationOnNode(plan, past).name} of node ${node.name} failed (attempt ${attempts}): ${reason}: ${message}`,
       about: { node: node.name, reason, message },
       failedNode: node.name,
       blocker: cause && { ...cause, node: node.name },
@@ -295,16 +320,13 @@ function failuresOf({ key, hash, plan }: Rollout, reconcile: Reconcile): readonl
 const isInProgress = ({ rollout, counts }: Progress): boolean =>
   rollout.hash !== '' && counts.done < counts.selected
 
-/** What stalls the Plan, unless all nodes are done. */
-const stallOf = ({ stalled, counts }: Progress): Progress['stalled'] =>
-  counts.done === counts.selected && traitsOf(stalled?.reason)?.scope !== 'UnselectedNodes'
-    ? undefined
-    : stalled
+const stallOf = (progress: Progress, reconcile: Reconcile): Progress['stalled'] =>
+  eventOf(progress, reconcile) === 'RolloutStalled' ? progress.stalled : undefined
 
 /** A stall that has lasted STALL_MS. A wave that waits for approval has its own event. */
 function lastingStall(progress: Progress, reconcile: Reconcile): Progress['stalled'] {
   const { rollout } = progress
-  const stall = stallOf(progress)
+  const stall = stallOf(progress, reconcile)
   if (stall === undefined || stall.reason === 'AwaitingApproval') return undefined
   return reconcile.timers.elapsed(
     'stalled',
@@ -316,7 +338,7 @@ function lastingStall(progress: Progress, reconcile: Reconcile): Progress['stall
 }
 
 const hasRecovered = (progress: Progress, reconcile: Reconcile): boolean =>
-  stallOf(progress) === undefined &&
+  stallOf(progress, reconcile) === undefined &&
   reconcile.timers.elapsed('notStalled', progress.rollout.key, STALL_MS)
 
 function contentOf(
@@ -327,7 +349,7 @@ function contentOf(
 ): Pick<Notification, 'message' | 'summary'> {
   const { namespace, name, uid } = rollout.ref
   const retryAt = cause?.retryAt === undefined ? undefined : formatTime(cause.retryAt)
-  const forward = isRestartPlan(rollout.plan) ? 'restart' : 'upgrade'
+  const forward = usualOperationOf(rollout.plan).name
   const advice =
     cause &&
     adviceFor(

@@ -19,6 +19,7 @@ import { recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { findRelease, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { Admission, Slots } from '../stages/stage.ts'
+import { endsWithAbort } from '../verdict/verdict.ts'
 import { upcomingOf } from './upcoming.ts'
 
 export function progressOf(
@@ -46,7 +47,12 @@ export function progressOf(
   const noProgress = noProgressBlocker(rollout, counts, report, leading, reconcile)
   const stalled = stalledBy(report, continues, reconcile) ?? noProgress
   const failure = continues ? undefined : failures[0]
-  const queued = applying.length === 0 ? nextInLine(rollout, admission.line, reconcile) : undefined
+  const abort = report.blockers.find(({ reason }) => reason === 'Aborted')
+  const isIdle = applying.length === 0
+  const canClose = isIdle && counts.done < counts.selected && endsWithAbort(rollout.plan)
+  const closedBy = canClose ? abort : undefined
+  const queued =
+    isIdle && closedBy === undefined ? nextInLine(rollout, admission.line, reconcile) : undefined
   const upcoming = upcomingOf(rollout, reconcile)
   const awaitingLabel = nodesAwaitingLabel(rollout, reconcile)
   return {
@@ -59,6 +65,7 @@ export function progressOf(
     failure,
     leading,
     stalled,
+    closedBy,
     upcoming,
   }
 }
@@ -296,5 +303,7 @@ export interface Progress {
    * progress waits for.
    */
   readonly stalled: Stall | undefined
+  /** The abort that has ended a restart, once its last slot is released. */
+  readonly closedBy: Blocker | undefined
   readonly upcoming: readonly UpcomingRelease[]
 }

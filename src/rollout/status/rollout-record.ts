@@ -11,8 +11,10 @@ import { formatTime } from '../../base/clock.ts'
 import { beginRecord, continuesRecord, hasBegun, withLastReopened } from '../history/begin.ts'
 import { crdsToRecord } from '../history/crds.ts'
 import { hasFinished, type RecordInReconcile, withNodesObserved } from '../history/observe.ts'
+import { recordedOutcome } from '../history/outcome.ts'
 import { rolloutRecordsOf } from '../history/unrecorded.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
+import { currentVerdict } from './conditions.ts'
 import type { Progress } from './progress.ts'
 
 type Outcome = RolloutRecord['outcome']
@@ -78,14 +80,15 @@ function continued(before: RolloutRecord, progress: Progress, reconcile: Reconci
     reconcile,
   })
   if (record.outcome === 'Complete') return record
-  return withOutcome(record, currentOutcome(progress), reconcile)
+  return withOutcome(record, currentOutcome(progress, reconcile), reconcile)
 }
 
-function currentOutcome({ counts, applying, awaitingLabel, failure, report }: Progress): Outcome {
-  const isOver = counts.done === counts.selected && applying.length + awaitingLabel.length === 0
-  if (isOver) return 'Complete'
-  if (failure !== undefined) return 'Failed'
-  return report.blockers.some(({ reason }) => reason === 'Aborted') ? 'Aborted' : 'InProgress'
+function currentOutcome(progress: Progress, reconcile: Reconcile): Outcome {
+  const { counts, applying, awaitingLabel } = progress
+  // Each step has its own record, which ends before the Plan does.
+  if (counts.done === counts.selected && applying.length + awaitingLabel.length === 0)
+    return 'Complete'
+  return recordedOutcome(currentVerdict(progress, reconcile))
 }
 
 /** A complete rollout stays open, because the Plan may return to it without changing a node. */

@@ -3,7 +3,7 @@ import type { JsonObject } from '../../../src/base/json.ts'
 import { planView } from '../../../src/controller/watch/views.ts'
 import { viewOf } from '../../../src/commands/shared/view/build-view.ts'
 import { observedNode } from '../../../src/commands/shared/view/observed.ts'
-import type { View } from '../../../src/commands/shared/view/view.ts'
+import type { ViewWithVerdict } from '../../../src/commands/shared/view/outcome.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
 import { RANCHER_NAMESPACE } from './rancher-model.ts'
 import type { Story } from '../../support/controller/story.ts'
@@ -17,7 +17,7 @@ export const conditionOf = (s: Story, plan: string, type: string) =>
   plansOf(s)
     .find(({ name }) => name === plan)
     ?.plan?.status.conditions.find((condition) => condition.type === type)
-export const statusView = (s: Story): View =>
+export const statusView = (s: Story): ViewWithVerdict =>
   viewOf({
     settings: settingsFor(ENV),
     plans: plansOf(s),

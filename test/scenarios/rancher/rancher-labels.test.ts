@@ -111,14 +111,14 @@ story(
     await upgradeByRancher(s, NEW, ['agent-2'])
     await s.until('one agent is done', () => statusOf(s, WORKERS)?.nodeCounts?.done === 1)
     await s.wait(14 * MINUTE)
-    expect(outcomeOf(statusView(s))).toBe('waiting')
+    expect(outcomeOf(statusView(s))).toBe('unfinished')
 
     await s.wait(2 * MINUTE)
     expect(conditionOf(s, WORKERS, 'Stalled')).toMatchObject({
       status: 'True',
       reason: 'NotLabeledByRancher',
     })
-    expect(outcomeOf(statusView(s))).toBe('stalled')
+    expect(outcomeOf(statusView(s))).toBe('trouble')
     expect(statusView(s).say[0].run?.[0]?.[1]).toBe(
       'kubectl get nodes -L upgrade.cattle.io/kubernetes-upgrade',
     )

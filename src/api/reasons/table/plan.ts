@@ -30,7 +30,7 @@ export const PLAN_REASONS = {
   DisabledByRancher: {
     endedBy: 'person',
     wait: 'Notable',
-    scope: 'UnselectedNodes',
+    scope: 'Rollout',
     cause: 'Other',
     release: 'Any',
     recheck: 'None',
@@ -44,7 +44,7 @@ export const PLAN_REASONS = {
   NotLabeledByRancher: {
     endedBy: 'person',
     wait: 'Notable',
-    scope: 'UnselectedNodes',
+    scope: 'Rollout',
     cause: 'Other',
     release: 'Any',
     recheck: 'None',

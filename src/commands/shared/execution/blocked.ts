@@ -1,7 +1,7 @@
 /** Decides whether a rehearsal is a reason not to start. */
 import { hasCause } from '../../../api/reasons/reasons.ts'
+import { isIntended } from '../../../rollout/public/state.ts'
 import { isIncomplete, type Rehearsal } from '../rehearsal/rehearse.ts'
-import { isIntended } from '../view/outcome.ts'
 
 /**
  * Returns true if the rollout would stop for manual action that no operator has asked for. A

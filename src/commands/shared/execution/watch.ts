@@ -1,9 +1,9 @@
 /** Watches the rollout until it has ended, or cannot continue without manual action. */
 import { ANNOTATION_MEMORY, plansPath } from '../../../api/names.ts'
+import type { OperationName } from '../../../api/plan/operations.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
 import type { ComponentHealth, MissingWorkload } from '../../../api/plan/status.ts'
 import { isSameVersion } from '../../../api/policy/release.ts'
-import { hasCause, traitsOf } from '../../../api/reasons/reasons.ts'
 import {
   compareToTarget,
   compareVersionTexts,
@@ -11,7 +11,7 @@ import {
   type Version,
 } from '../../../api/releases/version.ts'
 import { parseMemory, type PlanState } from '../../../api/state/memory.ts'
-import type { Operation, RollbackRequest } from '../../../api/state/rollback-request.ts'
+import type { RollbackRequest } from '../../../api/state/rollback-request.ts'
 import { isAtListedStep } from '../../../api/state/upgrade-path.ts'
 import { linkedController } from '../../../base/abort.ts'
 import { CommandError, messageOf, TransportError } from '../../../base/errors.ts'
@@ -20,12 +20,21 @@ import type { Settings } from '../../../base/settings.ts'
 import { upToFive } from '../../../base/text.ts'
 import { ApiError } from '../../../kube/client/api-error.ts'
 import { type Client, createClient } from '../../../kube/client/client.ts'
-import { hasCompleteCondition, isVirtual } from '../../../rollout/public/state.ts'
+import {
+  areNodesDone,
+  hasCompleteCondition,
+  isAwaited,
+  isVirtual,
+  isWorking,
+  verdictOf,
+  type VerdictState,
+  waitsOnPurpose,
+} from '../../../rollout/public/state.ts'
 import { readNodes } from '../cluster/read.ts'
 import { storedPlan } from '../planning/inventory.ts'
 import { hasTarget, isBehind, type Target, targetText } from '../planning/target.ts'
 import { type ClusterFollower, follow, type FollowOptions } from '../view/follow.ts'
-import { outcomeOf } from '../view/outcome.ts'
+import { VERDICT, type ViewWithVerdict } from '../view/outcome.ts'
 import type { View } from '../view/view.ts'
 import { aftermathOf } from './aftermath.ts'
 import { isWithdrawnIn, postponedIn } from './postponed.ts'
@@ -74,13 +83,13 @@ const CHANNEL_MS = 3_600_000
 const UNREACHABLE_MS = 1_800_000
 
 /** An ending that becomes final once it has lasted for `afterMs`. */
-export interface Verdict extends Ending {
+export interface PendingEnding extends Ending {
   readonly afterMs: number
 }
 
 export interface RolloutObserver {
   /** Reads the cluster once. Undefined while the rollout continues. */
-  readonly look: () => Promise<Verdict | undefined>
+  readonly look: () => Promise<PendingEnding | undefined>
   readonly follower: () => ClusterFollower | undefined
 }
 
@@ -135,14 +144,14 @@ function observeUpgrade(
   let follower: ClusterFollower | undefined
   // The controller may not know yet that a release that was withdrawn earlier is back.
   let wasOffered = false
-  let ofNodes: Verdict | undefined
-  const droppedByChannel = (plans: readonly Plan[]): Verdict | undefined => {
+  let ofNodes: PendingEnding | undefined
+  const droppedByChannel = (plans: readonly Plan[]): PendingEnding | undefined => {
     const isWithdrawn = isWithdrawnIn(plans, target)
     wasOffered ||= !isWithdrawn
     if (plans.some(isUnseen) || plans.some(isWorking)) return undefined
     return isWithdrawn && wasOffered ? withdrawal(plans, target) : delayOf(plans, target)
   }
-  const look = async (): Promise<Verdict | undefined> => {
+  const look = async (): Promise<PendingEnding | undefined> => {
     const plans = await readWatchedPlans(client, settings, names)
     const edited = editedPlan(plans, names, target)
     if (edited !== undefined) return edited
@@ -159,7 +168,7 @@ function observeUpgrade(
     // Started only now, so that the status of the previous version is never shown.
     follower ??= await startFollowing(process, options, signal)
     const view = follower.view()
-    const isComplete = plans.every(isDone) && view.plans.every(({ complete }) => complete)
+    const isComplete = hasFinished(plans, view)
     ofNodes = isComplete ? (ofNodes ?? (await verifyNodes(client, reached))) : undefined
     if (ofNodes?.outcome !== 'Upgraded') {
       onProgress(view, [])
@@ -182,15 +191,15 @@ async function poll(
   { clock }: Process,
   { onProgress }: Pick<WatchOptions, 'onProgress'>,
   { look, follower }: RolloutObserver,
-  onVerdict: (ending: Ending | undefined) => void,
+  onEnding: (ending: Ending | undefined) => void,
   signal: AbortSignal,
 ): Promise<Ending> {
   let readAt = clock.mono()
-  let pending: { readonly verdict: Verdict; readonly since: number } | undefined
+  let pending: { readonly ending: PendingEnding; readonly since: number } | undefined
   for (; ; await clock.sleep(POLL_MS, signal)) {
-    let verdict: Verdict | undefined
+    let ending: PendingEnding | undefined
     try {
-      verdict = await look()
+      ending = await look()
       readAt = clock.mono()
     } catch (error) {
       // Any error may be temporary: an API server that is starting even denies access.
@@ -202,19 +211,19 @@ async function poll(
         )
       onProgress(follower()?.view(), [outageNote(error, follower())])
     }
-    onVerdict(verdict)
-    if (verdict === undefined) {
+    onEnding(ending)
+    if (ending === undefined) {
       pending = undefined
       continue
     }
-    if (pending === undefined || !continues(pending.verdict, verdict))
-      pending = { verdict, since: clock.mono() }
-    if (clock.mono() - pending.since >= verdict.afterMs) return verdict
+    if (pending === undefined || !continues(pending.ending, ending))
+      pending = { ending, since: clock.mono() }
+    if (clock.mono() - pending.since >= ending.afterMs) return ending
   }
 }
 
 /** All waits after an upgrade count from its last node. */
-const continues = (earlier: Verdict, { outcome, afterMs }: Verdict): boolean =>
+const continues = (earlier: PendingEnding, { outcome, afterMs }: PendingEnding): boolean =>
   earlier.outcome === outcome && (outcome === 'Upgraded' || earlier.afterMs === afterMs)
 
 /** A restart causes a series of different errors, none of which is news. */
@@ -259,7 +268,7 @@ function editedPlan(
   plans: readonly Plan[],
   names: readonly string[],
   target: Target,
-): Verdict | undefined {
+): PendingEnding | undefined {
   const gone = names.find((name) => !plans.some(({ metadata }) => metadata.name === name))
   // Removing the image list only overrides its check, and other steps lead to the same target.
   const edited = plans.find(
@@ -278,17 +287,14 @@ export const isUnseen = ({ metadata, status }: Plan): boolean =>
   status.conditions.length === 0 ||
   (status.observedGeneration ?? metadata.generation) !== metadata.generation
 
-const isWorking = (plan: Plan): boolean =>
-  stallOf(plan) === undefined && (plan.status.nodeCounts?.inFlight ?? 0) > 0
-
-function withdrawal(plans: readonly Plan[], { version }: Target): Verdict {
+function withdrawal(plans: readonly Plan[], { version }: Target): PendingEnding {
   const isStopped = plans.some(({ status }) => status.leadingHold?.reason === 'ReleaseWithdrawn')
   const message = `The channel has withdrawn ${version.text}, so no more nodes are upgraded to it`
   return { outcome: isStopped ? 'Stalled' : 'Superseded', message, afterMs: SETTLE_MS }
 }
 
 /** A release may wait for weeks under the policy, while the Plans are complete at an older one. */
-function delayOf(plans: readonly Plan[], target: Target): Verdict | undefined {
+function delayOf(plans: readonly Plan[], target: Target): PendingEnding | undefined {
   const { reason, message, startsAt } = postponedIn(plans, target) ?? {}
   if (reason === undefined || (isAwaited(reason) && !plans.every(isDone))) return undefined
   const [outcome, state] =
@@ -309,7 +315,7 @@ function storedRequest({ metadata }: Plan): PlanState['rollback'] {
 function waitForRequest(
   plans: readonly Plan[],
   { value, from }: RollbackRequest,
-): (Verdict & { readonly note: string }) | undefined {
+): (PendingEnding & { readonly note: string }) | undefined {
   const isSeen = (plan: Plan): boolean =>
     storedRequest(plan)?.value === value && !isSameVersion(plan.status.latestVersion, from.text)
   if (plans.every(isSeen)) return undefined
@@ -322,7 +328,7 @@ function waitForRequest(
 }
 
 /** The channel may already have the next release, which the Plans take as soon as they are back. */
-function overtaken(plans: readonly Plan[], request: RollbackRequest): Verdict | undefined {
+function overtaken(plans: readonly Plan[], request: RollbackRequest): PendingEnding | undefined {
   const stored = plans.map(storedRequest)
   const next = plans
     .map(({ status }) => toReleaseForm(status.latestVersion))
@@ -342,11 +348,11 @@ function overtaken(plans: readonly Plan[], request: RollbackRequest): Verdict | 
       }
 }
 
-/** Returns a verdict while the status of a Plan is not about the target yet. */
+/** Returns an ending while the status of a Plan is not about the target yet. */
 function waitForController(
   plans: readonly Plan[],
   { version, channel }: Target,
-): (Verdict & { readonly note: string }) | undefined {
+): (PendingEnding & { readonly note: string }) | undefined {
   const isForOlder = (plan: Plan): boolean => {
     const order = compareToTarget(plan.status.latestVersion, version.text)
     return isDone(plan) && (channel === undefined ? order !== 0 : (order ?? -1) < 0)
@@ -366,7 +372,7 @@ function waitForController(
 }
 
 /** Complete Plans say nothing about the nodes that they do not select. */
-async function verifyNodes(client: Client, target: Target): Promise<Verdict> {
+async function verifyNodes(client: Client, target: Target): Promise<PendingEnding> {
   const nodes = (await readNodes(client)).filter((node) => !isVirtual(node))
   if (target.rollback !== undefined)
     return { outcome: 'Upgraded', message: rolledBackText(nodes, target.rollback), afterMs: 0 }
@@ -390,32 +396,40 @@ async function verifyNodes(client: Client, target: Target): Promise<Verdict> {
   }
 }
 
-/** Waits that an operator is expected to end. A node may stay on hold for weeks. */
-function isAwaited(reason: string | undefined): boolean {
-  const traits = traitsOf(reason)
-  return traits?.wait === 'Requested' && traits.scope !== 'Node'
-}
+/** The last screen must show the end too, and its watches may lag behind the Plans. */
+export const hasFinished = (plans: readonly Plan[], view: ViewWithVerdict): boolean =>
+  areNodesDone(verdictOf(plans)) && areNodesDone(view[VERDICT])
 
-/** Why the Plan cannot continue. */
-function stallOf({ status }: Plan): { reason?: string; message?: string } | undefined {
-  const { conditions, leadingHold } = status
-  // The condition is missing if it is turned off.
-  const stalled = conditions.find(({ type }) => type === 'Stalled')
-  const stall =
-    stalled === undefined
-      ? leadingHold?.endedBy === 'person' && leadingHold
-      : stalled.status === 'True' && stalled
-  return stall && !isAwaited(stall.reason) ? stall : undefined
-}
+const TROUBLE_WORDS = {
+  Failed: 'has failed',
+  Aborted: 'was aborted',
+  Stalled: 'is stalled',
+} as const
 
-const waitsOnPurpose = ({ status: { leadingHold } }: Plan): boolean =>
-  leadingHold?.endedBy === 'time' || isAwaited(leadingHold?.reason)
+/** How the command ends once the rollout has halted. */
+const TROUBLE: Readonly<Record<VerdictState, keyof typeof TROUBLE_WORDS | undefined>> = {
+  Failed: 'Failed',
+  Unreadable: 'Stalled',
+  Aborted: 'Aborted',
+  Stalled: 'Stalled',
+  NodeLost: 'Stalled',
+  Held: 'Stalled',
+  Unreported: undefined,
+  Paused: undefined,
+  AwaitingApproval: undefined,
+  Running: undefined,
+  Waiting: undefined,
+  Starting: undefined,
+  Degraded: undefined,
+  Complete: undefined,
+  Abandoned: 'Aborted',
+}
 
 export function troubleOf(
   plans: readonly Plan[],
-  view: View,
-  what: Operation,
-): Verdict | undefined {
+  view: ViewWithVerdict,
+  what: OperationName,
+): PendingEnding | undefined {
   if (view.say.some(({ situation }) => situation === 'NoController' || situation === 'NoLeader'))
     return {
       outcome: 'Stalled',
@@ -423,33 +437,22 @@ export function troubleOf(
       afterMs: NO_CONTROLLER_MS,
     }
   if (plans.some(isWorking)) return undefined
-  // Agents report a stall after hours behind the servers, even if those wait on purpose.
-  const isExcused = (reason: string | undefined): boolean =>
-    hasCause(reason, 'EarlierPlan') && plans.some(waitsOnPurpose)
-  const stuck = plans.find((plan) => {
-    const stall = stallOf(plan)
-    return stall !== undefined && !isExcused(stall.reason)
-  })
-  if (stuck === undefined) return missingImage(plans)
-  const { reason, message } = stallOf(stuck) ?? {}
-  const [outcome, state] =
-    reason === 'Aborted'
-      ? (['Aborted', 'was aborted'] as const)
-      : outcomeOf(view) === 'failed'
-        ? (['Failed', 'has failed'] as const)
-        : (['Stalled', 'is stalled'] as const)
+  const { isHalted, why } = verdictOf(plans)
+  // The view also knows the Plans that these wait for.
+  const outcome = TROUBLE[view[VERDICT].is]
+  if (!isHalted || why === undefined || outcome === undefined) return missingImage(plans)
   const failure = view.say.find(({ failed }) => failed === true)
   if (outcome === 'Failed' && failure !== undefined)
     return { outcome, message: failure.text, afterMs: SETTLE_MS }
   return {
     outcome,
-    message: `The ${what} ${state}. Plan ${stuck.metadata.name}: ${message}`,
+    message: `The ${what} ${TROUBLE_WORDS[outcome]}. Plan ${why.plan}: ${why.message}`,
     afterMs: SETTLE_MS,
   }
 }
 
 /** A version that does not exist shows only as an image that cannot be pulled. */
-function missingImage(plans: readonly Plan[]): Verdict | undefined {
+function missingImage(plans: readonly Plan[]): PendingEnding | undefined {
   const plan = plans.find(({ status }) => status.leadingHold?.reason === 'ImageUnavailable')
   if (plan === undefined) return undefined
   const advice = isAtListedStep(plan)

@@ -10,7 +10,15 @@ import { groupedBy } from '../../../base/cached.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { bounded } from '../../../base/plain-text.ts'
 import type { Settings } from '../../../base/settings.ts'
-import { isComplete } from '../../../rollout/public/state.ts'
+import {
+  isComplete,
+  isIntended,
+  isWorking,
+  unfinishedPlans,
+  type Reconcile,
+  type Verdict,
+  type VerdictState,
+} from '../../../rollout/public/state.ts'
 import {
   currentUpgradesOf,
   mainRolloutOf,
@@ -18,12 +26,12 @@ import {
   type Rollouts,
 } from '../view/current-rollout.ts'
 import { createLeaderCheck } from '../view/leader.ts'
-import { isOutdated, type ReadPlan } from '../view/node-rows.ts'
+import type { ReadPlan } from '../view/node-rows.ts'
 import { capitalize } from '../view/notices.ts'
-import { isIntended, outcomeOf } from '../view/outcome.ts'
+import { observedVerdict, VERDICT } from '../view/outcome.ts'
 import { outlookNotices } from '../view/outlook-notices.ts'
 import { reconcileOf } from '../view/pending-nodes.ts'
-import { pausesOf, planNotices } from '../view/plan-notices.ts'
+import { pausesOf, planNotices, withAwaitedPlans } from '../view/plan-notices.ts'
 import type { Notice, Topic } from '../view/view.ts'
 import {
   ask,
@@ -37,7 +45,12 @@ import {
 import { isOlder, mayUpgradeKubernetes } from './plan-evidence.ts'
 import { type ClusterRow, type FleetState, type FleetView, STATES } from './states.ts'
 
-export type ClusterReading = Plans & { readonly row: ClusterRow }
+export interface RowWithVerdict extends ClusterRow {
+  /** Missing while the cluster is unreachable. */
+  readonly [VERDICT]?: Verdict
+}
+
+export type ClusterReading = Plans & { readonly row: RowWithVerdict }
 
 const serverVersion = z.object({ gitVersion: z.string() })
 
@@ -75,13 +88,14 @@ interface Context {
   readonly leader: Notice | undefined
 }
 
-function rowOf(found: Plans, context: Context): Omit<ClusterRow, 'cluster'> {
-  const { plans } = found
+function rowOf(found: Plans, context: Context): Omit<RowWithVerdict, 'cluster'> {
+  const { plans, all = plans } = found
+  const { settings, now } = context
   const read = plans.filter((view): view is ReadPlan => view.plan !== undefined)
   // Other Plans select the same nodes again, so they count only while they are the ones at work.
   const upgrades = read.filter(mayUpgradeKubernetes)
   const isIdle = upgrades.every(isComplete)
-  const open = read.filter((view) => !isComplete(view))
+  const open = unfinishedPlans(read)
   const counted = isIdle && open.length > 0 ? open : upgrades.length > 0 ? upgrades : read
   const sum = (count: 'selected' | 'done' | 'inFlight' | 'failed'): number =>
     counted.reduce((total, { plan }) => total + (plan.status.nodeCounts?.[count] ?? 0), 0)
@@ -91,14 +105,17 @@ function rowOf(found: Plans, context: Context): Omit<ClusterRow, 'cluster'> {
     inFlight: sum('inFlight'),
     failed: sum('failed'),
   }
-  const [state, notice] = stateOf(found, read, nodes.inFlight, context)
-  const recorded = recordedRollouts(found.all ?? plans, [])
-  const kind = mainRolloutOf(counted, recorded, context.now)?.kind
+  const reconcile = reconcileOf({ settings, plans: all, nodes: [], now })
+  const verdict = observedVerdict(withAwaitedPlans(plans, reconcile), reconcile)
+  const [state, notice] = stateOf(verdict, found, reconcile, context)
+  const recorded = recordedRollouts(all, [])
+  const kind = mainRolloutOf(counted, recorded, now)?.kind
   const versions = versionsOf(upgrades, context.version, recorded)
   return {
+    [VERDICT]: verdict,
     state,
     kind,
-    complete: plans.every(isComplete),
+    complete: unfinishedPlans(plans).length === 0,
     ...versions,
     nodes,
     ...detailsOf(notice),
@@ -137,45 +154,55 @@ function versionsOf(plans: readonly ReadPlan[], ofServer: string | undefined, re
 
 const WARNINGS: readonly Topic[] = ['RunsWithdrawn', 'RunsBlocked', 'ChannelSilent', 'NotStarting']
 
+const FLEET_STATES: Readonly<Record<VerdictState, FleetState>> = {
+  Failed: 'Failed',
+  Unreadable: 'Stalled',
+  Aborted: 'Stalled',
+  Stalled: 'Stalled',
+  NodeLost: 'Waiting',
+  Held: 'Paused',
+  Unreported: 'Upgrading',
+  Paused: 'Paused',
+  AwaitingApproval: 'AwaitingApproval',
+  Running: 'Upgrading',
+  Waiting: 'Waiting',
+  Starting: 'Upgrading',
+  Degraded: 'Degraded',
+  Complete: 'Done',
+  Abandoned: 'Stalled',
+}
+
+/** Unless the verdict is trouble, a row also shows what concerns the next rollout. */
 function stateOf(
-  { plans, all = plans }: Plans,
-  read: readonly ReadPlan[],
-  inFlight: number,
-  { settings, prefixes, now, leader }: Context,
+  { is, why }: Verdict,
+  { plans }: Plans,
+  reconcile: Reconcile,
+  { settings, prefixes, leader }: Context,
 ): readonly [FleetState, Notice | undefined] {
   if (plans.length === 0)
     return ['NoPlans', { text: `No Plans in namespace ${settings.namespace}` }]
   if (leader?.situation === 'NoController') return ['NoController', leader]
-  const reconcile = reconcileOf({ settings, plans: all, nodes: [], now })
+  const read = plans.filter((view): view is ReadPlan => view.plan !== undefined)
   const sources = { reconcile, nodes: new Map(), prefixes }
-  const notices = planNotices(
-    plans.filter((view) => !isComplete(view)),
-    sources,
-  )
+  const notices = planNotices(unfinishedPlans(plans), sources)
   const outlook = outlookNotices(read, { command: prefixes.command, allPlans: read.length })
   const about = (...topics: readonly Topic[]) =>
     outlook.find(({ topic }) => topic !== undefined && topics.includes(topic))
-  const [first = { text: '' }, ...others] = notices
-  const outcome = outcomeOf({
-    say: [first, ...others],
-    plans: read.map((view) => ({
-      name: view.name,
-      ...(isComplete(view) && { complete: true }),
-      ...(isOutdated(view) && { outdated: true }),
-    })),
-  })
+  const continues = is === 'NodeLost' && read.some(({ plan }) => isWorking(plan))
+  const state = FLEET_STATES[continues ? 'Running' : is]
+  // The blocker of a pending node has no notice.
+  const cause = why && { text: capitalize(why.message ?? ''), reason: why.reason }
   const pause = [...notices, ...pausesOf(read.filter(isComplete), sources)].find(
     ({ reason = '' }) => isIntended(reason),
   )
   const degraded = about('Degraded')
-  if (outcome === 'failed') return ['Failed', first]
+  if (state === 'Failed') return [state, notices[0] ?? cause]
   if (degraded) return ['Degraded', { ...degraded, text: degraded.more ?? degraded.text }]
-  if (outcome === 'stalled')
-    return ['Stalled', notices.find((notice) => !isIntended(notice.reason ?? ''))]
+  if (state === 'Stalled')
+    return [state, notices.find(({ reason }) => !isIntended(reason)) ?? cause]
   if (about(...WARNINGS)) return ['Warning', about(...WARNINGS)]
   if (pause) return [pause.reason === 'AwaitingApproval' ? 'AwaitingApproval' : 'Paused', pause]
-  if (outcome !== 'complete')
-    return [inFlight > 0 || outcome === 'progressing' ? 'Upgrading' : 'Waiting', first]
+  if (state !== 'Done') return [state, notices[0] ?? (state === 'Upgrading' ? undefined : cause)]
   if (about('Soaking')) return ['Soaking', about('Settling', 'Soaking')]
   if (about('Settling')) return ['Waiting', about('Settling')]
   const conditions = read.flatMap(({ plan }) => plan.status.conditions)

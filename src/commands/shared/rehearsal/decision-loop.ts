@@ -9,6 +9,7 @@ import {
   type Decision,
   hasOutdatedLabel,
   questionKey,
+  unfinishedPlans,
 } from '../../../rollout/public/state.ts'
 import { ClusterModel, type ModelOptions } from './cluster-model.ts'
 import type { Durations } from './durations.ts'
@@ -158,9 +159,10 @@ function unfinishedNodes(state: ClusterState): Pick<LoopResult, 'left' | 'leftNo
   readPlans(reconcile)
   const left = new Map<PlanKey, number>()
   const leftNodes = new Map<PlanKey, readonly string[]>()
-  for (const { key, plan } of plans) {
+  const own = plans.filter(({ namespace }) => namespace === settings.namespace)
+  for (const { key, plan } of unfinishedPlans(own)) {
     const { selected = 0, done = 0 } = plan?.status.nodeCounts ?? {}
-    if (plan?.metadata.namespace !== settings.namespace || selected <= done) continue
+    if (plan === undefined || selected <= done) continue
     left.set(key, selected - done)
     const label = planLabel(plan.metadata.name)
     const rollout = reconcile.rollouts.get(key)

@@ -1,5 +1,5 @@
 /** The text of `drover rehearse`. */
-import { type Operation, OPERATION_WORDS } from '../../../api/state/rollback-request.ts'
+import { type OperationName, OPERATIONS } from '../../../api/plan/operations.ts'
 import { getOrSet, groupedBy } from '../../../base/cached.ts'
 import { stripControlCharacters } from '../../../base/plain-text.ts'
 import { wrapWords } from '../../../cli/help.ts'
@@ -35,7 +35,7 @@ export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
 /** When the rollout ends, and what delays it. */
 export function rehearsalSummary(
   rehearsal: Rehearsal,
-  operation: Operation = 'upgrade',
+  operation: OperationName = 'upgrade',
 ): readonly string[] {
   const releases = (rehearsal.releases ?? []).filter(({ message }) => message !== undefined)
   return [
@@ -120,8 +120,11 @@ function failureText({ node, holds, stopsAPI }: NonNullable<Rehearsal['failure']
   ].join(' ')
 }
 
-function outcomeText(rehearsal: Rehearsal, operation: Operation = 'upgrade'): readonly string[] {
-  const { done } = OPERATION_WORDS[operation]
+function outcomeText(
+  rehearsal: Rehearsal,
+  operation: OperationName = 'upgrade',
+): readonly string[] {
+  const { done } = OPERATIONS[operation].words
   const { fromMs, end, left, blockers } = rehearsal
   const estimate = (subject: string): string[] =>
     end === undefined

@@ -2,19 +2,22 @@
  * Builds the view from the Plans and Nodes of a cluster. Blockers come from the Plans' status;
  * health.ts adds outages.
  */
+import { operationOfKind, usualOperationOf } from '../../../api/plan/operations.ts'
 import type { NodeCounts } from '../../../api/plan/status.ts'
 import { pluginPrefixes } from '../../../api/reasons/advice.ts'
 import { BLOCKER_REASONS, isRoutine } from '../../../api/reasons/reasons.ts'
 import { compareToTarget, compareVersionTexts, parseCore } from '../../../api/releases/version.ts'
-import { isRestartPlan } from '../../../api/state/restart.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { upToFive } from '../../../base/text.ts'
 import { nodesAwaitingLabel } from '../../../rollout/public/decisions.ts'
 import {
+  areNodesDone,
   isComplete,
   type NodeView,
   type PlanView,
   type Reconcile,
+  unfinishedPlans,
+  verdictOf,
   workOn,
 } from '../../../rollout/public/state.ts'
 import {
@@ -32,10 +35,11 @@ import { isHealthProblem, nodesOf } from './headline.ts'
 import { type HealthInput, healthNotices } from './health.ts'
 import { isInProgress, isOutdated, type ReadPlan, rowsOf, wavesOf, withPlus } from './node-rows.ts'
 import { urgencyOf } from './notices.ts'
+import { observedVerdict, VERDICT, type ViewWithVerdict } from './outcome.ts'
 import { outlookOf } from './outlook.ts'
 import { outlookNotices } from './outlook-notices.ts'
 import { reconcileOf } from './pending-nodes.ts'
-import { outdatedNotices, pausesOf, planNotices } from './plan-notices.ts'
+import { outdatedNotices, pausesOf, planNotices, withAwaitedPlans } from './plan-notices.ts'
 import { withoutCommands } from './unreachable.ts'
 import type { End, Group, NodeRow, Notice, PlanRow, SkippedNode, View } from './view.ts'
 
@@ -57,7 +61,7 @@ export interface ViewInput extends HealthInput {
   readonly estimate?: Estimate | undefined
 }
 
-export function viewOf(input: ViewInput): View {
+export function viewOf(input: ViewInput): ViewWithVerdict {
   const { settings, plans, nodes, now, cluster, warning, estimate } = input
   const { namespace } = settings
   const { prefixes = pluginPrefixes(namespace) } = input
@@ -65,7 +69,8 @@ export function viewOf(input: ViewInput): View {
   const readable = plans.filter(
     (view): view is ReadPlan => view.plan !== undefined && view.namespace === namespace,
   )
-  const own = withoutPastRestart(readable)
+  const unfinished = unfinishedPlans(readable)
+  const own = plansToShow(readable, unfinished)
   const policies = input.policiesUnknown === true ? undefined : (input.policies ?? [])
   const reconcile = reconcileOf({ ...input, plans: input.allPlans ?? plans, policies })
   const inNamespace = reconcile.cluster.plans.filter((view) => view.namespace === namespace)
@@ -78,7 +83,7 @@ export function viewOf(input: ViewInput): View {
   const rows = read.flatMap((plan) => plan.rows)
   const letters = lettersOf(rows)
   const nodeCounts = countsOf([...letters.values()])
-  const open = read.filter(({ view }) => !isComplete(view))
+  const open = read.filter(({ view }) => unfinished.includes(view))
   const sources = { reconcile, nodes: byName, prefixes }
   const unreadable = plans.filter((view) => view.plan === undefined && view.namespace === namespace)
   const notices = planNotices([...unreadable, ...open.map(({ view }) => view)], sources)
@@ -136,6 +141,11 @@ export function viewOf(input: ViewInput): View {
   }
   const [first, ...others] = withOutlook(say, outlook, finished)
   return {
+    [VERDICT]: observedVerdict(
+      withAwaitedPlans([...unreadable, ...readable], reconcile),
+      reconcile,
+      rows,
+    ),
     now: formatTime(now),
     ...(cluster === undefined ? {} : { cluster }),
     command: prefixes.command,
@@ -164,12 +174,13 @@ export function viewOf(input: ViewInput): View {
 }
 
 /** The Plan of a restart stays for its history. Beside others, it would only list each node twice. */
-function withoutPastRestart(views: readonly ReadPlan[]): readonly ReadPlan[] {
-  const isOver = (view: ReadPlan): boolean => {
-    const { leadingHold, applying } = view.plan.status
-    return isComplete(view) || (leadingHold?.reason === 'Aborted' && applying.length === 0)
-  }
-  const current = views.filter((view) => !isRestartPlan(view.plan) || !isOver(view))
+function plansToShow(
+  views: readonly ReadPlan[],
+  unfinished: readonly ReadPlan[],
+): readonly ReadPlan[] {
+  const current = views.filter(
+    (view) => unfinished.includes(view) || usualOperationOf(view.plan).changesSoftware,
+  )
   return current.length === 0 ? views : current
 }
 
@@ -283,8 +294,6 @@ function rancherNotice(
   return { text, endedBy: 'cluster' }
 }
 
-const DONE_WORDS = { Upgrade: 'upgraded', Rollback: 'rolled back', Restart: 'restarted' } as const
-
 function summary(
   { selected, done, inFlight }: NodeCounts,
   complete: boolean,
@@ -295,7 +304,7 @@ function summary(
   if (selected === 0) return { text: `No Plan in namespace ${namespace} selects any node` }
   if (!complete) {
     const inProgress = inFlight === 0 ? '' : `, ${inFlight} in progress`
-    const verb = DONE_WORDS[kind ?? 'Upgrade']
+    const verb = operationOfKind(kind).words.done
     return { text: `${done} of ${selected} nodes ${verb}${inProgress}` }
   }
   if (kind === 'Restart' && to === undefined) return { text: 'The restart is complete' }
@@ -374,7 +383,7 @@ function planRow(view: ReadPlan, rows: readonly NodeRow[]): PlanRow {
     name: plan.metadata.name,
     concurrency: plan.spec.concurrency ?? 0,
     nodeCounts,
-    ...(isComplete(view) ? { complete: true } : {}),
+    ...(areNodesDone(verdictOf([plan])) ? { complete: true } : {}),
     ...(isOutdated(view) ? { outdated: true } : {}),
     ...(waves.length === 0 ? {} : { waves }),
     ...outlookOf(view),

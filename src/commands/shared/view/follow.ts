@@ -24,6 +24,7 @@ import { isHealthProblem, mainRolloutNotice } from './headline.ts'
 import { createLeaderCheck } from './leader.ts'
 import { withClusterInFailures } from './notices.ts'
 import { observedNode, observedStaticPod } from './observed.ts'
+import type { ViewWithVerdict } from './outcome.ts'
 import { correctedIfStale } from './stale-view.ts'
 import { restartText, unreachableNotice } from './unreachable.ts'
 import type { View } from './view.ts'
@@ -68,6 +69,7 @@ export interface Follower {
 }
 
 export interface ClusterFollower extends Follower {
+  view(): ViewWithVerdict
   /** Why the API server may be away, if a server is being upgraded. */
   restartText(): string | undefined
 }
@@ -164,7 +166,7 @@ export async function follow(
   }
   pollLeader().catch(() => undefined)
   let estimate: Estimate | undefined
-  const lastKnown = (): View =>
+  const lastKnown = (): ViewWithVerdict =>
     viewOf({
       settings,
       plans:
@@ -186,7 +188,7 @@ export async function follow(
           : warning,
       estimate,
     })
-  const view = (): View => {
+  const view = (): ViewWithVerdict => {
     const all = nodes.list()
     return withClusterInFailures(correctedIfStale(lastKnown(), all, plans.list()), all)
   }

@@ -1,6 +1,8 @@
 /** The headline of a notice, such as "Needs manual action". page.html has the same words. */
+import { type Operation, operationOfKind, OPERATIONS } from '../../../api/plan/operations.ts'
 import { parseCore } from '../../../api/releases/version.ts'
 import type { Style } from '../../../cli/terminal/format.ts'
+import { capitalize } from './notices.ts'
 import type { Notice, Situation, Topic, View } from './view.ts'
 
 export interface Headline {
@@ -86,31 +88,23 @@ export function headlineOf(
     : HEADLINES.progressing
 }
 
-const ROLLBACK_WORDS: ReadonlyMap<Headline, string> = new Map([
-  [SITUATIONS.ServerUpgrading, 'Rolling back a server'],
-  [SITUATIONS.NotUpgraded, 'Not rolled back'],
-  [HEADLINES.progressing, 'Rolling back'],
-  [HEADLINES.done, 'Rolled back'],
-])
-
-const RESTART_WORDS: ReadonlyMap<Headline, string> = new Map([
-  [SITUATIONS.ServerUpgrading, 'Restarting a server'],
-])
-
-const isGoingBack = ({ kind, stillUpgrading }: View): boolean =>
-  kind === 'Rollback' && stillUpgrading !== true
+/** During a rollback, a node may still be finishing the upgrade. */
+const operationIn = ({ kind, stillUpgrading }: View): Operation =>
+  stillUpgrading === true ? OPERATIONS.upgrade : operationOfKind(kind)
 
 export function headlineWords(notice: Notice, view: View): string {
   const headline = headlineOf(notice, view)
-  if (view.kind === 'Restart') return RESTART_WORDS.get(headline) ?? headline.words
-  return (isGoingBack(view) && ROLLBACK_WORDS.get(headline)) || headline.words
+  const { words, repairs } = operationIn(view)
+  if (headline === SITUATIONS.ServerUpgrading) return `${capitalize(words.doing)} a server`
+  if (headline === SITUATIONS.NotUpgraded) return `Not ${words.done}`
+  // "Done" could be taken for the success of the upgrade.
+  if (repairs && headline === HEADLINES.done) return capitalize(words.done)
+  if (repairs && headline === HEADLINES.progressing) return capitalize(words.doing)
+  return headline.words
 }
 
-export function phaseInWords(phase: string, view: View): string {
-  if (phase !== 'Upgrading') return phase
-  if (view.kind === 'Restart') return 'Restarting'
-  return isGoingBack(view) ? 'Rolling back' : phase
-}
+export const phaseInWords = (phase: string, view: View): string =>
+  phase === 'Upgrading' ? capitalize(operationIn(view).words.doing) : phase
 
 /** The nodes that a notice is about. Empty when it is about a whole Plan. */
 export const nodesOf = ({ node, alsoNodes = [] }: Notice): readonly string[] =>

@@ -3,13 +3,13 @@
  * static pods itself, because the controller reports only the nodes that it works on, and may be
  * down together with the server.
  */
+import { type OperationName, OPERATIONS } from '../../../api/plan/operations.ts'
 import type { NodeStatus } from '../../../api/plan/status.ts'
 import type { PolicyView } from '../../../api/policy/policy.ts'
 import { pluginPrefixes, type Prefixes } from '../../../api/reasons/advice.ts'
 import { isRoutine } from '../../../api/reasons/reasons.ts'
 import { compareToTarget } from '../../../api/releases/version.ts'
 import type { PlanKey, Work } from '../../../api/state/record.ts'
-import { type Operation, OPERATION_WORDS } from '../../../api/state/rollback-request.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { shortenLine } from '../../../base/log-excerpt.ts'
 import type { Settings } from '../../../base/settings.ts'
@@ -218,14 +218,14 @@ function duringUpgrade(
   // Kubernetes notices a dead machine only after 40 s or more, so a server is not reported as
   // healthy at any time during its upgrade.
   if (!isServer(node) || (!work.disruptive && outage === undefined)) return undefined
-  const change = OPERATION_WORDS[operation].done
+  const change = OPERATIONS[operation].words.done
   const text =
     outage === undefined ? `${node.name} is being ${change}` : `${node.name} is restarting`
   return { situation: 'ServerUpgrading', text, since: startedAt }
 }
 
 interface Upgrade {
-  readonly operation: Operation
+  readonly operation: OperationName
   readonly work: Work
   readonly status: NodeStatus | undefined
   readonly startedAt: number

@@ -6,6 +6,7 @@ import {
   inCluster,
 } from '../../../api/messages/failure-line.ts'
 import { ANNOTATION_PAUSED } from '../../../api/names.ts'
+import { operationOnNode } from '../../../api/plan/operations.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
 import { adviceFor, type Prefixes } from '../../../api/reasons/advice.ts'
 import {
@@ -19,7 +20,7 @@ import {
 } from '../../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../../api/releases/version.ts'
 import type { FailureRecord } from '../../../api/state/record.ts'
-import { canUndo, operationOf } from '../../../api/state/rollback-request.ts'
+import { canUndo } from '../../../api/state/rollback-request.ts'
 import { shellCommand } from '../../../base/shell.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
 import { reasonGiven } from '../../../rollout/public/decisions.ts'
@@ -163,7 +164,7 @@ function noticeOf(
   const view = nodes.get(node ?? '')
   const concerned = view ?? nodes.get(blocker.blockedBy?.replace('Node//', '') ?? '')
   const wasHarmed = wasHarmedByRelease(concerned, `${namespace}/${name}`)
-  const operation = operationOf(plan, {
+  const { name: operation } = operationOnNode(plan, {
     from: concerned?.kubeletVersion,
     target: plan.status.latestVersion,
   })
@@ -245,7 +246,7 @@ const isAboutFailure = ({ reason }: Pick<Notice, 'reason'>): boolean =>
   hasCause(reason, 'FailedAttempt')
 
 /** A failure's line is read and passed on by itself, without the heading of the view. */
-export function withClusterInFailures(view: View, nodes: readonly NodeView[]): View {
+export function withClusterInFailures<T extends View>(view: T, nodes: readonly NodeView[]): T {
   // RKE2 and K3s give this name to the context of every cluster.
   const name = view.cluster === 'default' ? undefined : view.cluster
   const label = clusterLabel(name, nodes.filter(isServer))

@@ -1,49 +1,72 @@
-/** Sums up a view in one word, for exit codes. docs/reference/cli.md lists the states that count. */
-import { traitsOf } from '../../../api/reasons/reasons.ts'
-import { mainRolloutNotice } from './headline.ts'
-import type { Notice, PlanRow, View } from './view.ts'
+/** The verdict behind a view, and what it means for exit codes. See docs/reference/cli.md. */
+import type { Plan } from '../../../api/plan/plan.ts'
+import {
+  type Cause,
+  keyOfPlan,
+  type PlanView,
+  type Reconcile,
+  reportedCauses,
+  type Verdict,
+  verdictOf,
+  type VerdictState,
+} from '../../../rollout/public/state.ts'
+import { stopsOf } from './stops.ts'
+import type { NodeRow, Situation, View } from './view.ts'
 
-/**
- * - `complete`: every Plan is complete, or there is none.
- * - `progressing`: nodes are being upgraded, or are about to be.
- * - `waiting`: for time, for the cluster, or for an operator's own pause, hold or approval.
- * - `failed`: the upgrade of a node has failed, and will not be retried automatically.
- * - `stalled`: anything else needs manual action, or has waited too long. Other nodes may still be
- *   in progress.
- */
-export type Outcome = 'complete' | 'progressing' | 'waiting' | 'failed' | 'stalled'
+/** A symbol keeps the verdict out of the JSON output, whose keys are released names. */
+export const VERDICT: unique symbol = Symbol('verdict')
 
-/** Waits that an operator has asked for. */
-export const isIntended = (reason: string): boolean => traitsOf(reason)?.wait === 'Requested'
-
-export const isTrouble = (outcome: Outcome): boolean =>
-  outcome === 'failed' || outcome === 'stalled'
-
-/** This can be so whatever the outcome is, because by default the rollouts continue. */
-export const isDegraded = ({ say }: View): boolean => say.some(({ topic }) => topic === 'Degraded')
-
-interface OutcomeInput extends Pick<View, 'say' | 'skipped'> {
-  readonly plans: readonly Pick<PlanRow, 'name' | 'complete' | 'outdated'>[]
+export interface ViewWithVerdict extends View {
+  readonly [VERDICT]: Verdict
 }
 
-export function outcomeOf({ say, plans, skipped = [] }: OutcomeInput): Outcome {
-  if (say.some(({ situation }) => situation === 'Unreachable')) return 'waiting'
-  // A Plan that cannot be parsed is not in `plans`.
-  const unreadable = say.some(({ reason }) => reason === 'PlanUnreadable')
-  if (!unreadable && plans.every(({ complete }) => complete === true)) return 'complete'
-  // A change that the controller has not seen yet may be the remedy.
-  const outdated = new Set(plans.flatMap(({ name, outdated }) => (outdated === true ? [name] : [])))
-  const isCurrent = ({ plan = '' }: Pick<Notice, 'plan'>): boolean => !outdated.has(plan)
-  const notices = say.filter(isCurrent)
-  if (notices.some(isFailure)) return 'failed'
-  if (notices.some(isStall) || skipped.filter(isCurrent).some(isStall)) return 'stalled'
-  return mainRolloutNotice(say).endedBy === undefined ? 'progressing' : 'waiting'
+/** The verdict on these Plans, with the stops and skipped nodes that their status may lack. */
+export function observedVerdict(
+  plans: readonly PlanView[],
+  reconcile: Reconcile,
+  rows: readonly NodeRow[] = [],
+): Verdict {
+  const causesOf = (plan: Plan): Cause[] => {
+    const stops = stopsOf(reconcile.rollouts.get(keyOfPlan(plan)), reconcile)
+    const skipped = rows
+      .filter((row) => row.skipped === true && row.plan === plan.metadata.name)
+      .map(({ reason = '', message, endedBy }) => ({ reason, message, endedBy }))
+    const reported = reportedCauses(plan).filter((cause) => !stops.hasEnded(cause))
+    return [...reported, ...stops.current, ...skipped]
+  }
+  return verdictOf(
+    plans.map(({ plan }) => plan),
+    causesOf,
+  )
 }
 
-const isFailure = ({ failed, endedBy, reason }: Notice): boolean =>
-  (failed === true && endedBy === 'person') || reason === 'MaxFailuresExceeded'
+type Outcome = 'complete' | 'unfinished' | 'trouble'
 
-const isStall = ({ stalled, endedBy, reason = '' }: Omit<Notice, 'text'>): boolean =>
-  stalled === true || (endedBy === 'person' && !isIntended(reason))
+const OUTCOMES: Readonly<Record<VerdictState, Outcome>> = {
+  Failed: 'trouble',
+  Unreadable: 'trouble',
+  Aborted: 'trouble',
+  Stalled: 'trouble',
+  NodeLost: 'unfinished',
+  Held: 'unfinished',
+  Unreported: 'unfinished',
+  Paused: 'unfinished',
+  AwaitingApproval: 'unfinished',
+  Running: 'unfinished',
+  Waiting: 'unfinished',
+  Starting: 'unfinished',
+  Degraded: 'trouble',
+  Complete: 'complete',
+  Abandoned: 'trouble',
+}
 
-export const hasTrouble = (view: View): boolean => isTrouble(outcomeOf(view)) || isDegraded(view)
+/** Plans cannot report that the API server or the controller is gone, so the view adds that. */
+export function outcomeOf({ say, [VERDICT]: verdict }: ViewWithVerdict): Outcome {
+  const shows = (wanted: Situation): boolean => say.some(({ situation }) => situation === wanted)
+  if (verdict.damage.length > 0) return 'trouble'
+  if (shows('Unreachable')) return 'unfinished'
+  const outcome = OUTCOMES[verdict.is]
+  return outcome === 'unfinished' && shows('NoController') ? 'trouble' : outcome
+}
+
+export const hasTrouble = (view: ViewWithVerdict): boolean => outcomeOf(view) === 'trouble'

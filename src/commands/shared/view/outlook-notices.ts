@@ -7,7 +7,7 @@ import { groupedBy } from '../../../base/cached.ts'
 import { shellCommand } from '../../../base/shell.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
 import { componentsSummary } from '../../../rollout/public/decisions.ts'
-import { hasCompleteCondition } from '../../../rollout/public/state.ts'
+import { hasCompleteCondition, verdictOf } from '../../../rollout/public/state.ts'
 import { type ReadPlan, withPlus } from './node-rows.ts'
 import { capitalize } from './notices.ts'
 import { missingApplications, type Outlook, outlookOf, uncheckedNetwork } from './outlook.ts'
@@ -60,7 +60,10 @@ export function outlookNotices(
       .flatMap((about) => about(outlook, view))
       .map((statement) => ({ ...statement, plan: view.name }))
   })
-  const groups = groupedBy(all, ({ topic, key, text }) => `${topic} ${key ?? text}`)
+  const groups = groupedBy(
+    [...all, ...aboutCrashes(plans)],
+    ({ topic, key, text }) => `${topic} ${key ?? text}`,
+  )
   return [...groups.values()]
     .map((group): Notice & { topic: Topic } => {
       const latest = group.reduce((a, b) => ((b.at ?? '') > (a.at ?? '') ? b : a))
@@ -87,6 +90,24 @@ export function outlookNotices(
 
 const details = (message = ''): Pick<Notice, 'more'> =>
   message === '' ? {} : { more: endSentence(capitalize(message)) }
+
+/** No single Plan's status shows this damage. */
+function aboutCrashes(views: readonly ReadPlan[]): (Statement & { readonly plan: string })[] {
+  const { damage } = verdictOf(views.map(({ plan }) => plan))
+  const crashes = damage.find(({ to }) => to === 'Applications')
+  if (crashes === undefined) return []
+  return crashes.plans.map((plan) => {
+    const release = withPlus(plan.status.latestVersion)
+    return {
+      topic: 'Degraded',
+      plan: plan.metadata.name,
+      release,
+      text: `applications crash with ${release}`,
+      ...details(crashes.message),
+      canUndo: canUndo(plan),
+    }
+  })
+}
 
 function aboutHealth(
   { health, lastQualified }: Outlook,

@@ -18,15 +18,19 @@ interface Sources {
   readonly prefixes: Prefixes
 }
 
-/** What blocks these Plans, or the Plans that they wait for. The most urgent comes first. */
-export function planNotices(plans: readonly PlanView[], sources: Sources): Notice[] {
+export function withAwaitedPlans(plans: readonly PlanView[], reconcile: Reconcile): PlanView[] {
   const all = new Map(plans.map((view) => [view.key, view]))
   // The loop also visits the Plans that it adds.
   for (const view of all.values()) {
-    const other = awaitedBy(view, sources.reconcile)
+    const other = awaitedBy(view, reconcile)
     if (other !== undefined && !isComplete(other) && !all.has(other.key)) all.set(other.key, other)
   }
   return [...all.values()]
+}
+
+/** What blocks these Plans, or the Plans that they wait for. The most urgent comes first. */
+export function planNotices(plans: readonly PlanView[], sources: Sources): Notice[] {
+  return withAwaitedPlans(plans, sources.reconcile)
     .flatMap((view) => noticesOfPlan(view, sources))
     .toSorted((a, b) => urgencyOf(a) - urgencyOf(b))
 }

@@ -9,11 +9,11 @@ import type { Notice, View } from './view.ts'
 const SERVER_DOWN_MS = 180_000
 
 /** Returns any other view unchanged. */
-export function correctedIfStale(
-  view: View,
+export function correctedIfStale<T extends View>(
+  view: T,
   nodes: readonly NodeView[],
   plans: readonly PlanView[],
-): View {
+): T {
   const [first, ...others] = view.say
   if (first.situation !== 'Unreachable' || first.since === undefined) return view
   const known = others.map(withoutDeadline)

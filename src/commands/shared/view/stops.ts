@@ -13,7 +13,7 @@ import type { Reconcile, Rollout } from '../../../rollout/public/state.ts'
 export interface Stops {
   readonly current: readonly Blocker[]
   /** Whether the status reports a pause or an abort that has been undone. */
-  hasEnded(reported: { readonly reason?: string; readonly blockedBy?: string }): boolean
+  hasEnded(reported: { readonly reason?: string; readonly blockedBy?: string | undefined }): boolean
 }
 
 export const isStop = (reason: string | undefined): boolean => hasCause(reason, 'Stop')

@@ -15,9 +15,8 @@ import { readSnapshot } from '../../../../src/commands/shared/rehearsal/snapshot
 import { rehearsalText } from '../../../../src/commands/shared/rehearsal/text.ts'
 import { withManifests } from '../../../../src/commands/shared/rehearsal/unapplied-manifests.ts'
 import { follow } from '../../../../src/commands/shared/view/follow.ts'
-import { outcomeOf } from '../../../../src/commands/shared/view/outcome.ts'
+import { outcomeOf, type ViewWithVerdict } from '../../../../src/commands/shared/view/outcome.ts'
 import { drawStatus } from '../../../../src/commands/shared/view/status-text.ts'
-import type { View } from '../../../../src/commands/shared/view/view.ts'
 import { decideOnce } from '../../../../src/controller/decide-once.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
 import { explainPlan } from '../../../support/cli/explain.ts'
@@ -65,7 +64,7 @@ async function rehearsed(s: Story, ...objects: object[]): Promise<Rehearsal> {
   return rehearse(await s.sandbox.finish(read))
 }
 
-async function status(s: Story): Promise<View> {
+async function status(s: Story): Promise<ViewWithVerdict> {
   const end = new AbortController()
   const process = operator(s)
   const client = createClient(process, { signal: end.signal })

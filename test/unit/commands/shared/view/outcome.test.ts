@@ -3,7 +3,11 @@ import { describe, expect, test } from '@jest/globals'
 import type { PlanStatus } from '../../../../../src/api/plan/status.ts'
 import { BLOCKER_REASONS, type BlockerReason } from '../../../../../src/api/reasons/reasons.ts'
 import { type ViewInput, viewOf } from '../../../../../src/commands/shared/view/build-view.ts'
-import { outcomeOf } from '../../../../../src/commands/shared/view/outcome.ts'
+import {
+  outcomeOf,
+  VERDICT,
+  type ViewWithVerdict,
+} from '../../../../../src/commands/shared/view/outcome.ts'
 import { changes } from '../../../../../src/commands/shared/view/status-changes.ts'
 import { drawStatus } from '../../../../../src/commands/shared/view/status-text.ts'
 import type { Notice, View } from '../../../../../src/commands/shared/view/view.ts'
@@ -21,7 +25,6 @@ import {
   NOW,
   settings,
 } from '../../../../support/rollout/build.ts'
-import { states } from '../../../../support/view/states.ts'
 
 const since = '2026-03-02T11:00:00Z'
 const latestHash = hashOf(aPlan('p'))
@@ -57,60 +60,54 @@ const view = (
   plans: readonly PlanView[],
   nodes: readonly NodeView[] = [aNode('a')],
   more: Partial<ViewInput> = {},
-): View => viewOf({ settings, plans, nodes, now: NOW.wall, ...more })
+): ViewWithVerdict => viewOf({ settings, plans, nodes, now: NOW.wall, ...more })
+const stateOf = (shown: ViewWithVerdict) => shown[VERDICT].is
 const text = (shown: View): string =>
   drawStatus(shown, { width: 200, color: false, unicode: true }).join('\n')
 const count = (all: string, part: string): number => all.split(part).length - 1
 
-test.each([
-  ['approval', 'waiting'],
-  ['blocked', 'stalled'],
-  ['done', 'complete'],
-  ['failed', 'failed'],
-  ['outsideWindow', 'waiting'],
-] as const)('a real rollout in the state %s is %s', (state, outcome) => {
-  expect(outcomeOf(states[state])).toBe(outcome)
-})
-
 test.each<[BlockerReason, string]>([
-  ['ConcurrencyReached', 'progressing'],
-  ['NamespaceHeld', 'waiting'],
-  ['BackingOff', 'waiting'],
-  ['BudgetReached', 'waiting'],
-  ['PlanInvalid', 'stalled'],
-  ['PolicyUnreadable', 'stalled'],
-  ['MaxFailuresExceeded', 'failed'],
+  ['ConcurrencyReached', 'Starting'],
+  ['NamespaceHeld', 'Paused'],
+  ['AwaitingApproval', 'AwaitingApproval'],
+  ['NodeHeld', 'Held'],
+  ['OutsideWindow', 'Waiting'],
+  ['BackingOff', 'Waiting'],
+  ['BudgetReached', 'Waiting'],
+  ['PlanInvalid', 'Stalled'],
+  ['PolicyUnreadable', 'Stalled'],
+  ['MaxFailuresExceeded', 'Failed'],
 ])('a Plan that reports %s is %s', (reason, outcome) => {
-  expect(outcomeOf(view([plan({ leadingHold: blocker(reason) })]))).toBe(outcome)
+  expect(stateOf(view([plan({ leadingHold: blocker(reason) })]))).toBe(outcome)
 })
 
 test('a skipped node is trouble unless it is on hold', () => {
   const outcome = (odd: Partial<NodeView>) =>
     outcomeOf(view([plan()], [aNode('a'), aNode('b', odd)]))
-  expect(outcome({ hold: 'disk' })).toBe('progressing')
-  expect(outcome({ kubeletVersion: 'v1.34.1+rke2r1' })).toBe('stalled')
+  expect(outcome({ hold: 'disk' })).toBe('unfinished')
+  expect(outcome({ kubeletVersion: 'v1.34.1+rke2r1' })).toBe('trouble')
 })
 
 test('a missing controller is trouble only while there is work', () => {
-  expect(outcomeOf(view([plan()], [aNode('a')], { warning }))).toBe('stalled')
+  expect(outcomeOf(view([plan()], [aNode('a')], { warning }))).toBe('trouble')
   expect(outcomeOf(view([plan(complete)], [done], { warning }))).toBe('complete')
   expect(outcomeOf(view([], [done], { warning }))).toBe('complete')
 })
 
 test('nothing is concluded while the API server is unreachable', () => {
   const unreachable: Notice = { situation: 'Unreachable', endedBy: 'cluster', text: '' }
-  expect(outcomeOf(view([plan(complete)], [done], { warning: unreachable }))).toBe('waiting')
+  expect(outcomeOf(view([plan(complete)], [done], { warning: unreachable }))).toBe('unfinished')
 })
 
 test('a Plan that cannot be parsed is shown', () => {
   const shown = view([plan(complete), anUnreadablePlan('odd')], [done])
-  expect(outcomeOf(shown)).toBe('stalled')
+  expect(stateOf(shown)).toBe('Unreadable')
   expect(shown.say.map((notice) => notice.text)).toEqual(['Plan odd cannot be parsed'])
 })
 
 test.each(['Draining', 'VersionUnresolved'])('a Plan that %s has stalled says so', (reason) => {
   const shown = view([plan({ conditions: conditions('Stalled', reason) })])
-  expect(outcomeOf(shown)).toBe('stalled')
+  expect(stateOf(shown)).toBe('Stalled')
   expect(text(shown)).toMatch(/! Stalled\s+Plan p: why/)
 })
 
@@ -122,12 +119,12 @@ describe('a Plan that waits for another', () => {
     view([waiting], [aNode('a')], { allPlans: [waiting, ...others] })
 
   test('is progressing while that one is', () => {
-    expect(outcomeOf(alone(plan({}, {}, 'first')))).toBe('progressing')
+    expect(stateOf(alone(plan({ leadingHold: blocker('Pulling') }, {}, 'first')))).toBe('Starting')
   })
 
   test('shows the failure of that one', () => {
     const shown = alone(plan(failed('server'), {}, 'first'))
-    expect([outcomeOf(shown), shown.say[0].plan]).toEqual(['failed', 'first'])
+    expect([stateOf(shown), shown.say[0].plan]).toEqual(['Failed', 'first'])
   })
 
   test('is not progressing if that one does not exist', () => {
@@ -138,7 +135,7 @@ describe('a Plan that waits for another', () => {
 describe('a change that the controller has not seen', () => {
   test('is not done', () => {
     const edited = [plan({ ...complete, observedGeneration: 0 })]
-    expect(outcomeOf(view(edited, [done]))).toBe('progressing')
+    expect(stateOf(view(edited, [done]))).toBe('Unreported')
     expect(text(view(edited, [done]))).not.toContain('✓ Done')
     expect(view(edited, [done], { warning }).say.map((notice) => notice.text)).toEqual([
       'No controller',
@@ -153,8 +150,8 @@ describe('a change that the controller has not seen', () => {
 
   test('may be the remedy for its own failure, but not for that of another Plan', () => {
     const edited = plan({ ...failed('a'), observedGeneration: 0 })
-    expect(outcomeOf(view([edited]))).toBe('waiting')
-    expect(outcomeOf(view([edited, plan(failed('a'), {}, 'other')]))).toBe('failed')
+    expect(stateOf(view([edited]))).toBe('Unreported')
+    expect(stateOf(view([edited, plan(failed('a'), {}, 'other')]))).toBe('Failed')
   })
 })
 
@@ -192,7 +189,7 @@ describe('a pause', () => {
 
   test('of a complete Plan is shown after the summary', () => {
     const shown = view([plan(complete, PAUSED)], [done])
-    expect(outcomeOf(shown)).toBe('complete')
+    expect(stateOf(shown)).toBe('Complete')
     expect(shown.say.map((notice) => notice.text)).toEqual([
       `The selected node runs ${NEW}`,
       'Plan p is paused',

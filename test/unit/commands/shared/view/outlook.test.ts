@@ -4,7 +4,11 @@ import type { PlanStatus } from '../../../../../src/api/plan/status.ts'
 import { reportMarkdown } from '../../../../../src/commands/report/markdown.ts'
 import { reportOf } from '../../../../../src/commands/report/report.ts'
 import { viewOf } from '../../../../../src/commands/shared/view/build-view.ts'
-import { isDegraded, outcomeOf } from '../../../../../src/commands/shared/view/outcome.ts'
+import {
+  hasTrouble,
+  VERDICT,
+  type ViewWithVerdict,
+} from '../../../../../src/commands/shared/view/outcome.ts'
 import { changes } from '../../../../../src/commands/shared/view/status-changes.ts'
 import { drawStatus } from '../../../../../src/commands/shared/view/status-text.ts'
 import type { View } from '../../../../../src/commands/shared/view/view.ts'
@@ -40,7 +44,7 @@ function clusterOf(plans: readonly KnownPlan[]) {
   return { plans, nodes: [aNode('a', { labels, kubeletVersion: NEW })] }
 }
 
-const view = (...plans: KnownPlan[]): View =>
+const view = (...plans: KnownPlan[]): ViewWithVerdict =>
   viewOf({ settings, ...clusterOf(plans), now: NOW.wall })
 const drawn = (shown: View): string[] =>
   drawStatus(shown, { width: 100, color: false, timeZone: 'Europe/Berlin' })
@@ -116,7 +120,7 @@ test('new Plans explain once why their release waits', () => {
     ['Upcoming', ['a', 'b']],
     ['NoRollback', ['a', 'b', 'c']],
   ])
-  expect(outcomeOf(shown)).toBe('waiting')
+  expect(shown[VERDICT].is).toBe('Waiting')
 })
 
 test('a withdrawn release has its remedy once', () => {
@@ -148,7 +152,7 @@ test('a soak is no rollout in progress, and ends with the last Plan', () => {
       })),
     })
   const shown = view(soaking('a', '2026-03-04T11:30:00Z'), soaking('b', '2026-03-04T11:00:00Z'))
-  expect([outcomeOf(shown), isDegraded(shown)]).toEqual(['complete', false])
+  expect([shown[VERDICT].is, hasTrouble(shown)]).toEqual(['Complete', false])
   expect(
     drawn(shown)
       .filter((line) => /^[✓…] (?!a\b)/.test(line))
@@ -183,7 +187,7 @@ const degraded = (message: string) => ({ health: { state: 'Degraded', since, mes
 test('a degraded cluster comes first, also when the Plans are complete', () => {
   const broken = degraded('no pod of DaemonSet ingress is available')
   const shown = view(complete('a', broken), complete('b', broken), complete('c'))
-  expect([outcomeOf(shown), isDegraded(shown), shown.say.length]).toEqual(['complete', true, 2])
+  expect([shown[VERDICT].is, hasTrouble(shown), shown.say.length]).toEqual(['Degraded', true, 2])
   expect(
     drawn(shown)
       .slice(-6)
@@ -207,10 +211,10 @@ test('a degraded cluster does not hide what a rollout waits for, and is not said
         leadingHold: { reason, endedBy, message: 'x', since },
       }),
     )
-  expect(outcomeOf(blocked('OutsideWindow', 'time'))).toBe('waiting')
+  expect(blocked('OutsideWindow', 'time')[VERDICT].is).toBe('Waiting')
   const stopped = blocked('ClusterDegraded', 'person')
-  expect([outcomeOf(stopped), stopped.say.map(({ reason }) => reason)]).toEqual([
-    'stalled',
+  expect([stopped[VERDICT].is, stopped.say.map(({ reason }) => reason)]).toEqual([
+    'Stalled',
     ['ClusterDegraded'],
   ])
 })
@@ -250,7 +254,7 @@ test('workloads that did not return come before the summary, and are no trouble'
   const shown = view(complete('p', { workloads: 'Protect', workloadsNotReturned }))
   expect(shown.say[0]).toMatchObject({ topic: 'NotReturned', more: 'Web has no pods.' })
   expect(shown.plans).toMatchObject([{ workloads: 'Protect', workloadsNotReturned }])
-  expect([outcomeOf(shown), isDegraded(shown)]).toEqual(['complete', false])
+  expect([shown[VERDICT].is, hasTrouble(shown)]).toEqual(['Complete', false])
 })
 
 test('a Plan that has nodes to drain says that it protects workloads', () => {

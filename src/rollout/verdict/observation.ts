@@ -1,0 +1,21 @@
+/** Damage shows only some time after the last node. */
+import type { Plan } from '../../api/plan/plan.ts'
+import { WORKLOADS_FAILING_MS } from '../../api/policy/workloads.ts'
+import { ADD_ON_POLL_MS } from '../health/read-add-ons.ts'
+import { areApplicationsCrashing } from './damage.ts'
+
+/** By then the status shows a read of the workloads from after the last node. */
+const OBSERVE_MS = ADD_ON_POLL_MS.rollout + 5_000
+
+/** Longer than a component may stay Settling after the last node. */
+const SETTLE_MS = 900_000
+
+export function observationMs(plans: readonly Plan[]): number {
+  const reports = plans.flatMap(({ status }) => status.health ?? [])
+  if (reports.length === 0) return 0
+  const isChanging = reports
+    .flatMap(({ components = [] }) => components)
+    .some(({ state, reason }) => state === 'Settling' || reason === 'Recovering')
+  if (isChanging) return SETTLE_MS
+  return areApplicationsCrashing(plans) ? WORKLOADS_FAILING_MS : OBSERVE_MS
+}
