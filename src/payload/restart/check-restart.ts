@@ -2,7 +2,9 @@
 import { findServices, onlyService, type Service } from '../find/find-service.ts'
 import { runsInstalledBinary } from '../find/running-binary.ts'
 import { awaitsVerdict, currentJournal } from '../journal/current-journal.ts'
+import { LOCK } from '../journal/journal.ts'
 import type { Host } from '../machine/host.ts'
+import { describePod } from '../machine/pod-info.ts'
 import { listProcesses } from '../machine/processes.ts'
 import type { Run, Success } from '../options.ts'
 import { hasChangedSince, hasUnitChanged } from '../prechecks/changed-files.ts'
@@ -17,7 +19,9 @@ import { readRestartJournal } from './restart-journal.ts'
 export async function prepareRestart(host: Host, run: Run): Promise<Success> {
   // A journal that cannot be read would otherwise fail the node after its drain.
   readRestartJournal(host.machine)
-  await checkRestart(host, run, onlyService(findServices(host), run.options.unit))
+  const service = onlyService(findServices(host), run.options.unit)
+  await requireNoUpgradeInProgress(host)
+  await checkRestart(host, run, service)
   return { result: 'Prepared', message: 'ready for the restart' }
 }
 
@@ -25,7 +29,7 @@ export async function prepareRestart(host: Host, run: Run): Promise<Success> {
 export async function checkRestart(host: Host, { options }: Run, service: Service): Promise<void> {
   await requireSameBinary(host, service)
   checkPrograms(host.machine, service)
-  await requireNoUnverifiedUpgrade(host)
+  await requireNoInterruptedRollback(host)
   await requireSupervisor(host, service)
   await requireRestartable(host, service, undefined, options)
   if (!options.configCheck) return
@@ -78,11 +82,29 @@ export async function requireSameBinary(host: Host, service: Service): Promise<v
   )
 }
 
-async function requireNoUnverifiedUpgrade({ machine }: Host): Promise<void> {
-  const journal = await currentJournal(machine)
-  if (journal === undefined || !(await awaitsVerdict(machine, journal))) return
+/**
+ * An upgrade's journal stays open after a power cut, because the controller finishes that node
+ * without another Job. So only the lock shows that the upgrade is still in progress. The restart
+ * itself holds that lock.
+ */
+async function requireNoUpgradeInProgress(host: Host): Promise<void> {
+  const journal = await currentJournal(host.machine)
+  if (journal === undefined || !(await awaitsVerdict(host.machine, journal))) return
+  const lock = await host.lock(LOCK, describePod(host))
+  if ('release' in lock) return lock.release()
   throw new Refusal(
     'Busy',
-    `the upgrade of this machine to ${journal.to.version} has not finished; wait for it, or retry it`,
+    `the upgrade of this machine to ${journal.to.version} has not finished; wait for it`,
+  )
+}
+
+/** A restart would start the release that has failed. */
+async function requireNoInterruptedRollback({ machine }: Host): Promise<void> {
+  const journal = await currentJournal(machine)
+  if (journal?.phase !== 'roll-back') return
+  if ((await machine.sha256(journal.binary)) !== journal.to.sha256) return
+  throw new Refusal(
+    'Busy',
+    `the rollback of this machine from ${journal.to.version} has not finished; retry that upgrade`,
   )
 }
