@@ -161,7 +161,7 @@ async function removeExpired(
   backups: readonly SavedBackup[],
   where: SnapshotRequest['where'],
 ): Promise<void> {
-  const names = expiredBackups(backups, options.keepBackups)
+  const names = expiredBackups(host, backups, options.keepBackups)
     .filter(({ path }) => posix.dirname(path) === service.configuration.snapshots)
     .map(({ path }) => posix.basename(path))
   if (names.length === 0) return

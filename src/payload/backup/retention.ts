@@ -1,5 +1,6 @@
 /** Decides which of the payload's own snapshots and backups are removed. */
 import type { OneWayReason } from '../../api/releases/reversibility.ts'
+import type { Host } from '../machine/host.ts'
 import { oneWayReasons } from '../rollback/one-way.ts'
 import type { SavedBackup } from './backup-list.ts'
 
@@ -10,6 +11,12 @@ const ONE_WAY_STEPS: Readonly<Record<OneWayReason['kind'], number>> = {
   BundledCrd: 1,
 }
 
+/**
+ * A path must not remove the backup of the release that it began with, however many steps it has.
+ * With weekly maintenance windows, it takes weeks.
+ */
+const RECENT_MS = 30 * 24 * 3_600_000
+
 /** Retries have the same value. */
 const upgradeOf = ({ from, to, before }: SavedBackup): string => `${from} ${to} ${before}`
 
@@ -19,6 +26,7 @@ const lastOf = (values: readonly string[], count: number): readonly string[] =>
 
 /** @param backups oldest first */
 export function expiredBackups(
+  host: Host,
   backups: readonly SavedBackup[],
   keep: number,
 ): readonly SavedBackup[] {
@@ -26,7 +34,12 @@ export function expiredBackups(
   const firstAttempts = lastOf(backups.map(upgradeOf), keep).map((upgrade) =>
     backups.find((backup) => upgradeOf(backup) === upgrade),
   )
-  const kept = new Set([...backups.slice(-keep), ...firstAttempts, ...beforeOneWaySteps(backups)])
+  const kept = new Set([
+    ...backups.slice(-keep),
+    ...firstAttempts,
+    ...beforeOneWaySteps(backups),
+    ...beforeRecentOneWaySteps(host, backups),
+  ])
   return backups.filter((backup) => !kept.has(backup))
 }
 
@@ -45,6 +58,19 @@ function lastBeforeSteps(oneWay: readonly SavedBackup[], count: number): readonl
     oneWay.map(({ from }) => from),
     count,
   )
-  const lastByUpgrade = new Map(oneWay.map((backup) => [upgradeOf(backup), backup]))
-  return [...lastByUpgrade.values()].filter(({ from }) => left.includes(from))
+  return lastOfEachUpgrade(oneWay).filter(({ from }) => left.includes(from))
 }
+
+function beforeRecentOneWaySteps(
+  { machine, clock }: Host,
+  backups: readonly SavedBackup[],
+): readonly SavedBackup[] {
+  const since = clock.wall() - RECENT_MS
+  return lastOfEachUpgrade(backups)
+    .filter((backup) => oneWayReasons(backup).length > 0)
+    .filter(({ path }) => (machine.stat(path)?.modifiedAt ?? 0) > since)
+}
+
+const lastOfEachUpgrade = (backups: readonly SavedBackup[]): readonly SavedBackup[] => [
+  ...new Map(backups.map((backup) => [upgradeOf(backup), backup])).values(),
+]

@@ -94,7 +94,7 @@ export async function backUpSqlite(
   )
   const path = `${folder}/${name}`
   const backups = recordBackup(machine, { path, ...change, before: 'ThisServer' }, run.say)
-  for (const expired of expiredBackups(backups, run.options.keepBackups))
+  for (const expired of expiredBackups(host, backups, run.options.keepBackups))
     if (expired.path.startsWith(`${folder}/`)) discardDatabase(machine, expired.path)
   return { path, takenAt: formatTime(at) }
 }

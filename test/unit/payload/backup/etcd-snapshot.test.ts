@@ -218,11 +218,21 @@ describe('retention', () => {
     expect(await upgradeThrough(rke2Machine('server'), PATCHES, options)).toEqual(kept)
   })
 
-  test('keeps the snapshots before the last three minor versions', async () => {
+  test('keeps the snapshots before every minor version for 30 days, and then the last three', async () => {
     const machine = rke2Machine('server', 'v1.26.1+rke2r1')
     const versions = ['27.1', '28.1', '29.1', '30.1', '30.1r2', '30.1r3']
     const kept = await upgradeThrough(machine, versions, { keepBackups: 1 })
-    expect(kept).toEqual(['28.1', '29.1', '30.1', '30.1r3'])
+    expect(kept).toEqual(['27.1', '28.1', '29.1', '30.1', '30.1r3'])
+    const minors = machine.names(SNAPSHOTS).slice(0, 4)
+    const remainingAfter = async (days: number, version: string) => {
+      for (const name of minors)
+        machine.inodeAt(`${SNAPSHOTS}/${name}`)!.modifiedAt =
+          machine.host.clock.wall() - days * 24 * 3_600_000
+      await upgradeThrough(machine, [version], { keepBackups: 1 })
+      return minors.filter((name) => machine.names(SNAPSHOTS).includes(name))
+    }
+    expect(await remainingAfter(29, '30.1r4')).toEqual(minors)
+    expect(await remainingAfter(31, '30.1r5')).toEqual(minors.slice(1))
   })
 
   test('keeps the one before the last change of CRDs besides', async () => {
