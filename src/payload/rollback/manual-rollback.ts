@@ -20,6 +20,7 @@ import {
   setupCommands,
 } from './restore-script.ts'
 import { inSequence, restartAgent, restoreBinary } from './rollback-commands.ts'
+import { packagesFunction, reinstallAdvice } from './script/packages.ts'
 import type { ServiceStart } from './script/recorded-service.ts'
 
 export const INSTRUCTIONS_FILE = `${STATE_FOLDER}/rollback.txt`
@@ -44,7 +45,12 @@ export function writeRollbackInstructions(
   const before =
     journal.phase === 'replace' ? Number.POSITIVE_INFINITY : swappedAt(machine, journal)
   const backup = backupBefore(machine, journal, datastore, before)
-  writeAtomically(machine, RESTORE_SCRIPT, restoreScript(journal, datastore, backup?.path, start))
+  const packages = packagesFunction(machine, journal)
+  writeAtomically(
+    machine,
+    RESTORE_SCRIPT,
+    restoreScript(journal, datastore, backup?.path, start, packages),
+  )
   if (journal.role !== 'server') return
   if (datastore.kind !== 'SQLite')
     writeAtomically(
@@ -52,8 +58,16 @@ export function writeRollbackInstructions(
       SETUP_FILE,
       `${setupCommands(restoredCluster(journal, datastore), true)}\n`,
     )
-  writeAtomically(machine, INSTRUCTIONS_FILE, instructions(journal, datastore, backup, options))
+  const text = instructions(journal, datastore, backup, options)
+  writeAtomically(
+    machine,
+    INSTRUCTIONS_FILE,
+    packages === undefined ? text : text + packagesStep(journal),
+  )
 }
+
+const packagesStep = ({ from }: Journal): string =>
+  `\nAFTER A REPAIR OR A RESTORE\nOn every machine that went back, ${reinstallAdvice(from.version)}\n`
 
 function instructions(
   journal: Journal,

@@ -56,12 +56,14 @@ export const restoredCluster = (journal: Journal, { kind }: Datastore): Restored
 /**
  * @param backup the path of the snapshot or backup from before the upgrade
  * @param start undefined while the service is down
+ * @param packages the result of `packagesFunction`
  */
 export function restoreScript(
   journal: Journal,
   datastore: Datastore,
   backup: string | undefined,
   start?: ServiceStart,
+  packages?: string,
 ): string {
   const cluster = restoredCluster(journal, datastore)
   const title = sh`
@@ -69,7 +71,7 @@ export function restoreScript(
 # "drover rollback" prints the steps in their order. So does rollback.txt on a server.
 `
   if (journal.role !== 'server')
-    return lines(title, dispatch(cluster, { restart: restartOldRelease(journal) }))
+    return lines(title, dispatch(cluster, { restart: restartOldRelease(journal) }, packages))
   const restoring = restoringParts(journal, datastore, start)
   return lines(
     title,
@@ -78,7 +80,7 @@ export function restoreScript(
     recordedService(journal, backup),
     ...restoring,
     READ_SERVICE,
-    serverPart(cluster, { canRestore: restoring.length > 0 }),
+    serverPart(cluster, { canRestore: restoring.length > 0, packages }),
   )
 }
 
@@ -147,7 +149,10 @@ ${MESSAGES}
 
 function serverPart(
   cluster: RestoredCluster,
-  { canRestore }: { readonly canRestore: boolean },
+  {
+    canRestore,
+    packages,
+  }: { readonly canRestore: boolean; readonly packages?: string | undefined },
 ): string {
   const passed = `echo "$version" > ${CHECKED_FILE}; echo "Service $service, with its data in $data, is ready."`
   const common: Steps = {
@@ -175,17 +180,30 @@ function serverPart(
     CHECKS,
     stopAndStart(cluster.distribution),
     ...(cluster.hasEtcd ? [JOIN] : []),
-    dispatch(cluster, { ...common, ...(canRestore && restoring), ...(cluster.hasEtcd && joining) }),
+    dispatch(
+      cluster,
+      { ...common, ...(canRestore && restoring), ...(cluster.hasEtcd && joining) },
+      packages,
+    ),
   ].join('\n')
 }
 
-function dispatch({ version, upgraded }: RestoredCluster, steps: Steps): string {
+const STARTS_OLD_RELEASE: ReadonlySet<string> = new Set<ScriptStep>(['restore', 'join', 'restart'])
+
+function dispatch({ version, upgraded }: RestoredCluster, steps: Steps, packages?: string): string {
+  const withPackages = (name: string, line: string): string =>
+    packages !== undefined && STARTS_OLD_RELEASE.has(name) ? `${line} && restore_packages` : line
   const usage = `"Usage: sh $0" ${shellQuote(`${version} ${Object.keys(steps).join('|')}`)}`
   const other = shellQuote(`This script undoes the upgrade from ${version} to ${upgraded}.`)
   return [
     `[ "$1" = ${shellQuote(version)} ] || { echo ${other} ${usage} >&2; exit 2; }`,
+    ...(packages === undefined ? [] : [packages]),
     'case $2 in',
-    ...Object.entries(steps).flatMap(([name, line]) => [`${name})`, `  ${line}`, '  ;;']),
+    ...Object.entries(steps).flatMap(([name, line]) => [
+      `${name})`,
+      `  ${withPackages(name, line)}`,
+      '  ;;',
+    ]),
     `*) echo ${usage} >&2; exit 2 ;;`,
     'esac',
   ].join('\n')
