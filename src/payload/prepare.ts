@@ -7,7 +7,7 @@ import { checkArchitecture, checkTarget } from './prechecks/prechecks.ts'
 import { checkBuildDate } from './prechecks/build-date.ts'
 import { requireSupportedCgroups } from './prechecks/cgroup-v1.ts'
 import { changedFiles, listFiles } from './prechecks/changed-files.ts'
-import { requireRestartable } from './prechecks/restartable.ts'
+import { requireRestartable, requireWholeConfiguration } from './prechecks/restartable.ts'
 import { currentJournal } from './journal/current-journal.ts'
 import { onlyService, findServices, type Service } from './find/find-service.ts'
 import type { Host } from './machine/host.ts'
@@ -38,6 +38,7 @@ async function backUpOnly(host: Host, run: Run): Promise<Success> {
   const { unit, planVersion = '' } = run.options
   const service = onlyService(findServices(host), unit)
   checkPrograms(host.machine, service)
+  requireWholeConfiguration(host, service)
   const exe = `/proc/${service.main.pid}/exe`
   const running = await printedVersion(host, 'machine', exe, programName(service.binary))
   const change = { from: running?.text ?? '', to: planVersion }
@@ -86,7 +87,7 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
     if (from !== undefined) checkVersionChange(from, to, service.role, options)
   const current = running ?? onDisk
   if (current !== undefined) requireSupportedCgroups(machine, service, current, to, say)
-  if (running !== undefined) await checkWayBack(machine, options, service, { from: running, to })
+  if (running !== undefined) await checkWayBack(machine, service, { from: running, to })
   if (running !== undefined && !inPlace)
     await checkBuildDate(host, run, service, release, { from: running, to })
   const from = current?.text

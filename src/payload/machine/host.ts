@@ -23,7 +23,7 @@ export interface FileStat {
 
 /** Paths are absolute. Unless noted, the result is undefined when the path does not exist. */
 export interface ReadFiles {
-  /** At most the first 1 MiB, as UTF-8. */
+  /** As UTF-8. Outside `/proc`, throws the Refusal of text-limit.ts for more than 1 MiB. */
   text(path: string): string | undefined
   /** The first `bytes` bytes; fewer when the file is shorter. */
   head(path: string, bytes: number): Uint8Array | undefined

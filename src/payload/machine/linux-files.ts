@@ -8,8 +8,8 @@ import { codeOf } from '../../base/errors.ts'
 import type { FileStat, MachineFiles, ReadFiles } from './host.ts'
 import { machineRunner, runProgram } from './linux-exec.ts'
 import { keepLabel } from './selinux-label.ts'
+import { MAX_TEXT_BYTES, wholeFile } from './text-limit.ts'
 
-const MAX_TEXT = 1024 * 1024
 const MAX_LINKS = 40
 const ABSENT = ['ENOENT', 'ENOTDIR']
 /** Not PID 1, which never exits: an error there means that the container lacks privileges. */
@@ -23,13 +23,23 @@ const PROCESS_GONE = [...ABSENT, 'ESRCH', 'EINVAL', 'EACCES', 'EPERM']
 const CHUNK = 1024 * 1024
 const COPY_MS = 30_000
 
+/**
+ * A node with many pods has a long list of mounts, and all of it counts. Any user can start a
+ * process with a huge command line, which must neither stop an upgrade nor fill the memory.
+ */
+const limitOfKernelFile = (path: string): number =>
+  path.endsWith('/cmdline') ? MAX_TEXT_BYTES : Number.POSITIVE_INFINITY
+
 export function fileReader(locate: (path: string) => string): ReadFiles {
+  const head: ReadFiles['head'] = (path, bytes) => firstBytes(locate(path), bytes)
   return {
     text(path) {
-      const bytes = firstBytes(locate(path), MAX_TEXT)
+      const bytes = path.startsWith('/proc/')
+        ? head(path, limitOfKernelFile(path))
+        : wholeFile({ head }, path)
       return bytes === undefined ? undefined : Buffer.from(bytes).toString('utf8')
     },
-    head: (path, bytes) => firstBytes(locate(path), bytes),
+    head,
     list: (path) => ifExists(locate(path), (folder) => fs.readdirSync(folder).toSorted()),
     stat: (path) => ifExists(locate(path), (file) => statOf(fs.statSync(file))),
     async sha256(path) {

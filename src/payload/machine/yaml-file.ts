@@ -4,8 +4,7 @@
  */
 import { type Document, isMap, isNode, isScalar, parseAllDocuments, type YAMLError } from 'yaml'
 import type { MachineFiles } from './host.ts'
-
-const MAX_BYTES = 1024 * 1024
+import { wholeFile } from './text-limit.ts'
 
 interface YamlFile {
   readonly text: string
@@ -20,15 +19,19 @@ export interface YamlProblem {
   readonly text: string
 }
 
+/** @throws Refusal `InvalidConfiguration` for an oversized file */
 export function readYaml(machine: MachineFiles, path: string): YamlFile {
-  const bytes = machine.head(path, MAX_BYTES) ?? new Uint8Array()
+  const bytes = wholeFile(machine, path) ?? new Uint8Array()
   const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8'
   const text = new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, '\n')
   const [document] = parseAllDocuments(text, { version: '1.1', uniqueKeys: false })
   return { text, document, lineAt: (offset) => text.slice(0, offset).split('\n').length }
 }
 
-/** Returns the top-level entries in order: none if the file is missing, undefined if invalid. */
+/**
+ * Returns the top-level entries in order: none if the file is missing, undefined if it is invalid
+ * or oversized. Never throws, because a rollback reads the configuration too.
+ */
 export function readYamlEntries(
   machine: MachineFiles,
   path: string,

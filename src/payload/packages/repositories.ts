@@ -1,6 +1,7 @@
 /** Decides how the machine's repositories must change to offer a release, and changes them. */
 import { posix } from 'node:path'
 import type { MachineFiles } from '../machine/host.ts'
+import { isOversized, oversizedRefusal } from '../machine/text-limit.ts'
 import { rewriteHostFile } from '../swap/host-file.ts'
 import type { WantedRelease } from './database.ts'
 import { packageRefusal } from './programs.ts'
@@ -13,8 +14,6 @@ import {
 } from './repository-file.ts'
 
 export const REPOSITORY_FOLDER = '/etc/yum.repos.d'
-/** `MachineFiles.text` reads no more. */
-const MAX_BYTES = 1024 * 1024
 
 export interface RepositoryPlan {
   /** The repositories with the release's minor version, after the change. They may be disabled. */
@@ -34,11 +33,16 @@ const repositoryFiles = (machine: MachineFiles): readonly string[] =>
     (file) => file.endsWith('.repo') && machine.stat(pathOf(file))?.kind === 'file',
   )
 
-/** @throws Refusal `PackageRefused` when a file that must change cannot be changed */
+function readRepositoryFile(machine: MachineFiles, path: string): string {
+  if (isOversized(machine, path)) throw packageRefusal(oversizedRefusal(path).message)
+  return machine.text(path) ?? ''
+}
+
+/** @throws Refusal `PackageRefused` when a file is oversized, or must change but cannot */
 export function planRepositories(machine: MachineFiles, wanted: WantedRelease): RepositoryPlan {
   const minor = /\d+\.\d+/.exec(wanted.version)?.[0] ?? ''
   const texts = new Map(
-    repositoryFiles(machine).map((file) => [file, machine.text(pathOf(file)) ?? '']),
+    repositoryFiles(machine).map((file) => [file, readRepositoryFile(machine, pathOf(file))]),
   )
   const used = repositoriesInUse(texts)
   const changes = new Map<string, string>()
@@ -74,7 +78,6 @@ function repositoriesInUse(texts: ReadonlyMap<string, string>): readonly Found[]
 function requireChangeable(machine: MachineFiles, path: string, text: string): void {
   const refusal = (cause: string): Error =>
     packageRefusal(`cannot change the minor version in ${path}: ${cause}`)
-  if ((machine.stat(path)?.size ?? 0) > MAX_BYTES) throw refusal('the file is larger than 1 MiB')
   if (text.includes('\uFFFD')) throw refusal('the file is not valid UTF-8')
   const code = machine.unwritable(posix.dirname(machine.real(path)))
   if (code !== undefined) throw refusal(`its directory is not writable (${code})`)

@@ -2,6 +2,7 @@
 import type { Service } from '../find/find-service.ts'
 import { readConfiguration, resolveUnitWords, settingOf } from '../find/service-config.ts'
 import type { MachineFiles } from '../machine/host.ts'
+import { isOversized } from '../machine/text-limit.ts'
 
 export interface NextStart {
   /** With the configuration that today's environment files lead to. */
@@ -63,6 +64,8 @@ function scriptSelectsConfig(machine: MachineFiles, { unit, configuration }: Ser
   if (unit === undefined || configuration.configFile !== undefined) return false
   const scripts = unit.command
     .filter((word) => /^\/\S+$/.test(word))
+    // Such as the shell itself.
+    .filter((path) => !isOversized(machine, path))
     .map((path) => textOfFile(machine, path))
     .filter((text) => !text.startsWith('\x7fELF'))
   return [...unit.command, ...scripts].some((text) => CONFIG_FLAG.test(text))

@@ -5,9 +5,10 @@
 import type { Version } from '../../api/releases/version.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
+import { isOversized, oversizedRefusal } from '../machine/text-limit.ts'
 import type { PayloadOptions } from '../options.ts'
 import { Refusal } from '../refusal.ts'
-import { changedFiles, listFiles, untriedFiles } from './changed-files.ts'
+import { changedFiles, listFiles, startFiles, untriedFiles } from './changed-files.ts'
 import { componentProblem } from './component-options.ts'
 import { configFileProblem } from './config-files.ts'
 import { readNextStart } from './next-start.ts'
@@ -24,6 +25,7 @@ export async function requireRestartable(
   to: Version | undefined,
   { configCheck }: Pick<PayloadOptions, 'configCheck'>,
 ): Promise<void> {
+  requireWholeConfiguration(host, service)
   if (!configCheck) return
   const next = readNextStart(host.machine, service)
   const untried = untriedFiles(host.machine, next)
@@ -46,6 +48,16 @@ export async function requireRestartable(
     ...(changed.length === 0 ? [] : [`Changed since the service started: ${listFiles(changed)}`]),
   ]
   throw new Refusal('InvalidConfiguration', sentences.join('. '))
+}
+
+/**
+ * No option skips this: the file may say where the data is.
+ * @throws Refusal `InvalidConfiguration`
+ */
+export function requireWholeConfiguration({ machine }: Host, service: Service): void {
+  const files = startFiles(machine, readNextStart(machine, service))
+  const oversized = files.find((path) => isOversized(machine, path))
+  if (oversized !== undefined) throw oversizedRefusal(oversized)
 }
 
 /** Until `systemctl daemon-reload`, a restart does not use the arguments in an edited unit. */

@@ -1,4 +1,4 @@
-/** Checks that a server's datastore still works with the older release of a requested rollback. */
+/** Checks that a server's datastore still works with an older release. No option skips this. */
 import { includesEtcd36 } from '../../api/releases/etcd-version.ts'
 import { compareVersions, minorsBetween, type Version } from '../../api/releases/version.ts'
 import { canEtcdGoBack } from '../etcd/etcd-cluster-version.ts'
@@ -18,11 +18,10 @@ export const isRollback = (
 /** @throws Refusal `Downgrade` */
 export async function checkWayBack(
   machine: MachineFiles,
-  options: PayloadOptions,
   service: Service,
   { from, to }: { readonly from: Version; readonly to: Version },
 ): Promise<void> {
-  if (service.role !== 'server' || !isRollback(options, from, to)) return
+  if (service.role !== 'server' || compareVersions(to, from) >= 0) return
   const refuse = (why: string): Refusal =>
     new Refusal('Downgrade', `only a restore can take this server back to ${to.text}: ${why}`)
   if (minorsBetween(to, from) !== 0) throw refuse(`it runs ${from.text}, a later minor version`)

@@ -16,6 +16,7 @@ import {
 import { type Journal, STATE_FOLDER } from '../journal/journal.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import { listProcesses } from '../machine/processes.ts'
+import { isOversized } from '../machine/text-limit.ts'
 import { REJECTED_OPTION } from '../verify/exit-error.ts'
 import { oneWayReasons } from './one-way.ts'
 
@@ -24,7 +25,6 @@ const SERVING = 'Serving securely on'
 /** The last words of a Kubernetes component, after the prefix of the container runtime. */
 const EXITED = /^\S+ std(?:err|out) F (?:Error: |panic: |F\d{4} |.*"command failed")/m
 /** What `MachineFiles.text` reads. */
-const MAX_LOG_BYTES = 1024 * 1024
 /** Names the upgrade by its start, for the process that takes over if this one is killed. */
 const SERVED_FILE = `${STATE_FOLDER}/api-server.served`
 const JOURNALCTL_MS = 30_000
@@ -90,7 +90,7 @@ function hasNewApiServer(machine: MachineFiles, { dataDir, from }: Journal): boo
 
 /** Undefined if the log is gone. */
 function startIn(machine: MachineFiles, path: string): Start | undefined {
-  const isWhole = /\/\d+\.log$/.test(path) && (machine.stat(path)?.size ?? 0) < MAX_LOG_BYTES
+  const isWhole = /\/\d+\.log$/.test(path) && !isOversized(machine, path)
   if (!isWhole) return 'MayHaveServed'
   const log = machine.text(path)
   if (log === undefined) return undefined

@@ -261,3 +261,14 @@ describe('programs, signals, sockets', () => {
     expect(() => elsewhere.leaveMessage('x')).not.toThrow()
   })
 })
+
+test('text beyond 1 MiB is refused, unless it comes from the kernel', () => {
+  const limit = 1024 * 1024
+  put('/etc/fits', 'x'.repeat(limit))
+  for (const path of ['/etc/large', '/proc/1/mountinfo', '/proc/7/cmdline'])
+    put(path, 'x'.repeat(limit + 1))
+  expect(host.machine.text('/etc/fits')?.length).toBe(limit)
+  expect(() => host.machine.text('/etc/large')).toThrow('/etc/large is larger than 1 MiB')
+  expect(host.machine.text('/proc/1/mountinfo')?.length).toBe(limit + 1)
+  expect(host.machine.text('/proc/7/cmdline')?.length).toBe(limit)
+})

@@ -76,3 +76,18 @@ test.each([
   }
   expect((await run(machine)).result.result).toBe(expected)
 })
+
+test.each([
+  ['v1.33.11+k3s1', 'v1.33.10+k3s1', AT_36, "etcd's cluster version is no longer 3.5"],
+  ['v1.28.9+k3s1', 'v1.26.7+k3s1', AT_35, 'a later minor version'],
+])('--allow-downgrade takes no server from %s to %s', async (from, to, data, why) => {
+  const machine = k3sMachine({ about: { version: from }, datastore: 'etcd' })
+  machine.file(`${DB}/etcd/member/snap/db`, data)
+  carry(machine, { version: to, carries: B }, 'k3s')
+  for (const command of ['prepare', 'upgrade'] as const)
+    expect((await run(machine, command, { allowDowngrade: true })).result).toMatchObject({
+      result: 'Downgrade',
+      message: expect.stringContaining(why),
+    })
+  expect(lastingSteps(machine)).toEqual([])
+})
