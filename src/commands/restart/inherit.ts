@@ -25,7 +25,10 @@ interface Inheritance {
 
 const NO_SCHEDULE: Schedule = { policy: undefined, window: undefined }
 
-/** These say how slowly the machines start. Options that skip a check were meant for an upgrade. */
+/**
+ * These say how slowly the machines start. Options that skip a check were meant for an upgrade.
+ * The admission policy `drover-plan-images` lists the variables that a restart may have.
+ */
 const TIME_LIMITS = ['TIMEOUT', 'MAX_WAIT', 'STABLE', 'MAX_CRASHES'].map(
   (name) => `DROVER_PAYLOAD_${name}`,
 )
@@ -91,7 +94,8 @@ function containerFrom(containers: readonly ContainerSpec[]): Inheritance['conta
     containers.map(({ envs }) => envs?.find(({ name }) => name === UNIT)),
   )
   const [securityContext] = containers.flatMap((container) => container.securityContext ?? [])
-  return { envs: limits.concat(unit ?? []), ...(securityContext && { securityContext }) }
+  const envs = limits.concat(unit ?? [])
+  return { ...(envs.length > 0 && { envs }), ...(securityContext && { securityContext }) }
 }
 
 /** For a setting with which one Plan's value could harm the nodes of another. */

@@ -1,7 +1,7 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/admission/plan-images.yaml. */}}
 {{- if (.Values.admission).enabled }}
 # Plans can run only the upgrade images listed here, and only with their
-# standard commands. Existing Plans keep running.
+# standard commands, or `drover restart`. Existing Plans keep running.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -30,9 +30,26 @@ spec:
         {{- .Values.admission.images | toPrettyJson | nindent 8 }}
     - name: containers
       expression: "[object.spec.upgrade] + (has(object.spec.prepare) ? [object.spec.prepare] : [])"
+    - name: restart
+      expression: object.metadata.name == 'drover-restart' || object.spec.upgrade.image == 'drover.invalid/restart'
   validations:
+    # For exactly this image, Drover runs its own payload. Any other controller would ask the nodes'
+    # mirrors for the image, so the selector must match no node. The variables are those that
+    # `drover restart` copies from the upgrade Plans.
     - expression: >-
-        variables.containers.all(c, variables.images.exists(image,
+        !variables.restart || (
+          object.spec.upgrade.image == 'drover.invalid/restart' &&
+          !has(object.spec.prepare) && !has(object.spec.upgrade.args) &&
+          ['Exists', 'DoesNotExist'].all(operator,
+            object.spec.?nodeSelector.?matchExpressions.orValue([]).exists(e,
+              e.key == 'drover.io/restart' && e.operator == operator)) &&
+          object.spec.upgrade.?envs.orValue([]).all(e, !has(e.valueFrom) &&
+            e.name.matches('^DROVER_PAYLOAD_(TIMEOUT|MAX_WAIT|STABLE|MAX_CRASHES|UNIT)$')))
+      message: >-
+        a restart must have the image and nodeSelector that `drover restart` writes, no prepare or
+        args, and in envs only plain values for the payload's time limits and unit
+    - expression: >-
+        variables.restart || variables.containers.all(c, variables.images.exists(image,
           c.image.startsWith(image) && c.image.substring(image.size()).matches('^(:[A-Za-z0-9_.-]+)?(@sha256:[0-9a-f]{64})?$')))
       message: >-
         the Plan's image is not allowed; add the image to this admission policy, or add the Plan to
@@ -41,7 +58,7 @@ spec:
     # execute their arguments.
     - expression: >-
         !has(object.spec.secrets) && variables.containers.all(c,
-          !has(c.command) && !has(c.envs) && !has(c.envFrom) && !has(c.volumes) &&
+          !has(c.command) && (variables.restart || !has(c.envs)) && !has(c.envFrom) && !has(c.volumes) &&
           (!has(c.args) || c.args in [['upgrade'], ['prepare']] ||
             (c.args.size() == 2 && c.args[0] == 'prepare' && c.args[1].matches('^[a-z0-9][a-z0-9.-]*$'))))
       message: >-
