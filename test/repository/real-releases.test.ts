@@ -22,22 +22,23 @@ function folderWith(...versions: string[]) {
 }
 
 test('the newest releases are chosen', () => {
-  expect(findReleases(folderWith(...K3S, ...RKE2, 'v1.33.1+rke2r1', 'v1.35.1+k3s1'))).toMatchObject(
-    {
-      k3s: {
-        oldestPatch: { version: K3S[0] },
-        previousPatch: { version: K3S[1] },
-        newest: { version: K3S[2] },
-      },
-      rke2: {
-        olderPreviousMinor: { version: 'v1.33.1+rke2r1' },
-        previousMinor: { version: RKE2[0] },
-        oldestPatch: { version: RKE2[1] },
-        previousPatch: { version: RKE2[2] },
-        newest: { version: RKE2[3] },
-      },
+  expect(
+    findReleases(folderWith(...K3S, ...RKE2, 'v1.33.1+rke2r1', 'v1.32.9+rke2r1', 'v1.35.1+k3s1')),
+  ).toMatchObject({
+    k3s: {
+      oldestPatch: { version: K3S[0] },
+      previousPatch: { version: K3S[1] },
+      newest: { version: K3S[2] },
     },
-  )
+    rke2: {
+      oldestMinor: { version: 'v1.32.9+rke2r1' },
+      olderPreviousMinor: { version: 'v1.33.1+rke2r1' },
+      previousMinor: { version: RKE2[0] },
+      oldestPatch: { version: RKE2[1] },
+      previousPatch: { version: RKE2[2] },
+      newest: { version: RKE2[3] },
+    },
+  })
 })
 
 test.each([

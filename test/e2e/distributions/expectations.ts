@@ -6,9 +6,24 @@ import type { Journal } from '../../../src/payload/journal/journal.ts'
 import { isReady, type RealCluster } from './cluster.ts'
 import { type RealMachine, staticPodsOn } from './machine.ts'
 import type { RealRelease } from './releases.ts'
+import { until } from './until.ts'
+
+/** For one release on one server and one agent. */
+export const STEP_SECONDS = 600
 
 export const journalOf = (machine: RealMachine): Journal =>
   JSON.parse(machine.read('/var/lib/drover/journal.json')) as Journal
+
+export const untilAllRun = (cluster: RealCluster, version: string): Promise<boolean> =>
+  until(
+    `all nodes run ${version} and are uncordoned`,
+    async () =>
+      (await cluster.list<Node>('nodes')).every(
+        ({ spec, status }) =>
+          status?.nodeInfo?.kubeletVersion === version && spec?.unschedulable !== true,
+      ),
+    STEP_SECONDS,
+  )
 
 /** Does not wait: all of this must be true as soon as Drover says that it is done. */
 export async function expectUpgraded(cluster: RealCluster, release: RealRelease): Promise<void> {

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { parseAllDocuments } from 'yaml'
 import type { Plan } from '../../../src/api/plan/plan.ts'
+import type { Channels } from '../../../src/api/releases/channel-protocol.ts'
 import { toTagForm } from '../../../src/api/releases/version.ts'
 import { root } from '../../support/root.ts'
 import { ORIGIN, serveChannel } from './channel.ts'
@@ -23,8 +24,9 @@ export async function writeDocumentedPlans(
   cluster: RealCluster,
   release: RealRelease,
   additions: object = {},
+  otherChannels: Channels = {},
 ): Promise<string> {
-  await serveChannel(cluster, release)
+  await serveChannel(cluster, release, otherChannels)
   const image = `rancher/${release.distribution}-upgrade`
   const write = (name: string, controlPlane: object, more: object = {}): Promise<void> =>
     cluster.apply({

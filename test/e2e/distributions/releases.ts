@@ -39,14 +39,14 @@ export type PatchReleases = Readonly<
 export interface RealReleases {
   readonly k3s: PatchReleases
   readonly rke2: PatchReleases &
-    Readonly<Record<'previousMinor' | 'olderPreviousMinor', RealRelease>>
+    Readonly<Record<'previousMinor' | 'olderPreviousMinor' | 'oldestMinor', RealRelease>>
 }
 
 const INSTRUCTIONS = `Set ${RELEASES_VARIABLE} to a folder with one subfolder for each release, named like v1.34.3+rke2r1:
 
   K3s   three patch releases of one minor version, each with
         ${Object.values(FILES.k3s).join(', ')}
-  RKE2  three patch releases of one minor version and two of the minor version before, each with
+  RKE2  three patch releases of one minor version, two of the one before, and one before that, each with
         ${Object.values(FILES.rke2).join(', ')}
 
 The files are on the release pages, and install.sh is in K3s's source. Save each upgrade image with a command such as:
@@ -68,6 +68,7 @@ export function findReleases(folder: string = process.env[RELEASES_VARIABLE] ?? 
       ...patchesOf(rke2),
       previousMinor: rke2.earlier(1),
       olderPreviousMinor: rke2.earlier(1, 1),
+      oldestMinor: rke2.earlier(2),
     },
   }
 }

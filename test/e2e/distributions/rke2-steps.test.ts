@@ -1,11 +1,10 @@
 import { expect, test } from '@jest/globals'
-import type { Node, Pod } from '../../../src/kube/objects/types.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
 import { type RealCluster, withCluster } from './cluster.ts'
-import { expectUpgraded, journalOf } from './expectations.ts'
+import { expectUpgraded, journalOf, untilAllRun } from './expectations.ts'
 import { startObserver } from './observer.ts'
 import { upgradeTo } from './operator.ts'
 import { findReleases } from './releases.ts'
-import { until } from './until.ts'
 
 const {
   olderPreviousMinor: from,
@@ -14,19 +13,7 @@ const {
   newest,
 } = findReleases().rke2
 const LIMIT_MS = 30 * 60_000
-const STEP_SECONDS = 600
 const NAMESPACE = '--namespace=system-upgrade'
-
-const untilAllRun = (cluster: RealCluster, version: string) =>
-  until(
-    `all nodes run ${version} and are uncordoned`,
-    async () =>
-      (await cluster.list<Node>('nodes')).every(
-        ({ spec, status }) =>
-          status?.nodeInfo?.kubeletVersion === version && spec?.unschedulable !== true,
-      ),
-    STEP_SECONDS,
-  )
 
 async function killControllers(cluster: RealCluster): Promise<void> {
   const server = cluster.machine('server-1')
