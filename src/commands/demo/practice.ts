@@ -8,7 +8,7 @@ import { ANNOTATION_FAULT } from '../../sandbox/node-faults.ts'
 import { apply } from '../../sandbox/standard-cluster.ts'
 import { withController } from '../sandbox/controller.ts'
 import { type DroverPodOptions, runDroverPods } from '../sandbox/drover-pods.ts'
-import { realPayloadProgram } from './real-payload.ts'
+import { payloadProgramWith } from '../sandbox/payload.ts'
 import {
   DEMO_MINOR,
   DROVER_IMAGE,
@@ -99,7 +99,7 @@ type PracticeOptions = Pick<DemoOptions, 'sandbox' | 'outside' | 'readPayloadOpt
 export function preparePractice(options: PracticeOptions): () => Promise<void> {
   const { sandbox, outside, readPayloadOptions, logTo, signal } = options
   sandbox.server.serve(SIMULATED_CHANNELS_PATH, () => CHANNELS)
-  const payload = realPayloadProgram(sandbox, readPayloadOptions, PAYLOAD_SETTINGS)
+  const payload = payloadProgramWith(readPayloadOptions, PAYLOAD_SETTINGS)
   const installed = new Promise<void>((onControllerStart) => {
     runDroverPods(sandbox, { outside, logTo, payload, defaults: SETTINGS, onControllerStart })
   })

@@ -5,15 +5,13 @@ import { join } from 'node:path'
 import { systemClock } from '../../base/clock.ts'
 import { silentLog } from '../../base/log.ts'
 import { type CommandLine, UsageError } from '../../cli/command-line.ts'
-import { readCommandLine } from '../../cli/parse-arguments.ts'
 import { withSimulatedChannels } from '../../cli/simulated-channels.ts'
 import { print } from '../../cli/terminal/terminal.ts'
 import { createOutside } from '../../kube/client/outside.ts'
 import { createSandbox } from '../../sandbox/cluster.ts'
 import { openToUser } from '../../sandbox/interactive.ts'
 import { listen } from '../../sandbox/listen.ts'
-import { PAYLOAD_DEFINITION } from '../payload/definition.ts'
-import { payloadOptions } from '../payload/run.ts'
+import { readPayloadOptions } from '../sandbox/payload.ts'
 import { exportKubeconfig, logTo } from '../sandbox/run.ts'
 import { openFleetScreen } from '../shared/fleet/screen.ts'
 import { openScreen } from '../shared/view/screen.ts'
@@ -27,8 +25,7 @@ import { buildCluster, type DemoOptions, demoUpgrade } from './upgrade.ts'
 
 const printLines = (lines: readonly string[]): void => print(process.stdout, lines)
 
-export const readPayloadOptions: DemoOptions['readPayloadOptions'] = (args, env) =>
-  payloadOptions(readCommandLine(args, PAYLOAD_DEFINITION.flags), env).options
+export { readPayloadOptions }
 
 /** Returns 0 if all checks pass, 1 if not. `check` adds checks to the summary. */
 export async function run(

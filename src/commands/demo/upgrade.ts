@@ -15,7 +15,7 @@ import { follow } from '../shared/view/follow.ts'
 import type { Show } from '../shared/view/screen.ts'
 import type { View } from '../shared/view/view.ts'
 import { type Availability, measureAvailability } from './availability.ts'
-import { type ReadPayloadOptions, realPayloadProgram } from './real-payload.ts'
+import { type ReadPayloadOptions, payloadProgramWith } from '../sandbox/payload.ts'
 import {
   AGENT_LABELS,
   AGENTS,
@@ -77,7 +77,7 @@ export async function buildCluster(sandbox: Sandbox): Promise<void> {
  */
 export async function demoUpgrade(options: DemoOptions): Promise<number> {
   const { sandbox, readPayloadOptions } = options
-  const payload = realPayloadProgram(sandbox, readPayloadOptions, SHORT_WAITS.payload)
+  const payload = payloadProgramWith(readPayloadOptions, SHORT_WAITS.payload)
   sandbox.programs.set(DROVER_IMAGE, payload)
   const environment = { ...ENVIRONMENT, ...SHORT_WAITS.controller }
   const { applications, stop } = measureAvailability(sandbox, APPLICATIONS)

@@ -12,6 +12,7 @@ import { droverProgram } from '../../sandbox/programs/standard.ts'
 import { controllerImageOf } from '../install/runtime.ts'
 import { runInContainer } from './container.ts'
 import { CONTROLLER } from './controller.ts'
+import { payloadProgram } from './payload.ts'
 
 export interface DroverPodOptions {
   readonly outside: Outside
@@ -19,7 +20,7 @@ export interface DroverPodOptions {
   readonly logTo: (write: (line: string) => void) => Log
   /** Variables of the controller that apply unless its pod sets them. */
   readonly defaults?: Readonly<Record<string, string>>
-  /** Default: the sandbox's model. */
+  /** Default: the payload with its default settings. */
   readonly payload?: ImageProgram
   readonly onControllerStart?: () => void
 }
@@ -27,7 +28,7 @@ export interface DroverPodOptions {
 /** Whichever image or bundle the pods name, they run the code of this process. */
 export function runDroverPods(sandbox: Sandbox, options: DroverPodOptions): void {
   const controller = controllerProgram(sandbox, options)
-  const { payload = droverProgram } = options
+  const { payload = payloadProgram } = options
   const program: ImageProgram = async (pod, machine, io) => {
     if (io.container.name === UNPACK_CONTAINER) return 0
     if (io.args.includes('payload')) return payload(pod, machine, io)

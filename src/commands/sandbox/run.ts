@@ -20,6 +20,7 @@ import { ANNOTATION_FAULT } from '../../sandbox/node-faults.ts'
 import { standardCluster } from '../../sandbox/standard-cluster.ts'
 import type { SandboxFlag } from './definition.ts'
 import { runDroverPods } from './drover-pods.ts'
+import { payloadProgram } from './payload.ts'
 
 const FAST = {
   heartbeatMs: 1000,
@@ -91,6 +92,7 @@ export async function run(line: CommandLine<SandboxFlag>, signal: AbortSignal): 
     })
     openToUser(sandbox, (text) => printLines([text]))
     const outside = createOutside({ clock: sandbox.clock, log: silentLog, env: process.env })
+    sandbox.programs.set('drover', payloadProgram)
     runDroverPods(sandbox, { outside, logTo })
     printLines([
       `Simulating a cluster of ${plural(servers, 'server')} and ${plural(agents, 'agent')} with version ${version} at ${listener.url}`,

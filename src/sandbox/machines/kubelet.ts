@@ -24,7 +24,7 @@ class SimulatedKubelet implements Kubelet {
   private reported:
     | { readonly ready: boolean; readonly diskPressure: boolean; readonly at: number }
     | undefined
-  private registered = false
+  reportedStatus: Node['status']
 
   constructor(host: PodHost, staticPods: StaticPods | undefined) {
     this.host = host
@@ -147,7 +147,7 @@ class SimulatedKubelet implements Kubelet {
       { subresource: 'status' },
     )
     this.reported = { ready, diskPressure, at: this.fleet.clock.mono() }
-    this.registered = isTrue(written?.status?.conditions, 'Ready')
+    this.reportedStatus = written?.status
   }
 
   private syncPods(afterBoot: boolean): void {
@@ -182,7 +182,7 @@ class SimulatedKubelet implements Kubelet {
   }
 
   get ready(): boolean {
-    return this.registered
+    return isTrue(this.reportedStatus?.conditions, 'Ready')
   }
 
   get processes(): number {

@@ -10,6 +10,7 @@ import type {
   MachineEvent,
   MachineEventKind,
   MachineSpec,
+  ServiceProcess,
   Trouble,
 } from './model.ts'
 import { between } from './container-process.ts'
@@ -56,8 +57,10 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
   const timeline: MachineEvent[] = []
   const pulled = new Map((spec.images ?? []).map((image) => [image, clock.wall()]))
   const trouble: Trouble = { ...noTrouble }
+  const bootListeners: ((machine: Machine) => void)[] = []
   let power: 'on' | 'off' = 'on'
   let service: 'up' | 'down' = 'down'
+  let serviceProcess: ServiceProcess | undefined
   let onDisk = spec.version
   let running = spec.version
   let bootID = uuid(random)
@@ -70,8 +73,11 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
   const note = (what: MachineEventKind, detail = ''): void =>
     void timeline.push({ at: clock.mono(), what, detail })
 
+  const newProcess = (): ServiceProcess => ({ version: onDisk, startedAt: clock.wall() })
+
   function goDown(): void {
     generation++
+    serviceProcess = undefined
     if (service === 'down') return
     service = 'down'
     note('serviceDown', running)
@@ -86,6 +92,8 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
       const fault = fleet.releases.get(onDisk)
       const crashes = trouble.badRelease || (fault === 'diesAfterServing' && hasDied)
       const bad = crashes ? 'crash' : fault
+      if (bad === 'crash') serviceProcess = undefined
+      else if (serviceProcess?.version !== onDisk) serviceProcess = newProcess()
       if (bad === 'crash' || bad === 'hang') {
         note('startFailed', onDisk)
         // systemd keeps restarting a crashing release. It comes up once there is another binary on
@@ -123,6 +131,9 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
     get service() {
       return service
     },
+    get serviceProcess() {
+      return serviceProcess
+    },
     get onDisk() {
       return onDisk
     },
@@ -144,6 +155,13 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
     get unfinishedPods() {
       return staticPods?.unfinished ?? []
     },
+    get staticPods() {
+      return staticPods?.containers ?? new Map()
+    },
+    get reportedStatus() {
+      return kubelet.reportedStatus
+    },
+    etcd: fleet.etcd,
     get etcdClusterMinor() {
       return fleet.etcd.clusterMinor
     },
@@ -161,6 +179,7 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
     restartService() {
       if (power === 'off') return
       goDown()
+      serviceProcess = newProcess()
       const ms = between(random, spec.restartMs) + trouble.kubeletStartMs
       startIn(ms, false)
       if (staticPods === undefined || ms <= STATIC_PODS_KEPT_MS) return
@@ -183,8 +202,10 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
       bootID = uuid(random)
       trouble.rebootRequired = false
       note('powerOn', bootID)
+      for (const listener of bootListeners) listener(machine)
       startIn(between(random, spec.bootMs) + trouble.kubeletStartMs, true)
     },
+    onBoot: (listener) => void bootListeners.push(listener),
     reboot() {
       machine.powerOff()
       machine.powerOn()

@@ -1,7 +1,13 @@
 /** The mirror pod by which a kubelet shows a static pod in the API. */
 import type { ContainerStateTerminated, Pod } from '../../kube/objects/types.ts'
 import type { Stored } from '../kinds.ts'
-import type { LateStaticPod } from './model.ts'
+
+/** The static pods of RKE2 other than etcd and the API server. */
+export type LateStaticPod =
+  | 'kube-controller-manager'
+  | 'kube-scheduler'
+  | 'cloud-controller-manager'
+  | 'kube-proxy'
 
 export type MirrorComponent = 'etcd' | 'kube-apiserver' | LateStaticPod
 

@@ -2,13 +2,16 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Log } from '../../base/log.ts'
 import type { Transport } from '../../base/process.ts'
-import type { Pod, Taint } from '../../kube/objects/types.ts'
+import type { Node, Pod, Taint } from '../../kube/objects/types.ts'
 import type { ComponentClient } from '../client.ts'
 import type { Stored } from '../kinds.ts'
 import type { ProgramIo } from '../programs/program.ts'
 import type { WatchCache } from '../watch-cache.ts'
 import type { Etcd } from './etcd.ts'
 import type { ImageRegistry } from './images.ts'
+import type { KubeletStaticPod, LateStaticPod, MirrorComponent } from './mirror-pod.ts'
+
+export type { LateStaticPod }
 
 /**
  * How a broken release behaves. `crash`: restarts every 5 s, until the binary is replaced. `hang`:
@@ -32,13 +35,6 @@ export type BadRelease =
  * other pods, but no Service. `overlay`: nothing passes between its pods and those of other nodes.
  */
 export type NetworkFault = 'newPods' | 'podTraffic' | 'services' | 'overlay'
-
-/** The static pods of RKE2 other than etcd and the API server. */
-export type LateStaticPod =
-  | 'kube-controller-manager'
-  | 'kube-scheduler'
-  | 'cloud-controller-manager'
-  | 'kube-proxy'
 
 /**
  * What the machines of one cluster share: access to the API, one watch of all pods, images,
@@ -104,6 +100,7 @@ export interface Kubelet {
   readonly machine: Machine
   readonly nodeUID: string | undefined
   readonly ready: boolean
+  readonly reportedStatus: Node['status']
   readonly processes: number
   /** The service has started. `afterBoot`: the containers from before the boot are gone. */
   start(afterBoot: boolean): void
@@ -247,12 +244,20 @@ export interface Trouble {
   rebootRequired: boolean
 }
 
+/** One run of the service's program. It exists some time before the service is up. */
+export interface ServiceProcess {
+  readonly version: string
+  /** Wall time. */
+  readonly startedAt: number
+}
+
 /** A simulated host with its service (rke2 or k3s), containerd and kubelet. */
 export interface Machine {
   readonly name: string
   readonly spec: FullSpec
   readonly power: 'on' | 'off'
   readonly service: 'up' | 'down'
+  readonly serviceProcess: ServiceProcess | undefined
   /** Version of the binary on disk. */
   readonly onDisk: string
   /** Version of the service that runs, or that ran last. */
@@ -268,6 +273,11 @@ export interface Machine {
   readonly controlPlaneUp: boolean
   /** The static pods that still have the image of an earlier release, or crash-loop. */
   readonly unfinishedPods: readonly string[]
+  /** Empty on K3s. */
+  readonly staticPods: ReadonlyMap<MirrorComponent, KubeletStaticPod>
+  /** The Node's status as the kubelet last wrote it. */
+  readonly reportedStatus: Node['status']
+  readonly etcd: Etcd
   /** See `Etcd.clusterMinor`. */
   readonly etcdClusterMinor: number | undefined
   /** Images on the machine, with the wall time of their pull. */
@@ -284,6 +294,8 @@ export interface Machine {
   restartService(): void
   powerOff(): void
   powerOn(): void
+  /** The listener runs at each boot, before the service starts. */
+  onBoot(listener: (machine: Machine) => void): void
   /** Powers the machine off and on. Its containers are gone and its boot ID changes. */
   reboot(): void
   /** Powers the machine off for good. The Node stays until it is deleted. */

@@ -20,12 +20,14 @@ import {
   statusOf,
 } from './mirror-pod.ts'
 import type { MachineRole, PodHost } from './model.ts'
+import { etcdMinorIn } from './release-order.ts'
 
 export interface StaticPods {
   /** The kubelet reports through the API server on its own machine, unless there is none. */
   readonly reachable: boolean
   /** Whether etcd and the API server are running. */
   readonly running: boolean
+  readonly containers: ReadonlyMap<MirrorComponent, KubeletStaticPod>
   /** See `Machine.unfinishedPods`. */
   readonly unfinished: readonly MirrorComponent[]
   /**
@@ -214,6 +216,7 @@ export function createStaticPods({ fleet, machine, client }: PodHost): StaticPod
   }
 
   return {
+    containers: parts,
     get reachable() {
       return isUp('kube-apiserver')
     },
@@ -255,7 +258,7 @@ export function componentImage(component: MirrorComponent, version: string): str
   if (component === 'cloud-controller-manager')
     return `rancher/rke2-cloud-provider:${patch}-build20260101`
   return component === 'etcd'
-    ? `rancher/hardened-etcd:${patch}-k3s1-build20260101`
+    ? `rancher/hardened-etcd:v3.${etcdMinorIn(version)}.0-k3s1-${patch}`
     : `rancher/hardened-kubernetes:${version.replace('+', '-')}-build20260101`
 }
 

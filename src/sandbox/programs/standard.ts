@@ -1,15 +1,13 @@
 import { whenAborted } from '../../base/abort.ts'
 import { kubectlProgram } from './kubectl.ts'
 import type { ImageProgram } from '../machines/model.ts'
-import { imagesProgram } from './payload/images.ts'
-import { payloadProgram } from './payload.ts'
+import { payloadStub } from './payload-stub.ts'
 import { scriptProgram } from './script.ts'
 import { upgradeProgram } from './upgrade.ts'
 
 /** Without the command `payload`, the image runs the controller, which does not touch its machine. */
 export const droverProgram: ImageProgram = async (pod, machine, io) => {
-  if (io.args.includes('images')) return imagesProgram(pod, machine, io)
-  if (io.args.includes('payload')) return payloadProgram(pod, machine, io)
+  if (io.args.includes('payload')) return payloadStub(pod, machine, io)
   await whenAborted(io.killed)
   return 0
 }

@@ -3,6 +3,7 @@
  * version.
  */
 import { describe, expect } from '@jest/globals'
+import { componentImage } from '../../../src/sandbox/machines/static-pods.ts'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import { after } from '../../../src/sandbox/timers.ts'
 import { serverPlan } from '../../support/controller/harness.ts'
@@ -11,7 +12,7 @@ import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 
 const servers = { cluster: { servers: 3, agents: 0 } } as const
 const NODES = ['server-1', 'server-2', 'server-3']
-const ETCD_IMAGE = `rancher/hardened-etcd:${NEW.replace(/\+.*/, '')}-k3s1-build20260101`
+const ETCD_IMAGE = componentImage('etcd', NEW)
 
 /**
  * So short that a Job has no time for a second pod, which would delay the end of the upgrade by

@@ -201,7 +201,7 @@ async function requireSnapshot(s: Story): Promise<void> {
 story('etcdSnapshot Require accepts the snapshot that Drover takes', servers, async (s) => {
   await requireSnapshot(s)
   await s.until('complete', () => s.complete('server-plan'))
-  expect(s.events('UpgradeStarted')[0]?.message).toMatch(/etcd snapshot drover-server-\d/)
+  expect(s.events('UpgradeStarted')[0]?.message).toMatch(/etcd snapshot drover-\w{8}-server-\d/)
 })
 
 story('etcdSnapshot Require stops a server that has fallen back', servers, async (s) => {

@@ -1,4 +1,5 @@
 /** A sandbox cluster on virtual time with controllers in it, for tests of whole rollouts. */
+import { payloadProgram } from '../../../src/commands/sandbox/payload.ts'
 import { parseSettings } from '../../../src/controller/setup/settings.ts'
 import { type RunOptions, runController } from '../../../src/controller/run.ts'
 import type { Settings } from '../../../src/base/settings.ts'
@@ -84,6 +85,7 @@ export async function createWorld(
     ...options.sandbox,
     ...(options.outside === undefined ? {} : { outside: options.outside }),
   })
+  sandbox.programs.set('drover', payloadProgram)
   await standardCluster(sandbox, { servers: 3, agents: 3, version: OLD, ...options.cluster })
   const running: Spawned[] = []
   const admin = sandbox.as('admin')

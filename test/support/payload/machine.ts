@@ -1,44 +1,41 @@
 /**
- * A machine in memory, on virtual time: files that know how much of them is on the disk, processes,
- * a supervisor that restarts its service, and faults at any step. It tests the payload, so it
- * depends only on the payload's interface.
+ * A scripted service for the host in memory, without a cluster: a supervisor that restarts it,
+ * releases that misbehave in many ways, and faults at any step.
  */
-import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
-import type { FileStat, Host, MachineFiles, ReadFiles } from '../../../src/payload/machine/host.ts'
+import type { Clock } from '../../../src/base/clock.ts'
+import {
+  type HostedService,
+  simulatedSnapshot,
+} from '../../../src/commands/sandbox/host/machine-commands.ts'
+import { type Inode, MemoryDisk } from '../../../src/commands/sandbox/host/memory-disk.ts'
+import { checksumOfData, fileError } from '../../../src/commands/sandbox/host/memory-files.ts'
+import { memoryHost } from '../../../src/commands/sandbox/host/memory-host.ts'
+import { healthyDisk, inodeOn } from '../../../src/commands/sandbox/host/memory-machine.ts'
+import {
+  type NewProc,
+  type Proc,
+  ProcessTable,
+} from '../../../src/commands/sandbox/host/process-table.ts'
+import {
+  type BinaryFacts,
+  factsInBinary,
+  simulatedBinary,
+} from '../../../src/commands/sandbox/host/simulated-binary.ts'
+import {
+  commOfPod,
+  LATE_PROBES,
+  podLogFolder,
+  podLogLine,
+  processOfPod,
+  RKE2_DATA,
+  simulatedManifest,
+} from '../../../src/commands/sandbox/host/static-pod-files.ts'
+import type { StaticPod } from '../../../src/payload/find/static-pods.ts'
+import type { Host } from '../../../src/payload/machine/host.ts'
 
-export interface Inode {
-  readonly id: number
-  data: string
-  /** The content that remains after a power loss. */
-  onDisk: string
-  modifiedAt: number
-  attributes: string
-}
-
-type Entry = { readonly link: string } | { readonly inode: Inode }
-
-export interface Proc {
-  readonly pid: number
-  readonly parent: number
-  readonly comm: string
-  readonly exe: string
-  /** The file that it runs. Undefined when it is not one of this machine's files. */
-  readonly inode?: Inode
-  readonly cmdline: string
-  readonly cgroup?: string
-  readonly mountinfo?: string
-  readonly environ?: string
-  readonly pidSpace?: string
-  readonly root?: string
-  /** Real and effective user. Default: root. */
-  readonly users?: readonly [number, number]
-  readonly startTicks: number
-  /**
-   * The text of `/proc/PID/stat` as the kernel wrote it. Default: derived from the fields above.
-   */
-  readonly stat?: string
-}
+export type { Inode, Proc, StaticPod }
+export { checksumOfData as sha256, simulatedSnapshot as snapshotFile }
 
 export interface ServiceSpec {
   readonly binary: string
@@ -53,9 +50,7 @@ export interface ServiceSpec {
 }
 
 /** What a program does, and what it reports about itself. */
-export interface Program {
-  readonly architecture?: 'amd64' | 'arm64'
-  readonly version: string
+export interface Program extends BinaryFacts {
   readonly behaviour?:
     | 'good'
     | 'crash'
@@ -74,41 +69,19 @@ export interface Program {
   readonly breaks?: StaticPod
   /** RKE2: tag of its etcd image. Two releases may have the same one. */
   readonly etcd?: string
-  /** K3s: hash of the program that it unpacks. */
-  readonly carries?: string
-  /** K3s: the day on which it was built. */
-  readonly built?: string
 }
 
 export class Crash extends Error {}
 
-const MACHINE_CODES = { amd64: 62, arm64: 183 }
 /** A `stumbling` program ends this often shortly after its start, then it keeps running. */
 const STUMBLES = 6
-/** Small and odd, so that readers meet every kind of boundary. */
-const CHUNK = 23
 /** Long enough for a new API server to answer, and too short to count as stable. */
 const SHORT_LIFE_MS = 9000
 const KUBELET_MS = 2000
-const ROOTS_OWN = { user: 0, group: 0, mode: 0o755 }
-/** The folders of the operating system that the payload writes to. */
-const SYSTEM_FOLDERS = [
-  '/run',
-  '/etc/systemd/system/multi-user.target.wants',
-  '/etc/init.d',
-  '/etc/runlevels/default',
-]
 export const BOOT = 1_700_000_000
 
-/** A program file: an ELF header, then the rest as JSON, then what its linker added. */
-export function program({ architecture = 'amd64', ...rest }: Program): string {
-  const code = MACHINE_CODES[architecture]
-  const carried = (rest.carries ?? '') === '' ? '' : `embed/${rest.carries}.tar.zst`
-  const images = rest.version.includes('rke2')
-    ? Object.values(imagesOf(rest)).map((image) => `${image}\0`)
-    : []
-  return `\x7fELF\x02\x01\x01${'\0'.repeat(9)}\x02\0${String.fromCharCode(code)}\0${JSON.stringify(rest)}${carried}${images.join('')}`
-}
+export const program = (about: Program): string =>
+  simulatedBinary(about, about.version.includes('rke2') ? Object.values(imagesOf(about)) : [])
 
 /** The images of RKE2's static pods and programs, named as in its releases. */
 export function imagesOf({
@@ -123,28 +96,10 @@ export function imagesOf({
   }
 }
 
-/** The liveness probes of the pods that RKE2 starts last (RKE2, pkg/podtemplate). */
-const LATE_PROBES = {
-  'kube-controller-manager': 'https://127.0.0.1:10257/healthz',
-  'kube-scheduler': 'https://127.0.0.1:10259/livez',
-  'cloud-controller-manager': 'https://127.0.0.1:10258/healthz',
-  'kube-proxy': 'http://127.0.0.1:10256/livez',
-}
-type LatePod = keyof typeof LATE_PROBES
-export type StaticPod = 'etcd' | 'kube-apiserver' | LatePod
-const isLate = (pod: StaticPod): pod is LatePod => pod in LATE_PROBES
-const commOf = (pod: StaticPod): string => pod.slice(0, 15)
+const isLate = (pod: StaticPod): boolean => LATE_PROBES.has(pod)
 
 const rejectsFlag = (pod: StaticPod, { behaviour, breaks = 'kube-apiserver' }: Program): boolean =>
   behaviour === 'bad flag' && pod === breaks
-
-function probeOf(pod: StaticPod): string {
-  if (!isLate(pod)) return ''
-  const { protocol, port, pathname } = new URL(LATE_PROBES[pod])
-  const scheme = protocol.slice(0, -1).toUpperCase()
-  const fields = ['host: localhost', `path: ${pathname}`, `port: ${port}`, `scheme: ${scheme}`]
-  return `    livenessProbe:\n      failureThreshold: 8\n      httpGet:\n${fields.map((field) => `        ${field}\n`).join('')}`
-}
 
 interface BackOff {
   readonly exits: number
@@ -158,9 +113,8 @@ const REJECTED_FLAG = [
   ...Array<string>(500).fill('      --some-flag string   What it does.'),
   '',
 ]
-  .map((line) => `2025-07-16T10:00:00.123456789Z stderr F ${line}\n`)
+  .map(podLogLine)
   .join('')
-const RKE2_DATA = '/var/lib/rancher/rke2'
 const REGISTRY = 'index.docker.io/'
 /**
  * Measured on servers: RKE2 writes the manifests early, the kubelet replaces the pods soon after
@@ -173,56 +127,35 @@ const POD_MS = 3000
 /** RKE2 itself ends pods that do not fit their manifest, even before there is a kubelet. */
 const RECONCILE_MS = 20_000
 
-function readProgram(data: string): Program | undefined {
-  const match = /\{.*?\}/.exec(data)
-  return match === null || !data.startsWith('\x7fELF')
-    ? undefined
-    : (JSON.parse(match[0]) as Program)
+const readProgram: (data: string) => Program | undefined = factsInBinary
+
+/** Makes each of the functions call `check` first. */
+function guard(functions: object, check: () => void): void {
+  for (const [name, call] of Object.entries(functions))
+    Object.assign(functions, { [name]: (...args: unknown[]) => (check(), call(...args)) })
 }
 
-export const sha256 = (data: string): string =>
-  createHash('sha256').update(Buffer.from(data, 'latin1')).digest('hex')
-
-/** The content of an etcd snapshot: the database and its checksum. */
-export const snapshotFile = (database = 'keys'.repeat(128)): string =>
-  database + Buffer.from(sha256(database), 'hex').toString('latin1')
-
-const failure = (code: string): Error => Object.assign(new Error(`${code}: as asked for`), { code })
+const failure = (code: string): Error => fileError(code, 'as asked for')
 
 export type Fault = 'crash' | 'ENOSPC' | 'EROFS' | 'EIO'
 
 export function createMachine() {
   let mono = 0
-  let nextInode = 1
-  let nextPid = 1000
-  let entries = new Map<string, Entry>()
-  let disk = new Map<string, Entry>()
-  const folders = new Set<string>(['/'])
   const imageFiles = new Map<string, string>()
-  const procs = new Map<number, Proc>()
   const timers: { at: number; run: () => void }[] = []
   let service: (ServiceSpec & { pid?: number; starts: number }) | undefined
   let kubelet: number | undefined
   /** The process that has notified systemd. */
   let ready: number | undefined
   const state = {
+    ...healthyDisk(),
     /** The steps so far that changed something. */
     steps: [] as string[],
     faultAt: undefined as number | undefined,
     fault: 'crash' as Fault,
     dead: false,
-    free: 1e12,
-    /** The size of the root file system. With 0, a threshold in percent keeps nothing free. */
-    total: 0,
-    /** Other file systems, by their mount points. */
-    disks: new Map<string, { free: number; total: number }>(),
-    /** Sizes that files report instead of their content's, and that containerd reports of images. */
-    sizes: new Map<string, number>(),
-    readOnly: [] as string[],
     /** The name that another payload has written into the lock that it holds. */
     lockedBy: undefined as string | undefined,
-    /** Owner and mode of files and folders. Default: root's, mode 0755. */
-    access: new Map<string, Pick<FileStat, 'user' | 'group' | 'mode'>>(),
     messages: [] as string[],
     /** Results of the machine's programs, by the beginning of their command line. */
     programs: new Map<
@@ -280,43 +213,20 @@ export function createMachine() {
 
   const podStarts = new Map<string, number>()
   const wall = () => BOOT * 1000 + mono
-  const inodeOf = (data: string): Inode => ({
-    id: nextInode++,
-    data,
-    onDisk: data,
-    modifiedAt: wall(),
-    attributes: 'root 0755',
-  })
-
-  function makeFolders(path: string): void {
-    for (let folder = path; folder !== '/'; folder = posix.dirname(folder)) folders.add(folder)
+  const ticks = (): number => Math.floor(mono / 10) + 100
+  const disk = new MemoryDisk(wall)
+  const processes = new ProcessTable(BOOT, ticks)
+  const procs = processes.byPid
+  const machine = {
+    name: 'node-1',
+    disk,
+    facts: state,
+    processes,
+    lockFolders: new Set<string>(),
+    step,
   }
-
-  for (const folder of SYSTEM_FOLDERS) makeFolders(folder)
-
-  function real(path: string): string {
-    let resolved = '/'
-    const waiting = path.split('/').filter((part) => part !== '')
-    for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {
-      // `join` is slow, and only dots and the root need it.
-      const isPlain = resolved !== '/' && !part.startsWith('.')
-      const next = isPlain ? `${resolved}/${part}` : posix.join(resolved, part)
-      const entry = entries.get(next)
-      if (entry === undefined || !('link' in entry)) resolved = next
-      else {
-        if (entry.link.startsWith('/')) resolved = '/'
-        waiting.unshift(...entry.link.split('/').filter((name) => name !== ''))
-      }
-    }
-    return resolved
-  }
-
-  const inodeAt = (path: string): Inode | undefined => {
-    const proc = /^\/proc\/(\d+)\/exe$/.exec(path)
-    if (proc !== null) return procs.get(Number(proc[1]))?.inode
-    const entry = entries.get(real(path))
-    return entry !== undefined && 'inode' in entry ? entry.inode : undefined
-  }
+  const inodeAt = (path: string) => inodeOn(machine, path)
+  const addProcess = (proc: NewProc) => processes.add(proc)
 
   /** A step that changes something. The configured fault happens here. */
   function step(name: string): void {
@@ -330,278 +240,6 @@ export function createMachine() {
 
   function alive(): void {
     if (state.dead) throw new Crash('dead')
-  }
-
-  function procText(path: string): string | undefined {
-    const match = /^\/proc\/(\d+)\/(\w+)$/.exec(path)
-    if (match === null) return undefined
-    const proc = procs.get(Number(match[1]))
-    if (proc === undefined) return undefined
-    switch (match[2]) {
-      case 'stat':
-        if (proc.stat !== undefined) return proc.stat
-        return `${proc.pid} (${proc.comm}) S ${proc.parent} ${proc.pid} ${proc.pid} 0 -1 4194560 1 0 0 0 10 5 0 0 20 0 12 0 ${proc.startTicks} 1 1 1\n`
-      case 'cmdline':
-        return proc.cmdline
-      case 'cgroup':
-        return proc.cgroup ?? '0::/\n'
-      case 'mountinfo':
-        return proc.mountinfo ?? ''
-      case 'environ':
-        return proc.environ ?? ''
-      case 'status': {
-        const [user, effective] = proc.users ?? [0, 0]
-        return `Name:\t${proc.comm}\nUid:\t${user}\t${effective}\t${effective}\t${effective}\nGid:\t0\t0\t0\t0\n`
-      }
-      default:
-        return undefined
-    }
-  }
-
-  function procLink(path: string): string | undefined {
-    const match = /^\/proc\/(\d+)\/(exe|ns\/pid)$/.exec(path)
-    if (match === null) return undefined
-    const proc = procs.get(Number(match[1]))
-    if (proc === undefined) return undefined
-    if (match[2] === 'ns/pid') return proc.pidSpace ?? 'pid:[4026531836]'
-    return proc.inode === undefined || isAt(proc.exe, proc.inode)
-      ? proc.exe
-      : `${proc.exe} (deleted)`
-  }
-
-  const isAt = (path: string, inode: Inode): boolean => inodeAt(path)?.id === inode.id
-
-  const bytes = (data: string): Uint8Array => new Uint8Array(Buffer.from(data, 'latin1'))
-
-  const read = (dataOf: (path: string) => string | undefined) => ({
-    text: (path: string) => (alive(), dataOf(path)),
-    head: (path: string, count: number) => {
-      alive()
-      const data = dataOf(path)
-      return data === undefined ? undefined : bytes(data.slice(0, count))
-    },
-    sha256: async (path: string) => {
-      alive()
-      const data = dataOf(path)
-      if (data === undefined) throw failure('ENOENT')
-      return sha256(data)
-    },
-    find: async (path: string, pattern: RegExp) => (alive(), pattern.exec(dataOf(path) ?? '')?.[0]),
-  })
-
-  const machineData = (path: string): string | undefined =>
-    procText(path) ?? inodeAt(path)?.data ?? (path === '/proc/stat' ? `btime ${BOOT}\n` : undefined)
-
-  function writable(path: string): void {
-    if (state.readOnly.some((folder) => path.startsWith(`${folder}/`))) throw failure('EROFS')
-  }
-
-  function put(path: string, entry: Entry): void {
-    writable(path)
-    entries.set(path, entry)
-    makeFolders(posix.dirname(path))
-  }
-
-  /** A lock creates its folder. These are kept apart, so that `makeDirectory` can still fail. */
-  const lockFolders = new Set<string>()
-
-  /** Unlike the machine's own programs, the payload has to create the folder first. */
-  function putInExistingFolder(path: string, entry: Entry): void {
-    const folder = real(posix.dirname(path))
-    if (!folders.has(folder) && !lockFolders.has(folder)) throw failure('ENOENT')
-    put(path, entry)
-  }
-
-  function copyData(data: string | undefined, path: string): string {
-    if (data === undefined) throw failure('ENOENT')
-    if (entries.has(path)) throw failure('EEXIST')
-    step(`create ${path}`)
-    const inode = { ...inodeOf(''), onDisk: '', attributes: 'root 0600' }
-    putInExistingFolder(path, { inode })
-    inode.data = data.slice(0, data.length / 2)
-    step(`half of ${path}`)
-    inode.data = data
-    step(`copied ${path}`)
-    return sha256(data)
-  }
-
-  function diskOf(path: string): { device: number; free: number; total: number } {
-    alive()
-    const disks = [...state.disks]
-    const device = disks.findLastIndex(([point]) => `${real(path)}/`.startsWith(`${point}/`))
-    const { free, total } = disks[device]?.[1] ?? state
-    return { device, free, total }
-  }
-
-  const machine: MachineFiles = {
-    ...read(machineData),
-    list(path) {
-      alive()
-      if (path === '/proc') return [...[...procs.keys()].map(String), 'stat', 'version'].toSorted()
-      const at = real(path)
-      if (!folders.has(at)) return undefined
-      const names = [...entries.keys(), ...folders]
-        .filter((name) => name !== '/' && posix.dirname(name) === at)
-        .map((name) => posix.basename(name))
-      return [...new Set(names)].toSorted()
-    },
-    stat(path) {
-      alive()
-      const access = state.access.get(real(path)) ?? ROOTS_OWN
-      const root = /^\/proc\/(\d+)\/root$/.exec(path)
-      if (root !== null) {
-        const proc = procs.get(Number(root[1]))
-        return (
-          proc && {
-            kind: 'directory',
-            size: 0,
-            identity: proc.root ?? '8:2',
-            modifiedAt: 0,
-            ...access,
-          }
-        )
-      }
-      const inode = inodeAt(path)
-      if (inode !== undefined) {
-        return {
-          kind: 'file',
-          size: state.sizes.get(real(path)) ?? inode.data.length,
-          identity: `8:${inode.id}`,
-          modifiedAt: inode.modifiedAt,
-          ...access,
-        }
-      }
-      return folders.has(real(path))
-        ? { kind: 'directory', size: 0, identity: `d:${real(path)}`, modifiedAt: 0, ...access }
-        : undefined
-    },
-    link(path) {
-      alive()
-      const proc = procLink(path)
-      if (proc !== undefined) return proc
-      const entry = entries.get(posix.join(real(posix.dirname(path)), posix.basename(path)))
-      return entry !== undefined && 'link' in entry ? entry.link : undefined
-    },
-    real: (path) => (alive(), real(path)),
-    tail: (path, count) => machineData(path)?.slice(-count),
-    async *chunks(path) {
-      const data = machineData(path)
-      if (data === undefined) throw failure('ENOENT')
-      for (let at = 0; at < data.length; at += CHUNK) yield bytes(data.slice(at, at + CHUNK))
-    },
-    freeBytes: (path) => diskOf(path).free,
-    fileSystem: (path) => ({ device: diskOf(path).device, totalBytes: diskOf(path).total }),
-    unwritable: (folder) => (
-      alive(),
-      state.readOnly.some((root) => `${folder}/`.startsWith(`${root}/`)) ? 'EROFS' : undefined
-    ),
-    copyIn: async (imagePath, path) => copyData(imageFiles.get(imagePath), path),
-    copy: async (from, to) => void copyData(inodeAt(from)?.data, to),
-    symlink(target, path) {
-      step(`symlink ${path}`)
-      if (entries.has(path)) throw failure('EEXIST')
-      putInExistingFolder(path, { link: target })
-    },
-    write(path, text) {
-      step(`write ${path}`)
-      const existing = inodeAt(path)
-      const inode = existing ?? { ...inodeOf(''), onDisk: '', attributes: 'root 0600' }
-      putInExistingFolder(path, { inode })
-      inode.data = ''
-      step(`emptied ${path}`)
-      Object.assign(inode, { data: text, onDisk: text })
-      step(`written ${path}`)
-    },
-    async keepAttributes(from, to) {
-      step(`attributes ${to}`)
-      const [source, target] = [inodeAt(from), inodeAt(to)]
-      if (source === undefined || target === undefined) throw failure('ENOENT')
-      target.attributes = source.attributes
-    },
-    setKernelValue(path, value) {
-      const inode = inodeAt(path)
-      if (inode === undefined) throw new Error(`ENOENT: ${path}`)
-      inode.data = value
-    },
-    setMode(path, mode) {
-      step(`mode ${path}`)
-      const inode = inodeAt(path)
-      if (inode !== undefined) inode.attributes = `root ${mode.toString(8).padStart(4, '0')}`
-    },
-    sync(path) {
-      step(`sync ${path}`)
-      const inode = inodeAt(path)
-      if (inode !== undefined) inode.onDisk = inode.data
-      else syncFolder(path)
-    },
-    rename(from, to) {
-      step(`rename ${to}`)
-      const entry = entries.get(from)
-      if (entry === undefined) throw failure('ENOENT')
-      const there = entries.get(to)
-      // POSIX: renaming one name of a file to another name of it does nothing.
-      if (
-        there !== undefined &&
-        'inode' in there &&
-        'inode' in entry &&
-        there.inode.id === entry.inode.id
-      )
-        return
-      putInExistingFolder(to, entry)
-      entries.delete(from)
-    },
-    hardLink(from, to) {
-      step(`link ${to}`)
-      const inode = inodeAt(from)
-      if (inode === undefined) throw failure('ENOENT')
-      if (entries.has(to)) throw failure('EEXIST')
-      putInExistingFolder(to, { inode })
-    },
-    remove(path) {
-      alive()
-      if (!entries.has(path)) return
-      step(`remove ${path}`)
-      entries.delete(path)
-    },
-    makeDirectory(path) {
-      alive()
-      if (folders.has(real(path))) return
-      step(`folder ${path}`)
-      makeFolders(real(path))
-    },
-    removeIfEmpty(folder) {
-      if (machine.list(folder)?.length === 0) folders.delete(folder)
-    },
-  }
-
-  function syncFolder(path: string): void {
-    for (const name of [...disk.keys(), ...entries.keys()]) {
-      if (posix.dirname(name) !== path) continue
-      const entry = entries.get(name)
-      if (entry === undefined) disk.delete(name)
-      else disk.set(name, entry)
-    }
-  }
-
-  const image: ReadFiles = {
-    ...read((path) => imageFiles.get(path)),
-    list: (path) =>
-      [...imageFiles.keys()]
-        .filter((name) => posix.dirname(name) === path)
-        .map((name) => posix.basename(name))
-        .toSorted(),
-    stat: (path) => {
-      const data = imageFiles.get(path)
-      return data === undefined
-        ? undefined
-        : {
-            kind: 'file',
-            size: state.sizes.get(path) ?? data.length,
-            identity: `image:${path}`,
-            modifiedAt: 0,
-            ...ROOTS_OWN,
-          }
-    },
   }
 
   function later(ms: number, run: () => void): void {
@@ -618,16 +256,6 @@ export function createMachine() {
       next.run()
     }
     mono = end
-  }
-
-  const ticks = (): number => Math.floor(mono / 10) + 100
-
-  function addProcess(
-    proc: Omit<Proc, 'pid' | 'startTicks'> & { pid?: number; startTicks?: number },
-  ): number {
-    const pid = proc.pid ?? nextPid++
-    procs.set(pid, { startTicks: ticks(), ...proc, pid })
-    return pid
   }
 
   function startService(): void {
@@ -652,13 +280,13 @@ export function createMachine() {
     const runs =
       unpacked === undefined
         ? inode
-        : (inodeAt(unpacked) ?? inodeOf(program({ ...about, carries: '' })))
-    if (unpacked !== undefined) put(unpacked, { inode: runs })
+        : (inodeAt(unpacked) ?? disk.newInode(program({ ...about, carries: '' })))
+    if (unpacked !== undefined) disk.put(unpacked, { inode: runs })
     const pid = addProcess({
       ...spec.place,
       parent: spec.parent ?? 1,
       comm: posix.basename(spec.binary),
-      exe: unpacked ?? real(spec.binary),
+      exe: unpacked ?? disk.real(spec.binary),
       inode: runs,
       cmdline: spec.cmdline,
       ...(spec.unit === undefined ? {} : { cgroup: `0::/system.slice/${spec.unit}\n` }),
@@ -671,7 +299,7 @@ export function createMachine() {
         ...spec.place,
         parent: pid,
         comm: 'exe',
-        exe: unpacked ?? real(spec.binary),
+        exe: unpacked ?? disk.real(spec.binary),
         inode: runs,
         cmdline: spec.child,
       })
@@ -691,7 +319,7 @@ export function createMachine() {
       later(500, () => endService(pid))
     if (about.behaviour === 'hang' || about.behaviour === 'orphan') return
     for (const pod of [...state.disabled, 'kube-proxy' as const]) {
-      entries.delete(manifestOf(pod))
+      disk.entries.delete(manifestOf(pod))
       procs.delete(podOf(pod).proc?.pid ?? 0)
     }
     later(MANIFESTS_MS, () =>
@@ -750,13 +378,12 @@ export function createMachine() {
 
   function writeManifests(pid: number, about: Program, pods: readonly StaticPod[]): void {
     if (!procs.has(pid)) return
-    if (pods.includes('etcd')) makeFolders(`${RKE2_DATA}/server/db/etcd/member/wal`)
+    if (pods.includes('etcd')) disk.makeFolders(`${RKE2_DATA}/server/db/etcd/member/wal`)
     for (const pod of pods.filter((name) => !state.disabled.includes(name))) {
-      const flag = rejectsFlag(pod, about) ? '    - --old-flag\n' : ''
-      const spec = `spec:\n  containers:\n  - command:\n    - ${pod}\n${flag}    image: ${state.registry}${state.pinned[pod] ?? imageOf(pod, about)}\n${probeOf(pod)}    name: ${pod}\n`
-      const uid = createHash('md5').update(spec).digest('hex')
-      const text = `apiVersion: v1\nkind: Pod\nmetadata:\n  name: ${pod}\n  namespace: kube-system\n  uid: ${uid}\n${spec}`
-      if (inodeAt(manifestOf(pod))?.data !== text) put(manifestOf(pod), { inode: inodeOf(text) })
+      const image = state.registry + (state.pinned[pod] ?? imageOf(pod, about))
+      const { text } = simulatedManifest(pod, image, rejectsFlag(pod, about) ? ['--old-flag'] : [])
+      if (inodeAt(manifestOf(pod))?.data !== text)
+        disk.put(manifestOf(pod), { inode: disk.newInode(text) })
     }
   }
 
@@ -764,7 +391,7 @@ export function createMachine() {
   function podOf(pod: StaticPod) {
     const text = inodeAt(manifestOf(pod))?.data ?? ''
     const uid = /uid: (\w+)/.exec(text)?.[1] ?? ''
-    const proc = [...procs.values()].find(({ comm }) => comm === commOf(pod))
+    const proc = [...procs.values()].find(({ comm }) => comm === commOfPod(pod))
     return {
       uid,
       image: /image: (\S+)/.exec(text)?.[1] ?? '',
@@ -793,20 +420,8 @@ export function createMachine() {
         state.broken.includes(pod) ||
         inodeAt(manifestOf(pod))?.data.includes('--old-flag')
       ) {
-        crash(`/var/log/pods/kube-system_${pod}-node-1_${uid}/${pod}`, backOffs)
-      } else {
-        // The kubelet mounts this file into each container.
-        const mountinfo = `812 790 8:2 /var/lib/kubelet/pods/${uid}/containers/${pod}/1a2b3c4d /dev/termination-log rw - ext4 /dev/sda2 rw\n`
-        addProcess({
-          parent: 1,
-          comm: commOf(pod),
-          exe: `/usr/local/bin/${pod}`,
-          cmdline: `${pod}\0`,
-          mountinfo,
-          pidSpace: pod,
-          root: pod,
-        })
-      }
+        crash(podLogFolder(pod, machine.name, uid), backOffs)
+      } else addProcess(processOfPod(pod, uid))
     }
     later(1000, () => syncPods(own, backOffs))
   }
@@ -819,8 +434,8 @@ export function createMachine() {
     backOffs.set(folder, { exits: exits + 1, until: mono + delay })
     const start = podStarts.get(folder) ?? 0
     podStarts.set(folder, start + 1)
-    put(`${folder}/${start}.log`, { inode: inodeOf(state.podExit(start)) })
-    entries.delete(`${folder}/${start - 1}.log`)
+    disk.put(`${folder}/${start}.log`, { inode: disk.newInode(state.podExit(start)) })
+    disk.entries.delete(`${folder}/${start - 1}.log`)
   }
 
   /** Returns the image of a static pod that answers. */
@@ -833,43 +448,10 @@ export function createMachine() {
     return fits ? image : 'of the old manifest'
   }
 
-  /** `crictl`, with the words of its real messages. */
-  function crictl(
-    command: readonly string[],
-    timeoutMs: number,
-  ): { code: number; stdout: string; stderr: string } {
-    const image = command.at(-1) ?? ''
-    const failed = (stderr: string) => ({ code: 1, stdout: '', stderr })
-    if (command.includes('inspecti'))
-      return state.images.has(image)
-        ? { code: 0, stdout: `{"status":{"size":"${state.sizes.get(image) ?? 0}"}}`, stderr: '' }
-        : failed('no such image')
-    if (state.missing.includes(image)) {
-      const name = image.replace('index.', '')
-      return failed(
-        `FATA[0000] pulling image: rpc error: code = NotFound desc = failed to pull and unpack image "${name}": failed to resolve reference "${name}": ${name}: not found\n`,
-      )
-    }
-    advance(Math.min(state.pullMs, timeoutMs))
-    if (state.pullMs > timeoutMs) return { code: 124, stdout: '', stderr: '' }
-    state.images.add(image)
-    return { code: 0, stdout: `Image is up to date for ${image}\n`, stderr: '' }
-  }
-
-  /** `etcd-snapshot save` and `delete` on a healthy server. */
-  function etcdSnapshot([, , action, ...args]: readonly string[]) {
-    const folder = args.map((arg) => /^--(?:etcd-snapshot-)?dir=(.*)/.exec(arg)?.[1]).find(Boolean)
-    if (action === 'delete') for (const name of args) entries.delete(`${folder}/${name}`)
-    if (action !== 'save' || folder === undefined) return { code: 0, stdout: '', stderr: '' }
-    const name = `${args[1]}-node-1-${Math.floor(wall() / 1000)}`
-    put(`${real(folder)}/${name}`, { inode: inodeOf(snapshotFile()) })
-    return { code: 0, stdout: '', stderr: `level=info msg="Snapshot ${name} saved."` }
-  }
-
   function log(text: string): void {
     const path = `/var/log/${service?.unit?.replace('.service', '') ?? 'rke2-agent'}.log`
     const inode = inodeAt(path)
-    if (inode === undefined) put(path, { inode: inodeOf(`${text}\n`) })
+    if (inode === undefined) disk.put(path, { inode: disk.newInode(`${text}\n`) })
     else inode.data += `${text}\n`
   }
 
@@ -881,25 +463,72 @@ export function createMachine() {
     later(state.restartMs, startService)
   }
 
-  const host: Host = {
-    clock: {
-      wall: () => (alive(), wall()),
-      mono: () => (alive(), mono),
-      sleep: async (ms, signal) => {
-        alive()
-        signal?.throwIfAborted()
-        advance(ms)
-        state.onTime?.()
-        await Promise.resolve()
-        signal?.throwIfAborted()
-        alive()
-      },
+  function unitState() {
+    // RKE2 exits with an error when it is stopped.
+    if (state.stopped) return 'failed'
+    if (service?.pid === undefined) return 'activating'
+    return state.unitType === 'notify' && ready !== service.pid ? 'activating' : 'active'
+  }
+
+  const hosted: HostedService = {
+    unit: () => ({ name: service?.unit, type: state.unitType, state: unitState() }),
+    restart() {
+      step('systemctl restart')
+      const pid = service?.pid
+      const slow = readProgram(procs.get(pid ?? 0)?.inode?.data ?? '')?.behaviour === 'deaf'
+      state.stopped = false
+      later(slow ? 20_000 : 0, () => {
+        if (pid !== undefined && pid === service?.pid) {
+          procs.delete(pid)
+          for (const proc of procs.values()) if (proc.parent === pid) procs.delete(proc.pid)
+          delete service.pid
+        }
+        later(200, startService)
+      })
     },
-    machine,
-    image,
-    async lock(path, owner) {
+    kubeletHealth() {
+      const behaviour = readProgram(procs.get(service?.pid ?? 0)?.inode?.data ?? '')?.behaviour
+      if (behaviour === 'orphan') return 200 // The old release's kubelet is still running.
+      if (kubelet === undefined || !procs.has(kubelet)) return undefined
+      return behaviour === 'mute' ? 500 : 200
+    },
+    answers: (pod) => answering(pod) !== undefined,
+    hasImage: (image) => state.images.has(image),
+    pull(image, timeoutMs) {
+      if (state.missing.includes(image)) return 'NotFound'
+      advance(Math.min(state.pullMs, timeoutMs))
+      if (state.pullMs > timeoutMs) return 'TimedOut'
+      state.images.add(image)
+      return 'Pulled'
+    },
+    intercept(command) {
       alive()
-      lockFolders.add(real(posix.dirname(path)))
+      const text = command.join(' ')
+      state.ran.push(text)
+      const known = [...state.programs].find(([start]) => text.startsWith(start))?.[1]
+      if (known === undefined) return undefined
+      known.effect?.(command)
+      return { code: known.code, stdout: known.stdout, stderr: known.stderr ?? '' }
+    },
+  }
+
+  const clock: Clock = {
+    wall: () => (alive(), wall()),
+    mono: () => (alive(), mono),
+    sleep: async (ms, signal) => {
+      alive()
+      signal?.throwIfAborted()
+      advance(ms)
+      state.onTime?.()
+      await Promise.resolve()
+      signal?.throwIfAborted()
+      alive()
+    },
+  }
+
+  const host = memoryHost({ clock, machine, service: hosted }, imageFiles, {
+    async lock(_path, owner) {
+      alive()
       if (state.lockedBy !== undefined) return { owner: state.lockedBy }
       state.lockedBy = owner
       return {
@@ -919,97 +548,11 @@ export function createMachine() {
       else procs.delete(pid)
       return true
     },
-    async runOnMachine(command, timeoutMs) {
-      alive()
-      const text = command.join(' ')
-      state.ran.push(text)
-      const known = [...state.programs].find(([start]) => text.startsWith(start))?.[1]
-      if (known !== undefined) {
-        known.effect?.(command)
-        return { code: known.code, stdout: known.stdout, stderr: known.stderr ?? '' }
-      }
-      if (command[1] === 'etcd-snapshot') return etcdSnapshot(command)
-      if (/^(\S+)\/bin\/crictl --config \1\/agent\/etc\/crictl\.yaml /.test(text))
-        return crictl(command, timeoutMs)
-      if (text.startsWith(`${RKE2_DATA}/bin/kubectl get --raw=/readyz `)) {
-        return answering('kube-apiserver') === undefined
-          ? {
-              code: 1,
-              stdout: '',
-              stderr: 'The connection to the server localhost:6443 was refused',
-            }
-          : { code: 0, stdout: 'ok', stderr: '' }
-      }
-      if (
-        text.startsWith('systemctl restart') &&
-        service?.unit !== undefined &&
-        text.endsWith(service.unit)
-      ) {
-        step('systemctl restart')
-        const { pid } = service
-        const slow = readProgram(procs.get(pid ?? 0)?.inode?.data ?? '')?.behaviour === 'deaf'
-        state.stopped = false
-        later(slow ? 20_000 : 0, () => {
-          if (pid !== undefined && pid === service?.pid) {
-            procs.delete(pid)
-            for (const proc of procs.values()) if (proc.parent === pid) procs.delete(proc.pid)
-            delete service.pid
-          }
-          later(200, startService)
-        })
-        return { code: 0, stdout: '', stderr: '' }
-      }
-      if (text === `systemctl show --property=LoadState --value ${service?.unit}`)
-        return { code: 0, stdout: 'loaded\n', stderr: '' }
-      if (text.startsWith('systemctl show --property=ActiveState,')) {
-        // RKE2 exits with an error when it is stopped.
-        const active = state.stopped
-          ? 'failed'
-          : service?.pid === undefined || (state.unitType === 'notify' && ready !== service.pid)
-            ? 'activating'
-            : 'active'
-        const stdout = `Type=${state.unitType}\nRestart=always\nRestartUSec=5s\nActiveState=${active}\nJob=\nStartLimitIntervalUSec=10s\nStartLimitBurst=5\n`
-        return { code: 0, stdout, stderr: '' }
-      }
-      if (text.startsWith('systemctl reset-failed')) return { code: 0, stdout: '', stderr: '' }
-      return { code: undefined, stdout: '', stderr: 'not found' }
-    },
     async startOutside(args) {
       alive()
       state.standbys.push(args)
-      put('/var/lib/drover/standby.ready', { inode: inodeOf('') })
+      disk.put('/var/lib/drover/standby.ready', { inode: disk.newInode('') })
       return 'unit drover-standby-1.service'
-    },
-    async runBinary(where, path, name, args) {
-      alive()
-      const data = where === 'image' ? imageFiles.get(path) : machineData(path)
-      const about = data === undefined ? undefined : readProgram(data)
-      if (about === undefined) return { code: undefined, stdout: '', stderr: 'cannot be run' }
-      if (name === 'kubectl' && args[0] === 'version') {
-        const stdout = `clientVersion:\n  buildDate: "${about.built ?? '2025-07-16'}T10:00:00Z"\n`
-        return { code: 0, stdout, stderr: '' }
-      }
-      return {
-        code: 0,
-        stdout: `${name} version ${about.version} (0123abc)\ngo version go1.24.6\n`,
-        stderr: '',
-      }
-    },
-    httpStatus: async (url) => {
-      if (/:1025[6-9]\//.test(url)) {
-        const pod = state.pods.filter(isLate).find((name) => LATE_PROBES[name] === url)
-        return pod !== undefined && answering(pod) !== undefined ? 200 : undefined
-      }
-      if (url.includes(':2381/')) {
-        return url === 'http://127.0.0.1:2381/health?serializable=true' &&
-          answering('etcd') !== undefined
-          ? 200
-          : undefined
-      }
-      const behaviour = readProgram(procs.get(service?.pid ?? 0)?.inode?.data ?? '')?.behaviour
-      if (behaviour === 'orphan') return 200 // The old release's kubelet is still running.
-      if (kubelet === undefined || !procs.has(kubelet)) return undefined
-      return behaviour === 'mute' ? 500 : 200
     },
     async getHttps(request) {
       alive()
@@ -1021,9 +564,10 @@ export function createMachine() {
       if (state.grpc === undefined) throw failure('ECONNREFUSED')
       return await state.grpc(call)
     },
-    accepts: async () => false,
     leaveMessage: (text) => void state.messages.push(text),
-  }
+  })
+  guard(host.machine, alive)
+  guard(host.image, alive)
 
   return {
     host,
@@ -1032,23 +576,14 @@ export function createMachine() {
     procs,
     addProcess,
     /** Creates a file that has existed for a while. */
-    file(path: string, data: string, attributes = 'root 0755'): Inode {
-      const inode = { ...inodeOf(data), attributes }
-      entries.set(path, { inode })
-      disk.set(path, { inode })
-      makeFolders(posix.dirname(path))
-      return inode
-    },
-    symlink: (path: string, link: string) => {
-      entries.set(path, { link })
-      disk.set(path, { link })
-      makeFolders(posix.dirname(path))
-    },
-    folder: makeFolders,
+    file: (path: string, data: string, attributes?: string): Inode =>
+      disk.putFile(path, data, attributes),
+    symlink: (path: string, link: string) => disk.putSynced(path, { link }),
+    folder: (path: string) => disk.makeFolders(path),
     carried: (path: string, data: string) => void imageFiles.set(path, data),
     inodeAt,
     answering,
-    names: (folder: string) => machine.list(folder) ?? [],
+    names: (folder: string) => disk.list(folder) ?? [],
     get service() {
       return service
     },
@@ -1078,15 +613,8 @@ export function createMachine() {
     revive(): void {
       Object.assign(state, { dead: false, faultAt: undefined, steps: [], lockedBy: undefined })
     },
-    /**
-     * The machine loses power. It is unknown which renames have reached the disk: all, or only
-     * those that were synced.
-     */
     powerLoss(renames: 'kept' | 'synced'): void {
-      if (renames === 'synced') entries = new Map(disk)
-      else disk = new Map(entries)
-      for (const entry of entries.values())
-        if ('inode' in entry) entry.inode.data = entry.inode.onDisk
+      disk.losePower(renames)
       for (const pid of procs.keys()) if (pid !== 1) procs.delete(pid)
       if (service !== undefined) delete service.pid
       timers.length = 0
