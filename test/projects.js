@@ -67,6 +67,7 @@ export const PATHS = {
     'scenarios/',
     'compatibility/behavior.',
     'compatibility/lifecycle.',
+    'compatibility/operations.',
     'compatibility/rollback.',
     // The tests of the sandbox, the checkers and the benchmarks.
     'unit/sandbox/',
@@ -82,7 +83,6 @@ export const PATHS = {
     'unit/controller/stop.',
     'unit/controller/uninstall-hints.',
     'unit/payload/backup/',
-    'unit/payload/contract/',
     'unit/payload/layouts/',
     'unit/payload/restart/',
     'unit/payload/rollback/',

@@ -131,6 +131,7 @@ export const ROLLOUT = [
   'images',
   'health',
   'workloads',
+  'verdict',
   'plans',
   'history',
   'guards',

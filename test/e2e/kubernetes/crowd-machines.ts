@@ -13,6 +13,7 @@ import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
 import { scriptProgram } from '../../../src/sandbox/programs/script.ts'
 import { versionOfTag } from '../../../src/sandbox/programs/upgrade.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
+import { payloadStub } from '../../../src/sandbox/programs/payload-stub.ts'
 import { startMachines } from './machines.ts'
 
 /** First argument of the machines' process. */
@@ -105,6 +106,7 @@ export async function runMachines(text: string): Promise<void> {
     burst: 10_000,
   })
   const machines = await startMachines({ as: () => transport, heartbeatMs: spec.heartbeatMs })
+  machines.fleet.programs.set('drover', payloadStub)
   machines.fleet.programs.set('rancher/rke2-upgrade', upgrade(spec.upgradeMs))
   for (let i = 1; i <= spec.count; i++)
     machines.add({ name: `agent-${i}`, role: 'agent', version: spec.version })

@@ -13,6 +13,7 @@ import { createFleet } from '../../../src/sandbox/machines/fleet.ts'
 import type { MachineFleet } from '../../../src/sandbox/machines/model.ts'
 import { createMachine } from '../../../src/sandbox/machines/machine.ts'
 import type { Machine, MachineSpec } from '../../../src/sandbox/machines/model.ts'
+import { payloadProgram } from '../../../src/commands/sandbox/payload.ts'
 import { standardPrograms } from '../../../src/sandbox/programs/standard.ts'
 
 export interface MachinesOptions {
@@ -50,7 +51,7 @@ export async function startMachines(options: MachinesOptions): Promise<Machines>
     random: Math.random,
     signal: life.signal,
     log: silentLog,
-    programs: standardPrograms(),
+    programs: standardPrograms().set('drover', payloadProgram),
     as: (user) => options.as(user),
     appendLog(uid, container, line) {
       const key = `${uid}/${container}`

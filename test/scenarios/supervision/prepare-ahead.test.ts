@@ -113,7 +113,9 @@ story('an edit of the Plan outdates the result', {}, async (s) => {
   slowDown(s, 'upgrade', MINUTE)
   await s.apply(agents())
   const next = await untilAhead(s)
-  await s.patchPlan('agents', { upgrade: { envs: [{ name: 'DROVER_PAYLOAD_UNIT', value: 'x' }] } })
+  await s.patchPlan('agents', {
+    upgrade: { envs: [{ name: 'DROVER_PAYLOAD_STABLE', value: '5s' }] },
+  })
   await s.until('complete', () => s.complete('agents'))
   expect(payloadsOn(s, next)).not.toEqual([AHEAD, UPGRADE])
 })
