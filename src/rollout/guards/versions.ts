@@ -4,6 +4,7 @@
  */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { etcdProblem, etcdRemedy, skippedEtcd } from '../../api/releases/etcd-version.ts'
+import { reversibilityOf, whyOnlyRestore } from '../../api/releases/reversibility.ts'
 import {
   compareToTarget,
   minorsBetween,
@@ -38,12 +39,7 @@ export const requireVersionAllowed: NodeGuard = (rollout, node, reconcile) => {
       'NodeNotReady',
       `node ${node.name} runs ${node.kubeletVersion} and needs no upgrade; waiting for it to become Ready`,
     )
-  if (order > 0)
-    return blocker(
-      'Downgrade',
-      `refusing to downgrade node ${node.name} from ${node.kubeletVersion} to ${toReleaseForm(rollout.version)}; ` +
-        `to undo an upgrade, run "drover rollback", or ${overrideFor(rollout, node)}`,
-    )
+  if (order > 0) return downgradeBlocker(rollout, node, reconcile)
   const serverBlocker = isServer(node)
     ? (requireNoSkippedMinor(rollout, node) ?? requireSupportedSkew(rollout, node, reconcile))
     : undefined
@@ -69,6 +65,24 @@ export const requireVersionAllowed: NodeGuard = (rollout, node, reconcile) => {
           blockedBy,
         },
       )
+}
+
+/** The usual cause is a stale Plan. No override is offered that could lose data. */
+function downgradeBlocker(rollout: Rollout, node: NodeView, { etcdMembers }: Reconcile): Blocker {
+  const target = toReleaseForm(rollout.version)
+  const refusal = `refusing to downgrade node ${node.name} from ${node.kubeletVersion} to ${target}; correct the Plan's version`
+  const undo = `${refusal}, or run "drover rollback" to undo an upgrade`
+  const override = `${undo}; to downgrade anyway, ${overrideFor(rollout, node)}`
+  if (!isServer(node)) return blocker('Downgrade', override)
+
+  const [from, to] = [parseVersion(target), parseVersion(node.kubeletVersion)]
+  if (from === undefined || to === undefined) return blocker('Downgrade', undo)
+  const facts = { hasEmbeddedEtcd: etcdMembers.length > 0 }
+  const why = whyOnlyRestore({ from, to }, facts)
+  if (why !== undefined)
+    return blocker('Downgrade', `${refusal}; going back needs a restore, because ${why}`)
+  const isReversible = reversibilityOf({ from, to }, facts).kind === 'Reversible'
+  return blocker('Downgrade', isReversible ? override : undo)
 }
 
 function requireNoSkippedMinor(rollout: Rollout, server: NodeView): Blocker | undefined {

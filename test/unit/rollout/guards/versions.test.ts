@@ -38,7 +38,7 @@ test.each<[string, NodeView, readonly string[]]>([
     'a newer one',
     at('v1.34.0+rke2r1'),
     [
-      'Downgrade: refusing to downgrade node a from v1.34.0+rke2r1 to v1.33.4+rke2r1; to undo an upgrade, run "drover rollback", or add "v1.34.0+rke2r1>v1.33.4+rke2r1" to versionPath.allow in your RolloutPolicy',
+      'Downgrade: refusing to downgrade node a from v1.34.0+rke2r1 to v1.33.4+rke2r1; correct the Plan\'s version, or run "drover rollback" to undo an upgrade; to downgrade anyway, add "v1.34.0+rke2r1>v1.33.4+rke2r1" to versionPath.allow in your RolloutPolicy',
     ],
   ],
   [
@@ -138,4 +138,16 @@ describe('the step to etcd 3.6', () => {
     const ready = aServer('a', { kubeletVersion: 'v1.33.99+rke2r1' })
     expect(held([ready, aServer('b', { kubeletVersion: '' }), server(NEW)], next)).toEqual(tooOld)
   })
+})
+
+test.each([
+  ['v1.33.5+rke2r1', 'v1.33.4+rke2r1', ['drover rollback', 'versionPath.allow']],
+  ['v1.28.9+rke2r1', 'v1.26.7+rke2r1', ['needs a restore']],
+  ['v1.33.11+rke2r1', 'v1.33.10+rke2r1', ['needs a restore']],
+  ['v1.34.6+rke2r1', 'v1.34.5+rke2r1', ['drover rollback']],
+])('the refusal to take a server from %s to %s names %j', (runs, version, remedies) => {
+  const [message] = held([server(runs)], aPlan('p', { version })) ?? []
+
+  expect(message).toContain("correct the Plan's version")
+  expect(message?.match(/drover rollback|versionPath.allow|needs a restore/g)).toEqual(remedies)
 })
