@@ -31,6 +31,11 @@ export function recordNodesBefore(reconcile: Reconcile): HealthRecord['nodesBefo
   }
 }
 
+export const wasReadyBefore = (node: NodeView, { nodesBefore }: HealthRecord): boolean =>
+  nodesBefore !== undefined &&
+  node.createdAt <= nodesBefore.at &&
+  !nodesBefore.unready.includes(shortDigest(node.name))
+
 export function lostAgentFaults(
   record: HealthRecord,
   reconcile: Reconcile,
@@ -72,8 +77,7 @@ function agentsLostTogether(
     (node) => !isServer(node) && !node.deleting && node.createdAt <= nodesBefore.at,
   )
   const down = agents.filter((node) => node.ready !== 'True' && !isBeingUpgraded(node))
-  const unreadyBefore = new Set(nodesBefore.unready)
-  const newlyDown = down.filter(({ name }) => !unreadyBefore.has(shortDigest(name)))
+  const newlyDown = down.filter((node) => wasReadyBefore(node, { nodesBefore }))
   const expected = agents.length - (down.length - newlyDown.length)
   // A cordon shows maintenance, or an upgrade of the node itself that has failed.
   const lost = newlyDown.filter(({ unschedulable }) => !unschedulable)

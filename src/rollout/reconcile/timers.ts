@@ -13,6 +13,7 @@ const CONTINUOUS = [
   [
     'blocker',
     'noProgress',
+    'onlyLostNodes',
     'stalled',
     'notStalled',
     'noNodeToTake',

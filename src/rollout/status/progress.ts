@@ -20,6 +20,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { findRelease, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { Admission, Slots } from '../stages/stage.ts'
 import { endsWithAbort } from '../verdict/verdict.ts'
+import { reportLostNodes } from './lost-nodes.ts'
 import { upcomingOf } from './upcoming.ts'
 
 export function progressOf(
@@ -42,10 +43,14 @@ export function progressOf(
     held: admission.line.length,
   }
   const continues = continuesDespiteFailures(rollout, report, counts.inFlight)
+  const canStall = counts.done < counts.selected && isProgressExpected(rollout, report, reconcile)
+  const lost = canStall ? reportLostNodes(rollout, reconcile) : undefined
   const leading = findLeading(report, continues)
-  // Always called, so that its timer keeps running while another cause is reported.
-  const noProgress = noProgressBlocker(rollout, counts, report, leading, reconcile)
-  const stalled = stalledBy(report, continues, reconcile) ?? noProgress
+  // Its timer keeps running while another cause is reported.
+  const noProgress = canStall
+    ? noProgressBlocker(rollout, counts, report, leading, reconcile)
+    : undefined
+  const stalled = stalledBy(report, continues, reconcile) ?? lost ?? noProgress
   const failure = continues ? undefined : failures[0]
   const abort = report.blockers.find(({ reason }) => reason === 'Aborted')
   const isIdle = applying.length === 0
@@ -159,27 +164,25 @@ function mostCommon<T extends { readonly blocker: Blocker }>(blocked: readonly T
  */
 const STARTED: ReadonlySet<Phase> = new Set(['Upgrading', 'Verifying', 'Soaking', 'Failed'])
 
+function isProgressExpected(rollout: Rollout, report: PlanReport, reconcile: Reconcile): boolean {
+  if (reconcile.cluster.settings.stalledAfterMs === 0) return false
+  const ofNodes = [...report.nodes.values()].flatMap(({ blockers }) => blockers)
+  return ![...report.blockers, ...ofNodes].some((found) => isIntended(found, rollout, reconcile))
+}
+
 /**
  * What the Plan waits for, if no upgrade has started or finished for DROVER_STALLED_AFTER. The
  * timer restarts after each intended wait, and with each new leader.
  */
 function noProgressBlocker(
   rollout: Rollout,
-  { done, selected }: NodeCounts,
+  { done }: NodeCounts,
   report: PlanReport,
   leading: Leading | undefined,
   reconcile: Reconcile,
 ) {
   const { stalledAfterMs } = reconcile.cluster.settings
-  if (stalledAfterMs === 0 || done === selected) return undefined
-  const nodes = [...report.nodes]
-  if (
-    [...report.blockers, ...nodes.flatMap(([, { blockers }]) => blockers)].some((found) =>
-      isIntended(found, rollout, reconcile),
-    )
-  )
-    return undefined
-  const started = nodes.flatMap(([name, { phase }]) =>
+  const started = [...report.nodes].flatMap(([name, { phase }]) =>
     STARTED.has(phase) ? `${name} ${phase}` : [],
   )
   const state = `${rollout.key} ${rollout.hash} ${done} ${started.toSorted().join()}`
