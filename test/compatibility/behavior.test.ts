@@ -23,6 +23,7 @@ test.each(Object.entries(SCENARIOS))('%s', async (name, scenario) => {
   const current = await play(scenario, program)
 
   for (const { commit, folder } of releases) {
+    if (scenario.except?.includes(commit)) continue
     const released = readLines<Step>(join(folder, 'behavior', `${name}.jsonl`))
     expect(namesOf(current)).toEqual(namesOf(released))
     const found = released.flatMap(({ step, values }, index) =>

@@ -1,18 +1,30 @@
 /** The current payload continues from the files that a released payload left when it was killed. */
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
+import { savedBackups } from '../../src/payload/backup/backup-list.ts'
 import { readJournal } from '../../src/payload/journal/journal.ts'
 import type { MachineFiles } from '../../src/payload/machine/host.ts'
+import { readRestartJournal } from '../../src/payload/restart/restart-journal.ts'
 import { readPrevious } from '../../src/payload/swap/replace.ts'
 import { BINARY, installedFile, OLD, run, runningFile } from '../support/payload/kit.ts'
 import { type Machine, program } from '../support/payload/machine.ts'
 import { oneIn, sampleInQuickTests } from '../support/tiers.ts'
-import { FOLDERS, IMAGES, NEXT_POD_MS, restoreMachine, UPGRADES } from './journals/machines.ts'
+import {
+  FOLDERS,
+  FOR_A_PLAN,
+  IMAGES,
+  NEXT_POD_MS,
+  RESTARTS,
+  restoreMachine,
+  UPGRADES,
+} from './journals/machines.ts'
 import { type KilledPayload, readStates } from './journals/states.ts'
 import { unreadKeys } from './keys.ts'
-import { recordedReleases } from './recordings.ts'
+import { hasOperations, recordedReleases } from './recordings.ts'
 
 const JOURNAL = '/var/lib/drover/journal.json'
+const RESTART = '/var/lib/drover/restart.json'
+const BACKUPS = '/var/lib/drover/backups.json'
 const OLD_BINARY = program({ version: OLD })
 
 const temporaryFiles = (machine: Machine) =>
@@ -28,14 +40,20 @@ const phaseOf = ({ files }: KilledPayload) =>
 const withFile = (path: string, text: string) =>
   ({ text: (asked: string) => (asked === path ? text : undefined) }) as MachineFiles
 
+const readerOf = (path: string, read: (machine: MachineFiles) => unknown) => (text: string) => {
+  try {
+    return read(withFile(path, text))
+  } catch {
+    return undefined
+  }
+}
+
+const textsOf = (states: readonly KilledPayload[], file: string): string[] => [
+  ...new Set(states.flatMap(({ files }) => files.find(({ path }) => path === file)?.data ?? [])),
+]
+
 const READERS = {
-  [JOURNAL]: (text: string) => {
-    try {
-      return readJournal(withFile(JOURNAL, text))
-    } catch {
-      return undefined
-    }
-  },
+  [JOURNAL]: readerOf(JOURNAL, readJournal),
   [`${BINARY}.drover-previous.json`]: (text: string) =>
     readPrevious(withFile(`${BINARY}.drover-previous.json`, text), BINARY),
 }
@@ -56,13 +74,9 @@ describe.each(recordedReleases())('files of the payload of $commit', ({ folder }
   })
 
   test.each(Object.entries(READERS))('every key of %s is read', (file, read) => {
-    const texts = new Set(
-      states.flatMap(({ files }) =>
-        files.filter(({ path }) => path === file).map(({ data }) => data),
-      ),
-    )
-    expect(texts.size).toBeGreaterThan(0)
-    expect([...new Set([...texts].flatMap((text) => unreadKeys(text, read)))]).toEqual([])
+    const texts = textsOf(states, file)
+    expect(texts.length).toBeGreaterThan(0)
+    expect([...new Set(texts.flatMap((text) => unreadKeys(text, read)))]).toEqual([])
   })
 
   test.each(statesOf('good agent', 'good server'))(
@@ -117,6 +131,64 @@ describe.each(recordedReleases())('files of the payload of $commit', ({ folder }
       expect(installedFile(machine)).toBe(next)
       expect(machine.inodeAt(`${BINARY}.drover-previous`)?.data).toBe(OLD_BINARY)
       expect(readJournal(machine.host.machine)?.wayBack).toContain('--cluster-reset')
+    },
+  )
+})
+
+const withOperations = recordedReleases().filter(({ commit }) => hasOperations(commit))
+
+describe.each(withOperations)('a machine that $commit was preparing', ({ folder }) => {
+  const states = readStates(join(folder, 'preparations.jsonl'))
+
+  test('the list of its backups is read whole', async () => {
+    const last = states.at(-1) as KilledPayload
+    const { machine } = await restoreMachine(last)
+    const { backups } = JSON.parse(textsOf([last], BACKUPS).join())
+
+    expect(backups).toHaveLength(1)
+    expect(savedBackups(machine.host.machine)).toEqual(backups)
+  })
+
+  test.each(sampleInQuickTests(states, oneIn(5)))(
+    '$upgrade, step $step: it is prepared and upgraded',
+    async (state) => {
+      const { machine, next } = await restoreMachine(state)
+
+      expect((await run(machine, 'prepare', FOR_A_PLAN)).result.result).toBe('Prepared')
+      expect((await run(machine, 'upgrade', FOR_A_PLAN)).result.result).toBe('Upgraded')
+
+      expect([runningFile(machine), temporaryFiles(machine)]).toEqual([next, []])
+    },
+  )
+})
+
+describe.each(withOperations)('a machine that $commit was restarting', ({ folder }) => {
+  const states = readStates(join(folder, 'restarts.jsonl'))
+
+  test(`every key of ${RESTART} is read, in each of its states`, () => {
+    const texts = textsOf(states, RESTART)
+
+    expect(new Set(texts.map((text) => JSON.parse(text).progress.state))).toEqual(
+      new Set(['Requested', 'Verified', 'Failed']),
+    )
+    expect(
+      texts.flatMap((text) => unreadKeys(text, readerOf(RESTART, readRestartJournal))),
+    ).toEqual([])
+  })
+
+  test.each(sampleInQuickTests(states, oneIn(5)))(
+    '$upgrade, step $step: it restarts exactly once, and gets its verdict',
+    async (state) => {
+      const { machine } = await restoreMachine(state)
+      const starts = machine.service?.starts ?? 0
+
+      const { result } = await run(machine, 'restart', FOR_A_PLAN)
+
+      expect(result.result).toBe(
+        RESTARTS[state.upgrade]?.isMisconfigured ? 'NotProven' : 'Restarted',
+      )
+      expect(machine.service?.starts).toBe(state.restarted ? starts : starts + 1)
+      expect([runningFile(machine), temporaryFiles(machine)]).toEqual([OLD_BINARY, []])
     },
   )
 })

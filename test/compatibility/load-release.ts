@@ -2,14 +2,13 @@
  * Loads a release's own code into this process, so that it can run on the current test models and
  * on virtual time.
  */
-import type { rollback } from '../../src/commands/rollback/run.ts'
-import type { readRollbackFlags } from '../../src/commands/rollback/flags.ts'
 import type { runController } from '../../src/controller/run.ts'
 import type { DEFAULTS } from '../../src/payload/options.ts'
 import type { runPayload } from '../../src/payload/run.ts'
-import type { lineOf } from '../support/cli/line.ts'
 import type { settingsFor } from '../support/controller/harness.ts'
+import { loadProgram, type Program } from './behavior/program.ts'
 import { importBundle } from './import-bundle.ts'
+import { hasLifecycle } from './recordings.ts'
 import { pathIn } from './release-paths.ts'
 
 export interface ReleaseCode {
@@ -17,29 +16,24 @@ export interface ReleaseCode {
   readonly settingsFor: typeof settingsFor
   readonly runPayload: typeof runPayload
   readonly payloadDefaults: typeof DEFAULTS
-  /** Missing in releases without `drover rollback`. */
-  readonly rollbackCommand?: {
-    readonly lineOf: typeof lineOf
-    readonly readRollbackFlags: typeof readRollbackFlags
-    readonly rollback: typeof rollback
-  }
+  /** Fails in releases without `hasLifecycle`. */
+  readonly runCommand: Program['runCommand']
 }
-
-const rollbackCommandOf = (release: string): string => `
-import { lineOf } from './test/support/cli/line.ts'
-import { readRollbackFlags } from '${pathIn(release, 'rollbackFlags')}'
-import { rollback } from '${pathIn(release, 'rollback')}'
-export const rollbackCommand = { lineOf, readRollbackFlags, rollback }
-`
 
 const entryOf = (release: string): string => `
 export { runController } from './src/controller/run.ts'
 export { settingsFor } from '${pathIn(release, 'harness')}'
 export { runPayload } from './src/payload/run.ts'
 export { DEFAULTS as payloadDefaults } from './src/payload/options.ts'
-${pathIn(release, 'rollback') === undefined ? '' : rollbackCommandOf(release)}
 `
 
 /** @param release a folder from `buildRelease` */
-export const loadRelease = (release: string): Promise<ReleaseCode> =>
-  importBundle(release, entryOf(release))
+export async function loadRelease(release: string, commit: string): Promise<ReleaseCode> {
+  const program = hasLifecycle(commit) ? await loadProgram(release) : undefined
+  return {
+    ...(await importBundle<Omit<ReleaseCode, 'runCommand'>>(release, entryOf(release))),
+    runCommand: (process, line, stdin) =>
+      program?.runCommand(process, line, stdin) ??
+      Promise.reject(new Error(`the commands of ${commit} cannot run on virtual time`)),
+  }
+}

@@ -26,6 +26,10 @@ export const hasHealth = (commit: string): boolean => !['9eaa453', 'ad7be31'].in
 /** Earlier recordings have no supervision, rollback, installation or scenarios. */
 export const hasLifecycle = (commit: string): boolean => hasHealth(commit) && commit !== 'cbab0bd'
 
+/** Earlier releases have no paths, restarts, protected drains or rollout records. */
+export const hasOperations = (commit: string): boolean =>
+  hasLifecycle(commit) && commit !== 'eb3e889'
+
 export function readLines<T>(file: string): T[] {
   return readFileSync(file, 'utf8')
     .trimEnd()

@@ -7,8 +7,6 @@ import { join } from 'node:path'
 const PLACES = {
   harness: ['./test/support/controller/harness.ts', './test/controller/harness.ts'],
   commands: ['./src/commands/all-commands.ts', './src/cli/commands.ts'],
-  rollback: ['./src/commands/rollback/run.ts', './src/cli/rollback.ts'],
-  rollbackFlags: ['./src/commands/rollback/flags.ts', './src/cli/upgrade-flags.ts'],
 }
 
 /** Undefined if the release does not have the file. */

@@ -5,20 +5,31 @@
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
 import * as names from '../../src/api/names.ts'
+import type { Plan } from '../../src/api/plan/plan.ts'
+import * as workloadNames from '../../src/api/policy/workloads.ts'
 import { parseAttemptMark } from '../../src/api/state/attempt.ts'
+import { storedHistoryOf } from '../../src/api/state/history.ts'
 import { parseMemory } from '../../src/api/state/memory.ts'
 import { parseRecord } from '../../src/api/state/record.ts'
+import { restartRequestOf } from '../../src/api/state/restart.ts'
 import { leaseAnnotations } from '../../src/controller/setup/published-settings.ts'
 import { settingsFor } from '../support/controller/harness.ts'
 import { NEW, type Story, storyOf } from '../support/controller/story.ts'
+import { PROTECT } from '../support/controller/supervision-kit.ts'
 import { oneIn, sampleInQuickTests } from '../support/tiers.ts'
 import { HOUR, MINUTE } from '../support/time.ts'
 import { type Reader, unreadKeys } from './keys.ts'
-import { readLines, recordedReleases } from './recordings.ts'
+import { hasOperations, readLines, recordedReleases } from './recordings.ts'
 import { lifecycleOf } from './stored/lifecycle.ts'
+import { operationsOf } from './stored/operations.ts'
 import { type Phase, phasesOf, PLAN } from './stored/phases.ts'
 import { restore } from './stored/restore.ts'
-import { readSnapshot, type Snapshot, type StoredAnnotation } from './stored/snapshot.ts'
+import {
+  readSnapshot,
+  type Snapshot,
+  STORED_ANNOTATIONS,
+  type StoredAnnotation,
+} from './stored/snapshot.ts'
 import type { Observed } from './stored/surroundings.ts'
 
 /** Stored keys that are no longer read, and why. */
@@ -27,12 +38,29 @@ const DROPPED: Readonly<Record<string, string>> = {
     'Security: a kubelet can write its own record, so labels from there would let a node label itself.',
 }
 
-function readerOf({ kind, uid }: StoredAnnotation): Reader {
-  return (text) => {
-    const parsed = kind === 'Node' ? parseRecord(text, uid) : parseMemory(text)
-    if (parsed?.ok !== true) return undefined
-    return 'record' in parsed ? parsed.record : parsed.memory
+const planWith = ({ kind, uid }: StoredAnnotation, text: string) =>
+  ({
+    metadata: { uid, annotations: { [STORED_ANNOTATIONS[kind]]: text } },
+    spec: { upgrade: { image: 'drover.invalid/restart' } },
+  }) as Plan
+
+function readerOf(stored: StoredAnnotation): Reader {
+  const readers: Record<StoredAnnotation['kind'], Reader> = {
+    Node(text) {
+      const parsed = parseRecord(text, stored.uid)
+      return parsed?.ok ? parsed.record : undefined
+    },
+    Plan(text) {
+      const parsed = parseMemory(text)
+      return parsed.ok ? parsed.memory : undefined
+    },
+    History(text) {
+      const parsed = storedHistoryOf(planWith(stored, text))
+      return parsed.ok ? parsed.history : undefined
+    },
+    Restart: (text) => restartRequestOf(planWith(stored, text)),
   }
+  return readers[stored.kind]
 }
 
 describe.each(recordedReleases())('objects that $commit stored', ({ commit, folder }) => {
@@ -42,11 +70,12 @@ describe.each(recordedReleases())('objects that $commit stored', ({ commit, fold
     phase,
     snapshot: snapshotOf(name),
   }))
-  const metadata = [...phasesOf(commit), ...lifecycleOf(commit)].flatMap(([name]) =>
-    snapshotOf(name).objects.map((object) => object.metadata),
+  const metadata = [...phasesOf(commit), ...lifecycleOf(commit), ...operationsOf(commit)].flatMap(
+    ([name]) => snapshotOf(name).objects.map((object) => object.metadata),
   )
+  const kinds = hasOperations(commit) ? Object.keys(STORED_ANNOTATIONS) : ['Node', 'Plan']
 
-  test.each(['Node', 'Plan'])('every key in the annotation of a %s is read', (kind) => {
+  test.each(kinds)('every key in the annotation of a %s is read', (kind) => {
     const annotations = readLines<StoredAnnotation>(join(folder, 'annotations.jsonl')).filter(
       (stored) => stored.kind === kind,
     )
@@ -61,9 +90,13 @@ describe.each(recordedReleases())('objects that $commit stored', ({ commit, fold
     const stored = metadata.flatMap(({ labels, annotations }) =>
       Object.keys({ ...labels, ...annotations }),
     )
-    const ours = [...new Set(stored)].filter((name) => name.startsWith('drover.io/'))
-    const onLease = leaseAnnotations(settingsFor({ DROVER_SUPERVISE: 'Auto' }), 'leader')
-    const known: readonly unknown[] = [...Object.values(names), ...Object.keys(onLease)]
+    const ours = [...new Set(stored)].filter((name) => name.includes('drover.io/'))
+    const onLease = leaseAnnotations(settingsFor(PROTECT), 'leader')
+    const known: readonly unknown[] = [
+      ...Object.values(names),
+      ...Object.values(workloadNames),
+      ...Object.keys(onLease),
+    ]
     expect(ours).toContain(names.ANNOTATION_RECORD)
     expect(ours.filter((name) => !known.includes(name))).toEqual([])
   })

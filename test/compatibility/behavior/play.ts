@@ -23,6 +23,8 @@ export interface Scenario {
   readonly env?: Record<string, string>
   /** The spec of the RolloutPolicy. */
   readonly policy?: object
+  /** Releases that cannot play it. */
+  readonly except?: readonly string[]
   play(s: Story, operator: Operator): Promise<void>
 }
 

@@ -1,6 +1,6 @@
 /** Records the exit codes, states and reasons that a release gives in each scenario. */
 import { rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { writeLines } from '../recordings.ts'
 import { play } from './play.ts'
 import { loadProgram } from './program.ts'
@@ -14,6 +14,7 @@ export async function recordBehavior(release: string, into: string): Promise<voi
   const program = await loadProgram(release)
   rmSync(join(into, 'behavior'), { recursive: true, force: true })
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
+    if (scenario.except?.includes(basename(into))) continue
     const steps = await play(scenario, program).catch((cause: unknown) => {
       throw new Error(`the release did not finish the scenario ${name}`, { cause })
     })

@@ -124,6 +124,25 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       await inspectAfter(2, s, operator)
     },
   },
+  path: {
+    cluster: { version: 'v1.31.5+rke2r1' },
+    env: AUTO,
+    except: ['eb3e889'],
+    async play(s, operator) {
+      await operator.run(`${UPGRADE} --step-through-minors`)
+      await inspectAfter(2, s, operator)
+      await operator.run('history -o json')
+    },
+  },
+  restart: {
+    env: AUTO,
+    except: ['eb3e889'],
+    async play(s, operator) {
+      await operator.run('restart --yes -o json')
+      await inspectAfter(2, s, operator)
+      await operator.run('history -o json')
+    },
+  },
   rollback: {
     env: AUTO,
     async play(s, operator) {

@@ -8,7 +8,12 @@ const NAMING_KEYS = ['name', 'node', 'plan', 'type', 'id', 'check', 'event', 'co
 
 /** Wording, random IDs and timing. A node's `steps` lack the drain if its upgrade was very short. */
 const UNSTABLE_KEY = /^(message|text|uid|resourceVersion|seconds|ms|steps)$|(Ms|Seconds|UID)$/
-const UNSTABLE_TEXT = /\s|^\d{4}-\d\d-\d\dT/
+/** Sentences, times, and the names of backups, which end with a time. */
+const UNSTABLE_TEXT = /\s|^\d{4}-\d\d-\d\dT|-\d{10}(\.db)?$/
+
+/** It derives from the time at which the rollout began. */
+const isRolloutID = (key: string, value: unknown): boolean =>
+  (key === 'id' || key === 'rollout') && typeof value === 'string' && /^[\da-f]{8}$/.test(value)
 
 export function valuesOf(result: unknown): Values {
   const found = new Map<string, Set<string>>()
@@ -22,7 +27,8 @@ function* leavesOf(value: unknown, path: string): Generator<[path: string, value
     for (const item of value) yield* leavesOfItem(item, path)
   } else if (typeof value === 'object' && value !== null) {
     for (const [key, member] of Object.entries(value))
-      if (!UNSTABLE_KEY.test(key)) yield* leavesOf(member, `${path}.${key}`)
+      if (!UNSTABLE_KEY.test(key) && !isRolloutID(key, member))
+        yield* leavesOf(member, `${path}.${key}`)
   } else if (typeof value === 'string') {
     if (isStableText(value)) yield [path, value]
   } else if (value !== undefined) {
@@ -35,13 +41,16 @@ const isStableText = (value: unknown): value is string =>
 
 function leavesOfItem(item: unknown, path: string): ReturnType<typeof leavesOf> {
   const members = Object(item) as Record<string, unknown>
-  const name = NAMING_KEYS.map((key) => members[key]).find(isStableText) ?? ''
+  const keys = NAMING_KEYS.filter((key) => !isRolloutID(key, members[key]))
+  const name = keys.map((key) => members[key]).find(isStableText) ?? ''
   return leavesOf(item, `${path}[${name}]`)
 }
 
 /** Each as `PATH: RELEASED -> CURRENT`. An added field or item is no difference. */
 export function differences(released: Values, current: Values): string[] {
   return Object.entries(released)
-    .filter(([path, values]) => values.some((value) => !current[path]?.includes(value)))
+    .filter(([path, values]) =>
+      values.filter(isStableText).some((value) => !current[path]?.includes(value)),
+    )
     .map(([path, values]) => `${path}: ${values.join()} -> ${current[path]?.join() ?? 'missing'}`)
 }

@@ -1,7 +1,7 @@
 /**
  * The machines on which a release's payload is killed, and how their state is saved and restored.
  */
-import { BINARY, carry, NEW, podInfo, rke2Machine } from '../../support/payload/kit.ts'
+import { BINARY, carry, NEW, OLD, podInfo, rke2Machine } from '../../support/payload/kit.ts'
 import type { Machine, Program } from '../../support/payload/machine.ts'
 import type { KilledPayload, SavedFile } from './states.ts'
 
@@ -9,6 +9,8 @@ export interface Upgrade {
   readonly role: 'agent' | 'server'
   /** The version that is installed, and how it behaves. */
   readonly program: Program
+  /** The next start of the service gives the API server a manifest with which it exits. */
+  readonly isMisconfigured?: boolean
 }
 
 export const UPGRADES: Readonly<Record<string, Upgrade>> = {
@@ -24,11 +26,24 @@ export const UPGRADES: Readonly<Record<string, Upgrade>> = {
   },
 }
 
+export const GOOD_UPGRADES: readonly string[] = ['good agent', 'good server']
+
+export const RESTARTS: Readonly<Record<string, Upgrade>> = {
+  agent: { role: 'agent', program: { version: OLD } },
+  server: { role: 'server', program: { version: OLD } },
+  'misconfigured server': { role: 'server', program: { version: OLD }, isMisconfigured: true },
+}
+
+/** Without a Plan, the payload keeps no list of its backups. */
+export const FOR_A_PLAN = { planHash: 'dde62168' }
+
+export const SNAPSHOTS = '/var/lib/rancher/rke2/server/db/snapshots'
 export const IMAGES = '/var/lib/rancher/rke2/agent/images'
 export const FOLDERS: readonly string[] = [
   '/usr/local/bin',
   '/var/lib/drover',
   IMAGES,
+  SNAPSHOTS,
   '/var/lib/rancher/rke2/agent/pod-manifests',
 ]
 
@@ -37,11 +52,17 @@ export const NEXT_POD_MS = 10_000
 
 /** Returns a machine before its upgrade, and the content of the new binary. */
 export function machineFor(name: string): { machine: Machine; next: string } {
-  const upgrade = UPGRADES[name]
+  const upgrade = UPGRADES[name] ?? RESTARTS[name]
   if (upgrade === undefined) throw new Error(`unknown upgrade: ${name}`)
   const { role, program } = upgrade
   const machine = rke2Machine(role)
   podInfo(machine, 'uid-1', 1, '')
+  // A restart is refused while the data directory is empty.
+  if (name in RESTARTS) machine.file('/var/lib/rancher/rke2/agent/client-ca.crt', 'certificate')
+  if (upgrade.isMisconfigured) {
+    machine.state.pinned['kube-apiserver'] = 'other/apiserver:1'
+    machine.state.broken = ['kube-apiserver']
+  }
   return {
     machine,
     next: carry(machine, program, 'rke2', { 'rke2-images.linux-amd64.tar.zst': 'new images' }),

@@ -1,17 +1,23 @@
 /**
  * Kills a release's payload at each of its steps, and records the distinct states that it leaves.
  */
+import type { PayloadCommand } from '../../../src/api/pods/payload-result.ts'
 import type { Host } from '../../../src/payload/machine/host.ts'
 import { Crash, type Machine } from '../../support/payload/machine.ts'
 import type { ReleaseCode } from '../load-release.ts'
-import { filesOf, machineFor, UPGRADES } from './machines.ts'
+import { filesOf, FOR_A_PLAN, machineFor } from './machines.ts'
 import { type KilledPayload, writeStates } from './states.ts'
 
-export async function recordJournals(code: ReleaseCode, file: string): Promise<void> {
+export async function recordJournals(
+  code: ReleaseCode,
+  command: PayloadCommand,
+  machines: readonly string[],
+  file: string,
+): Promise<void> {
   const states = new Map<string, KilledPayload>()
-  for (const upgrade of Object.keys(UPGRADES)) {
+  for (const upgrade of machines) {
     for (let at = 1, ended = false; !ended; at++) {
-      const state = await killAt(code, upgrade, at)
+      const state = await killAt(code, command, upgrade, at)
       const key = JSON.stringify([upgrade, state.restarted, state.files])
       if (!states.has(key)) states.set(key, state)
       ended = state.step === 'end'
@@ -20,16 +26,21 @@ export async function recordJournals(code: ReleaseCode, file: string): Promise<v
   writeStates(file, [...states.values()])
 }
 
-async function killAt(code: ReleaseCode, upgrade: string, at: number): Promise<KilledPayload> {
+async function killAt(
+  code: ReleaseCode,
+  command: PayloadCommand,
+  upgrade: string,
+  at: number,
+): Promise<KilledPayload> {
   const { machine } = machineFor(upgrade)
   const pid = machine.service?.pid
   machine.state.faultAt = at
   const run = {
-    options: code.payloadDefaults,
+    options: { ...code.payloadDefaults, ...(command === 'upgrade' ? {} : FOR_A_PLAN) },
     say: (): void => {},
     signal: new AbortController().signal,
   }
-  await code.runPayload(hostOf(machine), 'upgrade', run).catch((error: unknown) => {
+  await code.runPayload(hostOf(machine), command, run).catch((error: unknown) => {
     if (!(error instanceof Crash)) throw error
   })
   const step = machine.state.dead ? `${at}, ${machine.state.steps.at(-1)}` : 'end'

@@ -12,7 +12,7 @@ export interface SavedFile {
 }
 
 export interface KilledPayload {
-  /** A key of `UPGRADES`. */
+  /** A key of `UPGRADES` or `RESTARTS`. */
   readonly upgrade: string
   /** The first step that left this state, or `end`. */
   readonly step: string

@@ -10,17 +10,18 @@ import { MINUTE, SECOND } from '../../support/time.ts'
 import type { ReleaseCode } from '../load-release.ts'
 import { hasHealth, hasLifecycle } from '../recordings.ts'
 import { NOTIFY, type Phase, PLAN, untilRecorded, untilUpgrading } from './phases.ts'
+import { runOrThrow } from './run-command.ts'
 import { CHANNEL, type Observed } from './surroundings.ts'
 
 export const SERVER_PLAN = 'server-plan'
 export const BOTH_PLANS = [SERVER_PLAN, PLAN]
 
-const TWO_NODES = { servers: 1, agents: 1 }
+export const TWO_NODES = { servers: 1, agents: 1 }
 const WITH_ADD_ONS = {
   ...TWO_NODES,
   workloads: ['dns', 'legacy'].map((name) => ({ name, namespace: 'kube-system', replicas: 1 })),
 }
-const ON_CHANNEL = { version: undefined, channel: CHANNEL }
+export const ON_CHANNEL = { version: undefined, channel: CHANNEL }
 
 export const statusOf = (s: Story, plan: string) =>
   (s.plan(plan)?.status ?? {}) as unknown as PlanStatus
@@ -103,37 +104,10 @@ async function degrade(s: Story): Promise<void> {
 }
 
 /** Installs the channel's version, and undoes that with the release's own `drover rollback`. */
-async function startRollback(
-  s: Story,
-  { rollbackCommand, settingsFor }: ReleaseCode,
-): Promise<void> {
-  if (rollbackCommand === undefined) throw new Error('the release has no rollback command')
-  const { lineOf, readRollbackFlags, rollback } = rollbackCommand
+async function startRollback(s: Story, code: ReleaseCode): Promise<void> {
   await s.apply(serverPlan(ON_CHANNEL))
   await untilAllRun(s, NEW)
-  const line = lineOf('rollback', ['--yes', '--no-wait'])
-  const session = {
-    ...line,
-    process: s.sandbox.process('drover-cli', 'operator'),
-    settings: settingsFor(),
-    output: 'text' as const,
-    cluster: 'recorded',
-    command: 'drover',
-    kubectl: 'kubectl',
-    close: () => undefined,
-  }
-  let printed = ''
-  const stream = { write: (text: string) => (printed += text) }
-  const terminal = {
-    stdout: stream,
-    stderr: stream,
-    isInteractive: false,
-    env: {},
-    confirm: async () => true,
-  }
-  const { signal } = new AbortController()
-  const code = await s.sandbox.finish(rollback(session, readRollbackFlags(line), terminal, signal))
-  if (code !== 0) throw new Error(`drover rollback exited with ${code}:\n${printed}`)
+  await runOrThrow(s, code, 'rollback --yes --no-wait')
 }
 
 const HEALTH = {

@@ -20,6 +20,8 @@ export interface Phase {
   readonly env?: Record<string, string>
   /** Overrides fields of the Plan's spec. */
   readonly plan?: object
+  /** The Plan `agents` is not applied, because `reach` brings its own Plans. */
+  readonly withoutPlan?: boolean
   /** Spec of the RolloutPolicy. Default: no policy. */
   readonly policy?: object
   /** Releases that do not have this phase. */
@@ -105,7 +107,7 @@ export async function untilUpgrading(s: Story, observed: Observed): Promise<void
   await untilUpgradesStarted(s, observed, 1)
 }
 
-async function untilUpgradesStarted(
+export async function untilUpgradesStarted(
   s: Story,
   { upgradeJobs }: Observed,
   nodes: number,

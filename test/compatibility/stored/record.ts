@@ -4,32 +4,43 @@
  */
 import { rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { ANNOTATION_MEMORY, ANNOTATION_RECORD } from '../../../src/api/names.ts'
 import type { Write } from '../../../src/sandbox/server/types.ts'
 import { CONTROLLER, createWorld, type World } from '../../support/controller/harness.ts'
 import { agents, storyOf } from '../../support/controller/story-kit.ts'
 import { recordInstallation } from '../installation/record.ts'
+import { GOOD_UPGRADES, RESTARTS, UPGRADES } from '../journals/machines.ts'
 import { recordJournals } from '../journals/record.ts'
 import { keysOf } from '../keys.ts'
 import { loadRelease, type ReleaseCode } from '../load-release.ts'
-import { hasLifecycle, writeLines } from '../recordings.ts'
+import { hasLifecycle, hasOperations, writeLines } from '../recordings.ts'
 import { lifecycleOf } from './lifecycle.ts'
+import { operationsOf } from './operations.ts'
 import { type Phase, phasesOf, TWO_AGENTS } from './phases.ts'
-import { type Snapshot, type StoredAnnotation, takeSnapshot, writeSnapshot } from './snapshot.ts'
+import {
+  type Snapshot,
+  STORED_ANNOTATIONS,
+  type StoredAnnotation,
+  takeSnapshot,
+  writeSnapshot,
+} from './snapshot.ts'
 import { installUpgradeImage, nothingObserved, outsideFor } from './surroundings.ts'
 
 /**
- * Writes `stored/`, `annotations.jsonl`, `journals.jsonl` and `installation.jsonl`. The same release
- * and phases always give the same files.
+ * Writes `stored/` and the `.jsonl` files beside it. The same release, phases and sandbox always
+ * give the same files.
  * @param release a folder from `buildRelease`
  * @param into the release's folder under releases/, named after its commit
  */
 export async function recordStored(release: string, into: string): Promise<void> {
-  const code = await loadRelease(release)
   const commit = basename(into)
+  const code = await loadRelease(release, commit)
   const annotations = new Map<string, StoredAnnotation>()
   rmSync(join(into, 'stored'), { recursive: true, force: true })
-  for (const [name, phase] of [...phasesOf(commit), ...lifecycleOf(commit)]) {
+  for (const [name, phase] of [
+    ...phasesOf(commit),
+    ...lifecycleOf(commit),
+    ...operationsOf(commit),
+  ]) {
     const { snapshot, history } = await runUntil(phase, code).catch((cause: unknown) => {
       throw new Error(`release ${commit} did not reach the phase ${name}`, { cause })
     })
@@ -39,7 +50,11 @@ export async function recordStored(release: string, into: string): Promise<void>
       annotations.set(keysOf(written.text).toSorted().join(), written)
   }
   writeLines(join(into, 'annotations.jsonl'), [...annotations.values()])
-  await recordJournals(code, join(into, 'journals.jsonl'))
+  await recordJournals(code, 'upgrade', Object.keys(UPGRADES), join(into, 'journals.jsonl'))
+  if (hasOperations(commit)) {
+    await recordJournals(code, 'prepare', GOOD_UPGRADES, join(into, 'preparations.jsonl'))
+    await recordJournals(code, 'restart', Object.keys(RESTARTS), join(into, 'restarts.jsonl'))
+  }
   if (hasLifecycle(commit))
     await recordInstallation(release, code, join(into, 'installation.jsonl'))
 }
@@ -73,7 +88,7 @@ async function runUntil(
         spec: phase.policy,
       })
     }
-    await s.apply(agents(phase.plan))
+    if (!phase.withoutPlan) await s.apply(agents(phase.plan))
     await phase.reach(s, observed, code)
     return { snapshot: takeSnapshot(sandbox, observed), history: sandbox.history }
   } finally {
@@ -85,6 +100,8 @@ async function runUntil(
 function annotationsOf({ user, after }: Write): readonly StoredAnnotation[] {
   if (user !== CONTROLLER || (after?.kind !== 'Node' && after?.kind !== 'Plan')) return []
   const { uid, annotations = {} } = after.metadata
-  const text = annotations[after.kind === 'Node' ? ANNOTATION_RECORD : ANNOTATION_MEMORY]
-  return text === undefined ? [] : [{ kind: after.kind, uid, text }]
+  return Object.entries(STORED_ANNOTATIONS).flatMap(([kind, name]) => {
+    const text = annotations[name]
+    return text === undefined ? [] : { kind: kind as StoredAnnotation['kind'], uid, text }
+  })
 }

@@ -1,6 +1,9 @@
 /** Starts a sandbox from a snapshot, with the current CRDs unless it has its own. */
 import { planCRD } from '../../../src/api/plan/crd.ts'
 import { policyCRD } from '../../../src/api/policy/crd-policy.ts'
+import { podReady } from '../../../src/kube/objects/pod-disruption-budget.ts'
+import type { Pod } from '../../../src/kube/objects/types.ts'
+import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import type { ApiObject } from '../../../src/sandbox/server/types.ts'
 import { createWorld, type World } from '../../support/controller/harness.ts'
 import { INSTALLED_RESOURCES, type Snapshot } from './snapshot.ts'
@@ -40,17 +43,34 @@ export async function restore(snapshot: Snapshot, observed: Observed): Promise<W
       metadata: { name: 'default', namespace },
     })
   }
-  let objects = JSON.stringify(snapshot.objects)
-  // A machine chooses its own boot ID. A different one than the objects name would look like a
-  // reboot.
   for (const { bootID, ...spec } of snapshot.machines)
-    objects = objects.replaceAll(bootID, world.sandbox.machine(spec).bootID)
-  for (const object of JSON.parse(objects) as ApiObject[]) await restoreObject(world, object)
+    useBootID(world.sandbox.machine(spec), bootID)
+  for (const object of JSON.parse(JSON.stringify(snapshot.objects)) as ApiObject[]) {
+    if (object.kind === 'Pod') skipReadinessDelay(object as unknown as Pod)
+    await restoreObject(world, object)
+  }
   // Without this, running upgrades would end while the next controller waits for the Lease to
   // expire.
   await world.patch(LEASE, { spec: { holderIdentity: '' } })
   restored = true
   return world
+}
+
+/** Until the machine reboots. The ID that it has chosen itself would look like a reboot. */
+function useBootID(machine: Machine, recorded: string): void {
+  const first = machine.bootID
+  const own = Object.getOwnPropertyDescriptor(machine, 'bootID')
+  const current = (): unknown => own?.get?.call(machine)
+  Object.defineProperty(machine, 'bootID', {
+    get: () => (current() === first ? recorded : current()),
+  })
+}
+
+/** A pod that was Ready has already waited for its probe. */
+function skipReadinessDelay(pod: Pod): void {
+  if (!podReady(pod)) return
+  for (const { readinessProbe } of pod.spec?.containers ?? [])
+    if (readinessProbe !== undefined) Object.assign(readinessProbe, { initialDelaySeconds: 0 })
 }
 
 /**

@@ -109,9 +109,17 @@ export function readSnapshot(file: string): Snapshot {
   return { ...(rest as Omit<Snapshot, 'objects'>), objects: objects as ApiObject[] }
 }
 
-/** A line of annotations.jsonl: the record of a node, or the memory of a Plan. */
+/** The annotations that hold JSON. `Node` is the node record, and `Plan` the persisted state. */
+export const STORED_ANNOTATIONS = {
+  Node: 'drover.io/node-upgrade',
+  Plan: 'drover.io/rollout',
+  History: 'drover.io/history',
+  Restart: 'restart.drover.io/request',
+}
+
+/** A line of annotations.jsonl. */
 export interface StoredAnnotation {
-  readonly kind: 'Node' | 'Plan'
+  readonly kind: keyof typeof STORED_ANNOTATIONS
   readonly uid: string
   readonly text: string
 }

@@ -52,11 +52,13 @@ export function installUpgradeImage(sandbox: Sandbox, observed: Observed): void 
   sandbox.programs.set('drover', slowPayload(observed, UPGRADE_MS))
 }
 
-/** The payload of a supervised upgrade. Its checks do not count as an upgrade. */
+/** The payload of a supervised upgrade or a restart. Its checks do not count as an upgrade. */
 export function slowPayload(observed: Observed, ms: number): ImageProgram {
   const upgrade = slowUpgrade(payloadProgram, observed, ms)
-  return (pod, machine, io) =>
-    (io.args.includes('upgrade') ? upgrade : payloadProgram)(pod, machine, io)
+  return (pod, machine, io) => {
+    const changesMachine = io.args.includes('upgrade') || io.args.includes('restart')
+    return (changesMachine ? upgrade : payloadProgram)(pod, machine, io)
+  }
 }
 
 function slowUpgrade(upgrade: ImageProgram, { upgradeJobs }: Observed, ms: number): ImageProgram {
