@@ -33,9 +33,9 @@ interface Case {
   readonly arrange?: (s: Story) => unknown
 }
 
-const refusal = (reason: string): Case => ({
+const refusal = (reason: string, says: string): Case => ({
   reason,
-  says: 'refused',
+  says,
   arrange: (s) => AGENTS.map((name) => (machine(s, name).trouble.payload = { refusal: reason })),
 })
 
@@ -76,7 +76,10 @@ const CASES: readonly Case[] = [
     plan: { upgrade: { image: STOCK, securityContext: { capabilities: { add: ['SYS_PTRACE'] } } } },
   },
   { reason: 'CannotRun', says: 'exit code 132', arrange: payloadIs(async () => 132) },
-  ...['WritableByOthers', 'CannotReplace', 'NoPrivilege', 'NotSupervised'].map(refusal),
+  refusal('WritableByOthers', 'can be changed by every user'),
+  refusal('CannotReplace', 'cannot create a hard link'),
+  refusal('NoPrivilege', "cannot inspect the machine's init process"),
+  refusal('NotSupervised', 'rke2-agent.service'),
 ]
 
 for (const { reason, says, options = {}, env, plan, arrange } of CASES) {
@@ -261,8 +264,8 @@ story('the next release starts with a clean status', {}, async (s) => {
   await s.begin(undefined, AUTO)
   await s.apply(agents())
   await s.until('complete', () => s.complete('agents'))
-  expect(s.condition('agents', 'Supervised')).toBe(
-    'False WritableByOthers: agent-2 was not supervised and cannot roll back: refused',
+  expect(s.condition('agents', 'Supervised')).toMatch(
+    /^False WritableByOthers: agent-2 was not supervised and cannot roll back: refusing to run .* chmod go-w \S+$/,
   )
   await s.patchPlan('agents', { version: 'v1.33.5+rke2r1' })
   await s.wait(MINUTE)

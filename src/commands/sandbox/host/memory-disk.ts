@@ -21,10 +21,14 @@ const SYSTEM_FOLDERS = [
   '/etc/runlevels/default',
 ]
 
+const NOT_NORMALIZED = /^(?!\/)|\/[./]|\/$/
+
 export class MemoryDisk {
   entries = new Map<string, DiskEntry>()
   readonly folders = new Set<string>(['/'])
   private synced = new Map<string, DiskEntry>()
+  /** Each path that has ever been a symbolic link. */
+  private readonly links: string[] = []
   private inodes = 0
   private readonly wall: () => number
 
@@ -44,6 +48,7 @@ export class MemoryDisk {
   /** Creates the folder too. */
   put(path: string, entry: DiskEntry): void {
     this.entries.set(path, entry)
+    if ('link' in entry && !this.links.includes(path)) this.links.push(path)
     this.makeFolders(dirname(path))
   }
 
@@ -60,12 +65,12 @@ export class MemoryDisk {
   }
 
   real(path: string): string {
+    // Every poll of the payload resolves dozens of paths, and hardly any has a link.
+    if (!NOT_NORMALIZED.test(path) && !this.links.some((link) => path.startsWith(link))) return path
     let resolved = '/'
     const waiting = path.split('/').filter((part) => part !== '')
     for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {
-      // `join` is slow, and only dots and the root need it.
-      const isPlain = resolved !== '/' && !part.startsWith('.')
-      const next = isPlain ? `${resolved}/${part}` : join(resolved, part)
+      const next = join(resolved, part)
       const entry = this.entries.get(next)
       if (entry === undefined || !('link' in entry)) resolved = next
       else {

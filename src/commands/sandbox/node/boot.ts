@@ -26,6 +26,7 @@ export function bootMirroredMachine(mirror: MirroredMachine, machine: Machine): 
   files.remove(binary)
   files.hardLink(previousOf(binary), binary)
   machine.replaceBinary(from.version)
+  mirror.refresh()
 }
 
 function withBoot(journal: Journal): Journal {

@@ -63,7 +63,7 @@ export class MirroredMachine implements MemoryMachine {
   refresh(): void {
     const { machine } = this
     // The stock script and operators replace the binary without these files.
-    if (this.installedVersion !== machine.onDisk)
+    if (this.hasChanged('binary', machine.onDisk) && this.installedVersion !== machine.onDisk)
       this.disk.putFile(this.paths.binary, releaseBinary(machine.onDisk, machine))
     if (this.hasChanged('service', machine.serviceProcess))
       this.mirrorService(machine.serviceProcess)
@@ -149,6 +149,7 @@ export class MirroredMachine implements MemoryMachine {
     const { facts, machine, paths } = this
     const { refusal } = machine.trouble.payload
     facts.free = refusal === 'NoSpace' || machine.trouble.diskFull ? 0 : FREE_BYTES
+    if (!this.hasChanged('refusal', refusal)) return
     const mode = refusal === 'WritableByOthers' ? 0o777 : 0o755
     facts.access.set(paths.binary, { user: 0, group: 0, mode })
     this.replaceProcess('init', refusal === 'NoPrivilege' ? undefined : SYSTEMD_PROCESS)

@@ -79,7 +79,9 @@ function withSwap(files: MachineFiles, mirror: MirroredMachine, machine: Machine
     rename(from, to) {
       files.rename(from, to)
       const installed = to === mirror.paths.binary ? mirror.installedVersion : undefined
-      if (installed !== undefined) machine.replaceBinary(installed)
+      if (installed === undefined) return
+      machine.replaceBinary(installed)
+      mirror.refresh()
     },
   }
 }

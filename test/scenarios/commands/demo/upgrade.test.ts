@@ -34,7 +34,6 @@ test.each(sampleInGate(SEEDS_AND_YEARS, isFirst))(
 
     expect(text).not.toMatch(/BROKEN|cannot roll back|not supervised|not checked|end of life/)
     expect(code).toBe(0)
-    // The sandbox's model of the payload does not read the service's log.
     expect(text).toContain(`${BAD_RELEASE} failed to start`)
     expect(text).toContain(`(simulated crash); rolled back to ${FROM}, which is running`)
     expect(text).toContain('ledger stayed up: at worst, 1 of 1 pods served')
