@@ -3,14 +3,12 @@ import { ANNOTATION_ROLLBACK, ANNOTATION_ROLLBACK_ALL } from '../names.ts'
 import { classify } from '../plan/classify.ts'
 import type { Plan } from '../plan/plan.ts'
 import {
-  compareToTarget,
   compareVersions,
   parseVersion,
   runsExactly,
   toReleaseForm,
   type Version,
 } from '../releases/version.ts'
-import { isRestartPlan } from './restart.ts'
 
 /** Both versions are named as their releases are, with `+`. */
 export interface RollbackStep {
@@ -93,26 +91,6 @@ export function releaseUndoneBy(step: RollbackStep, version: string): Version | 
 
 export const isSameStep = (a: RollbackStep, b: RollbackStep | undefined): boolean =>
   a.from.text === b?.from.text && a.to.text === b.to.text
-
-/** What messages call what a Plan does to a node. */
-export type Operation = 'upgrade' | 'rollback' | 'restart'
-
-export const OPERATION_WORDS = {
-  upgrade: { verb: 'upgrade', done: 'upgraded' },
-  rollback: { verb: 'roll back', done: 'rolled back' },
-  restart: { verb: 'restart', done: 'restarted' },
-} as const satisfies Record<Operation, object>
-
-/** Clusters may share their Plans, so for a node that is further behind, a request is an upgrade. */
-export function operationOf(
-  plan: Plan | undefined,
-  { from = '', target }: { readonly from?: string | undefined; readonly target: string },
-): Operation {
-  if (isRestartPlan(plan)) return 'restart'
-  const request = plan && rollbackRequestOf(plan)
-  const isRequested = request?.to.text === toReleaseForm(target)
-  return isRequested && compareToTarget(from, target) !== -1 ? 'rollback' : 'upgrade'
-}
 
 /** Whether to suggest `drover rollback` for the Plan's current rollout. */
 export function canUndo(plan: Plan): boolean {

@@ -1,7 +1,7 @@
 /**
  * Stops a rollout during which etcd was reset. A restored snapshot contains the active Plan and no
  * trace of the failed upgrade, so the Plan would install the release that an operator has just
- * rolled back.
+ * rolled back. A restart would likewise forget the node at which it has failed.
  */
 import { blocker } from '../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
@@ -13,15 +13,22 @@ import { retryOf, type Rollout, targetOf } from '../reconcile/rollout.ts'
 import { hasNodesAhead } from '../reconcile/steps.ts'
 import type { PlanGuard } from './guard.ts'
 
+const stopsAfterReset = ({ kubernetes, operation }: Rollout): boolean =>
+  kubernetes || operation.stopsAtFirstFailure
+
+const remedyFor = (rollout: Rollout): string =>
+  rollout.operation.changesSoftware
+    ? 'set the Plan back ("drover rollback"), or set annotation drover.io/retry on the Plan to ' +
+      `install ${toReleaseForm(targetOf(rollout))} anyway`
+    : 'check the configuration of the nodes, then set annotation drover.io/retry on the Plan'
+
 export const requireNoEtcdReset: PlanGuard = (rollout, reconcile) => {
-  const evidence = rollout.kubernetes ? findEtcdReset(rollout, reconcile) : undefined
+  const evidence = stopsAfterReset(rollout) ? findEtcdReset(rollout, reconcile) : undefined
   if (evidence === undefined || !hasNodesAhead(rollout)) return undefined
   return blocker(
     'RestoredState',
     'the rollout has stopped because etcd was restored or reset, or a server rejoined ' +
-      `the cluster (${evidence}); ` +
-      'set the Plan back ("drover rollback"), or set annotation drover.io/retry on the Plan to ' +
-      `install ${toReleaseForm(targetOf(rollout))} anyway`,
+      `the cluster (${evidence}); ${remedyFor(rollout)}`,
   )
 }
 
@@ -30,8 +37,12 @@ export const requireNoEtcdReset: PlanGuard = (rollout, reconcile) => {
  * Plan.
  */
 export function rememberEtcdMembers(rollout: Rollout, reconcile: Reconcile): PlanState['etcd'] {
-  const { kubernetes, hash, state } = rollout
-  if (!kubernetes || hash === '' || requireNoEtcdReset(rollout, reconcile) !== undefined)
+  const { hash, state } = rollout
+  if (
+    !stopsAfterReset(rollout) ||
+    hash === '' ||
+    requireNoEtcdReset(rollout, reconcile) !== undefined
+  )
     return undefined
   const names = reconcile.etcdMembers.flatMap(({ uid, etcdMemberName }) =>
     etcdMemberName === undefined ? [] : [[uid, etcdMemberName] as const],

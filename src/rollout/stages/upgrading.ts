@@ -1,7 +1,7 @@
 /** Upgrading: the upgrade Job is running, and the node is not at the target yet. */
+import { operationOnNode } from '../../api/plan/operations.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { compareToTarget } from '../../api/releases/version.ts'
-import { OPERATION_WORDS, operationOf } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
 import { type JobView, STALE_MS } from '../reconcile/cluster-state.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
@@ -56,7 +56,7 @@ const failIfPayloadGaveUp: Stage<StartedUpgrade> = (started, reconcile) => {
   // Only a live kubelet reports how a container ended. A silent node may still come back; its
   // deadlines run.
   if (node.ready !== 'True' && !staysNotReady(started, reconcile)) return undefined
-  const { verb } = OPERATION_WORDS[operationOf(started.rollout?.plan, work)]
+  const { verb } = operationOnNode(started.rollout?.plan, work).words
   return fail(
     started,
     {

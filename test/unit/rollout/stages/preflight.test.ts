@@ -125,7 +125,10 @@ test('a claim that was over a day old when it was first seen waits for a person'
   const says = (seen: number, work: Partial<Work> = {}) =>
     visited(requireClaimNotRestored, { seen, work: { claimedAt, ...work } }).stands?.[0]
   expect([says(NOW.wall), says(NOW.wall + 1)]).toEqual([undefined, 'Preflight'])
-  expect(says(NOW.wall + 1, { retry: 'before' })).toBeUndefined()
+  expect(says(NOW.wall + 1, { retry: 'removed since' })).toBe('Preflight')
+  const view = taken({}, { annotations: { 'drover.io/retry': 'new' } })
+  const retried = { view, seen: NOW.wall + 1, work: { claimedAt, retry: 'before' } }
+  expect(visited(requireClaimNotRestored, retried).stands).toBeUndefined()
 })
 
 test('the guards are asked again before the cordon: an etcd member may have gone down while a hook was waited for', () => {
