@@ -14,6 +14,14 @@ export interface SeedResult {
   readonly transcript: readonly string[]
   /** One entry for each time that something happened. */
   readonly exercised: readonly string[]
+  /** The pairs of features that have met. */
+  readonly pairs?: readonly string[]
+}
+
+export interface Coverage {
+  readonly lines: readonly string[]
+  /** Each fails the run. */
+  readonly missing: readonly string[]
 }
 
 export interface SeedSeries {
@@ -21,6 +29,7 @@ export interface SeedSeries {
   readonly options: readonly string[]
   readonly play: (seed: number, trace?: Print) => Promise<SeedResult>
   readonly required: readonly string[]
+  readonly coverage?: (results: readonly SeedResult[]) => Coverage
 }
 
 interface SeriesOptions {
@@ -97,14 +106,16 @@ function summarize(
   outcomes: readonly Outcome<SeedResult>[],
   print: Print,
 ): number {
-  const exercised = outcomes.flatMap((outcome) =>
-    'result' in outcome ? outcome.result.exercised : [],
-  )
+  const results = outcomes.flatMap((outcome) => ('result' in outcome ? outcome.result : []))
+  const exercised = results.flatMap((result) => result.exercised)
   const counts = new Map<string, number>()
   for (const name of exercised.toSorted()) counts.set(name, (counts.get(name) ?? 0) + 1)
   print([...counts].map(([name, count]) => `${name}: ${count}`).join(', '))
   const missing =
     outcomes.length < COVERED_FROM ? [] : series.required.filter((name) => !counts.has(name))
+  const coverage = series.coverage?.(results)
+  for (const line of coverage?.lines ?? []) print(line)
+  missing.push(...(coverage?.missing ?? []))
   if (missing.length > 0) print(`Never exercised: ${missing.join(', ')}`)
   const failed = outcomes.filter(hasFailed).map((outcome) => outcome.of)
   print(`${outcomes.length} seeds: ${failed.length} failed`)

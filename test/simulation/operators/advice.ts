@@ -1,10 +1,11 @@
 /** The command that a message recommends makes progress. */
 import { PLANS } from '../../support/names.ts'
-import { isMachineUnwell, type OperatedCluster, plansMarked } from './cluster.ts'
+import { isMachineUnwell, type OperatedCluster } from './cluster.ts'
 import { type FinishedCommand, type OperatorCommand, typedAs } from './commands.ts'
 import { hasFailingJobs } from './events.ts'
+import { plansMarked } from './plans.ts'
 
-const ARGUMENT = /--[a-z-]+|v1\.\d+\.\d+\+\w+|(?:server|agent)-\w+/
+const ARGUMENT = /--[a-z-]+|v1\.\d+\.\d+\+\w+|(?:server|agent)-\w+|drover-restart/
 const COMMAND = new RegExp(
   `drover (upgrade|rollback|retry|abort|resume)((?: (?:${ARGUMENT.source}))*)`,
   'g',
@@ -64,7 +65,7 @@ export async function awaitProgress(
 }
 
 async function awaitAttempt(cluster: OperatedCluster): Promise<boolean> {
-  const isStopped = plansMarked(cluster, 'paused').length + plansMarked(cluster, 'abort').length > 0
+  const isStopped = plansMarked(cluster.sandbox, 'paused', 'abort').length > 0
   if (isStopped || cluster.machines().some(isMachineUnwell)) return true
   const cordons = (): number => cluster.nodes().filter(({ spec }) => spec.unschedulable).length
   const before = cordons()
@@ -76,7 +77,7 @@ function namesObstacle(cluster: OperatedCluster, { screen }: FinishedCommand): b
   const broken = cluster
     .machines()
     .filter((machine) => isMachineUnwell(machine) || hasFailingJobs(machine))
-  const resumes = plansMarked(cluster, 'paused').map((plan) =>
+  const resumes = plansMarked(cluster.sandbox, 'paused').map((plan) =>
     typedAs({ verb: 'resume', args: [plan] }),
   )
   return [...broken.map(({ name }) => name), ...resumes].some((text) => screen.includes(text))

@@ -1,19 +1,12 @@
-/** Chooses the operator's next command, and publishes the releases that it needs. */
-import type { BadRelease } from '../../../src/sandbox/machines/model.ts'
-import { OPERATED_PLANS, type OperatedCluster, plansMarked } from './cluster.ts'
+/** Chooses the operator's next command. */
+import type { OperatedCluster } from './cluster.ts'
 import type { FinishedCommand, OperatorCommand } from './commands.ts'
 import { isServerMachine } from './ledger.ts'
-import {
-  addPatches,
-  firstOfNextMinor,
-  isLaterRelease,
-  latestRelease,
-  minorNumber,
-} from './versions.ts'
-
-const CHANNEL = 'https://channels.example/channels/stable'
-/** Later releases change etcd's minor version, which needs particular releases before it. */
-const LAST_MINOR = 32
+import { CHANNEL } from './outside.ts'
+import { OPERATED_PLANS, plansMarked, RESTART_PLAN } from './plans.ts'
+import { publishTarget, serversRelease } from './releases.ts'
+import { isRestarting, isUpgradeUnfinished, targetOf } from './requests.ts'
+import { isLaterRelease, minorNumber } from './versions.ts'
 
 type Verb = OperatorCommand['verb']
 
@@ -21,22 +14,53 @@ export function chooseCommand(
   cluster: OperatedCluster,
   previous: FinishedCommand | undefined,
 ): OperatorCommand {
-  const { dice } = cluster
-  const stopped = [
-    ...new Set([...plansMarked(cluster, 'paused'), ...plansMarked(cluster, 'abort')]),
-  ]
+  const { dice, odds, sandbox } = cluster
+  const target = targetOf(cluster, 'server-plan')
+  if (target === undefined || previous === undefined)
+    return commandFor(cluster, 'upgrade', previous)
+  if (isRestarting(cluster)) {
+    if (dice.chance(0.5))
+      return { verb: dice.pick(['abort', 'abort', 'retry', 'pause']), args: [RESTART_PLAN] }
+  } else if (cluster.ledger.busy.size === 0 && dice.chance(odds.restart))
+    return restartCommand(cluster)
+  const stopped = plansMarked(sandbox, 'paused', 'abort')
   if (stopped.length > 0 && dice.chance(0.4)) return { verb: 'resume', args: stopped }
-  const hasPlans = cluster.plan('server-plan') !== undefined
-  const verb = hasPlans && previous ? dice.pick(verbsAfter(previous)) : 'upgrade'
+  if (!isUpgradeUnfinished(cluster) || !dice.chance(odds.patience))
+    return commandFor(cluster, dice.pick(verbsAfter(previous)), previous)
+  // The same command again watches the rollout.
+  if (stopped.length === 0 && dice.chance(0.2))
+    return {
+      verb: 'upgrade',
+      args: [...targetFlags(cluster, target.version), '--step-through-minors'],
+    }
+  return commandFor(cluster, dice.pick(['abort', 'abort', 'pause', 'retry']), previous)
+}
+
+function commandFor(
+  cluster: OperatedCluster,
+  verb: Verb,
+  previous: FinishedCommand | undefined,
+): OperatorCommand {
+  const { dice } = cluster
   if (verb !== 'upgrade' && verb !== 'rollback')
     return { verb, args: dice.chance(0.7) ? OPERATED_PLANS : [dice.pick(OPERATED_PLANS)] }
   const args = verb === 'upgrade' ? upgradeTarget(cluster) : rollbackTarget(cluster)
-  const isPaused = plansMarked(cluster, 'paused').length > 0
+  const isPaused = plansMarked(cluster.sandbox, 'paused').length > 0
   if (isPaused || dice.chance(verb === 'upgrade' ? cluster.odds.noWait : 0.15))
     args.push('--no-wait')
   if (previous?.reply.outcome === 'CheckFailed' && dice.chance(0.5))
     args.push('--ignore-check-errors')
   return { verb, args }
+}
+
+function restartCommand({ dice, machines, note }: OperatedCluster): OperatorCommand {
+  if (dice.chance(0.15)) {
+    const agent = dice.pick(machines().filter((machine) => !isServerMachine(machine)))
+    note(`${agent.name} gets a configuration with which it cannot start`)
+    agent.trouble.badRelease = true
+  }
+  const args = dice.chance(0.4) ? ['--selector', '!node-role.kubernetes.io/control-plane'] : []
+  return { verb: 'restart', args: dice.chance(0.6) ? [...args, '--no-wait'] : args }
 }
 
 /** A verb that is listed twice is twice as likely. */
@@ -49,40 +73,19 @@ function verbsAfter({ verb, reply }: FinishedCommand): Verb[] {
   return ['upgrade', 'upgrade', 'upgrade', 'rollback', 'rollback', 'rollback', 'retry', 'pause']
 }
 
-const serversRelease = ({ machines }: OperatedCluster): string =>
-  latestRelease(
-    machines()
-      .filter(isServerMachine)
-      .map(({ running }) => running),
-  )
+const targetFlags = ({ followsChannel }: OperatedCluster, version: string): string[] =>
+  followsChannel ? ['--channel', CHANNEL] : ['--to', version]
 
 function upgradeTarget(cluster: OperatedCluster): string[] {
-  const { dice, published, followsChannel } = cluster
+  const { dice, published } = cluster
   const current = serversRelease(cluster)
   const hasLaggard = cluster.machines().some(({ running }) => isLaterRelease(current, running))
   const isRepeated = dice.chance(hasLaggard ? 0.55 : 0.1)
-  const version = isRepeated
-    ? dice.pick([current, ...published.slice(-1)])
-    : publishRelease(cluster)
-  return followsChannel ? ['--channel', CHANNEL] : ['--to', version]
-}
-
-function publishRelease(cluster: OperatedCluster): string {
-  const { dice, published, followsChannel, sandbox } = cluster
-  const current = serversRelease(cluster)
-  const isMinorStep = minorNumber(current) < LAST_MINOR && dice.chance(cluster.odds.minorStep)
-  let version = isMinorStep ? firstOfNextMinor(current) : current
-  // A channel does not return to an earlier minor version.
-  if (followsChannel) version = latestRelease([version, ...published])
-  while (published.includes(version)) version = addPatches(version, 1)
-  // K3s has no static pods.
-  const faults: BadRelease[] = version.includes('k3s')
-    ? ['crash']
-    : ['crash', 'crash', 'apiServer', 'kube-scheduler']
-  if (dice.chance(cluster.odds.badRelease)) sandbox.releases.set(version, dice.pick(faults))
-  published.push(version)
-  cluster.note(`${version} is published, with fault: ${sandbox.releases.get(version) ?? 'none'}`)
-  return version
+  const version = isRepeated ? dice.pick([current, ...published.slice(-1)]) : publishTarget(cluster)
+  const flags = targetFlags(cluster, version)
+  const step = published.findLast((release) => minorNumber(release) === minorNumber(current) + 1)
+  if (step === undefined || minorNumber(version) <= minorNumber(step)) return flags
+  return dice.chance(0.15) ? [...flags, '--via', step] : [...flags, '--step-through-minors']
 }
 
 function rollbackTarget(cluster: OperatedCluster): string[] {

@@ -1,15 +1,28 @@
 /** The small cluster of one seed, with the real controller in it. */
-import type { Outside } from '../../../src/base/process.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { snapshotDefinition } from '../../../src/sandbox/etcd-snapshots.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
+import {
+  type CommandResult,
+  loadProgram,
+  type Program,
+} from '../../compatibility/behavior/program.ts'
 import { createWorld, type World } from '../../support/controller/harness.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { root } from '../../support/root.ts'
+import { HOUR } from '../../support/time.ts'
 import { type Dice, dice as diceFrom } from '../dice.ts'
-import { type MachineLedger, startLedger } from './ledger.ts'
+import { type Leader, startLeader } from './leader.ts'
+import { drawApplications, type Harms, startHarms } from './damage.ts'
+import { isServerMachine, type MachineLedger, startLedger } from './ledger.ts'
 import { oddsOfSeed, type SeedOdds } from './odds.ts'
+import { type Order, recordOrders } from './orders.ts'
+import { type Notification, outsideWith, WEBHOOK } from './outside.ts'
+import type { Feature } from './pairs.ts'
+import { SHORT_WINDOWS, timeOfDay } from './time.ts'
 import { addPatches } from './versions.ts'
 
-export const OPERATED_PLANS = ['server-plan', 'agent-plan']
+export const OPERATOR = 'operator'
 
 /** Idle time is most of a seed's cost, so waits are shorter than by default. */
 const SETTINGS = {
@@ -27,37 +40,64 @@ const SIZES = [
   { servers: 3, agents: 1 },
 ]
 
-export interface OperatedCluster extends World {
+/** What a seed draws once. */
+interface Setup {
+  readonly isSupervised: boolean
+  /** It has applications, and `workloads: Protect`. */
+  readonly isProtected: boolean
+  readonly followsChannel: boolean
+  readonly hasWindows: boolean
+  readonly hasSteppingPolicy: boolean
+}
+
+export interface OperatedCluster extends World, Setup, Leader {
   readonly dice: Dice
   readonly odds: SeedOdds
   readonly ledger: MachineLedger
-  readonly isSupervised: boolean
-  readonly followsChannel: boolean
+  readonly harms: Harms
+  readonly orders: Order[]
+  readonly notifications: readonly Notification[]
+  /** The features that have taken effect on each request. */
+  readonly effects: Map<string, readonly Feature[]>
   /** In the order of publication. The channel offers the last one. */
   readonly published: string[]
   readonly machines: () => Machine[]
   /** Adds a line to the transcript. */
   readonly note: (text: string) => void
   readonly wait: (seconds: number, until?: () => boolean) => Promise<boolean>
+  readonly drover: (line: string) => Promise<CommandResult>
 }
+
+let loaded: Promise<Program> | undefined
 
 export async function createOperatedCluster(
   seed: number,
   print: (line: string) => void,
 ): Promise<OperatedCluster> {
+  loaded ??= loadProgram(root)
+  const program = await loaded
   const dice = diceFrom(seededRandom(seed ^ 0x09e7a709))
   const odds = oddsOfSeed(seed)
-  const isSupervised = seed % 2 === 0
+  const setup: Setup = {
+    isSupervised: seed % 2 === 0,
+    isProtected: dice.chance(odds.applications),
+    followsChannel: dice.chance(odds.channel),
+    hasWindows: dice.chance(odds.window),
+    hasSteppingPolicy: dice.chance(odds.steppingPolicy),
+  }
   // The stock script of K3s refuses every rollback.
-  const version = isSupervised && dice.chance(0.3) ? 'v1.30.4+k3s1' : 'v1.30.4+rke2r1'
-  const followsChannel = dice.chance(0.25)
+  const version = setup.isSupervised && dice.chance(0.3) ? 'v1.30.4+k3s1' : 'v1.30.4+rke2r1'
   const laggard = dice.chance(odds.laggard) ? 'agent-1' : undefined
   const published = [version]
+  const notifications: Notification[] = []
+  const workloads = setup.isProtected ? drawApplications(dice) : []
   const world = await createWorld({
     seed,
-    outside: channelOf(published),
+    outside: outsideWith(published, notifications),
+    sandbox: { freeze: false },
     cluster: {
       ...dice.pick(SIZES),
+      workloads,
       machine: (spec) => ({
         ...spec,
         version: spec.name === laggard ? addPatches(version, -2) : version,
@@ -66,48 +106,66 @@ export async function createOperatedCluster(
     },
   })
   const { sandbox } = world
-  const note = (text: string): void =>
-    print(`${new Date(sandbox.clock.wall()).toISOString().slice(11, 19)} ${text}`)
+  const note = (text: string): void => print(`${timeOfDay(sandbox.clock.wall())} ${text}`)
+  const ledger = startLedger(sandbox, note)
+  await world.apply(snapshotDefinition)
   const cluster: OperatedCluster = {
     ...world,
+    ...setup,
+    ...startLeader(sandbox, program, settingsOf(setup)),
     dice,
     odds,
-    ledger: startLedger(sandbox, note),
-    isSupervised,
-    followsChannel,
+    ledger,
+    harms: startHarms(sandbox, ledger, note),
+    orders: recordOrders(sandbox),
+    notifications,
+    effects: new Map(),
     published,
     machines: () => [...sandbox.machines.values()],
     note,
     wait: (seconds, until = () => false) => sandbox.run(until, seconds * 1000),
+    drover: (line) =>
+      sandbox.finish(program.runCommand(sandbox.process('drover-cli', OPERATOR), line, ''), HOUR),
   }
-  note(
-    `seed ${seed}, ${isSupervised ? 'supervised' : 'stock script'}: ${describeMachines(cluster)}`,
-  )
-  await world.apply(snapshotDefinition)
-  world.controller('drover-1', {
-    ...SETTINGS,
-    DROVER_SUPERVISE: isSupervised ? 'Auto' : 'Off',
-    DROVER_VERIFY_TIMEOUT: isSupervised ? SUPERVISED_VERIFY_TIMEOUT : '90s',
-  })
+  note(`seed ${seed}, ${JSON.stringify(setup)}: ${describeMachines(cluster)}`)
+  for (const { namespace, name, template } of workloads)
+    note(`application ${namespace}/${name} ${JSON.stringify(template)}`)
+  await nameEtcdMembers(cluster)
+  // The controller installs the CRDs.
   await cluster.wait(5)
+  await world.apply(policyOf(setup))
   return cluster
 }
 
-const channelOf = (published: readonly string[]): Outside => ({
-  get: async () => ({
-    status: 302,
-    statusLine: '302 Found',
-    headers: { location: `https://releases.example/releases/tag/${published.at(-1)}` },
-    body: '',
-  }),
-  post: () => Promise.reject(new Error('unexpected POST')),
+const settingsOf = ({ isSupervised, isProtected }: Setup): Record<string, string> => ({
+  ...SETTINGS,
+  DROVER_SUPERVISE: isSupervised ? 'Auto' : 'Off',
+  DROVER_VERIFY_TIMEOUT: isSupervised ? SUPERVISED_VERIFY_TIMEOUT : '90s',
+  DROVER_WORKLOADS: isProtected ? 'Protect' : 'Report',
 })
+
+const policyOf = ({ hasWindows, hasSteppingPolicy }: Setup): object =>
+  rolloutPolicy({
+    notify: [{ url: WEBHOOK }],
+    versionPath: { stepThroughMinors: hasSteppingPolicy },
+    ...(hasWindows && SHORT_WINDOWS),
+  })
+
+/** A member gets a random name when it joins, and when etcd is reset. */
+export async function nameEtcdMembers({ dice, machines, patch }: OperatedCluster): Promise<void> {
+  for (const { name, spec } of machines().filter(isServerMachine)) {
+    const member = `${name}-${dice.int(0x1000_0000, 0xffff_ffff).toString(16)}`
+    await patch(`/api/v1/nodes/${name}`, {
+      metadata: { annotations: { [`etcd.${spec.distro}.cattle.io/node-name`]: member } },
+    })
+  }
+}
 
 export const isMachineDown = ({ service, controlPlaneUp }: Machine): boolean =>
   service === 'down' || !controlPlaneUp
 
 export const isMachineUnwell = (machine: Machine): boolean =>
-  isMachineDown(machine) || machine.unfinishedPods.length > 0
+  isMachineDown(machine) || machine.trouble.notReady || machine.unfinishedPods.length > 0
 
 export function describeMachine(machine: Machine): string {
   const { name, onDisk, running, unfinishedPods } = machine
@@ -120,10 +178,3 @@ export function describeMachine(machine: Machine): string {
 
 export const describeMachines = (cluster: OperatedCluster): string =>
   cluster.machines().map(describeMachine).join(', ')
-
-/** The Plans that have this annotation. */
-export const plansMarked = ({ sandbox }: OperatedCluster, mark: 'paused' | 'abort'): string[] =>
-  OPERATED_PLANS.filter((name) => {
-    const plan = sandbox.server.peek('plans.upgrade.cattle.io', name, 'system-upgrade')
-    return plan?.metadata.annotations?.[`drover.io/${mark}`] !== undefined
-  })

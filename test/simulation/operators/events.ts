@@ -1,12 +1,17 @@
 /** What happens between two commands: time passes, and nodes fail, join, lag and are repaired. */
 import { noTrouble } from '../../../src/sandbox/machines/machine.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
-import { rolloutPolicy } from '../../support/policy.ts'
 import { isMachineDown, type OperatedCluster, SUPERVISED_VERIFY_TIMEOUT } from './cluster.ts'
 import { isServerMachine } from './ledger.ts'
+import { noteEffect } from './meetings.ts'
+import { awaitMoment } from './moments.ts'
+import { killController, restoreEtcd } from './outages.ts'
+import { isUnfinished } from './requests.ts'
+import { reapplyPlans, removeAnnotations } from './tool.ts'
 import { addPatches } from './versions.ts'
 
 const MAX_AGENTS = 3
+const POLICY = '/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/default'
 
 export async function passTime(cluster: OperatedCluster): Promise<void> {
   const { dice, odds } = cluster
@@ -15,8 +20,23 @@ export async function passTime(cluster: OperatedCluster): Promise<void> {
   if (dice.chance(odds.machineFault)) breakMachine(cluster)
   if (dice.chance(odds.join)) await joinAgent(cluster)
   if (dice.chance(0.06)) await turnSupervisionOn(cluster)
-  await cluster.wait(dice.int(2, dice.pick([10, 30, 60])))
+  if (dice.chance(odds.reapply)) await reapplyPlans(cluster)
+  await letRolloutRun(cluster)
+  const disturbances = [
+    ...dice.some([removeAnnotations], odds.removeAnnotations),
+    ...dice.some([killController], odds.kill),
+    ...dice.some([restoreEtcd], odds.restore),
+  ]
+  for (const disturb of disturbances) await disturb(cluster)
+  if (disturbances.length > 0) await letRolloutRun(cluster)
   await regainQuorum(cluster)
+}
+
+async function letRolloutRun(cluster: OperatedCluster): Promise<void> {
+  const { dice, odds } = cluster
+  if (isUnfinished(cluster) && dice.chance(odds.patience)) await awaitMoment(cluster)
+  else await cluster.wait(dice.int(2, dice.pick([10, 30, 60])))
+  noteEffect(cluster)
 }
 
 /** The sandbox's API serves without a quorum, but a real operator could run no command. */
@@ -74,6 +94,7 @@ function failAfterNextBinary(machine: Machine): void {
 export const hasFailingJobs = ({ trouble }: Machine): boolean => trouble.programFailures > 0
 
 async function repairMachines(cluster: OperatedCluster): Promise<void> {
+  cluster.harms.repair()
   for (const machine of cluster.machines()) {
     if (hasFailingJobs(machine)) cluster.note(`${machine.name}: Jobs work again`)
     Object.assign(machine.trouble, noTrouble)
@@ -110,6 +131,7 @@ async function joinAgent(cluster: OperatedCluster): Promise<void> {
   const number = machines().length - servers.length + 1
   const version = addPatches(dice.pick(servers).running, -dice.int(0, 2))
   if (number > MAX_AGENTS || sandbox.releases.has(version)) return
+  noteEffect(cluster, 'joining node')
   const agent = sandbox.machine({ name: `agent-${number}`, role: 'agent', version })
   cluster.note(`${agent.name} joins with ${version}`)
   await cluster.wait(60, () => agent.ready)
@@ -118,7 +140,7 @@ async function joinAgent(cluster: OperatedCluster): Promise<void> {
 async function turnSupervisionOn(cluster: OperatedCluster): Promise<void> {
   if (cluster.isSupervised) return
   cluster.note('a RolloutPolicy turns supervision on')
-  await cluster.apply(
-    rolloutPolicy({ supervise: 'Auto', verify: { timeout: SUPERVISED_VERIFY_TIMEOUT } }),
-  )
+  await cluster.patch(POLICY, {
+    spec: { supervise: 'Auto', verify: { timeout: SUPERVISED_VERIFY_TIMEOUT } },
+  })
 }

@@ -1,10 +1,11 @@
-/** What has really happened on the machines: each binary that they got, and each etcd snapshot. */
+/** What has really happened on the machines: each start, binary and etcd snapshot. */
 import { formatTime } from '../../../src/base/clock.ts'
+import type { Node } from '../../../src/kube/objects/types.ts'
 import type { Sandbox } from '../../../src/sandbox/cluster.ts'
 import { etcdSnapshot } from '../../../src/sandbox/etcd-snapshots.ts'
 import type { ImageProgram, Machine } from '../../../src/sandbox/machines/model.ts'
 import { apply } from '../../../src/sandbox/standard-cluster.ts'
-import { minorNumber } from './versions.ts'
+import { minorNumber, releaseOfTag } from './versions.ts'
 
 type Installer = 'Script' | 'Payload'
 
@@ -15,6 +16,18 @@ export interface BinaryChange {
   readonly wasOnDisk: string
   readonly wasRunning: string
   readonly version: string
+}
+
+/** A Job has begun to upgrade or restart a machine. */
+export interface NodeStart {
+  readonly machine: string
+  readonly plan: string
+  readonly version: string
+  /** When the Job was created, which is the point of no return. */
+  readonly at: number
+  readonly cordonedAt: number
+  /** It takes the first server to a new minor version. */
+  readonly isOneWay: boolean
 }
 
 interface SavedSnapshot {
@@ -28,10 +41,13 @@ interface SavedSnapshot {
 export interface MachineLedger {
   /** Oldest first. Without the operator's own repairs. */
   readonly changes: readonly BinaryChange[]
+  readonly starts: readonly NodeStart[]
   readonly snapshots: readonly SavedSnapshot[]
   /** The machines on which an installer runs. */
   readonly busy: ReadonlySet<Machine>
   saveSnapshot(server: Machine, name: string): void
+  onChange(listener: (change: BinaryChange) => void): void
+  onStart(listener: (start: NodeStart) => void): void
 }
 
 export const isServerMachine = ({ spec }: Machine): boolean => spec.role === 'server'
@@ -39,6 +55,9 @@ export const isServerMachine = ({ spec }: Machine): boolean => spec.role === 'se
 export function startLedger(sandbox: Sandbox, note: (text: string) => void): MachineLedger {
   const changes: BinaryChange[] = []
   const snapshots: SavedSnapshot[] = []
+  const starts: NodeStart[] = []
+  const changeListeners: ((change: BinaryChange) => void)[] = []
+  const startListeners: ((start: NodeStart) => void)[] = []
   const busy = new Set<Machine>()
   /** Those of them whose binary that installer has replaced. */
   const swapped = new Set<Machine>()
@@ -55,12 +74,28 @@ export function startLedger(sandbox: Sandbox, note: (text: string) => void): Mac
   function withRecordedChanges(machine: Machine, installer: Installer): Machine {
     const replaceBinary = (version: string): void => {
       const by = installer === 'Payload' && swapped.has(machine) ? 'Revert' : installer
-      changes.push({ machine, by, wasOnDisk: machine.onDisk, wasRunning: machine.running, version })
+      const change: BinaryChange = {
+        machine,
+        by,
+        wasOnDisk: machine.onDisk,
+        wasRunning: machine.running,
+        version,
+      }
+      changes.push(change)
       note(`${machine.name}: ${machine.onDisk} -> ${version} (${by})`)
       swapped.add(machine)
       machine.replaceBinary(version)
+      for (const listener of changeListeners) listener(change)
     }
     return Object.assign(Object.create(machine), { replaceBinary })
+  }
+
+  function recordStart(start: NodeStart): void {
+    // A Job can have several pods.
+    if (starts.some(({ machine, at }) => machine === start.machine && at === start.at)) return
+    starts.push(start)
+    note(`${start.machine}: ${start.plan} starts ${start.version}`)
+    for (const listener of startListeners) listener(start)
   }
 
   function observed(program: ImageProgram, installer: Installer): ImageProgram {
@@ -75,6 +110,8 @@ export function startLedger(sandbox: Sandbox, note: (text: string) => void): Mac
           saveSnapshot(machine, snapshot)
         io.leaveMessage(text)
       }
+      if (changesMachine(installer, io.args))
+        recordStart(startOf(sandbox, machine, pod.metadata.labels))
       busy.add(machine)
       return program(pod, standIn, { ...io, leaveMessage }).finally(() => {
         busy.delete(machine)
@@ -87,7 +124,45 @@ export function startLedger(sandbox: Sandbox, note: (text: string) => void): Mac
     if (image === 'drover') sandbox.programs.set(image, observed(program, 'Payload'))
     if (image.endsWith('-upgrade')) sandbox.programs.set(image, observed(program, 'Script'))
   }
-  return { changes, snapshots, busy, saveSnapshot }
+  return {
+    changes,
+    starts,
+    snapshots,
+    busy,
+    saveSnapshot,
+    onChange: (listener) => void changeListeners.push(listener),
+    onStart: (listener) => void startListeners.push(listener),
+  }
+}
+
+const changesMachine = (installer: Installer, words: readonly string[]): boolean =>
+  installer === 'Script'
+    ? words.length === 0 || words.includes('upgrade')
+    : words.includes('upgrade') || words.includes('restart')
+
+function startOf(
+  sandbox: Sandbox,
+  machine: Machine,
+  labels: Readonly<Record<string, string>> = {},
+): NodeStart {
+  const { history } = sandbox
+  const job = history.find(({ after }) => after && after.metadata.uid === labels['controller-uid'])
+  if (job === undefined) throw new Error(`an installer runs on ${machine.name} without a Job`)
+  const isCordoned = (node: unknown): boolean =>
+    (node as Node | undefined)?.spec?.unschedulable === true
+  const cordon = history.findLast(
+    ({ ref, before, after }) =>
+      ref.name === machine.name && isCordoned(after) && !isCordoned(before),
+  )
+  const version = releaseOfTag(labels['upgrade.cattle.io/version'] ?? '')
+  return {
+    machine: machine.name,
+    plan: labels['upgrade.cattle.io/plan'] ?? '',
+    version,
+    at: job.at,
+    cordonedAt: (cordon ?? job).at,
+    isOneWay: isServerMachine(machine) && minorNumber(version) > servedMinor(sandbox),
+  }
 }
 
 /** The latest minor version that may have written to the datastore. */

@@ -1,6 +1,6 @@
 /**
  * One seed: an operator runs 5 to 15 commands. The invariants compare what each command says with
- * the machines, and read neither Drover's status nor its records.
+ * the machines, and share no code with the controller.
  */
 import type { SeedResult } from '../seed-series.ts'
 import { awaitProgress, recommendedBy, unblockAsAdvised } from './advice.ts'
@@ -14,7 +14,11 @@ import {
 } from './commands.ts'
 import { findWrongDowngrades } from './downgrades.ts'
 import { passTime, regainQuorum, saveScheduledSnapshot } from './events.ts'
+import { featuresOfStart, noteEffect, pairsMet } from './meetings.ts'
+import { awaitRest } from './moments.ts'
+import { awaitAgreement } from './readers.ts'
 import { awaitLateBinaries, findMissingScripts, findWrongBackup } from './restores.ts'
+import { findStartsAfterStop, findStepsOverDamage } from './stops.ts'
 import { findFalseSuccess } from './success.ts'
 
 const MIN_COMMANDS = 5
@@ -23,7 +27,16 @@ const MAX_COMMANDS = 15
 const MAX_REFERRALS = 3
 
 interface Violation {
-  readonly invariant: 'success' | 'downgrade' | 'backup' | 'stop first' | 'advice' | 'no crash'
+  readonly invariant:
+    | 'success'
+    | 'downgrade'
+    | 'backup'
+    | 'stop first'
+    | 'advice'
+    | 'stays stopped'
+    | 'one-way step'
+    | 'one verdict'
+    | 'no crash'
   readonly message: string
 }
 
@@ -49,14 +62,26 @@ export async function playOperator(
     violations: [],
     exercised: [],
   }
+  cluster.ledger.onStart((start) => noteEffect(cluster, ...featuresOfStart(cluster, start)))
   try {
     await operate(play)
+    if (play.violations.length > 0) await noteStatus(cluster)
   } catch (error) {
     report(play, 'no crash', [String(error instanceof Error ? error.stack : error)])
   } finally {
     await cluster.stop()
   }
-  return { violations: play.violations, transcript, exercised: play.exercised }
+  return {
+    violations: play.violations,
+    transcript,
+    exercised: play.exercised,
+    pairs: pairsMet(cluster),
+  }
+}
+
+async function noteStatus({ drover, note }: OperatedCluster): Promise<void> {
+  note('$ drover status')
+  for (const line of (await drover('status')).stdout.trim().split('\n')) note(`  | ${line}`)
 }
 
 function report(
@@ -73,13 +98,25 @@ async function operate(play: Play): Promise<void> {
   saveScheduledSnapshot(cluster)
   while (commands.length < count) {
     await passTime(cluster)
+    await checkCluster(play)
+    if (violations.length > 0) return
     const finished = await runAndCheck(play, chooseCommand(cluster, commands.at(-1)))
     if (violations.length === 0 && cluster.dice.chance(0.6)) await followAdvice(play, finished)
     if (violations.length > 0) return
   }
-  // The last command may have left a rollback running.
-  await cluster.wait(60)
-  report(play, 'downgrade', findWrongDowngrades(cluster.ledger.changes, commands))
+  await awaitRest(cluster)
+  await checkCluster(play)
+}
+
+/** @param outcome of a `drover upgrade` that has just ended */
+async function checkCluster(play: Play, outcome?: string): Promise<void> {
+  const { cluster, commands } = play
+  const { ledger, orders, harms } = cluster
+  const past = { orders, damage: harms.damage }
+  report(play, 'one verdict', await awaitAgreement(cluster, outcome))
+  report(play, 'downgrade', findWrongDowngrades(ledger.changes, commands))
+  report(play, 'stays stopped', findStartsAfterStop(ledger.starts, past))
+  report(play, 'one-way step', findStepsOverDamage(ledger.starts, past))
 }
 
 async function runAndCheck(play: Play, command: OperatorCommand): Promise<FinishedCommand> {
@@ -87,7 +124,8 @@ async function runAndCheck(play: Play, command: OperatorCommand): Promise<Finish
   const { ledger, note } = cluster
   note(`$ ${typedAs(command)}`)
   const finished = await runOperatorCommand(cluster, command)
-  const { code, reply, message, screen } = finished
+  const { verb, code, reply, message, screen } = finished
+  if (finished.hasWritten && (verb === 'abort' || verb === 'pause')) noteEffect(cluster, verb)
   commands.push(finished)
   exercised.push(`${command.verb} ${reply.outcome ?? `exit ${code}`}`)
   if (reply.restore?.backup !== undefined) exercised.push('backup named')
@@ -97,10 +135,10 @@ async function runAndCheck(play: Play, command: OperatorCommand): Promise<Finish
   note(`  ${describeMachines(cluster)}`)
 
   report(play, 'success', findFalseSuccess(cluster, finished))
-  report(play, 'downgrade', findWrongDowngrades(ledger.changes, commands))
   report(play, 'backup', findWrongBackup(ledger, finished))
   report(play, 'backup', findMissingScripts(ledger, finished))
   report(play, 'stop first', await awaitLateBinaries(cluster, finished))
+  if (verb === 'upgrade' && outcome !== 'Started') await checkCluster(play, outcome)
   return finished
 }
 

@@ -1,5 +1,6 @@
 /** `npm run simulate -- --operators`. */
 import type { SeedSeries } from '../seed-series.ts'
+import { pairCoverage } from './pairs.ts'
 import { playOperator } from './play.ts'
 
 const REQUIRED = [
@@ -9,6 +10,7 @@ const REQUIRED = [
   'rollback RolledBack',
   'rollback Failed',
   'rollback RestoreRequired',
+  'restart Restarted',
   'retry exit 0',
   'pause exit 0',
   'abort exit 0',
@@ -21,4 +23,5 @@ export const OPERATOR_SERIES: SeedSeries = {
   options: ['--operators'],
   play: playOperator,
   required: REQUIRED,
+  coverage: (results) => pairCoverage(results.map(({ pairs = [] }) => pairs)),
 }

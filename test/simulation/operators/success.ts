@@ -3,9 +3,11 @@ import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import { describeMachine, isMachineUnwell, type OperatedCluster } from './cluster.ts'
 import type { FinishedCommand } from './commands.ts'
 import { isServerMachine } from './ledger.ts'
+import { RESTART_PLAN } from './plans.ts'
+import { requestedAt } from './requests.ts'
 import { isLaterRelease } from './versions.ts'
 
-const SUCCESSES = ['Upgraded', 'RolledBack', 'UpToDate']
+const SUCCESSES = ['Upgraded', 'RolledBack', 'Restarted', 'UpToDate']
 
 export function findFalseSuccess(cluster: OperatedCluster, command: FinishedCommand): string[] {
   const { outcome, version = '' } = command.reply
@@ -14,6 +16,7 @@ export function findFalseSuccess(cluster: OperatedCluster, command: FinishedComm
   if ((command.code === 0) !== (isSuccess || outcome === 'Started'))
     return [`the outcome ${outcome} has exit code ${command.code}`]
   if (!isSuccess) return []
+  if (command.verb === 'restart') return findNotRestarted(cluster, command)
   return cluster
     .machines()
     .filter((machine) => !(isServerMachine(machine) && command.args.includes('agent-plan')))
@@ -25,6 +28,17 @@ export function findFalseSuccess(cluster: OperatedCluster, command: FinishedComm
       (machine) =>
         `${command.verb} reports ${outcome} at ${version}, but ${describeMachine(machine)}`,
     )
+}
+
+function findNotRestarted(cluster: OperatedCluster, { reply }: FinishedCommand): string[] {
+  const { clock } = cluster.sandbox
+  const ageMs = clock.wall() - (requestedAt(cluster, RESTART_PLAN) ?? clock.wall())
+  const hasRestarted = ({ timeline }: Machine): boolean =>
+    timeline.some(({ what, at }) => what === 'serviceUp' && at > clock.mono() - ageMs)
+  return cluster
+    .machines()
+    .filter((machine) => reply.nodes?.includes(machine.name) && !hasRestarted(machine))
+    .map(({ name }) => `restart reports success, but the service of ${name} has not started again`)
 }
 
 function hasNamedBinary(

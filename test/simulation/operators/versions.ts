@@ -17,3 +17,5 @@ export const addPatches = (version: string, count: number): string =>
 
 export const firstOfNextMinor = (version: string): string =>
   version.replace(/\d+\.\d+\+/, `${minorNumber(version) + 1}.2+`)
+
+export const releaseOfTag = (tag: string): string => tag.replace(/-(rke2|k3s)/, '+$1')

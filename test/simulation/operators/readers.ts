@@ -1,0 +1,83 @@
+/** Asks every reader for its verdict, and the machines for the truth. */
+import { MINUTE } from '../../support/time.ts'
+import { describeMachine, type OperatedCluster } from './cluster.ts'
+import { plansMarked } from './plans.ts'
+import { dueMachines } from './requests.ts'
+import { damageText, standingDamage } from './stops.ts'
+import { findContradictions, findDisagreements, type Truth, type Verdicts } from './verdicts.ts'
+import { isLaterRelease, releaseOfTag } from './versions.ts'
+
+/** A status may be written 25 seconds late, and a stall is notified after a minute. */
+const LAGS_SECONDS = [5, 25, 65]
+/** The longest deadline is ten minutes. */
+const OVERDUE_MS = 12 * MINUTE
+
+/**
+ * The disagreements that last. Time passes only if there is one.
+ * @param outcome of a `drover upgrade` that has just ended
+ */
+export async function awaitAgreement(cluster: OperatedCluster, outcome = ''): Promise<string[]> {
+  if (cluster.plan('server-plan') === undefined) return []
+  let lasting = await compare(cluster, outcome)
+  for (const seconds of LAGS_SECONDS) {
+    if (lasting.length === 0) break
+    await cluster.wait(seconds)
+    const current = await compare(cluster, outcome)
+    lasting = lasting.filter((text) => current.includes(text))
+  }
+  return lasting
+}
+
+async function compare(cluster: OperatedCluster, outcome: string): Promise<string[]> {
+  const status = await read(cluster, 'status --exit-code')
+  const fleet = await read<{ clusters: [{ state: string; target?: string }] }>(
+    cluster,
+    'status --context * --exit-code',
+  )
+  const report = await read<{ outcome: string }>(cluster, 'report')
+  const history = await read<{ rollouts: { kind: string; target: string; outcome: string }[] }>(
+    cluster,
+    'history',
+  )
+  const [row] = fleet.json.clusters
+  const last = history.json.rollouts.findLast(({ target }) => target === row.target)
+  const verdicts: Verdicts = {
+    statusCode: status.code,
+    fleetCode: fleet.code,
+    fleet: row.state,
+    report: report.json.outcome,
+    history: last?.outcome,
+    events: cluster.notifications
+      .filter(({ version }) => releaseOfTag(version) === row.target)
+      .map(({ event }) => event),
+  }
+  cluster.note(`  ${JSON.stringify({ ...verdicts, events: verdicts.events.slice(-2) })}`)
+  return [
+    ...findContradictions(outcome, verdicts),
+    ...findDisagreements(verdicts, truthOf(cluster, row.target)),
+  ]
+}
+
+async function read<T>(cluster: OperatedCluster, line: string): Promise<{ code: number; json: T }> {
+  const { exitCode, stdout, stderr } = await cluster.drover(`${line} -o json`)
+  if (stdout === '') throw new Error(`drover ${line} has no result: ${stderr}`)
+  return { code: exitCode, json: JSON.parse(stdout) }
+}
+
+function truthOf(cluster: OperatedCluster, target: string | undefined): Truth {
+  const { sandbox, orders, harms, ledger } = cluster
+  const now = sandbox.clock.wall()
+  const behind = dueMachines(cluster).filter(
+    ({ running }) => target !== undefined && isLaterRelease(target, running),
+  )
+  // A new leader starts the deadlines again, and so does a node in progress or a resumed Plan.
+  const restartedAt = Math.max(
+    cluster.leaderSince(),
+    ...[...ledger.starts, ...orders].map(({ at }) => at),
+  )
+  const isStopped = plansMarked(sandbox, 'paused', 'abort').length > 0
+  const overdue = standingDamage({ orders, damage: harms.damage }, now).filter(
+    ({ from }) => !isStopped && Math.max(from, restartedAt) + OVERDUE_MS < now,
+  )
+  return { behind: behind.map(describeMachine), overdue: overdue.map(damageText) }
+}
