@@ -23,6 +23,8 @@ import { SHORT_WINDOWS, timeOfDay } from './time.ts'
 import { addPatches } from './versions.ts'
 
 export const OPERATOR = 'operator'
+/** May not list Jobs, so `status` omits the estimated end, which is most of its cost. */
+export const MONITOR = 'monitor'
 
 /** Idle time is most of a seed's cost, so waits are shorter than by default. */
 const SETTINGS = {
@@ -65,7 +67,7 @@ export interface OperatedCluster extends World, Setup, Leader {
   /** Adds a line to the transcript. */
   readonly note: (text: string) => void
   readonly wait: (seconds: number, until?: () => boolean) => Promise<boolean>
-  readonly drover: (line: string) => Promise<CommandResult>
+  readonly drover: (line: string, user?: string) => Promise<CommandResult>
 }
 
 let loaded: Promise<Program> | undefined
@@ -94,7 +96,10 @@ export async function createOperatedCluster(
   const world = await createWorld({
     seed,
     outside: outsideWith(published, notifications),
-    sandbox: { freeze: false },
+    sandbox: {
+      freeze: false,
+      allow: (user, { resource }) => user !== MONITOR || resource !== 'jobs',
+    },
     cluster: {
       ...dice.pick(SIZES),
       workloads,
@@ -124,8 +129,8 @@ export async function createOperatedCluster(
     machines: () => [...sandbox.machines.values()],
     note,
     wait: (seconds, until = () => false) => sandbox.run(until, seconds * 1000),
-    drover: (line) =>
-      sandbox.finish(program.runCommand(sandbox.process('drover-cli', OPERATOR), line, ''), HOUR),
+    drover: (line, user = OPERATOR) =>
+      sandbox.finish(program.runCommand(sandbox.process('drover-cli', user), line, ''), HOUR),
   }
   note(`seed ${seed}, ${JSON.stringify(setup)}: ${describeMachines(cluster)}`)
   for (const { namespace, name, template } of workloads)

@@ -28,7 +28,7 @@ export async function passTime(cluster: OperatedCluster): Promise<void> {
     ...dice.some([restoreEtcd], odds.restore),
   ]
   for (const disturb of disturbances) await disturb(cluster)
-  if (disturbances.length > 0) await letRolloutRun(cluster)
+  if (disturbances.length > 0 && dice.chance(0.5)) await letRolloutRun(cluster)
   await regainQuorum(cluster)
 }
 

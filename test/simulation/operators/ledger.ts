@@ -59,8 +59,6 @@ export function startLedger(sandbox: Sandbox, note: (text: string) => void): Mac
   const changeListeners: ((change: BinaryChange) => void)[] = []
   const startListeners: ((start: NodeStart) => void)[] = []
   const busy = new Set<Machine>()
-  /** Those of them whose binary that installer has replaced. */
-  const swapped = new Set<Machine>()
 
   function saveSnapshot(server: Machine, name: string): void {
     const writtenBy = server.running
@@ -72,8 +70,9 @@ export function startLedger(sandbox: Sandbox, note: (text: string) => void): Mac
   }
 
   function withRecordedChanges(machine: Machine, installer: Installer): Machine {
+    let hasSwapped = false
     const replaceBinary = (version: string): void => {
-      const by = installer === 'Payload' && swapped.has(machine) ? 'Revert' : installer
+      const by = installer === 'Payload' && hasSwapped ? 'Revert' : installer
       const change: BinaryChange = {
         machine,
         by,
@@ -83,7 +82,7 @@ export function startLedger(sandbox: Sandbox, note: (text: string) => void): Mac
       }
       changes.push(change)
       note(`${machine.name}: ${machine.onDisk} -> ${version} (${by})`)
-      swapped.add(machine)
+      hasSwapped = true
       machine.replaceBinary(version)
       for (const listener of changeListeners) listener(change)
     }
@@ -99,11 +98,8 @@ export function startLedger(sandbox: Sandbox, note: (text: string) => void): Mac
   }
 
   function observed(program: ImageProgram, installer: Installer): ImageProgram {
-    // The payload's model finds a machine's disk by the object's identity.
-    const standIns = new Map<Machine, Machine>()
     return (pod, machine, io) => {
-      const standIn = standIns.get(machine) ?? withRecordedChanges(machine, installer)
-      standIns.set(machine, standIn)
+      const standIn = withRecordedChanges(machine, installer)
       const leaveMessage = (text: string): void => {
         const { snapshot } = JSON.parse(text) as { snapshot?: string }
         if (snapshot !== undefined && !snapshots.some(({ name }) => name === snapshot))
@@ -113,10 +109,7 @@ export function startLedger(sandbox: Sandbox, note: (text: string) => void): Mac
       if (changesMachine(installer, io.args))
         recordStart(startOf(sandbox, machine, pod.metadata.labels))
       busy.add(machine)
-      return program(pod, standIn, { ...io, leaveMessage }).finally(() => {
-        busy.delete(machine)
-        swapped.delete(machine)
-      })
+      return program(pod, standIn, { ...io, leaveMessage }).finally(() => busy.delete(machine))
     }
   }
 

@@ -2,6 +2,7 @@
  * One seed: an operator runs 5 to 15 commands. The invariants compare what each command says with
  * the machines, and share no code with the controller.
  */
+import { MINUTE } from '../../support/time.ts'
 import type { SeedResult } from '../seed-series.ts'
 import { awaitProgress, recommendedBy, unblockAsAdvised } from './advice.ts'
 import { chooseCommand } from './choices.ts'
@@ -23,6 +24,8 @@ import { findFalseSuccess } from './success.ts'
 
 const MIN_COMMANDS = 5
 const MAX_COMMANDS = 15
+/** Time is most of a seed's cost, so after this long it gets only the minimum of commands. */
+const LONG_MS = 20 * MINUTE
 /** How many recommendations in a row may only lead to the next one. */
 const MAX_REFERRALS = 3
 
@@ -96,7 +99,7 @@ async function operate(play: Play): Promise<void> {
   const { cluster, commands, violations } = play
   const count = cluster.dice.int(MIN_COMMANDS, MAX_COMMANDS - MAX_REFERRALS)
   saveScheduledSnapshot(cluster)
-  while (commands.length < count) {
+  while (commands.length < (cluster.sandbox.clock.mono() < LONG_MS ? count : MIN_COMMANDS)) {
     await passTime(cluster)
     await checkCluster(play)
     if (violations.length > 0) return

@@ -1,6 +1,6 @@
 /** Asks every reader for its verdict, and the machines for the truth. */
 import { MINUTE } from '../../support/time.ts'
-import { describeMachine, type OperatedCluster } from './cluster.ts'
+import { describeMachine, MONITOR, type OperatedCluster } from './cluster.ts'
 import { plansMarked } from './plans.ts'
 import { dueMachines } from './requests.ts'
 import { damageText, standingDamage } from './stops.ts'
@@ -59,7 +59,7 @@ async function compare(cluster: OperatedCluster, outcome: string): Promise<strin
 }
 
 async function read<T>(cluster: OperatedCluster, line: string): Promise<{ code: number; json: T }> {
-  const { exitCode, stdout, stderr } = await cluster.drover(`${line} -o json`)
+  const { exitCode, stdout, stderr } = await cluster.drover(`${line} -o json`, MONITOR)
   if (stdout === '') throw new Error(`drover ${line} has no result: ${stderr}`)
   return { code: exitCode, json: JSON.parse(stdout) }
 }

@@ -22,6 +22,8 @@ export interface Truth {
 
 const TROUBLE_CODE = 3
 const TROUBLES = ['Failed', 'Stalled', 'Degraded']
+/** `report` shows the last rollout, which may be a restart that was given up. */
+const ENDS = ['Complete', 'Aborted']
 const ALARMS = ['NodeFailed', 'RolloutStalled', 'ClusterDegraded']
 
 export function findDisagreements(verdicts: Verdicts, truth: Truth): string[] {
@@ -38,7 +40,10 @@ function amongCommands({ statusCode, fleetCode, fleet, report, history }: Verdic
     found.push(`status exits with ${statusCode}, but the fleet (${fleet}) with ${fleetCode}`)
   if (TROUBLES.includes(report) && statusCode !== TROUBLE_CODE)
     found.push(`report says ${report}, but status exits with ${statusCode}`)
-  if ((fleet === 'Failed') !== (report === 'Failed') || (fleet === 'Done' && report !== 'Complete'))
+  if (
+    (fleet === 'Failed') !== (report === 'Failed') ||
+    (fleet === 'Done' && !ENDS.includes(report))
+  )
     found.push(`the fleet says ${fleet}, but report says ${report}`)
   if (fleet === 'Done' && history === 'InProgress')
     found.push(`the fleet says ${fleet}, but history says ${history}`)
