@@ -3,6 +3,7 @@
  * The controller copies it to the node's status.
  */
 import * as z from 'zod'
+import { parseStoredJson } from '../state/stored-json.ts'
 
 /** The commands of the payload that a node's Jobs run. */
 export type PayloadCommand = 'prepare' | 'upgrade' | 'prepare-restart' | 'restart'
@@ -49,9 +50,6 @@ export type PayloadResult = Readonly<z.infer<typeof schema>>
 /** Returns undefined for any other termination message, such as the end of a log. */
 export function parsePayloadResult(text: string): PayloadResult | undefined {
   if (!text.startsWith('{"drover":')) return undefined
-  try {
-    return schema.safeParse(JSON.parse(text)).data
-  } catch {
-    return undefined
-  }
+  const parsed = parseStoredJson(text, schema)
+  return parsed.ok ? parsed.value : undefined
 }

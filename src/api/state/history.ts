@@ -137,7 +137,7 @@ function parseHistory(text: string | undefined, planUID: string): ParsedHistory 
   const empty: ParsedHistory = { ok: true, history: { v: 1, planUID, rollouts: [] } }
   if (text === undefined) return empty
   const stored = parseStoredJson(text, history)
-  if (!stored.ok) return { ok: false, error: stored.error.slice(0, 200) }
+  if (!stored.ok) return stored
   // A Plan that was copied from another cluster says nothing about this one.
   return stored.value.planUID === planUID ? { ok: true, history: stored.value } : empty
 }

@@ -1,4 +1,6 @@
+import * as z from 'zod'
 import type { Settings } from '../../base/settings.ts'
+import { parseStoredJson } from './stored-json.ts'
 
 /**
  * The DaemonSet in kured's own manifests. kured's Helm chart names it after the release instead,
@@ -27,12 +29,8 @@ export const ownLockID = ({ namespace, name }: Pick<Settings, 'namespace' | 'nam
  * else. An entry without a node is an empty lock and is left out.
  */
 export function parseLockEntries(text: string): readonly LockEntry[] | undefined {
-  let value: unknown
-  try {
-    value = JSON.parse(text)
-  } catch {
-    return undefined
-  }
+  const parsed = parseStoredJson(text, z.unknown())
+  const value = parsed.ok ? parsed.value : undefined
   if (typeof value !== 'object' || value === null) return undefined
   const { locks, ...single } = value as LockEntry & { readonly locks?: unknown }
   if (locks !== undefined && locks !== null && !Array.isArray(locks)) return undefined
