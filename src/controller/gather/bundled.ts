@@ -1,5 +1,6 @@
 /** Recognizes what RKE2 and K3s install, and the workloads that a cluster must not lose. */
 import type { ObjectMeta } from '../../kube/objects/types.ts'
+import { CALICO_NAMESPACES } from '../../rollout/health/add-on-faults.ts'
 import type { AddOn, AddOnKind, EssentialService } from '../../rollout/reconcile/add-ons.ts'
 
 /** Sources: rke2, charts/chart_versions.yaml; k3s, manifests/traefik.yaml. */
@@ -9,11 +10,9 @@ const CHART =
 /** The AddOns that K3s applies without a chart (k3s, manifests/). */
 const MANIFESTS = ['coredns', 'local-storage', 'metrics-server-deployment']
 
-/** RKE2's Calico chart installs an operator, whose workloads do not name the chart. */
-export const CALICO_NAMESPACES = ['calico-system', 'tigera-operator']
-
 export const isBundledChart = (name: string): boolean => CHART.test(name)
 
+/** A tenant can choose any name and annotation, so only the namespace makes them believable. */
 export function originOf({
   name = '',
   namespace = '',
@@ -25,11 +24,13 @@ export function originOf({
     'objectset.rio.cattle.io/owner-name': manifest = '',
   } = annotations
   if (CALICO_NAMESPACES.includes(namespace)) return 'Release'
-  if (namespace === 'kube-system' && MANIFESTS.includes(manifest)) return 'Release'
-  if (chart !== undefined)
-    return isBundledChart(chart) && chartNamespace === 'kube-system' ? 'Release' : 'Application'
-  // K3s creates one for each Service of type LoadBalancer (k3s, pkg/cloudprovider/servicelb.go).
-  return name.startsWith('svclb-') ? 'Application' : undefined
+  if (namespace !== 'kube-system') return chart === undefined ? undefined : 'Application'
+  // K3s creates one for each Service of type LoadBalancer, and can name that Service as its owner
+  // (k3s, pkg/cloudprovider/servicelb.go).
+  if (name.startsWith('svclb-')) return 'Application'
+  if (MANIFESTS.includes(manifest)) return 'Release'
+  if (chart === undefined) return undefined
+  return isBundledChart(chart) && chartNamespace === 'kube-system' ? 'Release' : 'Application'
 }
 
 /** By the names of the bundled workloads (rancher/rke2-charts), and of their usual replacements. */

@@ -14,14 +14,12 @@ import {
   SERVICE_OBSTACLE,
   strategyObstacle,
 } from '../../rollout/workloads/replace-first.ts'
-import { CALICO_NAMESPACES, originOf } from './bundled.ts'
+import { originOf } from './bundled.ts'
 import type { Reader, Sources } from './reader.ts'
 import { workloadPod } from './workload-pod.ts'
 
 /** The Ready pods of a workload that has more are counted by its status. */
 const MAX_LISTED_PODS = 50
-
-const ADD_ON_NAMESPACES = ['kube-system', ...CALICO_NAMESPACES]
 
 const PAGES = { pageSize: 100, maxBytes: 4_000_000 }
 
@@ -125,7 +123,7 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
         ...(isLarge ? { fieldSelector: 'spec.nodeName=' } : {}),
       }
       const pods = await listPods(id, query)
-      if (isBundledWorkload(raw)) {
+      if (originOf(raw.metadata ?? {}) === 'Release') {
         // The selector does not find a retired pod.
         const detached = await listPods(id, { labelSelector: LABEL_DETACHED })
         pods.push(...detached.filter(({ uid }) => pods.every((pod) => pod.uid !== uid)))
@@ -153,10 +151,6 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
   }
 }
 
-/** The namespace matters, because a tenant can copy the annotations that name a bundled chart. */
-const isBundledWorkload = ({ metadata = {} }: Deployment): boolean =>
-  originOf(metadata) === 'Release' && ADD_ON_NAMESPACES.includes(metadata.namespace ?? '')
-
 export function presentWorkload(
   { metadata = {}, spec }: Deployment,
   pods: readonly WorkloadPod[],
@@ -170,7 +164,7 @@ export function presentWorkload(
     state: 'Present',
     ref: { namespace, name, uid },
     desired: replicas,
-    isAddOn: isBundledWorkload({ metadata }),
+    isAddOn: originOf(metadata) === 'Release',
     selectedLabels: Object.keys(spec?.selector?.matchLabels ?? {}),
     isOrdered: false,
     minReadyMs: minReadySeconds * 1000,

@@ -9,7 +9,7 @@ import { stampNow } from '../reconcile/stamps.ts'
 import { doServersDiffer } from './charts.ts'
 import type { ComponentFault } from './evidence.ts'
 import { disturbsByFailedRestart } from './failed-restarts.ts'
-import { idOf } from './ids.ts'
+import { idOf, parseID } from './ids.ts'
 import { isBeingUpgraded } from './node-faults.ts'
 import { includes } from './read-add-ons.ts'
 import type { Explanation } from './states.ts'
@@ -17,6 +17,9 @@ import { addedNamespaces } from './watch.ts'
 
 /** As long as Kubernetes gives a Deployment to make progress by default. */
 const ADD_ON_GRACE_MS = 600_000
+
+/** RKE2's Calico chart installs an operator, whose workloads do not name the chart. */
+export const CALICO_NAMESPACES = ['calico-system', 'tigera-operator']
 
 type Missing = number | 'all'
 
@@ -103,7 +106,7 @@ export function addOnFaults(
       },
     ]
   })
-  return [...faults, ...lostServices(report, record)]
+  return [...faults, ...lostServices(report, record, reconcile)]
 }
 
 function extentOf({ kind, available, updated }: AddOnFault): ComponentFault['extent'] {
@@ -133,10 +136,13 @@ function explanationOf(
 function lostServices(
   report: AddOnReport,
   { providers = {} }: HealthRecord,
+  reconcile: Reconcile,
 ): readonly ComponentFault[] {
+  // Earlier releases also stored a tenant's workload that had the annotation of a bundled chart.
+  const namespaces = ['kube-system', ...CALICO_NAMESPACES, ...addedNamespaces(reconcile)]
   return Object.entries(providers)
     .filter(([service]) => report.providers?.every((other) => other.service !== service))
-    .filter(([, id]) => includes(report, id))
+    .filter(([, id]) => includes(report, id) && namespaces.includes(parseID(id).namespace))
     .map(([service, id]) => ({
       id,
       message: `the cluster has lost its ${service}: ${id} was removed or scaled to zero`,

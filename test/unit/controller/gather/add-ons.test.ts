@@ -64,6 +64,8 @@ test("the Job of a user's chart is no fault", async () => {
   expect(await faultsOf('jobs', { status: { active: 1 } }, 'helm-install-shop')).toEqual([])
 })
 
+const OWNED_BY_COREDNS = { 'objectset.rio.cattle.io/owner-name': 'coredns' }
+
 const helm = (name: string, namespace = 'kube-system') => ({
   'meta.helm.sh/release-name': name,
   'meta.helm.sh/release-namespace': namespace,
@@ -71,8 +73,12 @@ const helm = (name: string, namespace = 'kube-system') => ({
 
 test.each([
   ['calico-system', 'calico-node', {}, 'Release', 'CNI'],
-  ['edge', 'rke2-ingress-nginx-controller', helm('rke2-ingress-nginx'), 'Release', 'ingress'],
-  ['kube-system', 'coredns', { 'objectset.rio.cattle.io/owner-name': 'coredns' }, 'Release', 'DNS'],
+  ['edge', 'rke2-ingress-nginx-controller', helm('rke2-ingress-nginx'), 'Application', 'ingress'],
+  ['shop', 'copy', { 'meta.helm.sh/release-name': 'traefik' }, 'Application', undefined],
+  ['shop', 'coredns', helm('rke2-coredns'), 'Application', undefined],
+  ['shop', 'dns', OWNED_BY_COREDNS, undefined, undefined],
+  ['kube-system', 'svclb-coredns-1a2b3c4d', OWNED_BY_COREDNS, 'Application', undefined],
+  ['kube-system', 'coredns', OWNED_BY_COREDNS, 'Release', 'DNS'],
   [
     'kube-system',
     'rke2-coredns-rke2-coredns-autoscaler',
