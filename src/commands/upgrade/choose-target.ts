@@ -4,7 +4,7 @@ import type { Inventory } from '../shared/planning/inventory.ts'
 import { proposeUpgrade } from '../shared/planning/propose.ts'
 import { releaseImagesFor } from '../shared/planning/release-images.ts'
 import { type ReleaseSource, releaseSourceOf } from '../shared/planning/release-source.ts'
-import { findRoute, type UpgradeRoute } from '../shared/planning/route.ts'
+import { findRoute, type RouteRequest, type UpgradeRoute } from '../shared/planning/route.ts'
 import { chosenRelease, exactStep } from '../shared/planning/steps.ts'
 import {
   distributionOf,
@@ -22,14 +22,21 @@ interface TargetRequest extends UpgradeRequest {
   readonly listed: readonly string[] | undefined
 }
 
+export interface ChosenTarget {
+  readonly target: Target
+  readonly route: UpgradeRoute
+  /** How the operator agrees to the route's steps. Those within one minor version need nothing. */
+  readonly consent: 'ByFlag' | 'AtThePrompt' | 'None'
+}
+
 /** @throws DroverError `CannotUpgrade` */
 export async function findUpgradeTarget(
   session: Session<UpgradeFlag>,
   request: TargetRequest,
   inventory: Inventory,
   signal: AbortSignal,
-): Promise<{ readonly target: Target; readonly route: UpgradeRoute }> {
-  const { process, settings, flags, output } = session
+): Promise<ChosenTarget> {
+  const { process, settings } = session
   const { wanted, listed } = request
   const source = releaseSourceOf(inventory, settings, request.image)
   const named = await namedTarget(session, wanted, source, signal)
@@ -42,22 +49,35 @@ export async function findUpgradeTarget(
 
   // An image list belongs to one revision.
   const isChosen = (wanted.is === 'Newest' || wanted.is === 'Patch') && images === undefined
-  // A script may apply the Plans that are printed.
-  const isUnconfirmed = flags['yes'] === true || (flags['dry-run'] === true && output !== 'text')
-  const route = await findRoute(
+  const { route, consent } = await findAllowedRoute(
+    session,
     {
       proposal: proposeUpgrade(inventory, target, request, settings),
       source,
       revision: isChosen ? chosenRelease(target.version).revision : 'Exact',
       via: request.via.map((step) => exactStep(resolveStep(step, source))),
-      allowsSeveralMinors: !isUnconfirmed || flags['step-through-minors'] === true,
     },
-    process,
     signal,
   )
-  if (route.is !== 'Path') return { target, route }
+  if (route.is !== 'Path') return { target, route, consent }
   const choices = [...route.choices, ...(target.choices ?? [])]
-  return { target: { ...target, path: route.path, choices }, route }
+  return { target: { ...target, path: route.path, choices }, route, consent }
+}
+
+async function findAllowedRoute(
+  { process, flags, output }: Session<UpgradeFlag>,
+  request: Omit<RouteRequest, 'allowsSeveralMinors'>,
+  signal: AbortSignal,
+): Promise<Omit<ChosenTarget, 'target'>> {
+  const find = (allowsSeveralMinors: boolean): Promise<UpgradeRoute> =>
+    findRoute({ ...request, allowsSeveralMinors }, process, signal)
+  if (flags['step-through-minors'] || request.via.length > 0)
+    return { route: await find(true), consent: 'ByFlag' }
+  const route = await find(false)
+  // A script may apply the Plans that are printed.
+  const isUnconfirmed = flags['yes'] === true || (flags['dry-run'] === true && output !== 'text')
+  if (route.is !== 'Refused' || isUnconfirmed) return { route, consent: 'None' }
+  return { route: await find(true), consent: 'AtThePrompt' }
 }
 
 async function namedTarget(

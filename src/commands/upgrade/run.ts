@@ -32,17 +32,22 @@ import {
 import { dryRunWrites } from '../shared/execution/write.ts'
 import { availableText } from '../shared/planning/available.ts'
 import { revisionsText, stepsAhead, upgradePathText } from '../shared/planning/describe-path.ts'
-import { readInventory } from '../shared/planning/inventory.ts'
+import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
 import { isUpToDate, proposeUpgrade, writesOf } from '../shared/planning/propose.ts'
 import { requireImageCheckSupported } from '../shared/planning/release-images.ts'
 import { releaseSourceOf } from '../shared/planning/release-source.ts'
-import type { UpgradeRoute } from '../shared/planning/route.ts'
-import { distributionOf, specHasTarget, targetText } from '../shared/planning/target.ts'
+import {
+  distributionOf,
+  specHasTarget,
+  type Target,
+  targetText,
+} from '../shared/planning/target.ts'
 import { capitalize } from '../shared/view/notices.ts'
-import { findUpgradeTarget } from './choose-target.ts'
+import { type ChosenTarget, findUpgradeTarget } from './choose-target.ts'
 import type { UpgradeFlag } from './definition.ts'
 import { readUpgradeFlags, type UpgradeRequest } from './flags.ts'
 import { readImageLists } from './image-lists.ts'
+import { orNamedRevision } from './named-revision.ts'
 import { previewUpgrade } from './preview.ts'
 
 const EXIT_USAGE = 2
@@ -81,29 +86,26 @@ export async function upgradeCluster(
     printTo(terminal.stdout, [...lines, 'Choose a version with --to.'])
     return EXIT_USAGE
   }
-  const { target, route } = await findUpgradeTarget(
-    session,
-    { ...request, wanted, listed },
-    inventory,
-    signal,
-  )
-  const proposal = proposeUpgrade(inventory, target, request, settings)
-  const context: UpgradeContext = {
+  const chosen = await findUpgradeTarget(session, { ...request, wanted, listed }, inventory, signal)
+  const { target, route } = chosen
+  const contextFor = (to: Target, cluster: Inventory): UpgradeContext => ({
     session,
     terminal,
     signal,
-    inventory,
-    proposal,
+    inventory: cluster,
+    proposal: proposeUpgrade(cluster, to, request, settings),
     timeoutMs: request.timeoutMs,
-    proposeAgain: (current) => proposeUpgrade(current, target, request, settings),
+    proposeAgain: (current) => proposeUpgrade(current, to, request, settings),
     requireWritable(wanted, current) {
       requireNoOtherManager(wanted, current)
       requireEditable(wanted, session)
       requireUsablePlans(wanted, request, session)
       requireNotBlocked(wanted, session)
     },
-  }
-  if (!flags['dry-run'] || output === 'text') return report(context, await carryOut(context, route))
+  })
+  const context = contextFor(target, inventory)
+  if (!flags['dry-run'] || output === 'text') return carryOutAndReport(context, chosen, contextFor)
+  const { proposal } = context
   requireNoOtherManager(proposal, inventory)
   requireUsablePlans(proposal, request, session)
   if (route.is === 'Refused')
@@ -111,7 +113,24 @@ export async function upgradeCluster(
   return printPlans(context, output)
 }
 
-async function carryOut(context: UpgradeContext, route: UpgradeRoute): Promise<UpgradeResult> {
+async function carryOutAndReport(
+  context: UpgradeContext,
+  chosen: ChosenTarget,
+  contextFor: (target: Target, inventory: Inventory) => UpgradeContext,
+): Promise<number> {
+  const { clock } = context.session.process
+  const deadline = context.timeoutMs && clock.mono() + context.timeoutMs
+  const first = { context, result: await carryOut(context, chosen) }
+  const last = await orNamedRevision(first, async (target, inventory) => {
+    const timeoutMs = deadline && Math.max(1, deadline - clock.mono())
+    const next = { ...contextFor(target, inventory), timeoutMs }
+    return { context: next, result: await carryOut(next, chosen) }
+  })
+  return report(last.context, last.result)
+}
+
+async function carryOut(context: UpgradeContext, chosen: ChosenTarget): Promise<UpgradeResult> {
+  const { route } = chosen
   const { session, proposal, inventory, signal } = context
   const { process, settings, flags } = session
   const { target } = proposal
@@ -130,14 +149,16 @@ async function carryOut(context: UpgradeContext, route: UpgradeRoute): Promise<U
         inventory: current,
         proposal: context.proposeAgain(current),
       },
-      route,
+      chosen,
     )
   }
   if (controller === 'Running' && target.images !== undefined)
     await requireImageCheckSupported(client, settings, session)
   const steps = stepsAhead(proposal, inventory)
-  if (controller === 'Running' && steps.length > 0)
-    await requireStepsSupported(client, settings, session)
+  if (controller === 'Running' && steps.length > 0) {
+    const refusal = await refusalOfSteps(context, chosen)
+    if (refusal !== undefined) return refusal
+  }
   if (hasWrites && !dryRun) await dryRunWrites(client, proposal)
   if (hasWrites || dryRun) printText(context, ['Checking the cluster and rehearsing the upgrade.'])
   // Without writes the rollout has begun, and the check would report the nodes that it restarts.
@@ -164,8 +185,34 @@ async function carryOut(context: UpgradeContext, route: UpgradeRoute): Promise<U
     ...bullets(consequences(proposal, inventory, session)),
     ...(preview?.summary ?? []),
   ])
-  if (dryRun) return failure ?? { outcome: 'Started', message: 'Dry run. Nothing was changed.' }
+  if (dryRun) return failure ?? { outcome: 'Started', message: dryRunText(chosen) }
   return writeAndWatch(context)
+}
+
+function dryRunText({ consent }: ChosenTarget): string {
+  const unchanged = 'Dry run. Nothing was changed.'
+  if (consent !== 'AtThePrompt') return unchanged
+  return `With --yes, these steps also need --step-through-minors.\n${unchanged}`
+}
+
+/**
+ * A script that asks for no steps gets `CheckFailed` with a controller that knows none, as it did
+ * from that controller's own command.
+ */
+async function refusalOfSteps(
+  { session, signal }: UpgradeContext,
+  { consent }: ChosenTarget,
+): Promise<UpgradeResult | undefined> {
+  const client = createClient(session.process, { signal })
+  try {
+    await requireStepsSupported(client, session.settings, session)
+    return undefined
+  } catch (error) {
+    const isTooOld = error instanceof DroverError && error.code === 'CannotUpgrade'
+    if (!isTooOld || consent === 'ByFlag') throw error
+    const message = `Nothing was changed, because ${error.message}. ${error.hint}.`
+    return { outcome: 'CheckFailed', message }
+  }
 }
 
 /** Offers the installation only to a user who will be asked. */

@@ -2,13 +2,13 @@
 import { classify } from '../../../api/plan/classify.ts'
 import { publicRevision } from '../../../api/releases/known-releases.ts'
 import type { RevisionFacts } from '../../../api/releases/revisions.ts'
-import type { Version } from '../../../api/releases/version.ts'
+import { parseVersion, type Version } from '../../../api/releases/version.ts'
 import { canFollow } from '../../../api/state/upgrade-path.ts'
 import type { Settings } from '../../../base/settings.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { revisionFactsOf, serverVersions } from '../../../rollout/public/decisions.ts'
 import { rulesFor } from '../../../rollout/public/policies.ts'
-import type { NodeView } from '../../../rollout/public/state.ts'
+import { isLabeledServer, type NodeView, recordOf } from '../../../rollout/public/state.ts'
 import { unlessForbidden } from '../cluster/attempt.ts'
 import { readNodes } from '../cluster/read.ts'
 import { clusterRegistryOf, inRegistry } from './cluster-registry.ts'
@@ -69,11 +69,18 @@ export async function readReleaseSource(
 
 export function obtainable(named: Version, { nodes, image }: ReleaseSource): ReleaseChoice {
   // A mirror in the nodes' registries.yaml can serve what the public registry does not.
-  const hasPrivateRelease = serverVersions(nodes).some((running) =>
-    canFollow(publicRevision(running, image), running),
+  const hasPrivateRelease = [...serverVersions(nodes), ...startedOnServers(nodes)].some((pulled) =>
+    canFollow(publicRevision(pulled, image), pulled),
   )
   return { named, version: hasPrivateRelease ? named : publicRevision(named, image) }
 }
+
+/** An upgrade starts only when the node has its image. */
+const startedOnServers = (nodes: readonly NodeView[]): Version[] =>
+  nodes.filter(isLabeledServer).flatMap((server) => {
+    const { work } = recordOf(server)
+    return work?.startedAt === undefined ? [] : (parseVersion(work.target) ?? [])
+  })
 
 export const choiceText = ({ version, named }: ReleaseChoice): string[] =>
   version === named
