@@ -87,7 +87,7 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
     if (from !== undefined) checkVersionChange(from, to, service.role, options)
   const current = running ?? onDisk
   if (current !== undefined) requireSupportedCgroups(machine, service, current, to, say)
-  if (running !== undefined) await checkWayBack(machine, service, { from: running, to })
+  if (running !== undefined) await checkWayBack(machine, options, service, { from: running, to })
   if (running !== undefined && !inPlace)
     await checkBuildDate(host, run, service, release, { from: running, to })
   const from = current?.text

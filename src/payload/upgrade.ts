@@ -288,7 +288,7 @@ async function planWork(
   if (service !== undefined && current !== undefined)
     requireSupportedCgroups(machine, service, current, to, say)
   if (service !== undefined && running !== undefined)
-    await checkWayBack(machine, service, { from: running, to })
+    await checkWayBack(machine, options, service, { from: running, to })
   const found = {
     to: to.text,
     inPlace,

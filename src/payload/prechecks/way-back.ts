@@ -1,4 +1,4 @@
-/** Checks that a server's datastore still works with an older release. No option skips this. */
+/** Checks that a server's datastore still works with an older release. */
 import { includesEtcd36 } from '../../api/releases/etcd-version.ts'
 import { compareVersions, minorsBetween, type Version } from '../../api/releases/version.ts'
 import { canEtcdGoBack } from '../etcd/etcd-cluster-version.ts'
@@ -18,13 +18,15 @@ export const isRollback = (
 /** @throws Refusal `Downgrade` */
 export async function checkWayBack(
   machine: MachineFiles,
+  options: PayloadOptions,
   service: Service,
   { from, to }: { readonly from: Version; readonly to: Version },
 ): Promise<void> {
   if (service.role !== 'server' || compareVersions(to, from) >= 0) return
   const refuse = (why: string): Refusal =>
     new Refusal('Downgrade', `only a restore can take this server back to ${to.text}: ${why}`)
-  if (minorsBetween(to, from) !== 0) throw refuse(`it runs ${from.text}, a later minor version`)
+  // --allow-downgrade accepts this risk. An older etcd is certain not to start.
+  if (isRollback(options, from, to) && minorsBetween(to, from) !== 0) throw refuse(`it runs ${from.text}, a later minor version`)
   if (!includesEtcd36(from) || includesEtcd36(to)) return
   if (findDatastore(machine, service).kind !== 'Etcd') return
   if (!(await canEtcdGoBack(machine, service.configuration.dataDir, 'v3.5')))

@@ -79,7 +79,7 @@ test.each([
 
 test.each([
   ['v1.33.11+k3s1', 'v1.33.10+k3s1', AT_36, "etcd's cluster version is no longer 3.5"],
-  ['v1.28.9+k3s1', 'v1.26.7+k3s1', AT_35, 'a later minor version'],
+  ['v1.34.1+k3s1', 'v1.33.10+k3s1', AT_36, "etcd's cluster version is no longer 3.5"],
 ])('--allow-downgrade takes no server from %s to %s', async (from, to, data, why) => {
   const machine = k3sMachine({ about: { version: from }, datastore: 'etcd' })
   machine.file(`${DB}/etcd/member/snap/db`, data)
@@ -90,4 +90,11 @@ test.each([
       message: expect.stringContaining(why),
     })
   expect(lastingSteps(machine)).toEqual([])
+})
+
+test('--allow-downgrade still accepts an older minor version with the same etcd', async () => {
+  const machine = k3sMachine({ about: { version: 'v1.33.4+k3s1' }, datastore: 'etcd' })
+  machine.file(`${DB}/etcd/member/snap/db`, AT_35)
+  carry(machine, { version: 'v1.32.9+k3s1', carries: B }, 'k3s')
+  expect((await run(machine, 'prepare', { allowDowngrade: true })).result.result).toBe('Prepared')
 })
