@@ -247,7 +247,7 @@ spec:
                       description: If true, and the Plan's version is more than one minor version ahead of the cluster, Drover first upgrades the cluster to the latest release of each minor version in between. Defaults to false.
                     allow:
                       type: array
-                      description: Version changes that are exempt from the checks for downgrades, skipped minor versions, version skew and etcd compatibility. Each entry has the form FROM>TO, such as v1.33.4+rke2r1>v1.32.9+rke2r1.
+                      description: Version changes that are exempt from the checks for downgrades, skipped minor versions, version skew and etcd compatibility. Each entry has the form FROM>TO, such as v1.33.4+rke2r1>v1.33.3+rke2r1.
                       items:
                         type: string
                       x-kubernetes-list-type: atomic

@@ -80,7 +80,7 @@ const versionPath = f.group({
   allow: f.list(f.parsed(f.text, readVersionChange, 'string'), f.ATOMIC)(
     'Version changes that are exempt from the checks for downgrades, skipped minor versions, ' +
       'version skew and etcd compatibility. Each entry has the form FROM>TO, such as ' +
-      'v1.33.4+rke2r1>v1.32.9+rke2r1.',
+      'v1.33.4+rke2r1>v1.33.3+rke2r1.',
     { default: [] },
   ),
 })
