@@ -60,8 +60,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'retry not remembered',
     file: 'src/rollout/guards/failures.ts',
-    find: '(retry !== undefined && retry !== past.retrySeen)',
-    replace: 'retry !== undefined',
+    find: 'isNewRetry(annotations[ANNOTATION_RETRY], past.retrySeen)',
+    replace: 'annotations[ANNOTATION_RETRY] !== undefined',
     test: 'test/scenarios/failures/failures.test.ts',
     breaks: ['a Job that fails does not run again for a retry value'],
   },
@@ -245,7 +245,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'damage does not spoil a soak',
     file: 'src/rollout/health/add-on-faults.ts',
-    find: 'return [...faults, ...lostServices(report, record)]',
+    find: 'return [...faults, ...lostServices(report, record, reconcile)]',
     replace: 'return []',
     test: 'test/simulation/harmful-releases.test.ts',
     breaks: ['a lost ingress'],

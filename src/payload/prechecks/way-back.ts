@@ -26,7 +26,8 @@ export async function checkWayBack(
   const refuse = (why: string): Refusal =>
     new Refusal('Downgrade', `only a restore can take this server back to ${to.text}: ${why}`)
   // --allow-downgrade accepts this risk. An older etcd is certain not to start.
-  if (isRollback(options, from, to) && minorsBetween(to, from) !== 0) throw refuse(`it runs ${from.text}, a later minor version`)
+  if (isRollback(options, from, to) && minorsBetween(to, from) !== 0)
+    throw refuse(`it runs ${from.text}, a later minor version`)
   if (!includesEtcd36(from) || includesEtcd36(to)) return
   if (findDatastore(machine, service).kind !== 'Etcd') return
   if (!(await canEtcdGoBack(machine, service.configuration.dataDir, 'v3.5')))

@@ -5,6 +5,7 @@ import { aNode } from '../../../support/rollout/build.ts'
 import { done, fault, off, play, type Script } from './play.ts'
 
 const STOP = { minutes: 12, policy: { health: { onDegraded: 'Stop' } } }
+const RETRY = { 'drover.io/retry': 'now' }
 const names = (count: number) => Array.from({ length: count }, (_, index) => `edge-${index}`)
 const outage = (count: number, more: Partial<NodeView> = {}) => [
   ...names(count).map((name) => off(name, more)),
@@ -14,8 +15,8 @@ const outage = (count: number, more: Partial<NodeView> = {}) => [
 function afterRetry(before: Partial<Script>, after: Partial<Script> = {}) {
   const stopped = play({ ...STOP, ...before })
   expect(stopped.status.leadingHold?.reason).toBe('ClusterDegraded')
-  const health = { ...stopped.memory.health!, retrySeen: 'earlier' }
-  return play({ ...STOP, ...before, ...after, health }).status.leadingHold
+  const { health } = stopped.memory
+  return play({ ...STOP, ...before, ...after, health, annotations: RETRY }).status.leadingHold
 }
 
 test.each([

@@ -64,6 +64,7 @@ export const WATCH = {
 export interface Script {
   readonly minutes: number
   readonly policy?: object
+  readonly annotations?: Record<string, string>
   /** The minute from which another policy applies. */
   readonly change?: readonly [number, object]
   readonly health?: PlanState['health'] | null
@@ -86,6 +87,7 @@ export interface Script {
 export function play({
   minutes,
   policy = {},
+  annotations = {},
   change,
   health = { ...WATCH, baseline: {} },
   nodes = () => [done('a')],
@@ -110,7 +112,11 @@ export function play({
     if (pass / 3 === change?.[0]) policies = [aPolicy(change[1])]
     if (pass / 3 === leaderAt) timers.clear()
     const now = { wall: NOW.wall + minute * MINUTE, mono: NOW.mono + minute * MINUTE }
-    const plan = { ...view, plan: { ...view.plan, status }, state: { ok: true as const, memory } }
+    const plan = {
+      ...view,
+      plan: { ...view.plan, metadata: { ...view.plan.metadata, annotations }, status },
+      state: { ok: true as const, memory },
+    }
     const found = faults(minute)
     const result = found
       ? ({ ok: true, value: { faults: found, ...report?.(minute) } } as const)
