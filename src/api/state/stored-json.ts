@@ -1,6 +1,6 @@
 /**
- * Reads the JSON that Drover stores in an annotation. A kubelet can write some of it, so neither
- * the memory that this takes nor the error grows with the number of mistakes.
+ * Reads the JSON that Drover stores in an annotation or a file. A kubelet can write some of it, so
+ * neither the memory that this takes nor the error grows with the number of mistakes.
  */
 import type * as z from 'zod'
 import { bounded } from '../../base/plain-text.ts'
@@ -35,6 +35,13 @@ export function parseStoredJson<T>(text: string, schema: z.ZodType<T>): ParsedJs
   const parsed = schema.safeParse(raw)
   if (parsed.success) return { ok: true, value: parsed.data }
   return { ok: false, error: mistakeText(parsed.error.issues[0] as Mistake) }
+}
+
+/** @throws SyntaxError that names the first mistake */
+export function requireStoredJson<T>(text: string, schema: z.ZodType<T>): T {
+  const parsed = parseStoredJson(text, schema)
+  if (!parsed.ok) throw new SyntaxError(parsed.error)
+  return parsed.value
 }
 
 const mistakeText = ({ path, message }: Mistake): string =>

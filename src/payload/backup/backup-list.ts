@@ -3,6 +3,7 @@
  * so a file's name never decides whether it is Drover's.
  */
 import * as z from 'zod'
+import { requireStoredJson } from '../../api/state/stored-json.ts'
 import { messageOf } from '../../base/errors.ts'
 import { STATE_FOLDER, writeAtomically } from '../journal/journal.ts'
 import type { MachineFiles } from '../machine/host.ts'
@@ -29,7 +30,7 @@ export function savedBackups(machine: MachineFiles, say?: Run['say']): readonly 
   try {
     const text = machine.text(LIST)
     if (text === undefined) return []
-    const { backups } = schema.parse(JSON.parse(text))
+    const { backups } = requireStoredJson(text, schema)
     return backups.filter(({ path }) => machine.stat(path) !== undefined)
   } catch {
     say?.(`warning: cannot read ${LIST}, so the backups in it will never be removed`)

@@ -5,6 +5,7 @@
  */
 import { posix } from 'node:path'
 import * as z from 'zod'
+import { requireStoredJson } from '../../api/state/stored-json.ts'
 import { formatTime } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { datastoreSchema } from '../find/find-datastore.ts'
@@ -113,7 +114,7 @@ export function readStateFile<T>(
   const text = machine.text(path)
   if (text === undefined) return undefined
   try {
-    return format.parse(JSON.parse(text))
+    return requireStoredJson(text, format)
   } catch (error) {
     throw new Refusal(
       'Failed',

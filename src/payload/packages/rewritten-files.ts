@@ -3,6 +3,7 @@
  * keeps the next upgrade from reporting those as changed when their content is the same.
  */
 import * as z from 'zod'
+import { requireStoredJson } from '../../api/state/stored-json.ts'
 import { STATE_FOLDER, writeAtomically } from '../journal/journal.ts'
 import type { MachineFiles } from '../machine/host.ts'
 
@@ -15,7 +16,7 @@ type Rewrites = z.infer<typeof schema>
 
 function readRewrites(machine: MachineFiles): Rewrites {
   try {
-    return schema.parse(JSON.parse(machine.text(RECORD) ?? '{}'))
+    return requireStoredJson(machine.text(RECORD) ?? '{}', schema)
   } catch {
     // Then the files count as changed, which only causes a check and a warning.
     return {}

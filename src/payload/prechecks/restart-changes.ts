@@ -3,6 +3,7 @@
  * its start time are gone, and the standby or another pod may have to report the failure.
  */
 import * as z from 'zod'
+import { requireStoredJson } from '../../api/state/stored-json.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Service } from '../find/find-service.ts'
 import { type Journal, STATE_FOLDER } from '../journal/journal.ts'
@@ -40,7 +41,7 @@ export function recordChangedFiles(
 /** Adds those files to the description of a failed start. */
 export function withChangedFiles(machine: MachineFiles, journal: Journal, why: string): string {
   try {
-    const { startedAt, files } = schema.parse(JSON.parse(machine.text(FILE) ?? ''))
+    const { startedAt, files } = requireStoredJson(machine.text(FILE) ?? '', schema)
     if (startedAt !== journal.startedAt) return why
     return `${why}; the restart also applied changes to ${listFiles(files)}`
   } catch {

@@ -5,6 +5,7 @@
  */
 import { posix } from 'node:path'
 import * as z from 'zod'
+import { requireStoredJson } from '../../api/state/stored-json.ts'
 import { codeOf, messageOf } from '../../base/errors.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import { writeAtomically } from '../journal/journal.ts'
@@ -31,7 +32,7 @@ export type PreviousRecord = Readonly<z.infer<typeof schema>>
 
 export function readPrevious(machine: MachineFiles, binary: string): PreviousRecord | undefined {
   try {
-    return schema.parse(JSON.parse(machine.text(recordPath(binary)) ?? ''))
+    return requireStoredJson(machine.text(recordPath(binary)) ?? '', schema)
   } catch {
     return undefined
   }
