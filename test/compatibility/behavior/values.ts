@@ -7,7 +7,8 @@ export type Values = Readonly<Record<string, readonly string[]>>
 const NAMING_KEYS = ['name', 'node', 'plan', 'type', 'id', 'check', 'event', 'code', 'reason']
 
 /** Wording, random IDs and timing. A node's `steps` lack the drain if its upgrade was very short. */
-const UNSTABLE_KEY = /^(message|text|uid|resourceVersion|seconds|ms|steps)$|(Ms|Seconds|UID)$/
+const UNSTABLE_KEY =
+  /^(message|text|uid|resourceVersion|minutes|seconds|ms|steps)$|(Ms|Seconds|UID)$/
 /** Sentences, times, and the names of backups, which end with a time. */
 const UNSTABLE_TEXT = /\s|^\d{4}-\d\d-\d\dT|-\d{10}(\.db)?$/
 
@@ -46,9 +47,13 @@ function leavesOfItem(item: unknown, path: string): ReturnType<typeof leavesOf> 
   return leavesOf(item, `${path}[${name}]`)
 }
 
-/** Each as `PATH: RELEASED -> CURRENT`. An added field or item is no difference. */
+/**
+ * Each as `PATH: RELEASED -> CURRENT`. An added field or item is no difference, nor is an unstable
+ * value that a recording has.
+ */
 export function differences(released: Values, current: Values): string[] {
   return Object.entries(released)
+    .filter(([path]) => !UNSTABLE_KEY.test(path.split('.').at(-1) ?? ''))
     .filter(([path, values]) =>
       values.filter(isStableText).some((value) => !current[path]?.includes(value)),
     )
