@@ -155,10 +155,8 @@ async function carryOut(context: UpgradeContext, chosen: ChosenTarget): Promise<
   if (controller === 'Running' && target.images !== undefined)
     await requireImageCheckSupported(client, settings, session)
   const steps = stepsAhead(proposal, inventory)
-  if (controller === 'Running' && steps.length > 0) {
-    const refusal = await refusalOfSteps(context, chosen)
-    if (refusal !== undefined) return refusal
-  }
+  if (controller === 'Running' && steps.length > 0)
+    await requireStepsSupported(client, settings, session)
   if (hasWrites && !dryRun) await dryRunWrites(client, proposal)
   if (hasWrites || dryRun) printText(context, ['Checking the cluster and rehearsing the upgrade.'])
   // Without writes the rollout has begun, and the check would report the nodes that it restarts.
@@ -193,26 +191,6 @@ function dryRunText({ consent }: ChosenTarget): string {
   const unchanged = 'Dry run. Nothing was changed.'
   if (consent !== 'AtThePrompt') return unchanged
   return `With --yes, these steps also need --step-through-minors.\n${unchanged}`
-}
-
-/**
- * A script that asks for no steps gets `CheckFailed` with a controller that knows none, as it did
- * from that controller's own command.
- */
-async function refusalOfSteps(
-  { session, signal }: UpgradeContext,
-  { consent }: ChosenTarget,
-): Promise<UpgradeResult | undefined> {
-  const client = createClient(session.process, { signal })
-  try {
-    await requireStepsSupported(client, session.settings, session)
-    return undefined
-  } catch (error) {
-    const isTooOld = error instanceof DroverError && error.code === 'CannotUpgrade'
-    if (!isTooOld || consent === 'ByFlag') throw error
-    const message = `Nothing was changed, because ${error.message}. ${error.hint}.`
-    return { outcome: 'CheckFailed', message }
-  }
 }
 
 /** Offers the installation only to a user who will be asked. */

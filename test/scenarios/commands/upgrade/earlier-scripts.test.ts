@@ -28,13 +28,13 @@ test.each([
   ['--to stable --dry-run', twoMinorsBehind],
   ['--to v1.34 --yes', withOldEtcd],
   ['--to v1.34 --yes --ignore-check-errors', withOldEtcd],
-])('%s fails the check if the controller takes no steps', async (line, create) => {
+])('%s is refused if the controller takes no steps', async (line, create) => {
   const cluster = await create()
 
-  const { code, out } = await cluster.run(line, { send: toOldController })
+  const { code, err } = await cluster.run(line, { send: toOldController })
 
-  expect([code, cluster.writes()]).toEqual([3, []])
-  expect(flat(out)).toContain('the controller is too old')
+  expect([code, cluster.writes()]).toEqual([1, []])
+  expect(flat(err)).toContain('the controller is too old')
 })
 
 describe.each([
