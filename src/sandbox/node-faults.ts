@@ -5,9 +5,14 @@ import { after } from './timers.ts'
 
 export const ANNOTATION_FAULT = 'sandbox.drover.io/fault'
 
+function failUpgrades({ trouble }: Machine, on: boolean): void {
+  trouble.programFailures = on ? Infinity : 0
+  trouble.payloadCopyFails = on
+}
+
 /** Each function turns its fault on or off. */
 const FAULTS = new Map<string, (machine: Machine, on: boolean) => void>([
-  ['upgrade-fails', ({ trouble }, on) => (trouble.programFailures = on ? Infinity : 0)],
+  ['upgrade-fails', failUpgrades],
   // systemd keeps restarting the service, so it comes up by itself after the repair.
   ['restart-fails', ({ trouble }, on) => (trouble.badRelease = on)],
   ['down', (machine, on) => (on ? machine.powerOff() : machine.powerOn())],

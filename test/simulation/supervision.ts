@@ -1,12 +1,12 @@
 /** Worlds with an even seed are supervised. That takes no dice, so nothing else in them changes. */
 import type { ImageProgram } from '../../src/sandbox/machines/model.ts'
-import { payloadProgram } from '../../src/sandbox/programs/payload.ts'
+import { payloadProgram } from '../../src/commands/sandbox/payload.ts'
 import { pause } from '../../src/sandbox/timers.ts'
 import type { Scenario } from './scenario.ts'
 
 export const SUPERVISED_ENV = { DROVER_SUPERVISE: 'Auto', DROVER_SUPERVISE_IMAGE: 'drover:1' }
 
-/** The model has replaced the binary by then. */
+/** The payload has replaced the binary by then. */
 const SWAPPED_MS = 3000
 const KILLED = 137
 const TERMINATED = 143
@@ -43,7 +43,7 @@ const leaveToStandby: ImageProgram = async (pod, machine, io) => {
   const unread = () => {}
   void payloadProgram(pod, machine, {
     ...io,
-    killed: container.signal,
+    sigkill: container.signal,
     log: unread,
     leaveMessage: unread,
   })

@@ -30,6 +30,7 @@ export const noTrouble: Trouble = {
   keepsStartTimes: false,
   badRelease: false,
   payload: {},
+  payloadCopyFails: false,
   rebootRequired: false,
 }
 
@@ -162,9 +163,6 @@ export function createMachine(shared: MachineFleet, given: MachineSpec): Machine
       return kubelet.reportedStatus
     },
     etcd: fleet.etcd,
-    get etcdClusterMinor() {
-      return fleet.etcd.clusterMinor
-    },
     images: pulled,
     get processes() {
       return kubelet.processes

@@ -11,8 +11,6 @@ import type { Etcd } from './etcd.ts'
 import type { ImageRegistry } from './images.ts'
 import type { KubeletStaticPod, LateStaticPod, MirrorComponent } from './mirror-pod.ts'
 
-export type { LateStaticPod }
-
 /**
  * How a broken release behaves. `crash`: restarts every 5 s, until the binary is replaced. `hang`:
  * stays down until a restart. `apiServer`: only the kube-apiserver of a server does not come up,
@@ -238,6 +236,8 @@ export interface Trouble {
     readonly warning?: string
     readonly packageWarning?: string
   }
+  /** The payload passes its checks, but then finds no space for the new binary. */
+  payloadCopyFails: boolean
   /** A fault of the pod network, whichever release runs. */
   network?: NetworkFault | undefined
   /** For OS patch scripts: /run/reboot-required exists. A reboot removes it. */
@@ -278,8 +278,6 @@ export interface Machine {
   /** The Node's status as the kubelet last wrote it. */
   readonly reportedStatus: Node['status']
   readonly etcd: Etcd
-  /** See `Etcd.clusterMinor`. */
-  readonly etcdClusterMinor: number | undefined
   /** Images on the machine, with the wall time of their pull. */
   readonly images: ReadonlyMap<string, number>
   /** Number of running containers. */

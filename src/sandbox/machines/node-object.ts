@@ -8,7 +8,7 @@ import type { KubeletEndpoint, Machine } from './model.ts'
  */
 const CAPACITY = { cpu: '8', memory: '32Gi', pods: '110' }
 
-export const NO_NETWORK_PLUGIN = 'container runtime network not ready: cni plugin not initialized'
+const NO_NETWORK_PLUGIN = 'container runtime network not ready: cni plugin not initialized'
 
 /** Returns the Node as its kubelet creates it. */
 export function newNode(

@@ -12,10 +12,6 @@ export function isEarlierRelease(release: string, than: string): boolean {
   return (differences.find((difference) => difference !== 0) ?? 0) < 0
 }
 
-/** Negative for a downgrade. */
-export const minorStepsOf = (from: string, to: string): number =>
-  numbersOf(to)[0] - numbersOf(from)[0]
-
 /** The 5 of etcd 3.5. A patch release brought 3.6: https://github.com/rancher/rke2/pull/10228 */
 export const etcdMinorIn = (release: string): number =>
   isEarlierRelease(release, 'v1.33.11') ? 5 : 6

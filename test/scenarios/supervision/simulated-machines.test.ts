@@ -140,6 +140,17 @@ test.each(['NoSpace', 'SnapshotFailed', 'InvalidConfiguration'])(
   },
 )
 
+test('a copy that fails leaves the old release', async () => {
+  const s = await server('RKE2')
+  s.machine.trouble.payloadCopyFails = true
+
+  expect([await s.run('prepare'), await s.run('upgrade'), s.installed()]).toEqual([
+    'Prepared',
+    'NoSpace',
+    OLD,
+  ])
+})
+
 test('the stub installs the release', async () => {
   const s = await server('RKE2')
 

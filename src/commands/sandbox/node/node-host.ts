@@ -72,8 +72,7 @@ function withSwap(files: MachineFiles, mirror: MirroredMachine, machine: Machine
   return {
     ...files,
     async copyIn(imagePath, path) {
-      if (machine.trouble.programFailures === 0) return files.copyIn(imagePath, path)
-      machine.trouble.programFailures--
+      if (!machine.trouble.payloadCopyFails) return files.copyIn(imagePath, path)
       throw fileError('ENOSPC', 'no space left on device')
     },
     rename(from, to) {

@@ -24,7 +24,8 @@ export function sandboxService(
       mirror.refresh()
     },
     kubeletHealth: () => (machine.service === 'up' ? 200 : undefined),
-    answers: (pod) => machine.staticPods.get(pod)?.ready === true,
+    answers: (pod) =>
+      machine.staticPods.get(pod)?.ready === true && !machine.unfinishedPods.includes(pod),
     hasImage,
     pull: (image) => (hasImage(image) ? 'Pulled' : 'NotFound'),
     intercept: (command) =>
