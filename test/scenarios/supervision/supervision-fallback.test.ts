@@ -33,10 +33,14 @@ interface Case {
   readonly arrange?: (s: Story) => unknown
 }
 
+function refuseOnAgents(s: Story, refusal: string): void {
+  for (const name of AGENTS) machine(s, name).trouble.payload = { refusal }
+}
+
 const refusal = (reason: string, says: string): Case => ({
   reason,
   says,
-  arrange: (s) => AGENTS.map((name) => (machine(s, name).trouble.payload = { refusal: reason })),
+  arrange: (s) => refuseOnAgents(s, reason),
 })
 
 const payloadIs = (program: ImageProgram) => (s: Story) => s.sandbox.programs.set('drover', program)
@@ -144,7 +148,7 @@ for (const reason of [
   'SnapshotFailed',
 ])
   story(`${reason} fails the node before its cordon`, {}, async (s) => {
-    refusal(reason).arrange?.(s)
+    refuseOnAgents(s, reason)
     const node = await failFirstNode(s)
     expect(failureOf(s, node)).toMatchObject({
       reason: 'PrepareFailed',
@@ -223,9 +227,9 @@ story("an earlier release's fallback after a failed backup is decided again", {}
 })
 
 story('a retry after a refusal does not fall back', {}, async (s) => {
-  refusal('CgroupV1').arrange?.(s)
+  refuseOnAgents(s, 'CgroupV1')
   const node = await failFirstNode(s)
-  refusal('WritableByOthers').arrange?.(s)
+  refuseOnAgents(s, 'WritableByOthers')
   for (const attempts of [2, 3]) {
     await s.annotatePlan('agents', { 'drover.io/retry': String(attempts) })
     await s.until('it fails again', () => failureOf(s, node)?.attempts === attempts)
@@ -254,7 +258,7 @@ story('a refusal after the cordon fails the node', {}, async (s) => {
   await s.begin(undefined, AUTO)
   await s.apply(agents())
   await s.until('a node is cordoned', () => AGENTS.some((name) => s.cordoned(name)))
-  refusal('WritableByOthers').arrange?.(s)
+  refuseOnAgents(s, 'WritableByOthers')
   await s.until('a node has failed', () => failedNode(s) !== undefined)
   expect([failureOf(s, failedNode(s)!)?.reason, stockRuns(s)]).toEqual(['JobFailed', []])
 })
