@@ -1,11 +1,8 @@
 /** Damage shows only some time after the last node. */
 import type { Plan } from '../../api/plan/plan.ts'
 import { WORKLOADS_FAILING_MS } from '../../api/policy/workloads.ts'
-import { ADD_ON_POLL_MS } from '../health/read-add-ons.ts'
+import { OBSERVE_MS } from '../health/read-add-ons.ts'
 import { areApplicationsCrashing } from './damage.ts'
-
-/** By then the status shows a read of the workloads from after the last node. */
-const OBSERVE_MS = ADD_ON_POLL_MS.rollout + 5_000
 
 /** Longer than a component may stay Settling after the last node. */
 const SETTLE_MS = 900_000

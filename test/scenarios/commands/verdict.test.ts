@@ -14,13 +14,14 @@ import { PLANS } from '../../support/names.ts'
 import { rolloutPolicy } from '../../support/policy.ts'
 import { root } from '../../support/root.ts'
 import { HOUR, MINUTE } from '../../support/time.ts'
-import { anApp, withApps } from '../workloads/kit.ts'
+import { anApp } from '../workloads/kit.ts'
 
 const [STEP, TARGET] = ['v1.34.9+rke2r1', 'v1.35.9+rke2r2']
 const UPGRADE = `upgrade --to ${NEW}`
 const PATH = `upgrade --to ${TARGET} --via ${STEP}`
 const RESTART_PLAN = 'drover-restart'
-const APPS = { ...withApps(anApp('web', 2), anApp('api', 2)).cluster, agents: 2 }
+const ON_AGENT = { template: { nodeSelector: { 'kubernetes.io/hostname': 'agent-1' } } }
+const APPS = { agents: 1, workloads: [anApp('web', 1, ON_AGENT), anApp('api', 1, ON_AGENT)] }
 const EVENTS = ['RolloutComplete', 'RolloutStalled', 'ClusterDegraded', 'ClusterRecovered']
 
 let program: Program
@@ -97,12 +98,12 @@ function breakServer({ sandbox }: Cluster): void {
   sandbox.machines.get('server-1')!.trouble.badRelease = true
 }
 
-/** On the new release, a pod works for a minute, and then keeps crashing. */
+/** On the new release, a pod works at first, and then keeps crashing. */
 function breakApplications({ sandbox }: Cluster): void {
   const hasCrashed = new Set<string | undefined>()
   sandbox.programs.set('registry.example/app', async ({ metadata }, node, io) => {
     if (node.running === OLD) return whenAborted(io.killed).then(() => 0)
-    await pause(io.clock, hasCrashed.has(metadata.uid) ? 0 : MINUTE, io.killed)
+    await pause(io.clock, hasCrashed.has(metadata.uid) ? 0 : 20_000, io.killed)
     hasCrashed.add(metadata.uid)
     return 1
   })
@@ -193,6 +194,14 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     ends: '3 Aborted',
     readers: ABORTED,
   },
+  // The record is that of the first step, whose nodes are done.
+  'a path whose first step makes applications crash': {
+    cluster: APPS,
+    before: [breakApplications],
+    command: PATH,
+    ends: '3 Stalled',
+    readers: { ...STALLED, history: 'Complete' },
+  },
   'a complete rollback': {
     before: [upgrade],
     command: 'rollback',
@@ -280,6 +289,15 @@ test.each([
       expect(await cluster.drover(`${line} --watch --exit-code`)).toMatchObject({ exitCode })
     }),
 )
+
+test('applications that keep crashing are not reported as recovered', () =>
+  inCluster({ cluster: APPS }, async (cluster) => {
+    breakApplications(cluster)
+    await upgrade(cluster)
+    await cluster.wait(30 * MINUTE)
+
+    expect(await readers(cluster)).toEqual(DEGRADED)
+  }))
 
 test('the controller closes an aborted restart, without calling it a success', () =>
   inCluster({ cluster: { agents: 1 } }, async (cluster) => {
