@@ -54,10 +54,18 @@ const maskWhole = (value: Json | undefined, onMasked: OnMasked): Json | undefine
 function maskAnnotation(value: Json | undefined, key: string): Json {
   if (typeof value !== 'string' || !OWN_ANNOTATION.test(key)) return MASK
   try {
-    return value.startsWith('{') ? parseJson(value) : value
+    return value.startsWith('{') ? withLimitedDepth(parseJson(value)) : value
   } catch {
     return value
   }
+}
+
+/** Fields that are masked as a whole are read to their end, so they need the limit first. */
+function withLimitedDepth(value: Json, depth = 0): Json {
+  if (depth > MAX_DEPTH) return MASK
+  const descend = (member: Json | undefined): Json => withLimitedDepth(member ?? null, depth + 1)
+  if (Array.isArray(value)) return value.map(descend)
+  return isObject(value) ? mapMembers(value, descend) : value
 }
 
 function maskVariable(variable: JsonObject, onMasked: OnMasked): JsonObject {

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { createTextMask } from '../../../../src/base/mask-text.ts'
+import { maskFields } from '../../../../src/commands/report/bundle/mask-fields.ts'
 import { secretPartsOf } from '../../../../src/commands/report/bundle/secret-values.ts'
 import { fitSection, lastLinesThatFit } from '../../../../src/commands/report/bundle/size.ts'
 
@@ -57,4 +58,13 @@ test('a section and a log are bounded, and keep what matters most', () => {
   const lines = lastLinesThatFit(`${`${'x'.repeat(9000)}\n`.repeat(100)}the end\n`)
   expect(lines.join('').length).toBeLessThan(256 * 1024)
   expect(lines.at(-1)).toBe('the end')
+})
+
+test.each(['headers', 'args'])('deeply nested %s in a node record are masked', (key) => {
+  const record = `{"${key}":${'['.repeat(100_000)}"hunter2"${']'.repeat(100_000)}}`
+  const node = { name: 'agent-1', annotations: { 'drover.io/node-upgrade': record } }
+
+  const text = JSON.stringify(maskFields(node, () => undefined))
+
+  expect([text.includes('agent-1'), text.includes('hunter2')]).toEqual([true, false])
 })
