@@ -109,11 +109,11 @@ function breakApplications({ sandbox }: Cluster): void {
   })
 }
 
-async function repairApplications({ sandbox, wait }: Cluster): Promise<void> {
-  sandbox.programs.set('registry.example/app', (_pod, _node, io) =>
+async function repairApplications(cluster: Cluster): Promise<void> {
+  cluster.sandbox.programs.set('registry.example/app', (_pod, _node, io) =>
     whenAborted(io.killed).then(() => 0),
   )
-  await wait(15 * MINUTE)
+  await cluster.wait(15 * MINUTE)
 }
 
 /** Edits the Plan while the command watches, as soon as it has claimed a node. */
@@ -239,9 +239,9 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
 }
 
-async function resumeRestart({ drover, wait }: Cluster): Promise<void> {
-  await drover(`resume ${RESTART_PLAN} --yes`)
-  await wait(5 * MINUTE)
+async function resumeRestart(cluster: Cluster): Promise<void> {
+  await cluster.drover(`resume ${RESTART_PLAN} --yes`)
+  await cluster.wait(5 * MINUTE)
 }
 
 async function inCluster(
