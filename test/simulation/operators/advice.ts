@@ -3,7 +3,8 @@ import { PLANS } from '../../support/names.ts'
 import { isMachineUnwell, type OperatedCluster } from './cluster.ts'
 import { type FinishedCommand, type OperatorCommand, typedAs } from './commands.ts'
 import { hasFailingJobs } from './events.ts'
-import { plansMarked } from './plans.ts'
+import { plansMarked, POLICY_PATH } from './plans.ts'
+import { minorNumber } from './versions.ts'
 
 const ARGUMENT = /--[a-z-]+|v1\.\d+\.\d+\+\w+|(?:server|agent)-\w+|drover-restart/
 const COMMAND = new RegExp(
@@ -13,6 +14,8 @@ const COMMAND = new RegExp(
 const MISSING_FLAG = /add (--to v1\.\d+\.\d+\+\w+)/g
 const RETRY = /drover retry [\w -]+/g
 const UNBLOCK = /kubectl .* annotate plan (.+) drover\.io\/rollback-/
+const OVERRIDE = /(v1\.[\d.]+\+\w+)>(v1\.[\d.]+\+\w+)/
+const WARNING = /restore|data/
 const RETRY_SECONDS = 180
 
 /** What a command that has not succeeded tells the operator to run. */
@@ -47,6 +50,19 @@ export async function unblockAsAdvised(
     })
   await cluster.wait(5)
   return true
+}
+
+/** An operator who wants the Plans to finish takes an override, unless it comes with a warning. */
+export async function takeOfferedOverride(cluster: OperatedCluster): Promise<void> {
+  const messages = (cluster.plan('server-plan')?.status?.nodeStatuses ?? []).flatMap(
+    ({ message }) => message ?? [],
+  )
+  const offer = messages.find((text) => text.includes('versionPath.allow') && !WARNING.test(text))
+  const [entry, from = '', to = ''] = OVERRIDE.exec(offer ?? '') ?? []
+  // Going back within a minor version loses nothing, so it is the operator's own choice.
+  if (entry === undefined || minorNumber(to) >= minorNumber(from)) return
+  cluster.note(`the operator follows the advice, and allows ${entry}`)
+  await cluster.patch(POLICY_PATH, { spec: { versionPath: { allow: [entry] } } })
 }
 
 /**

@@ -6,12 +6,12 @@ import { isServerMachine } from './ledger.ts'
 import { noteEffect } from './meetings.ts'
 import { awaitMoment } from './moments.ts'
 import { killController, restoreEtcd } from './outages.ts'
+import { POLICY_PATH } from './plans.ts'
 import { isUnfinished } from './requests.ts'
 import { reapplyPlans, removeAnnotations } from './tool.ts'
 import { addPatches } from './versions.ts'
 
 const MAX_AGENTS = 3
-const POLICY = '/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/default'
 
 export async function passTime(cluster: OperatedCluster): Promise<void> {
   const { dice, odds } = cluster
@@ -140,7 +140,7 @@ async function joinAgent(cluster: OperatedCluster): Promise<void> {
 async function turnSupervisionOn(cluster: OperatedCluster): Promise<void> {
   if (cluster.isSupervised) return
   cluster.note('a RolloutPolicy turns supervision on')
-  await cluster.patch(POLICY, {
+  await cluster.patch(POLICY_PATH, {
     spec: { supervise: 'Auto', verify: { timeout: SUPERVISED_VERIFY_TIMEOUT } },
   })
 }

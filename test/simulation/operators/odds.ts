@@ -71,7 +71,7 @@ const EMPHASES: readonly Partial<SeedOdds>[] = [
   { laggard: 1, join: 0.2, noWait: 0.4 },
   { ...PATH, ...DAMAGE, twoMinors: 0.4, noWait: 0.5, removeAnnotations: 0.45 },
   { machineFault: 0.5, repair: 0.15, minorStep: 0.05, restart: 0.15 },
-  { ...PATH, restore: 0.25, restart: 0.3 },
+  { ...PATH, restore: 0.3, restart: 0.4, window: 0.6, join: 0.3 },
 ]
 
 /** Two seeds in a row share their odds, because one of them is supervised. */

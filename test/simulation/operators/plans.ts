@@ -3,8 +3,10 @@ import type { Sandbox } from '../../../src/sandbox/cluster.ts'
 
 export const OPERATED_PLANS = ['server-plan', 'agent-plan']
 export const RESTART_PLAN = 'drover-restart'
-export const ALL_PLANS = [...OPERATED_PLANS, RESTART_PLAN]
+const ALL_PLANS = [...OPERATED_PLANS, RESTART_PLAN]
 
+export const POLICY_PATH =
+  '/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/default'
 export const PATH_ANNOTATION = 'upgrade.drover.io/path'
 
 export interface WrittenPlan {

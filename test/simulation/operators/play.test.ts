@@ -1,13 +1,18 @@
 import { expect, test } from '@jest/globals'
+import { PLANS } from '../../support/names.ts'
 import { recommendedBy } from './advice.ts'
 import { createOperatedCluster, type OperatedCluster } from './cluster.ts'
 import { type FinishedCommand, runOperatorCommand, typedAs } from './commands.ts'
 import { findWrongDowngrades } from './downgrades.ts'
+import { pairsMet } from './meetings.ts'
+import { killController } from './outages.ts'
 import { playOperator } from './play.ts'
 import { awaitLateBinaries, findMissingScripts, findWrongBackup } from './restores.ts'
 import { findFalseSuccess } from './success.ts'
+import { removeAnnotations } from './tool.ts'
 
 const [NEVER_RUN, OLD, NEW] = ['v1.30.3+rke2r1', 'v1.30.4+rke2r1', 'v1.30.5+rke2r1']
+const NEWER = 'v1.30.6+rke2r1'
 const UNSUPERVISED_SEED = 1
 
 const rollback = (fields: Partial<FinishedCommand>): FinishedCommand => ({
@@ -85,6 +90,26 @@ test(
     expect(findWrongBackup(ledger, restoreOf(OLD, 'unknown'))).toHaveLength(1)
     expect(findWrongBackup(ledger, restoreOf(NEVER_RUN, 'first'))).toHaveLength(1)
     expect(findMissingScripts(ledger, restoreOf(OLD, 'first'))).toHaveLength(1)
+  }),
+)
+
+test(
+  'features meet only if they take effect on an unfinished request',
+  inCluster(async (cluster) => {
+    const disturb = async (): Promise<string[]> => {
+      await cluster.patch(`${PLANS}/agent-plan`, {
+        metadata: { annotations: { 'drover.io/retry': 'old' } },
+      })
+      await removeAnnotations(cluster)
+      await killController(cluster)
+      return pairsMet(cluster)
+    }
+    await runOperatorCommand(cluster, { verb: 'upgrade', args: ['--to', NEW] })
+    expect(await disturb()).toEqual([])
+
+    await runOperatorCommand(cluster, { verb: 'upgrade', args: ['--to', NEWER, '--no-wait'] })
+
+    expect(await disturb()).toEqual(['killed controller + removed annotations'])
   }),
 )
 

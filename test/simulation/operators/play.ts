@@ -4,7 +4,7 @@
  */
 import { MINUTE } from '../../support/time.ts'
 import type { SeedResult } from '../seed-series.ts'
-import { awaitProgress, recommendedBy, unblockAsAdvised } from './advice.ts'
+import { awaitProgress, recommendedBy, takeOfferedOverride, unblockAsAdvised } from './advice.ts'
 import { chooseCommand } from './choices.ts'
 import { createOperatedCluster, describeMachines, type OperatedCluster } from './cluster.ts'
 import {
@@ -100,6 +100,7 @@ async function operate(play: Play): Promise<void> {
   const count = cluster.dice.int(MIN_COMMANDS, MAX_COMMANDS - MAX_REFERRALS)
   saveScheduledSnapshot(cluster)
   while (commands.length < (cluster.sandbox.clock.mono() < LONG_MS ? count : MIN_COMMANDS)) {
+    await takeOfferedOverride(cluster)
     await passTime(cluster)
     await checkCluster(play)
     if (violations.length > 0) return
