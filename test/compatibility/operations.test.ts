@@ -95,15 +95,15 @@ describe.each(releases)('a cluster that $commit left', ({ folder }) => {
   ] as const)('%s: only the agent is still restarted', async (name, command, jobs) => {
     const { s, observed, takeOver } = await open(name)
     const id = recordsOf(s, RESTART_PLAN)[0]?.id
-    const isReady = () => s.condition(RESTART_PLAN, 'Ready').startsWith('True')
+    const isComplete = () => s.complete(RESTART_PLAN)
     await takeOver()
     if (command !== undefined) {
       await s.wait(3 * MINUTE)
-      expect([restarts(s), isReady()]).toEqual([[0, 0], false])
+      expect([restarts(s), isComplete()]).toEqual([[0, 0], false])
       await runOrThrow(s, current, `${command} ${RESTART_PLAN} --yes`)
     }
 
-    await s.until('the restart is done', isReady)
+    await s.until('the restart is done', isComplete)
     await s.wait(10 * SECOND)
 
     expect(restarts(s)).toEqual([0, 1])

@@ -6,7 +6,7 @@ import { createClient } from '../../kube/client/client.ts'
 import { aftermathOf } from '../shared/execution/aftermath.ts'
 import {
   type Ending,
-  hasFinished,
+  isRolloutOver,
   isUnseen,
   NO_CONTROLLER_MS,
   type PendingEnding,
@@ -62,7 +62,7 @@ function observeRestart(
     follower ??= await startFollowing(process, options, signal)
     const view = follower.view()
     onProgress(view, [])
-    return hasFinished([plan], view)
+    return isRolloutOver([plan], view)
       ? completion(plan, proposal)
       : troubleOf([plan], view, 'restart')
   }

@@ -18,7 +18,7 @@ import { selectNodes } from '../plans/node-selector.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
 import { keyOfPlan } from '../reconcile/rollout.ts'
-import { verdictOf } from '../verdict/verdict.ts'
+import { verdictOfPlans } from '../verdict/verdict.ts'
 import {
   boundedText,
   boundedTime,
@@ -176,7 +176,7 @@ function wasSupervised([first]: Run, { spec, status }: Plan, isCurrent: boolean)
 /** The record is about the status, even if the spec has changed since. */
 function currentOutcome(plan: Plan): RolloutRecord['outcome'] {
   const status = { ...plan.status, observedGeneration: plan.metadata.generation }
-  return recordedOutcome(verdictOf([{ ...plan, status }]))
+  return recordedOutcome(verdictOfPlans([{ ...plan, status }]))
 }
 
 function serverOf(node: NodeView, upgrade: NodeUpgrade | undefined, plan: Plan): ServerRecord {

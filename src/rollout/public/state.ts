@@ -72,7 +72,7 @@ export type {
 } from '../reconcile/workload.ts'
 export { MAX_UPGRADES } from '../status/history.ts'
 export {
-  type Cause,
+  type VerdictCause,
   isAwaited,
   isIntended,
   reportedCauses,
@@ -83,6 +83,6 @@ export {
   isWorking,
   unfinishedPlans,
   type Verdict,
-  verdictOf,
+  verdictOfPlans,
   type VerdictState,
 } from '../verdict/verdict.ts'

@@ -21,7 +21,7 @@ import type { Moment } from '../reconcile/cluster-state.ts'
 import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasCompleteCondition, type Rollout, type Stepping } from '../reconcile/rollout.ts'
-import { type Verdict, verdictOf } from '../verdict/verdict.ts'
+import { type Verdict, verdictOfPlans } from '../verdict/verdict.ts'
 import { healthStatus, workloadStatus } from './health.ts'
 import { historyOf } from './history.ts'
 import { replacementText } from './missing-revisions.ts'
@@ -124,7 +124,7 @@ export function currentVerdict(progress: Progress, reconcile: Reconcile): Verdic
       leadingHold: leadingBlocker(leading.blocker, leading.node, undefined, reconcile.now),
     }),
   }
-  return verdictOf([{ ...plan, status }])
+  return verdictOfPlans([{ ...plan, status }])
 }
 
 const listedNodes = ({ rollout, report }: Progress, reconcile: Reconcile): NodeStatus[] =>
@@ -194,13 +194,7 @@ function completeCondition(progress: Progress): WantedCondition {
   })
   const done = nodesDone(counts, rollout)
   if (rollout.invalid !== undefined || rollout.hash === '') return not('NotReady', NOT_READY)
-  if (closedBy !== undefined)
-    return {
-      type: 'Complete',
-      status: 'True',
-      reason: closedBy.reason,
-      message: `given up with ${done}`,
-    }
+  if (closedBy !== undefined) return not(closedBy.reason, closedBy.message)
   if (failure !== undefined) return not('JobFailed', failure)
   if (rollout.stepping !== undefined)
     return not('Stepping', steppingText(rollout.stepping, progress))

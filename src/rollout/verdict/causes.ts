@@ -2,7 +2,7 @@
 import type { Plan } from '../../api/plan/plan.ts'
 import { traitsOf } from '../../api/reasons/reasons.ts'
 
-export interface Cause {
+export interface VerdictCause {
   readonly reason: string
   readonly message?: string | undefined
   readonly endedBy?: string | undefined
@@ -21,7 +21,7 @@ export const waitsOnPurpose = ({ status: { leadingHold } }: Plan): boolean =>
   leadingHold?.endedBy === 'time' || isAwaited(leadingHold?.reason)
 
 /** Why the whole Plan cannot continue. A wait that has lasted too long needs an operator too. */
-export function haltOf({ status: { conditions, leadingHold } }: Plan): Cause | undefined {
+export function haltOf({ status: { conditions, leadingHold } }: Plan): VerdictCause | undefined {
   const stalled = conditions.find(({ type }) => type === 'Stalled')
   // The condition is missing if it is turned off.
   if (stalled === undefined) return leadingHold?.endedBy === 'person' ? leadingHold : undefined
@@ -29,7 +29,7 @@ export function haltOf({ status: { conditions, leadingHold } }: Plan): Cause | u
   return { reason: stalled.reason ?? '', message: stalled.message, endedBy: 'person' }
 }
 
-export function reportedCauses(plan: Plan): readonly Cause[] {
+export function reportedCauses(plan: Plan): readonly VerdictCause[] {
   const { leadingHold, nodeStatuses = [] } = plan.status
   const ofPlan = [haltOf(plan), leadingHold].filter((cause) => cause !== undefined)
   const ofNodes = nodeStatuses.flatMap(({ reason, message, endedBy, blockedBy }) =>

@@ -8,7 +8,7 @@ import { defaultEndedBy, hasCause, isRoutine } from '../../api/reasons/reasons.t
 import { ascending } from '../../base/order.ts'
 import { hasCompleteCondition } from '../reconcile/rollout.ts'
 import {
-  type Cause,
+  type VerdictCause,
   haltOf,
   isAwaited,
   isIntended,
@@ -49,7 +49,7 @@ const STATES = [
 
 export type VerdictState = (typeof STATES)[number]
 
-type PlanCause = Cause & { readonly plan: string }
+type PlanCause = VerdictCause & { readonly plan: string }
 
 export interface Verdict {
   readonly is: VerdictState
@@ -70,9 +70,9 @@ type Finding = Pick<Verdict, 'is' | 'why'>
  * @param all undefined stands for a Plan that cannot be parsed
  * @param causesOf for a reader that knows more than the status, such as a pause that has just ended
  */
-export function verdictOf(
+export function verdictOfPlans(
   all: readonly (Plan | undefined)[],
-  causesOf: (plan: Plan) => readonly Cause[] = reportedCauses,
+  causesOf: (plan: Plan) => readonly VerdictCause[] = reportedCauses,
 ): Verdict {
   const plans = all.filter((plan) => plan !== undefined)
   const damage = damageOf(plans)
@@ -92,12 +92,11 @@ export function verdictOf(
 
 const found = (is: VerdictState, why?: PlanCause): Finding => ({ is, why })
 
-function findingsOn(plan: Plan, causesOf: (plan: Plan) => readonly Cause[]): Finding[] {
+function findingsOn(plan: Plan, causesOf: (plan: Plan) => readonly VerdictCause[]): Finding[] {
   const { name, generation } = plan.metadata
   const { conditions, nodeCounts, observedGeneration = generation } = plan.status
   if (observedGeneration !== generation) return [found('Unreported')]
   const { reason, message } = conditions.find(({ type }) => type === 'Complete') ?? {}
-  // By the reason alone, because an older controller leaves the condition False.
   if (reason === 'Aborted' && endsWithAbort(plan))
     return [found('Abandoned', { reason, message, plan: name })]
   if (hasCompleteCondition(conditions)) return [found('Complete')]
@@ -112,7 +111,10 @@ function findingsOn(plan: Plan, causesOf: (plan: Plan) => readonly Cause[]): Fin
 /** No node is left behind on other software, so the abort leaves nothing to finish or to undo. */
 export const endsWithAbort = (plan: Plan): boolean => !usualOperationOf(plan).changesSoftware
 
-function stateFor({ reason, endedBy = defaultEndedBy(reason) }: Cause, plan: Plan): VerdictState {
+function stateFor(
+  { reason, endedBy = defaultEndedBy(reason) }: VerdictCause,
+  plan: Plan,
+): VerdictState {
   switch (reason) {
     case 'MaxFailuresExceeded':
       return 'Failed'
@@ -155,7 +157,7 @@ export function unfinishedPlans<T extends { readonly plan: Plan | undefined }>(
   views: readonly T[],
 ): T[] {
   return views.filter(({ plan }) => {
-    const verdict = verdictOf([plan])
+    const verdict = verdictOfPlans([plan])
     return verdict.is === 'Abandoned' ? views.length === 1 : !areNodesDone(verdict)
   })
 }

@@ -309,7 +309,7 @@ test('the controller closes an aborted restart, without calling it a success', (
       cluster.condition(RESTART_PLAN, type),
     )
     expect(states).toEqual(
-      [/^True Aborted/, /^False Aborted/, /^False/].map((state) => expect.stringMatching(state)),
+      [/^False Aborted/, /^False Aborted/, /^False/].map((state) => expect.stringMatching(state)),
     )
     for (const line of ['status', 'rehearse', `explain plan ${RESTART_PLAN}`])
       expect((await cluster.drover(line)).stdout).toMatch(/aborted/i)

@@ -2,7 +2,7 @@
 import type { Plan } from '../../../api/plan/plan.ts'
 import type { ComponentHealth, MissingWorkload } from '../../../api/plan/status.ts'
 import { componentsSummary } from '../../../rollout/public/decisions.ts'
-import { verdictOf } from '../../../rollout/public/state.ts'
+import { verdictOfPlans } from '../../../rollout/public/state.ts'
 import { missingApplications, uncheckedNetwork } from '../view/outlook.ts'
 
 export interface Aftermath {
@@ -28,7 +28,7 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
   const components = onePerName(reports.flatMap((report) => report.components ?? []))
   const unhealthy = components.filter(({ state }) => state !== 'AlreadyDown')
   const settling = unhealthy.filter(({ state }) => state === 'Settling')
-  const { damage, finalAfterMs } = verdictOf(plans)
+  const { damage, finalAfterMs } = verdictOfPlans(plans)
   const unchecked = reports.find(({ message }) => message !== undefined)
   const warnings = [
     ...damage.map(({ message }) => `the cluster is degraded: ${message}`),

@@ -26,7 +26,7 @@ import {
   isAwaited,
   isVirtual,
   isWorking,
-  verdictOf,
+  verdictOfPlans,
   type VerdictState,
   waitsOnPurpose,
 } from '../../../rollout/public/state.ts'
@@ -168,7 +168,7 @@ function observeUpgrade(
     // Started only now, so that the status of the previous version is never shown.
     follower ??= await startFollowing(process, options, signal)
     const view = follower.view()
-    const isComplete = hasFinished(plans, view)
+    const isComplete = isRolloutOver(plans, view)
     ofNodes = isComplete ? (ofNodes ?? (await verifyNodes(client, reached))) : undefined
     if (ofNodes?.outcome !== 'Upgraded') {
       onProgress(view, [])
@@ -397,8 +397,8 @@ async function verifyNodes(client: Client, target: Target): Promise<PendingEndin
 }
 
 /** The last screen must show the end too, and its watches may lag behind the Plans. */
-export const hasFinished = (plans: readonly Plan[], view: ViewWithVerdict): boolean =>
-  areNodesDone(verdictOf(plans)) && areNodesDone(view[VERDICT])
+export const isRolloutOver = (plans: readonly Plan[], view: ViewWithVerdict): boolean =>
+  areNodesDone(verdictOfPlans(plans)) && areNodesDone(view[VERDICT])
 
 const TROUBLE_WORDS = {
   Failed: 'has failed',
@@ -437,7 +437,7 @@ export function troubleOf(
       afterMs: NO_CONTROLLER_MS,
     }
   if (plans.some(isWorking)) return undefined
-  const { isHalted, why } = verdictOf(plans)
+  const { isHalted, why } = verdictOfPlans(plans)
   // The view also knows the Plans that these wait for.
   const outcome = TROUBLE[view[VERDICT].is]
   if (!isHalted || why === undefined || outcome === undefined) return missingImage(plans)

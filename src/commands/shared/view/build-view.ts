@@ -11,13 +11,11 @@ import { formatTime } from '../../../base/clock.ts'
 import { upToFive } from '../../../base/text.ts'
 import { nodesAwaitingLabel } from '../../../rollout/public/decisions.ts'
 import {
-  areNodesDone,
   isComplete,
   type NodeView,
   type PlanView,
   type Reconcile,
   unfinishedPlans,
-  verdictOf,
   workOn,
 } from '../../../rollout/public/state.ts'
 import {
@@ -383,7 +381,7 @@ function planRow(view: ReadPlan, rows: readonly NodeRow[]): PlanRow {
     name: plan.metadata.name,
     concurrency: plan.spec.concurrency ?? 0,
     nodeCounts,
-    ...(areNodesDone(verdictOf([plan])) ? { complete: true } : {}),
+    ...(isComplete(view) ? { complete: true } : {}),
     ...(isOutdated(view) ? { outdated: true } : {}),
     ...(waves.length === 0 ? {} : { waves }),
     ...outlookOf(view),

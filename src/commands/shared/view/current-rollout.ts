@@ -5,9 +5,9 @@ import { toReleaseForm } from '../../../api/releases/version.ts'
 import {
   type ClusterRollout,
   clusterRolloutsOf,
-  isComplete,
   type NodeView,
   type PlanView,
+  unfinishedPlans,
 } from '../../../rollout/public/state.ts'
 import type { RolloutSummary } from './view.ts'
 
@@ -64,7 +64,7 @@ export function mainRolloutOf(
   all: Rollouts,
   now: number,
 ): ClusterRollout | undefined {
-  const open = views.filter((view) => !isComplete(view))
+  const open = unfinishedPlans(views)
   if (open.length === 0) return currentRolloutsOf(views, all).at(-1)
   // A node that joins after a rollback is not being rolled back.
   const isOver = ({ outcome, endedAt = '' }: ClusterRollout): boolean =>

@@ -1,13 +1,13 @@
 /** The verdict behind a view, and what it means for exit codes. See docs/reference/cli.md. */
 import type { Plan } from '../../../api/plan/plan.ts'
 import {
-  type Cause,
+  type VerdictCause,
   keyOfPlan,
   type PlanView,
   type Reconcile,
   reportedCauses,
   type Verdict,
-  verdictOf,
+  verdictOfPlans,
   type VerdictState,
 } from '../../../rollout/public/state.ts'
 import { stopsOf } from './stops.ts'
@@ -26,7 +26,7 @@ export function observedVerdict(
   reconcile: Reconcile,
   rows: readonly NodeRow[] = [],
 ): Verdict {
-  const causesOf = (plan: Plan): Cause[] => {
+  const causesOf = (plan: Plan): VerdictCause[] => {
     const stops = stopsOf(reconcile.rollouts.get(keyOfPlan(plan)), reconcile)
     const skipped = rows
       .filter((row) => row.skipped === true && row.plan === plan.metadata.name)
@@ -34,7 +34,7 @@ export function observedVerdict(
     const reported = reportedCauses(plan).filter((cause) => !stops.hasEnded(cause))
     return [...reported, ...stops.current, ...skipped]
   }
-  return verdictOf(
+  return verdictOfPlans(
     plans.map(({ plan }) => plan),
     causesOf,
   )

@@ -7,7 +7,7 @@ import { groupedBy } from '../../../base/cached.ts'
 import { shellCommand } from '../../../base/shell.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
 import { componentsSummary } from '../../../rollout/public/decisions.ts'
-import { hasCompleteCondition, verdictOf } from '../../../rollout/public/state.ts'
+import { hasCompleteCondition, verdictOfPlans } from '../../../rollout/public/state.ts'
 import { type ReadPlan, withPlus } from './node-rows.ts'
 import { capitalize } from './notices.ts'
 import { missingApplications, type Outlook, outlookOf, uncheckedNetwork } from './outlook.ts'
@@ -93,7 +93,7 @@ const details = (message = ''): Pick<Notice, 'more'> =>
 
 /** No single Plan's status shows this damage. */
 function aboutCrashes(views: readonly ReadPlan[]): (Statement & { readonly plan: string })[] {
-  const { damage } = verdictOf(views.map(({ plan }) => plan))
+  const { damage } = verdictOfPlans(views.map(({ plan }) => plan))
   const crashes = damage.find(({ to }) => to === 'Applications')
   if (crashes === undefined) return []
   return crashes.plans.map((plan) => {
