@@ -2,7 +2,7 @@
 import { groupedBy } from '../../base/cached.ts'
 import type { Session } from '../../cli/connect.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { allowsCrdLoss, crdRisksOf, reconcileWithPlans } from '../../rollout/public/decisions.ts'
+import { crdRisksOf, isCrdLossAllowed, reconcileWithPlans } from '../../rollout/public/decisions.ts'
 import { isLabeledServer, keyOfPlan } from '../../rollout/public/state.ts'
 import { crdProblems } from '../check/bundled-crds.ts'
 import type { CheckProblem } from '../check/result.ts'
@@ -29,7 +29,7 @@ export async function checkCrdsOfRestart(
   const problems: CheckProblem[] = []
   for (const [release, servers] of byRelease) {
     const risks = servers.map((server) => crdRisksOf(rollout, server, reconcile))
-    const isAllowed = allowsCrdLoss(rollout.plan, release)
+    const isAllowed = isCrdLossAllowed(rollout, release, reconcile)
     problems.push(...(await crdProblems(client, risks, { isAllowed, kubectl })))
   }
   signal.throwIfAborted()

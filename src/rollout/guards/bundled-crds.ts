@@ -110,6 +110,16 @@ function undoneReleases({ plan }: Rollout, reconcile: Reconcile): readonly strin
 export const allowsCrdLoss = ({ metadata }: Plan, version: string): boolean =>
   isSameVersion(metadata.annotations[ANNOTATION_ALLOW_CRD_LOSS] ?? '', version)
 
+/** A restart has no Plan to annotate before it begins, so the servers' Plans count for it. */
+export function isCrdLossAllowed(
+  rollout: Rollout,
+  version: string,
+  { rollouts }: Reconcile,
+): boolean {
+  const consenting = rollout.operation.changesSoftware ? [rollout] : [...rollouts.values()]
+  return consenting.some(({ plan }) => allowsCrdLoss(plan, version))
+}
+
 export const crdOverride = (to: Version, plans = "the servers' Plans"): string =>
   `To accept the loss instead, annotate ${plans} with ${ANNOTATION_ALLOW_CRD_LOSS}=${to.text}.`
 
@@ -117,7 +127,7 @@ export const requireCrdsKept: NodeGuard = (rollout, node, reconcile) => {
   const { known, stepBack } = crdRisksOf(rollout, node, reconcile)
   if (known.length === 0 && stepBack === undefined) return undefined
   const to = releaseAtStart(rollout, node)
-  if (to !== undefined && allowsCrdLoss(rollout.plan, to.text)) return undefined
+  if (to !== undefined && isCrdLossAllowed(rollout, to.text, reconcile)) return undefined
   return firstBlocker(known, reconcile) ?? (stepBack && blockerForStepBack(stepBack, reconcile))
 }
 

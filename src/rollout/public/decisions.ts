@@ -5,7 +5,13 @@ export {
   VIEW_GUARDS,
   VIEW_GUARDS_WITHOUT_POLICY,
 } from '../guards/all-guards.ts'
-export { allowsCrdLoss, crdOverride, type CrdRisks, crdRisksOf } from '../guards/bundled-crds.ts'
+export {
+  allowsCrdLoss,
+  crdOverride,
+  type CrdRisks,
+  crdRisksOf,
+  isCrdLossAllowed,
+} from '../guards/bundled-crds.ts'
 export { requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
 export { earlierPlans, isAwaitedBy, type Ordered, planOfPrepare } from '../guards/earlier-plans.ts'
 export { requireNoEtcdReset } from '../guards/etcd-restore.ts'

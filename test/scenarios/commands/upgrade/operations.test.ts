@@ -203,3 +203,11 @@ describe('a Plan that reboots a server', () => {
     await expectBlocked(cluster, 'reboot', 'WaitingForPlan')
   })
 })
+
+test("a restart accepts the loss that the servers' Plan allows", async () => {
+  const cluster = await clusterOf([OLDER, NEWER])
+  await addChart(cluster)
+  await annotate(cluster, 'server-plan', 'allow-crd-loss', OLDER)
+
+  await expectExit(cluster, 'restart --yes', 0)
+})
