@@ -93,7 +93,11 @@ export const requireClusterHealthy: PlanGuard = (rollout, reconcile) => {
   return isPending(addOns) ? blocker('ClusterSettling', AWAITING_ADD_ONS) : undefined
 }
 
-export const stopsIfDegraded = ({ rules }: Rollout): boolean => rules.health.onDegraded === 'Stop'
+const stopsIfDegraded = ({ rules }: Rollout): boolean => rules.health.onDegraded === 'Stop'
+
+/** Any other Plan only reports damage. */
+export const stopsForDamage = (rollout: Rollout): boolean =>
+  rollout.kubernetesUpgrade && (rollout.rules.workloads === 'Protect' || stopsIfDegraded(rollout))
 
 /** Without a baseline, an add-on that was already broken would keep the version from qualifying. */
 const needsBaseline = ({ rules, state: { health } }: Rollout): boolean =>

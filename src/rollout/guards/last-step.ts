@@ -9,12 +9,11 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import { isBetweenSteps, isNextStepDue } from '../reconcile/steps.ts'
 import { hasUnreadSuspects } from '../workloads/late-failures.ts'
 import type { PlanGuard } from './guard.ts'
-import { requireClusterHealthy, stopsIfDegraded } from './health.ts'
+import { requireClusterHealthy, stopsForDamage } from './health.ts'
 import { requireWorkloadsWorking } from './workloads.ts'
 
 export const requireLastStepObserved: PlanGuard = (rollout, reconcile) => {
-  const stopsForDamage = rollout.rules.workloads === 'Protect' || stopsIfDegraded(rollout)
-  if (!rollout.kubernetesUpgrade || !stopsForDamage) return undefined
+  if (!stopsForDamage(rollout)) return undefined
   if (!isNextStepDue(rollout, reconcile) || isObserved(rollout, reconcile)) return undefined
   return blocker('ClusterSettling', "checking the cluster's health before the next step")
 }

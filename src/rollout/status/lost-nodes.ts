@@ -4,6 +4,7 @@
  */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { upToFive } from '../../base/text.ts'
+import { stopsForDamage } from '../guards/health.ts'
 import { wasReadyBefore } from '../health/lost-agents.ts'
 import { NODE_GRACE_MS } from '../health/node-faults.ts'
 import { storedRecord } from '../health/record.ts'
@@ -16,9 +17,10 @@ export function reportLostNodes(
   rollout: Rollout,
   reconcile: Reconcile,
 ): (Blocker & { readonly node: string }) | undefined {
-  const { key, kubernetesUpgrade } = rollout
+  const { key } = rollout
   const remaining = unfinishedOf(rollout)
-  if (!kubernetesUpgrade || reconcile.slots(key).size > 0 || hasReadyNode(rollout)) return undefined
+  if (!stopsForDamage(rollout) || reconcile.slots(key).size > 0 || hasReadyNode(rollout))
+    return undefined
   const hasBegun = kubernetesPlansOf(reconcile).some(
     ({ state }) => state.health?.target === targetOf(rollout),
   )

@@ -41,3 +41,15 @@ test('an agent that was down before is not blamed on the rollout', async () => {
     expect.objectContaining({ type: 'Stalled', status: 'False' }),
   )
 })
+
+test('under Report, the command waits for the agent', async () => {
+  const cluster = await supervisedCluster({ cluster: { agents: 1 } }, {})
+  const run = cluster.start(`--to ${NEW} --yes`)
+  await cluster.wait(() => installs(cluster).length === 1)
+
+  setDown(cluster, true)
+  await idle(cluster, 10)
+  setDown(cluster, false)
+
+  expect((await run.done()).code).toBe(0)
+})
