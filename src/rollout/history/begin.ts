@@ -3,6 +3,7 @@ import { COMMAND_FIELD_MANAGER } from '../../api/names.ts'
 import { OPERATIONS, usualOperationOf } from '../../api/plan/operations.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { compareVersionTexts, toReleaseForm } from '../../api/releases/version.ts'
+import { isAborted } from '../../api/state/abort.ts'
 import {
   type RolloutDetails,
   type RolloutRecord,
@@ -161,6 +162,17 @@ function steppedRequest(
   const isNextStep = last?.request?.target === target && last.target !== target
   if (isNextStep) return last.request
   return stepping && { id, target }
+}
+
+/** A step continues toward a new `spec.version`. An aborted one keeps the request that was aborted. */
+export function requestOfStep(
+  { request }: RolloutRecord,
+  { plan, hash, stepping }: Rollout,
+): RolloutRecord['request'] {
+  const { metadata, spec } = plan
+  if (request === undefined || stepping === undefined || !spec.version) return request
+  if (isAborted(metadata.annotations, hash)) return request
+  return { ...request, target: toReleaseForm(spec.version) }
 }
 
 const versionBefore = ({ key, hash }: Rollout, node: NodeView): string => {

@@ -12,12 +12,13 @@ import type { PlanState } from '../../api/state/memory.ts'
 import { canFollow } from '../../api/state/upgrade-path.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import type { Rules } from '../policy/rules.ts'
+import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type RequestedRelease, targetOf } from '../reconcile/rollout.ts'
 import { findEtcdReset } from './etcd-reset.ts'
 import { listedReleases } from './listed-steps.ts'
 import { revisionFacts } from './revision-facts.ts'
-import { isOvertaken } from './step-barrier.ts'
+import { isBelow, isOvertaken, isRetargeted } from './step-barrier.ts'
 import type { Goal } from './stepping.ts'
 
 interface Requester {
@@ -37,28 +38,54 @@ export function releasesOfRequest(
   if (target === undefined) return []
   const { plan, hashFor } = requester
   const listed = listedReleases(plan, target, reconcile)
-  const steps = listed.length > 0 ? listed : unlistedSteps(target, requester)
-  if (steps.length === 0 && goal.stepping === undefined) return []
-  const before = steps.filter((step) => canFollow(step, target)).map(({ text }) => toTagForm(text))
+  const steps = listed.length > 0 ? listed : unlistedSteps(target, requester, reconcile)
+  const hasSteps =
+    steps.length > 0 || goal.stepping !== undefined || awaitsFirstStep(requester, reconcile)
+  if (!hasSteps) return []
+  // The stop may name the target from before the channel moved.
+  const { latestVersion } = plan.status
+  const reported = parseVersion(latestVersion)
+  const wasTarget =
+    reported !== undefined &&
+    steps.every((step) => canFollow(step, reported)) &&
+    canChannelMove(plan, latestVersion, reconcile)
+  const before = (wasTarget ? [...steps, reported] : steps)
+    .filter((step) => canFollow(step, target))
+    .map(({ text }) => toTagForm(text))
   const versions = new Set([...before, goal.version, targetOf(goal)])
   return [...versions].map((version) => ({ version, hash: hashFor(version) }))
 }
 
+/** Until a server has this target, a channel's next release only changes where the steps end. */
+export const canChannelMove = ({ spec }: Plan, target: string, { servers }: Reconcile): boolean =>
+  !spec.version && servers.filter(isLabeledServer).every((server) => isBelow(server, target))
+
+/** Under a policy, agents get their first step only when the servers have finished it. */
+const awaitsFirstStep = ({ rules }: Requester, { cluster }: Reconcile): boolean =>
+  rules.stepThroughMinors &&
+  cluster.plans.some((view) => view.plan && view.state.ok && view.state.memory?.step !== undefined)
+
 /** Those that a policy has chosen, or that were taken before the Plan lost its path. */
-function unlistedSteps(target: Version, requester: Requester): Version[] {
-  const versions = [...recordedSteps(target, requester), requester.state.step?.version ?? '']
+function unlistedSteps(target: Version, requester: Requester, reconcile: Reconcile): Version[] {
+  if (isRetargeted(requester.plan)) return []
+  const recorded = recordedSteps(target, requester, reconcile)
+  const versions = [...recorded, requester.state.step?.version ?? '']
   return versions.flatMap((version) => parseVersion(version) ?? [])
 }
 
-function recordedSteps(target: Version, { plan, rules }: Requester): string[] {
+function recordedSteps(
+  target: Version,
+  { plan, rules }: Requester,
+  reconcile: Reconcile,
+): string[] {
   const stored = storedHistoryOf(plan)
   const records = stored.ok ? stored.history.rollouts : []
-  const last = records.at(-1)
-  if (last?.request === undefined) return []
-  const { request } = last
-  // A channel that moves before the last step only changes where the steps end.
-  const isExtended = rules.stepThroughMinors && !plan.spec.version && last.target !== request.target
-  if (!isExtended && !isSameVersion(request.target, target.text)) return []
+  const request = records.at(-1)?.request
+  if (request === undefined) return []
+  const isSameRequest =
+    isSameVersion(request.target, target.text) ||
+    (rules.stepThroughMinors && canChannelMove(plan, request.target, reconcile))
+  if (!isSameRequest) return []
   return records.filter((record) => record.request?.id === request.id).map((step) => step.target)
 }
 

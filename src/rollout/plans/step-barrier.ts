@@ -7,6 +7,7 @@ import type { Plan } from '../../api/plan/plan.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { compareToTarget, isKubernetesVersion, type Version } from '../../api/releases/version.ts'
 import { isAborted } from '../../api/state/abort.ts'
+import { storedHistoryOf } from '../../api/state/history.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import { canFollow, hasListedSteps } from '../../api/state/upgrade-path.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
@@ -55,6 +56,16 @@ export const isBelow = ({ kubeletVersion }: NodeView, version: string): boolean 
 export const isAtStep = ({ status }: Plan, step: Version): boolean =>
   isSameVersion(status.latestVersion, step.text)
 
+/** The Plan has got another version since its step was aborted. See `requestOfStep`. */
+export function isRetargeted(plan: Plan): boolean {
+  const { metadata, spec } = plan
+  const stored = storedHistoryOf(plan)
+  const last = stored.ok ? stored.history.rollouts.at(-1) : undefined
+  if (last?.request === undefined || !isAborted(metadata.annotations, last.hash)) return false
+  const { version = '' } = spec
+  return version !== '' && !isSameVersion(version, last.request.target)
+}
+
 /** What the step waits for; undefined once all participants have finished it. */
 export function whyStepIsOpen(
   step: Version,
@@ -66,7 +77,8 @@ export function whyStepIsOpen(
 /** A node reports the version before it is verified, and may still fail. */
 function whyUnfinished({ key, plan, nodes }: Participant, step: Version): string | undefined {
   const { metadata, status } = plan
-  if (isAtStep(plan, step) && isAborted(metadata.annotations, status.latestHash))
+  const isStopped = isAborted(metadata.annotations, status.latestHash) && !isRetargeted(plan)
+  if (isAtStep(plan, step) && isStopped)
     return `waiting for Plan ${metadata.name}, which was aborted`
   const slots = new Set(isAtStep(plan, step) ? status.applying : [])
   const unfinished = nodes.find(

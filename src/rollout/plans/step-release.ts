@@ -1,12 +1,10 @@
 /** Finds the release for a policy's step in the channel of its minor version. */
 import type { Plan } from '../../api/plan/plan.ts'
+import { isBlocked, type ReleaseSpec } from '../../api/policy/release.ts'
+import { firstRelease } from '../../api/releases/known-releases.ts'
+import { reasonsAgainst, reversibilityOf } from '../../api/releases/reversibility.ts'
 import { isFromLaterMonth, notLaterThan } from '../../api/releases/step-choice.ts'
-import {
-  compareVersionTexts,
-  minorName,
-  parseVersion,
-  type Version,
-} from '../../api/releases/version.ts'
+import { minorName, parseVersion, type Version } from '../../api/releases/version.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout, VersionProblem } from '../reconcile/rollout.ts'
 import { askStep } from './ask-channel.ts'
@@ -16,6 +14,7 @@ interface Destination {
   readonly plan: Plan
   readonly goal: Pick<Rollout, 'version' | 'channel'>
   readonly target: Version
+  readonly release: ReleaseSpec
 }
 
 type StepRelease =
@@ -23,16 +22,20 @@ type StepRelease =
   | { readonly ok: false; readonly error: VersionProblem }
 
 export function releaseOfMinor(minor: Version, to: Destination, reconcile: Reconcile): StepRelease {
-  const { plan, goal, target } = to
+  const { target, release } = to
   const newest = newestOf(minor, to, reconcile)
   if (!newest.ok || !isFromLaterMonth(newest.version, target)) return newest
-  const earlier = { ...newest, version: notLaterThan(newest.version, target) }
-  if (target.distribution === 'k3s') return earlier
-  // RKE2 accepts the step, so it gets a release that no channel names only for an outdated target.
-  if (!plan.spec.version) return newest
-  const latest = askStep(target, { plan, latestVersion: goal.version }, reconcile)
-  if (!latest.ok) return latest.problem.failed ? newest : { ok: false, error: latest.problem }
-  return compareVersionTexts(latest.version, target.text) === 1 ? earlier : newest
+  const earlier = notBlocked(notLaterThan(newest.version, target), release)
+  // A mirror may have only the releases that the channels name, so it takes known harm to leave them.
+  const wouldLoseCrds = reasonsAgainst(reversibilityOf({ from: earlier, to: newest.version })).some(
+    ({ kind }) => kind === 'BundledCrd',
+  )
+  return target.distribution === 'k3s' || wouldLoseCrds ? { ok: true, version: earlier } : newest
+}
+
+function notBlocked(version: Version, release: ReleaseSpec): Version {
+  if (version.patch === 0 || !isBlocked(release, version.text)) return version
+  return notBlocked(firstRelease(version, version.patch - 1), release)
 }
 
 /**

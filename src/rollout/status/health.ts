@@ -11,7 +11,7 @@ import { isSameWhenStored } from '../health/record.ts'
 import type { Component } from '../health/states.ts'
 import { advanceWatch, UNREADABLE_TEXT, unreadableVerdict } from '../health/verdict.ts'
 import { dependsOnHealth, kubernetesPlansOf, watchEnd, watchOf } from '../health/watch.ts'
-import { isBelow } from '../plans/step-barrier.ts'
+import { canChannelMove } from '../plans/request.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { isLabeledServer, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -80,10 +80,10 @@ function hasChannelMovedDuringSteps(
   reconcile: Reconcile,
 ): boolean {
   const { plan, releases } = rollout
-  if (plan.spec.version || releases.length === 0 || target === targetOf(rollout)) return false
+  if (releases.length === 0 || target === targetOf(rollout)) return false
   const servers = reconcile.servers.filter(isLabeledServer)
   return (
-    servers.every((server) => isBelow(server, target)) &&
+    canChannelMove(plan, target, reconcile) &&
     servers.some((server) => isUpgradedByRequest(rollout, server))
   )
 }

@@ -8,7 +8,13 @@ import {
   withReleaseCrds,
 } from '../../api/state/history.ts'
 import { formatTime } from '../../base/clock.ts'
-import { beginRecord, continuesRecord, hasBegun, withLastReopened } from '../history/begin.ts'
+import {
+  beginRecord,
+  continuesRecord,
+  hasBegun,
+  requestOfStep,
+  withLastReopened,
+} from '../history/begin.ts'
 import { crdsToRecord } from '../history/crds.ts'
 import { hasFinished, type RecordInReconcile, withNodesObserved } from '../history/observe.ts'
 import { recordedOutcome } from '../history/outcome.ts'
@@ -75,7 +81,7 @@ function updatedRecords(
 function continued(before: RolloutRecord, progress: Progress, reconcile: Reconcile): RolloutRecord {
   const { rollout } = progress
   const record = withNodesObserved({
-    record: { ...before, hash: rollout.hash },
+    record: { ...before, hash: rollout.hash, request: requestOfStep(before, rollout) },
     rollout,
     reconcile,
   })

@@ -10,6 +10,7 @@ import {
   ANNOTATION_ROLLBACK_ALL,
 } from '../../../api/names.ts'
 import type { Plan, PlanSpec } from '../../../api/plan/plan.ts'
+import { isSameVersion } from '../../../api/policy/release.ts'
 import {
   compareToTarget,
   compareVersionTexts,
@@ -191,14 +192,16 @@ export function missingAnnotations(plan: Plan, target: Target): Record<string, s
   return missing
 }
 
-/** A policy keeps its step for a new target, and so the hash that the abort names. */
+/** The controller keeps a policy's unfinished step, and takes a new channel for one that has moved. */
 function wouldAbortOutlastRequest(plan: Plan, target: Target): boolean {
   const { metadata, spec, status } = plan
   if (specHasTarget(spec, target) || !isAborted(metadata.annotations, status.latestHash))
     return false
+  const releases = [...(target.path?.steps ?? []), target]
+  if (releases.some(({ version }) => isSameVersion(version.text, status.latestVersion)))
+    return false
   const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
-  const step = state.ok ? state.memory?.step?.version : undefined
-  return step !== undefined && compareVersionTexts(step, target.version.text) === -1
+  return target.channel !== undefined || (state.ok && state.memory?.step !== undefined)
 }
 
 /** A path that says no more than the spec is not written. */

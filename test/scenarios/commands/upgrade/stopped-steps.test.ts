@@ -121,6 +121,23 @@ describe.each(['a path', 'a policy'])('with the steps of %s', (source) => {
       await expectStoppedAfter(cluster, 2)
     })
 
+    test('before the last step is not lifted by a channel that moves', async () => {
+      const named = { ...RKE2_CHANNELS }
+      const cluster = await begin({ request: '--channel stable', env: PROTECT, options: { named } })
+      await untilInstalls(cluster, 2)
+      await untilNextStep(cluster)
+      await idle(cluster, 0.2)
+
+      await stop(cluster)
+      named['stable'] = 'v1.36.6+rke2r1'
+      await idle(cluster, 18)
+      await expectStoppedAfter(cluster, 2)
+
+      await lift(cluster)
+      await untilInstalls(cluster, 3)
+      expect(releasesOn(cluster, 'server-1')).toEqual([STEP, 'v1.36.6+rke2r1'])
+    })
+
     test('is not lifted by a tool that removes the path', async () => {
       const cluster = await begin()
       await untilInstalls(cluster, 2)
@@ -162,6 +179,29 @@ describe.each(['a path', 'a policy'])('with the steps of %s', (source) => {
 
     expect(await cluster.run('--to v1.36.6+rke2r1 --yes')).toMatchObject({ code: 0 })
     expect(installs(cluster)).toEqual([...FIRST_STEP, ...takenByAll('v1.36.6+rke2r1')])
+  })
+
+  test('an edit of the version ends an earlier abort', async () => {
+    const cluster = await begin()
+    await untilInstalls(cluster, 2)
+
+    await abort(cluster)
+    await patchPlans(cluster, { spec: { version: 'v1.35.10+rke2r1' } })
+
+    await untilInstalls(cluster, 4)
+    expect(installs(cluster)).toEqual([...FIRST_STEP, ...takenByAll('v1.35.10+rke2r1')])
+  })
+
+  test('an edit of the version does not end a later abort', async () => {
+    const cluster = await begin()
+    await untilInstalls(cluster, 2)
+
+    await patchPlans(cluster, { spec: { version: 'v1.35.10+rke2r1' } })
+    await idle(cluster, 0.05)
+    await abort(cluster)
+    await idle(cluster, 4)
+
+    expect(installs(cluster)).toEqual(FIRST_STEP)
   })
 
   test('the servers wait for an agent that reports the step, but is not Ready', async () => {
@@ -228,18 +268,13 @@ describe.each(['a path', 'a policy'])('with the steps of %s', (source) => {
   })
 
   test.each([
-    ['k3s1', K3S_CHANNELS],
-    ['rke2r1', RKE2_CHANNELS],
-  ])('the step to v1.36.2+%s is not from a later month', async (suffix, named) => {
-    const target = `v1.36.2+${suffix}`
-    const cluster = await begin({
-      from: `v1.34.5+${suffix}`,
-      request: `--to ${target}`,
-      options: { named, agents: 0 },
-    })
+    ['v1.34.5+k3s1', 'v1.36.2+k3s1', 'v1.35.6+k3s1', K3S_CHANNELS],
+    ['v1.33.8+rke2r1', 'v1.35.2+rke2r1', 'v1.34.5+rke2r1', RKE2_CHANNELS],
+  ])('the step from %s to %s is not from a later month', async (from, target, step, named) => {
+    const cluster = await begin({ from, request: `--to ${target}`, options: { named, agents: 0 } })
 
     await untilInstalls(cluster, 2)
 
-    expect(releasesOn(cluster, 'server-1')).toEqual([`v1.35.6+${suffix}`, target])
+    expect(releasesOn(cluster, 'server-1')).toEqual([step, target])
   })
 })

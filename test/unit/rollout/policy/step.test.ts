@@ -77,9 +77,7 @@ function decided(
   named: Record<string, string | Error> = {},
   more: { policies?: ReturnType<typeof policy>[] } = {},
 ): Decided {
-  // The targets are the newest releases of their minor versions.
-  const newest = { 'v1.33': 'v1.33.4-rke2r1', 'v1.34': 'v1.34.1-rke2r1', ...named }
-  const world = aWorld({ plans, nodes, policies: [policy()], ...more, answers: channels(newest) })
+  const world = aWorld({ plans, nodes, policies: [policy()], ...more, answers: channels(named) })
   const decision = decide(world)
   const writes = actions(decision, 'annotatePlan')
   const written = plans.map((view) => {
@@ -217,6 +215,21 @@ describe('servers', () => {
       })
       expect(versionAndReason(decision)?.[0]).toBe(step)
     }
+  })
+
+  test.each([
+    ['rke2r1', [], 'v1.35.9-rke2r1'],
+    ['k3s1', [], 'v1.35.6-k3s1'],
+    ['k3s1', ['v1.35.6'], 'v1.35.5-k3s1'],
+  ])('on the way to v1.36.2+%s, with %j blocked, get %s', (suffix, block, step) => {
+    const distribution = suffix === 'k3s1' ? 'k3s' : 'rke2'
+    const decision = decided(
+      [plan('server-plan', { version: `v1.36.2+${suffix}` })],
+      three(`v1.34.5+${suffix}`),
+      { [`${RKE2.replace('rke2', distribution)}/v1.35`]: `v1.35.9-${suffix}` },
+      { policies: [policy({ versionPath: { stepThroughMinors: true }, release: { block } })] },
+    )
+    expect(remembered(decision)).toEqual([['server-plan', step]])
   })
 
   test('get the version that another server of the next minor has', () => {
@@ -452,10 +465,10 @@ describe('etcd 3.6', () => {
 
   test('needs a step to the newest release of the current minor, if that has 3.5.26', () => {
     const answers = { 'v1.32': 'v1.32.13-rke2r1', 'v1.33': 'v1.33.12-rke2r1' }
-    const first = to('v1.34.1+rke2r1', three('v1.32.5+rke2r1'), steps, {}, answers)
+    const first = to('v1.34.8+rke2r1', three('v1.32.5+rke2r1'), steps, {}, answers)
     expect(remembered(first)).toEqual([['server-plan', 'v1.32.13-rke2r1']])
     const second = to(
-      'v1.34.1+rke2r1',
+      'v1.34.8+rke2r1',
       three('v1.32.13+rke2r1'),
       steps,
       at('v1.32.13-rke2r1'),
