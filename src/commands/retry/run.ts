@@ -56,11 +56,17 @@ function retry({ name, status, awaitsRetry }: Subject, { now }: Input): ActionCh
   }
 }
 
+function destinationOf({ latestVersion = '', conditions = [] }: Partial<PlanStatus>): string {
+  const isStep = conditions.some(({ type, reason }) => type === 'Complete' && reason === 'Stepping')
+  const version = toReleaseForm(latestVersion)
+  return isStep ? `${version} and all later steps` : version
+}
+
 function retryEffect(name: string, status: Partial<PlanStatus>): string {
   if (status.leadingHold?.reason === 'RestoredState')
-    return `Plan ${name} will resume upgrading nodes to ${toReleaseForm(status.latestVersion ?? '')}, even though the cluster may have been restored from an etcd snapshot.`
+    return `Plan ${name} will resume upgrading nodes to ${destinationOf(status)}, even though the cluster may have been restored from an etcd snapshot.`
   if (status.leadingHold?.reason === 'ClusterDegraded')
-    return `Plan ${name} will resume upgrading nodes to ${toReleaseForm(status.latestVersion ?? '')}, even though the cluster is degraded. Any failed nodes will be retried.`
+    return `Plan ${name} will resume upgrading nodes to ${destinationOf(status)}, even though the cluster is degraded. Any failed nodes will be retried.`
   if (hasCause(status.leadingHold?.reason, 'Workloads'))
     return `Plan ${name} will continue without protecting the workloads that have not recovered. Its drains may evict their last working pods. Any failed nodes will be retried.`
   const failed = status.nodeCounts?.failed ?? 0

@@ -172,10 +172,11 @@ function hasNotStarted(
   const target = parseRelease(status.latestVersion)
   if (target === undefined || !isAbove(target, running) || target.text === last?.target)
     return false
-  return (
-    !hasCompleteCondition(status.conditions) &&
-    (Boolean(spec.version) || status.leadingHold?.reason === 'RestoredState')
-  )
+  if (hasCompleteCondition(status.conditions)) return false
+  if (status.leadingHold?.reason === 'RestoredState') return true
+  // Between two steps, the request has started, and its last step is the one to undo.
+  const { version = '' } = spec
+  return version !== '' && !isSameVersion(version, last?.request?.target ?? '')
 }
 
 /** A restored snapshot can be older than any trace of the upgrade. */

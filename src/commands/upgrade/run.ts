@@ -12,6 +12,7 @@ import {
   type Terminal,
 } from '../../cli/terminal/terminal.ts'
 import { createClient } from '../../kube/client/client.ts'
+import { verdictOfPlans } from '../../rollout/public/state.ts'
 import {
   printPlans,
   printText,
@@ -233,6 +234,11 @@ function upToDate(context: UpgradeContext): UpgradeResult {
   printText(
     context,
     bullets([...revisionsText(proposal, inventory), ...others, ...omissions(proposal, inventory)]),
+  )
+  const { damage } = verdictOfPlans(inventory.plans.map(({ view }) => view.plan))
+  printText(
+    context,
+    damage.map(({ message }) => `Warning: the cluster is degraded: ${message}.`),
   )
   const nodes = inventory.nodes.some(({ windows }) => windows) ? 'Linux nodes' : 'nodes'
   const message = `All ${nodes} already run ${proposal.target.version.text}. Nothing was changed.`
