@@ -14,7 +14,11 @@ import type { NodeGuard, PlanGuard } from './guard.ts'
 import { requireClusterHealthy } from './health.ts'
 import { requireOptionsAccepted } from './known-risks.ts'
 import { requireKuredUnlocked } from './kured.ts'
-import { requireLastStepObserved, requireLastStepUndamaged } from './last-step.ts'
+import {
+  requireLastStepEnded,
+  requireLastStepObserved,
+  requireLastStepUndamaged,
+} from './last-step.ts'
 import { requireNetworkAfterCharts } from './network.ts'
 import {
   requireHostname,
@@ -129,6 +133,7 @@ const GUARDS: { readonly plan: readonly PlanRow[]; readonly node: readonly NodeR
     { guard: requireCalendarOpen, start: false, keep: true, request: 'Always' },
     { guard: requireEnoughWindowLeft, start: false, keep: false, request: 'Always' },
     { guard: requireNextStepReady, start: false, keep: false, request: 'Never' },
+    { guard: requireLastStepEnded, start: true, keep: true, request: 'Never' },
     { guard: requireEarlierPlansDone, start: false, keep: false, request: 'Never' },
     { guard: requireRestartVerified, start: false, keep: false, request: 'Never' },
     { guard: requireWorkloadsWorking, start: false, keep: false, request: 'Never' },

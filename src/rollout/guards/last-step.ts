@@ -4,17 +4,40 @@
  */
 import { blocker } from '../../api/reasons/reasons.ts'
 import { ADD_ON_POLL_MS, isPending, OBSERVE_MS, readAddOns } from '../health/read-add-ons.ts'
+import { kubernetesPlansOf } from '../health/watch.ts'
+import { waitForAbort, waitForNode, withoutOffline } from '../plans/step-barrier.ts'
+import { isLabeledServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
-import { isBetweenSteps, isNextStepDue } from '../reconcile/steps.ts'
+import { type Rollout, targetOf, unfinishedOf } from '../reconcile/rollout.ts'
+import { earlierSteps, isBetweenSteps, isNextStepDue } from '../reconcile/steps.ts'
 import { hasUnreadSuspects } from '../workloads/late-failures.ts'
 import type { PlanGuard } from './guard.ts'
 import { requireClusterHealthy, stopsForDamage } from './health.ts'
 import { requireWorkloadsWorking } from './workloads.ts'
 
+/** The Plans may have left the step before an abort, or early, because a tool removed their path. */
+export const requireLastStepEnded: PlanGuard = (rollout, reconcile) => {
+  if (!isBetweenSteps(rollout, reconcile) || !unfinishedOf(rollout).some(isLabeledServer))
+    return undefined
+  const isEarlier = (version = ''): boolean => earlierSteps(rollout).includes(version)
+  for (const other of kubernetesPlansOf(reconcile)) {
+    if (other === rollout || targetOf(other) !== targetOf(rollout)) continue
+    const { key, plan } = other
+    const unfinished = withoutOffline(reconcile.nodesInSlots(key), reconcile).find((node) => {
+      const { work, past } = recordOf(node)
+      return isEarlier(work?.target) || (node.ready !== 'True' && isEarlier(past?.[key]?.target))
+    })
+    const why = waitForAbort(plan) ?? (unfinished && waitForNode(unfinished, plan))
+    if (why !== undefined) return blocker('Stepping', why)
+  }
+  return undefined
+}
+
 export const requireLastStepObserved: PlanGuard = (rollout, reconcile) => {
   if (!stopsForDamage(rollout)) return undefined
-  if (!isNextStepDue(rollout, reconcile) || isObserved(rollout, reconcile)) return undefined
+  if (!isNextStepDue(rollout, reconcile)) return undefined
+  const hasEnded = requireLastStepEnded(rollout, reconcile) === undefined
+  if (!hasEnded || isObserved(rollout, reconcile)) return undefined
   return blocker('ClusterSettling', "checking the cluster's health before the next step")
 }
 
@@ -23,7 +46,7 @@ function isObserved(rollout: Rollout, reconcile: Reconcile): boolean {
   const end = reconcile.timers.since('stepEnded', `${key} ${hash}`).mono + OBSERVE_MS
   const last = reconcile.answer('addOns', '')
   if (last?.ok === true && last.at >= end)
-    return rules.workloads !== 'Protect' || !hasUnreadSuspects(rollout, reconcile)
+    return rules.workloads !== 'Protect' || !hasUnreadSuspects(rollout, end, reconcile)
   // A pod that keeps crashing is Ready in between, so a single read could miss it.
   const addOns = readAddOns(ADD_ON_POLL_MS.awaited, reconcile, end)
   // As after a single upgrade, the status says so if the workloads cannot be read.

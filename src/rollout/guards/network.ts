@@ -6,12 +6,12 @@ import { knownProbeChecks, type PlanProbe } from '../../api/pods/probe.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
 import { runsExactly } from '../../api/releases/version.ts'
-import { isNewRetry, lastRetry } from '../../api/state/retry.ts'
+import { isNewRetry } from '../../api/state/retry.ts'
 import { verifyNetwork, wantsProbe } from '../probe/evaluate.ts'
 import { storedProbeOf } from '../probe/plan-state.ts'
 import { isLabeledServer, isServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { retryOf, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { lastRetryOf, retryOf, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import { isReached, stampNow } from '../reconcile/stamps.ts'
 import type { PlanGuard } from './guard.ts'
 import { requireClusterHealthy } from './health.ts'
@@ -77,7 +77,7 @@ function nextOutcome(rollout: Rollout, baseline: Baseline, reconcile: Reconcile)
   const verdict = verifyNetwork(node, occasion, knownProbeChecks(baseline.passed), reconcile)
   if (verdict.is === 'Pending') return undefined
   const at = stampNow(reconcile)
-  const retrySeen = lastRetry(retryOf(rollout), failure?.retrySeen)
+  const retrySeen = failure?.retrySeen ?? lastRetryOf(rollout)
   if (verdict.is !== 'Done') return { state: 'Failed', message: verdict.message, at, retrySeen }
   // Only a probe that passes shows a repair.
   if (failure !== undefined && verdict.unchecked !== undefined) return { ...failure, at }

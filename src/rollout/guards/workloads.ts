@@ -5,7 +5,7 @@ import { kubernetesPlansOf } from '../health/watch.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import { isBetweenSteps, isUpgradedByRequest } from '../reconcile/steps.ts'
-import { allMoves } from '../workloads/moves.ts'
+import { allMoves, isOnProbation } from '../workloads/moves.ts'
 import {
   ACCEPT_ADVICE,
   isAcceptedWorkload,
@@ -36,7 +36,7 @@ export const requireWorkloadsWorking: PlanGuard = (rollout, reconcile) => {
 }
 
 function failingOnUpgradedNodes(rollout: Rollout, reconcile: Reconcile): readonly Tally[] {
-  if (!rollout.kubernetesUpgrade || rollout.rollingBack !== undefined) return []
+  if (!rollout.kubernetesUpgrade || rollout.operation.repairs) return []
   // Another Plan has drained the last node of the step before.
   const plans = isBetweenSteps(rollout, reconcile) ? kubernetesPlansOf(reconcile) : [rollout]
   const ids = new Set([
@@ -48,6 +48,7 @@ function failingOnUpgradedNodes(rollout: Rollout, reconcile: Reconcile): readonl
   if (moving.some(isDownUntilUncordon)) return []
   return tallies.filter(({ id, replacements }) => {
     if (replacements.are === 'NotNeeded' || replacements.are === 'Unplaced') return false
+    if (isOnProbation(id, reconcile)) return !isAcceptedWorkload(id, rollout, reconcile)
     const hasFailed = replacements.are === 'Failing' || stalledWorkloads(rollout, reconcile).has(id)
     return (
       hasFailed &&

@@ -3,7 +3,7 @@ import { runsExactly } from '../../api/releases/version.ts'
 import type { HealthRecord, HealthState } from '../../api/state/memory.ts'
 import { workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { retryOf, type Rollout, targetOf } from '../reconcile/rollout.ts'
+import { lastRetryOf, type Rollout, targetOf } from '../reconcile/rollout.ts'
 import { stampNow } from '../reconcile/stamps.ts'
 import { addOnFaults } from './add-on-faults.ts'
 import { withBaseline } from './baseline.ts'
@@ -46,7 +46,7 @@ export function beginWatch(
     message,
     degradedAt,
     excused: sameTarget ? sameTarget.excused : excusesFor(fixable(damage, rollout, reconcile)),
-    retrySeen: retryOf(rollout),
+    retrySeen: lastRetryOf(rollout),
     refused: own?.refused,
     ...copyOf(record),
   }

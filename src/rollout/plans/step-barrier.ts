@@ -76,17 +76,24 @@ export function whyStepIsOpen(
 
 /** A node reports the version before it is verified, and may still fail. */
 function whyUnfinished({ key, plan, nodes }: Participant, step: Version): string | undefined {
-  const { metadata, status } = plan
-  const isStopped = isAborted(metadata.annotations, status.latestHash) && !isRetargeted(plan)
-  if (isAtStep(plan, step) && isStopped)
-    return `waiting for Plan ${metadata.name}, which was aborted`
-  const slots = new Set(isAtStep(plan, step) ? status.applying : [])
+  const aborted = waitForAbort(plan)
+  if (isAtStep(plan, step) && aborted !== undefined) return aborted
+  const slots = new Set(isAtStep(plan, step) ? plan.status.applying : [])
   const unfinished = nodes.find(
     (node) =>
       isBelow(node, step.text) ||
       slots.has(slotName(node)) ||
       isSameVersion(recordOf(node).past?.[key]?.target ?? '', step.text),
   )
-  if (unfinished === undefined) return undefined
-  return `waiting for node ${unfinished.name} of Plan ${metadata.name} to finish this step`
+  return unfinished && waitForNode(unfinished, plan)
 }
+
+/** Undefined unless the Plan's request is aborted. */
+export function waitForAbort(plan: Plan): string | undefined {
+  const { metadata, status } = plan
+  if (!isAborted(metadata.annotations, status.latestHash) || isRetargeted(plan)) return undefined
+  return `waiting for Plan ${metadata.name}, which was aborted`
+}
+
+export const waitForNode = ({ name }: NodeView, { metadata }: Plan): string =>
+  `waiting for node ${name} of Plan ${metadata.name} to finish its step`

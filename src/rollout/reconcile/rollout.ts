@@ -8,6 +8,7 @@ import { isSameVersion } from '../../api/policy/release.ts'
 import { runsExactly, type Version } from '../../api/releases/version.ts'
 import type { PlanState } from '../../api/state/memory.ts'
 import { type FailureRecord, type PlanKey, releasesLeftBy } from '../../api/state/record.ts'
+import { lastRetry } from '../../api/state/retry.ts'
 import {
   releaseUndoneBy,
   type RollbackRequest,
@@ -89,6 +90,10 @@ export const wouldInstall = (rollout: Rollout): boolean =>
 
 export const retryOf = ({ plan }: Pick<Rollout, 'plan'>): string =>
   plan.metadata.annotations[ANNOTATION_RETRY] ?? ''
+
+/** What a new stop for damage stores as seen, because a tool may put a removed value back. */
+export const lastRetryOf = (rollout: Rollout): string =>
+  lastRetry(retryOf(rollout), rollout.state.health?.retrySeen)
 
 export const hasReadyNode = (rollout: Rollout): boolean =>
   unfinishedOf(rollout).some(({ ready }) => ready === 'True')

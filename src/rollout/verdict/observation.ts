@@ -1,6 +1,6 @@
 /** Damage shows only some time after the last node. */
 import type { Plan } from '../../api/plan/plan.ts'
-import { WORKLOADS_FAILING_MS } from '../../api/policy/workloads.ts'
+import { FAILING_WORKLOADS, WORKLOADS_FAILING_MS } from '../../api/policy/workloads.ts'
 import { OBSERVE_MS } from '../health/read-add-ons.ts'
 import { areApplicationsCrashing } from './damage.ts'
 
@@ -14,5 +14,10 @@ export function observationMs(plans: readonly Plan[]): number {
     .flatMap(({ components = [] }) => components)
     .some(({ state, reason }) => state === 'Settling' || reason === 'Recovering')
   if (isChanging) return SETTLE_MS
-  return areApplicationsCrashing(plans) ? WORKLOADS_FAILING_MS : OBSERVE_MS
+  if (areApplicationsCrashing(plans)) return WORKLOADS_FAILING_MS
+  return plans.some(lacksSeveralWorkloads) ? 2 * OBSERVE_MS : OBSERVE_MS
 }
+
+/** It takes another read to find out whether they crash. */
+const lacksSeveralWorkloads = ({ status }: Plan): boolean =>
+  status.workloads === 'Protect' && (status.workloadsNotReturned?.length ?? 0) >= FAILING_WORKLOADS

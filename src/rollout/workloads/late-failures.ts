@@ -11,6 +11,7 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import { isUpgradedByRequest } from '../reconcile/steps.ts'
 import type { WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
 import { isCrashingPod } from './crashes.ts'
+import { workloadPollMs } from './moves.ts'
 import { isAcceptedWorkload } from './stalls.ts'
 import { type Tally, tallyOf } from './tally.ts'
 
@@ -35,11 +36,14 @@ export function findLateFailures(rollout: Rollout, reconcile: Reconcile): readon
   })
 }
 
-/** A workload lacks pods, and the request that shows why has not ended yet. */
-export const hasUnreadSuspects = (rollout: Rollout, reconcile: Reconcile): boolean =>
-  suspects(rollout, reconcile).some(
-    (id) => reconcile.ask('workload', id, POLL_MS, {}) === undefined,
+/** A workload lacks pods, and no request since that monotonic time has shown why. */
+export function hasUnreadSuspects(rollout: Rollout, since: number, reconcile: Reconcile): boolean {
+  const unread = suspects(rollout, reconcile).filter(
+    (id) => (reconcile.answer('workload', id)?.at ?? Number.NEGATIVE_INFINITY) < since,
   )
+  for (const id of unread) reconcile.ask('workload', id, workloadPollMs(0), {})
+  return unread.length > 0
+}
 
 function suspects(rollout: Rollout, reconcile: Reconcile): readonly WorkloadID[] {
   const report = lastAddOnReport(reconcile)

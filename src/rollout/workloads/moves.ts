@@ -9,7 +9,7 @@ import type { NodeView } from '../reconcile/cluster-state.ts'
 import { cordonIsOurs, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow } from '../reconcile/stamps.ts'
-import { releasesSoFar } from '../reconcile/steps.ts'
+import { isBetweenSteps, releasesSoFar } from '../reconcile/steps.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
 
 export interface Move {
@@ -51,6 +51,14 @@ const shortfallsOf = (id: WorkloadID, { rollouts }: Reconcile): { ready: number;
 export const crashesOnTarget = (id: WorkloadID, { rollouts }: Reconcile): boolean =>
   [...rollouts.values()].some((rollout) =>
     releasesSoFar(rollout).some((version) => rollout.state.shortfalls?.[id]?.crashesOn === version),
+  )
+
+/** Its crashes hold a rollout, so a new pod that is Ready for a moment is no repair. */
+export const isOnProbation = (id: WorkloadID, reconcile: Reconcile): boolean =>
+  crashesOnTarget(id, reconcile) &&
+  [...reconcile.rollouts.values()].some(
+    (rollout) =>
+      rollout.state.workloads?.stalled[id] !== undefined || isBetweenSteps(rollout, reconcile),
   )
 
 export function readyBefore(id: WorkloadID, reconcile: Reconcile): number {

@@ -34,8 +34,8 @@ export function rememberShortfalls(rollout: Rollout, reconcile: Reconcile): Shor
 }
 
 function nextShortfalls(stored: Shortfalls, rollout: Rollout, reconcile: Reconcile): Shortfalls {
-  const { rules, rollingBack, state, version } = rollout
-  if (rules.workloads !== 'Protect' || rollingBack !== undefined) return {}
+  const { rules, operation, state, version } = rollout
+  if (rules.workloads !== 'Protect' || operation.repairs) return {}
   if (hasNodesAhead(rollout)) return currentShortfalls(stored, rollout, reconcile)
   // No drain is left to hold back, but crashes still decide the rollout's result.
   const crashes = Object.entries(stored).filter(([, { crashesOn }]) => crashesOn === version)

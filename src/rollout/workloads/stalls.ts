@@ -10,7 +10,7 @@ import { ADD_ON_POLL_MS } from '../health/read-add-ons.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import { kubernetesPlansOf } from '../health/watch.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { retryOf, type Rollout, targetOf, unfinishedOf } from '../reconcile/rollout.ts'
+import { lastRetryOf, retryOf, type Rollout, targetOf, unfinishedOf } from '../reconcile/rollout.ts'
 import { isHashOfRequest, isNextStepDue } from '../reconcile/steps.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
 import { isCrashingPod } from './crashes.ts'
@@ -35,7 +35,7 @@ type Stored = NonNullable<PlanState['workloads']>
 /** What is stored for the Plan's request, with a new retry applied. */
 function storedStalls(rollout: Rollout): Stored {
   const { hash, state } = rollout
-  const empty = { hash, retrySeen: retryOf(rollout), stalled: {}, accepted: [] }
+  const empty = { hash, retrySeen: lastRetryOf(rollout), stalled: {}, accepted: [] }
   const stored = state.workloads
   if (stored === undefined || (hash !== '' && !isHashOfRequest(rollout, stored.hash))) return empty
   if (!isNewRetry(retryOf(rollout), stored.retrySeen)) return stored

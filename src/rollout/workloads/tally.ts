@@ -1,4 +1,5 @@
 /** Counts the Ready pods of a workload, and finds out what has become of the missing ones. */
+import { WORKLOADS_FAILING_MS } from '../../api/policy/workloads.ts'
 import { ascending } from '../../base/order.ts'
 import { plural } from '../../base/text.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -7,10 +8,13 @@ import type { TimerKind } from '../reconcile/timers.ts'
 import type { PresentWorkload, WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
 import { failingBetweenCrashes } from './crashes.ts'
 import { workloadText } from './identity.ts'
-import { crashesOnTarget, movesOf, readyBefore } from './moves.ts'
+import { crashesOnTarget, isOnProbation, movesOf, readyBefore } from './moves.ts'
 
 /** Lets kube-proxy learn of a new pod, and catches one without a probe that exits at once. */
 const SETTLE_MS = 2_000
+
+/** The same for a workload on probation. One that recovers does so before it stalls the Plan. */
+const PROBATION_MS = WORKLOADS_FAILING_MS / 2
 
 /** A node's clock may be this far behind. */
 const CLOCK_MARGIN_MS = 30_000
@@ -70,7 +74,8 @@ function isSteady(
   reconcile: Reconcile,
 ): boolean {
   if (condition.is !== 'Ready') return false
-  const settleMs = Math.max(SETTLE_MS, read.minReadyMs)
+  const shortestMs = isOnProbation(read.id, reconcile) ? PROBATION_MS : SETTLE_MS
+  const settleMs = Math.max(shortestMs, read.minReadyMs)
   const readAt = stampNow(reconcile) - (reconcile.now.mono - read.at)
   if (readAt - condition.since > settleMs + CLOCK_MARGIN_MS) return true
   return seenForMs('podReady', `${uid} ${condition.since}`, read, reconcile) >= settleMs

@@ -1,6 +1,7 @@
 /** A stop belongs to the request, whoever chooses its steps. */
 import { describe, expect, test } from '@jest/globals'
 import { whenAborted } from '../../../../src/base/abort.ts'
+import { RETRY_ACTION } from '../../../../src/commands/retry/run.ts'
 import { pause } from '../../../../src/sandbox/timers.ts'
 import { PROTECT } from '../../../support/controller/supervision-kit.ts'
 import { rolloutPolicy } from '../../../support/policy.ts'
@@ -8,7 +9,7 @@ import { K3S_CHANNELS, RKE2_CHANNELS } from '../../../support/published-releases
 import { MINUTE, SECOND } from '../../../support/time.ts'
 import { deploymentPath } from '../../health/health-kit.ts'
 import { type Cluster, createCluster, idle } from './harness.ts'
-import { BOTH, cordoned, installs, patchPlans, stored } from './rollback-kit.ts'
+import { BOTH, cordoned, installs, patchPlans, stored, supervisedCluster } from './rollback-kit.ts'
 import { clusterAt, PATH, releasesOn } from './steps-kit.ts'
 
 const [FROM, STEP, TARGET] = ['v1.34.5+rke2r1', 'v1.35.9+rke2r2', 'v1.36.5+rke2r1']
@@ -149,15 +150,19 @@ describe.each(['a path', 'a policy'])('with the steps of %s', (source) => {
     })
   })
 
-  test("an abort of only the agents' Plan holds the servers", async () => {
-    const cluster = await begin()
-    await untilInstalls(cluster, 2)
+  test.each(['during', 'after'])(
+    "an abort of the agents' Plan %s a step holds the servers",
+    async (when) => {
+      const cluster = await begin({ env: PROTECT })
+      await untilInstalls(cluster, 2)
+      if (when === 'after') await untilNextStep(cluster).then(() => idle(cluster, 0.1))
 
-    await abort(cluster, ['agent-plan'])
-    await idle(cluster, 4)
+      await abort(cluster, ['agent-plan'])
+      await idle(cluster, 4)
 
-    expect(installs(cluster)).toEqual(FIRST_STEP)
-  })
+      expect(installs(cluster)).toEqual(FIRST_STEP)
+    },
+  )
 
   test('an abort that arrives just after its step has ended still counts', async () => {
     const cluster = await begin({ env: PROTECT })
@@ -231,6 +236,25 @@ describe.each(['a path', 'a policy'])('with the steps of %s', (source) => {
     },
   )
 
+  test('neither a tool nor a failed repair ends the stop for crashes, and the way back is shown', async () => {
+    const cluster = await begin({ env: PROTECT, options: { workloads: APPS } })
+    crashAfter(cluster, 25 * SECOND)
+    await annotate(cluster, 'drover.io/retry', 'last-month')
+    await untilInstalls(cluster, 2)
+    for (const key of ['drover.io/retry', PATH]) await annotate(cluster, key, null)
+    await until(cluster, () => reasonOf(cluster) === 'WorkloadsFailing')
+
+    await annotate(cluster, 'drover.io/retry', 'last-month')
+    const template = { metadata: { annotations: { restartedAt: 'now' } } }
+    for (const { name } of APPS)
+      await cluster.patch(deploymentPath(name, 'default'), { spec: { template } })
+    await idle(cluster, 5)
+
+    expect(installs(cluster)).toEqual(FIRST_STEP)
+    const { out } = await cluster.run('rollback --yes -o json')
+    expect(JSON.parse(out)).toMatchObject({ outcome: 'RestoreRequired', from: STEP, version: FROM })
+  })
+
   test('crashes also stop a server that is already claimed for the next step', async () => {
     const cluster = await begin({ env: PROTECT, options: { workloads: APPS } })
     crashAfter(cluster, 2 * MINUTE)
@@ -277,4 +301,27 @@ describe.each(['a path', 'a policy'])('with the steps of %s', (source) => {
 
     expect(releasesOn(cluster, 'server-1')).toEqual([step, target])
   })
+})
+
+test('the same crashes fail a single upgrade, and a second run warns of them', async () => {
+  const cluster = await clusterAt(FROM, { workloads: APPS, create: supervisedCluster })
+  crashAfter(cluster, 25 * SECOND)
+
+  expect((await cluster.run('--to v1.34 --yes')).code).toBe(3)
+  expect((await cluster.run('--to v1.34 --yes')).out).toContain('the cluster is degraded')
+})
+
+test('a retry after a restore says that more steps follow', () => {
+  const status = {
+    latestVersion: STEP,
+    conditions: [{ type: 'Complete', status: 'False', reason: 'Stepping' }],
+    leadingHold: { reason: 'RestoredState', message: '', since: '', endedBy: 'person' },
+  } as const
+
+  const { effect } = RETRY_ACTION.change(
+    { name: 'p', annotations: {}, status },
+    { command: 'drover', now: 0 },
+  )
+
+  expect(effect).toContain(`${STEP} and all later steps`)
 })

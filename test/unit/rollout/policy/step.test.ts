@@ -173,7 +173,7 @@ describe('servers', () => {
     })
     expect(planHolds(decision, SERVERS)).toEqual(['Stepping'])
     expect(decision.reports.get(SERVERS)?.blockers[0]?.message).toBe(
-      'reached intermediate version v1.31.9-rke2r1 (target v1.33.4-rke2r1); waiting for node a1 of Plan agent-plan to finish this step',
+      'reached intermediate version v1.31.9-rke2r1 (target v1.33.4-rke2r1); waiting for node a1 of Plan agent-plan to finish its step',
     )
     expect(versionAndReason(decision)).toEqual(['v1.31.9-rke2r1', 'Stepping'])
     // Before the first step servers do not wait for agents.
