@@ -14,7 +14,7 @@ const { oldestMinor: from, previousMinor: step, oldestPatch: target } = findRele
 const LIMIT_MS = 25 * 60_000
 const PLANS = ['server-plan', 'agent-plan']
 /** Longer than the end of a step and the next server's checks take together. */
-const QUIET_MS = 150_000
+const QUIET_MS = 120_000
 
 async function beginListedSteps(cluster: RealCluster): Promise<void> {
   await cluster.drover(...upgradeTo(target), `--via=${step.version}`, '--no-wait').exitsWith(0)

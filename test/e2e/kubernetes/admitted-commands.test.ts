@@ -3,13 +3,15 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import { RESTART_IMAGE, RESTART_PLAN } from '../../../src/api/state/restart.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import type { JsonObject } from '../../../src/base/json.ts'
-import { agentPlan, type Cluster, NEW, OLD, PLANS, startCluster } from './cluster.ts'
+import { agentPlan, type Cluster, PLANS, startCluster } from './cluster.ts'
 import { ADMIN } from './control-plane.ts'
 import { lacking } from './needs.ts'
 import { droverAs } from './people.ts'
 
 const own = lacking('admitted commands', ['api-server', 'all-nodes']) ? describe.skip : describe
 
+/** A patch, because only a restore undoes a minor version. */
+const [OLD, NEW] = ['v1.34.2+rke2r1', 'v1.34.3+rke2r1']
 const ADMITTED = 'admitted'
 /** The policy's own messages. An expression that fails would deny the request too. */
 const DENIED =
@@ -40,7 +42,7 @@ const container = (fields: object): object => ({ upgrade: { image: RESTART_IMAGE
 
 beforeAll(async () => {
   if (own === describe.skip) return
-  cluster = await startCluster({ agents: 1, serverVersion: OLD, nodes: ['agent-1'] })
+  cluster = await startCluster({ agents: 1, machine: (spec) => ({ ...spec, version: OLD }), nodes: ['agent-1'] })
   await cluster.controller({
     env: { DROVER_SUPERVISE: 'Auto', DROVER_SUPERVISE_IMAGE: 'drover:1' },
   })
