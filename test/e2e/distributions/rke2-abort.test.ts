@@ -10,11 +10,11 @@ import { writeDocumentedPlans } from './plans.ts'
 import { findReleases } from './releases.ts'
 import { note, until } from './until.ts'
 
-const { oldestMinor: from, previousMinor: step, oldestPatch: target } = findReleases().rke2
+const { oldestMinor: from, previousMinor: step, newest: target } = findReleases().rke2
 const LIMIT_MS = 25 * 60_000
 const PLANS = ['server-plan', 'agent-plan']
 /** Longer than the end of a step and the next server's checks take together. */
-const QUIET_MS = 120_000
+const QUIET_MS = 150_000
 
 async function beginListedSteps(cluster: RealCluster): Promise<void> {
   await cluster.drover(...upgradeTo(target), `--via=${step.version}`, '--no-wait').exitsWith(0)

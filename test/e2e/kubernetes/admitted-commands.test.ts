@@ -42,7 +42,11 @@ const container = (fields: object): object => ({ upgrade: { image: RESTART_IMAGE
 
 beforeAll(async () => {
   if (own === describe.skip) return
-  cluster = await startCluster({ agents: 1, machine: (spec) => ({ ...spec, version: OLD }), nodes: ['agent-1'] })
+  cluster = await startCluster({
+    agents: 1,
+    machine: (spec) => ({ ...spec, version: OLD }),
+    nodes: ['agent-1'],
+  })
   await cluster.controller({
     env: { DROVER_SUPERVISE: 'Auto', DROVER_SUPERVISE_IMAGE: 'drover:1' },
   })
