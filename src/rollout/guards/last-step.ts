@@ -3,13 +3,14 @@
  * be undone. The guards of workloads and health evaluate what it finds.
  */
 import { blocker } from '../../api/reasons/reasons.ts'
-import { ADD_ON_POLL_MS, isPending, OBSERVE_MS, readAddOns } from '../health/read-add-ons.ts'
+import { ADD_ON_POLL_MS, isPending, readAddOns } from '../health/read-add-ons.ts'
 import { kubernetesPlansOf } from '../health/watch.ts'
 import { waitForAbort, waitForNode, withoutOffline } from '../plans/step-barrier.ts'
 import { isLabeledServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, targetOf, unfinishedOf } from '../reconcile/rollout.ts'
 import { earlierSteps, isBetweenSteps, isNextStepDue } from '../reconcile/steps.ts'
+import { shortestObservationMs } from '../verdict/observation.ts'
 import { hasUnreadSuspects } from '../workloads/late-failures.ts'
 import type { PlanGuard } from './guard.ts'
 import { requireClusterHealthy, stopsForDamage } from './health.ts'
@@ -43,7 +44,9 @@ export const requireLastStepObserved: PlanGuard = (rollout, reconcile) => {
 
 function isObserved(rollout: Rollout, reconcile: Reconcile): boolean {
   const { key, hash, rules } = rollout
-  const end = reconcile.timers.since('stepEnded', `${key} ${hash}`).mono + OBSERVE_MS
+  const plans = kubernetesPlansOf(reconcile).map(({ plan }) => plan)
+  const end =
+    reconcile.timers.since('stepEnded', `${key} ${hash}`).mono + shortestObservationMs(plans)
   const last = reconcile.answer('addOns', '')
   if (last?.ok === true && last.at >= end)
     return rules.workloads !== 'Protect' || !hasUnreadSuspects(rollout, end, reconcile)

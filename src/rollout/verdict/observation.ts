@@ -7,6 +7,17 @@ import { areApplicationsCrashing } from './damage.ts'
 /** Longer than a component may stay Settling after the last node. */
 const SETTLE_MS = 900_000
 
+/** A quick upgrade ends only seconds after its drain, when the moved pods have hardly run. */
+const FIRST_RUN_MS = 60_000
+
+/** How long a cluster that looks well is observed after the last node of an upgrade or a step. */
+export function shortestObservationMs(plans: readonly Plan[]): number {
+  const movesProtectedPods = plans.some(
+    ({ spec, status }) => spec.drain !== undefined && status.workloads === 'Protect',
+  )
+  return movesProtectedPods ? FIRST_RUN_MS + OBSERVE_MS : OBSERVE_MS
+}
+
 export function observationMs(plans: readonly Plan[]): number {
   const reports = plans.flatMap(({ status }) => status.health ?? [])
   if (reports.length === 0) return 0
@@ -15,7 +26,7 @@ export function observationMs(plans: readonly Plan[]): number {
     .some(({ state, reason }) => state === 'Settling' || reason === 'Recovering')
   if (isChanging) return SETTLE_MS
   if (areApplicationsCrashing(plans)) return WORKLOADS_FAILING_MS
-  return plans.some(lacksSeveralWorkloads) ? 2 * OBSERVE_MS : OBSERVE_MS
+  return shortestObservationMs(plans) + (plans.some(lacksSeveralWorkloads) ? OBSERVE_MS : 0)
 }
 
 /** It takes another read to find out whether they crash. */

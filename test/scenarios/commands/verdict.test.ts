@@ -98,12 +98,12 @@ function breakServer({ sandbox }: Cluster): void {
   sandbox.machines.get('server-1')!.trouble.badRelease = true
 }
 
-/** On the new release, a pod works at first, and then keeps crashing. */
+/** On the new release, a pod works for a minute, and then keeps crashing. */
 function breakApplications({ sandbox }: Cluster): void {
   const hasCrashed = new Set<string | undefined>()
   sandbox.programs.set('registry.example/app', async ({ metadata }, node, io) => {
     if (node.running === OLD) return whenAborted(io.killed).then(() => 0)
-    await pause(io.clock, hasCrashed.has(metadata.uid) ? 0 : 20_000, io.killed)
+    await pause(io.clock, hasCrashed.has(metadata.uid) ? 0 : MINUTE, io.killed)
     hasCrashed.add(metadata.uid)
     return 1
   })
