@@ -14,6 +14,7 @@ const OUTCOMES: Readonly<Record<VerdictState, Outcome>> = {
   Held: 'InProgress',
   Unreported: 'InProgress',
   Paused: 'InProgress',
+  NamespaceHeld: 'InProgress',
   AwaitingApproval: 'InProgress',
   Running: 'InProgress',
   Waiting: 'InProgress',

@@ -59,6 +59,7 @@ const EVENTS: Readonly<Record<VerdictState, NotifyEvent | undefined>> = {
   Held: 'RolloutStalled',
   Unreported: undefined,
   Paused: 'RolloutStalled',
+  NamespaceHeld: 'RolloutStalled',
   AwaitingApproval: 'ApprovalNeeded',
   Running: undefined,
   Waiting: undefined,

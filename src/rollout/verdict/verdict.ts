@@ -33,6 +33,7 @@ const STATES = [
   /** The controller has not seen the current spec, which may be the remedy for earlier trouble. */
   'Unreported',
   'Paused',
+  'NamespaceHeld',
   'AwaitingApproval',
   /** Nodes are in progress. */
   'Running',
@@ -124,6 +125,7 @@ function stateFor(
     case 'NodeFailed':
       return 'NodeLost'
     case 'Aborted':
+    case 'NamespaceHeld':
     case 'AwaitingApproval':
       return reason
   }

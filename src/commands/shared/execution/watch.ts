@@ -416,6 +416,7 @@ const TROUBLE: Readonly<Record<VerdictState, keyof typeof TROUBLE_WORDS | undefi
   Held: 'Stalled',
   Unreported: undefined,
   Paused: undefined,
+  NamespaceHeld: undefined,
   AwaitingApproval: undefined,
   Running: undefined,
   Waiting: undefined,

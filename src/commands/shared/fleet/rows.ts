@@ -163,6 +163,7 @@ const FLEET_STATES: Readonly<Record<VerdictState, FleetState>> = {
   Held: 'Paused',
   Unreported: 'Upgrading',
   Paused: 'Paused',
+  NamespaceHeld: 'Paused',
   AwaitingApproval: 'AwaitingApproval',
   Running: 'Upgrading',
   Waiting: 'Waiting',

@@ -51,6 +51,7 @@ const OUTCOMES: Readonly<Record<VerdictState, Outcome>> = {
   Held: 'unfinished',
   Unreported: 'unfinished',
   Paused: 'unfinished',
+  NamespaceHeld: 'unfinished',
   AwaitingApproval: 'unfinished',
   Running: 'unfinished',
   Waiting: 'unfinished',

@@ -68,7 +68,7 @@ const count = (all: string, part: string): number => all.split(part).length - 1
 
 test.each<[BlockerReason, string]>([
   ['ConcurrencyReached', 'Starting'],
-  ['NamespaceHeld', 'Paused'],
+  ['NamespaceHeld', 'NamespaceHeld'],
   ['AwaitingApproval', 'AwaitingApproval'],
   ['NodeHeld', 'Held'],
   ['OutsideWindow', 'Waiting'],
