@@ -11,8 +11,8 @@ import { refusalToLoseObjects } from '../check/bundled-crds.ts'
 import { problemsText } from '../check/text.ts'
 import {
   carryOut,
-  type CommandContext,
-  printResult,
+  type OperationContext,
+  printOutcome,
   printText,
   type Procedure,
   UNWRITTEN,
@@ -43,7 +43,7 @@ interface RestartFlags {
   readonly timeoutMs: number | undefined
 }
 
-interface RestartContext extends CommandContext {
+interface RestartContext extends OperationContext {
   readonly session: Session<RestartFlag>
   readonly inventory: Inventory
   readonly wish: RestartWish
@@ -94,7 +94,7 @@ export async function restartCluster(
   if (!flags['dry-run']) await dryRunRestart(client, proposal)
   const context = { session, terminal, signal, inventory, wish, proposal, timeoutMs }
   const result = await previewAndRestart(context)
-  return printResult(context, result, dataOf(result, proposal))
+  return printOutcome(context, result, dataOf(result, proposal))
 }
 
 const actionOf = ({ previous }: RestartProposal) => (previous === undefined ? 'create' : 'update')

@@ -7,12 +7,12 @@ import type { Rollout } from './rollout.ts'
 export const installsRelease = ({ kubernetes, kubernetesUpgrade }: Rollout): boolean =>
   kubernetes || kubernetesUpgrade
 
-export const rebootsMachine = ({ rebootSeconds, rules }: Rollout): boolean =>
+export const isRebootExpected = ({ rebootSeconds, rules }: Rollout): boolean =>
   rebootSeconds !== undefined || rules.reboot === 'Required'
 
 /** False if that is unknown, as with most scripts. */
 export const startsService = (rollout: Rollout): boolean =>
-  installsRelease(rollout) || !rollout.operation.changesSoftware || rebootsMachine(rollout)
+  installsRelease(rollout) || !rollout.operation.changesSoftware || isRebootExpected(rollout)
 
 /** The release with which the Plan will start the node's service, if it is known to start it. */
 export function releaseAtStart(rollout: Rollout, node: NodeView): Version | undefined {

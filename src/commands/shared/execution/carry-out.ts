@@ -75,7 +75,7 @@ export const printText = (screen: Screen, lines: readonly string[]): void =>
   printTo(textOutput(screen), lines)
 
 /** Prints the result, or with `-o` also its data, and returns the exit code. */
-export async function printResult(
+export async function printOutcome(
   screen: Screen,
   result: UpgradeResult,
   data: object,
@@ -87,7 +87,7 @@ export async function printResult(
 }
 
 export const report = (context: UpgradeContext, result: UpgradeResult): Promise<number> =>
-  printResult(context, result, dataOf(result, context.proposal))
+  printOutcome(context, result, dataOf(result, context.proposal))
 
 function dataOf(
   { outcome, message, unhealthy = [], workloadsNotReturned = [], data }: UpgradeResult,
@@ -132,7 +132,7 @@ export async function printPlans(
   return 0
 }
 
-export type CommandContext = Pick<UpgradeContext, 'session' | 'terminal' | 'signal' | 'timeoutMs'>
+export type OperationContext = Pick<UpgradeContext, 'session' | 'terminal' | 'signal' | 'timeoutMs'>
 
 type Advice = Partial<Record<Ending['outcome'], string>>
 
@@ -158,7 +158,7 @@ export interface Procedure<Proposal> {
 
 /** Call this when the changes are on the screen. */
 export async function carryOut<Proposal>(
-  context: CommandContext,
+  context: OperationContext,
   procedure: Procedure<Proposal>,
 ): Promise<UpgradeResult> {
   const { session, timeoutMs } = context
@@ -199,7 +199,7 @@ const notReturnedIn = (view: View | undefined): readonly MissingWorkload[] =>
   view?.plans.find((plan) => plan.workloadsNotReturned !== undefined)?.workloadsNotReturned ?? []
 
 async function confirmAndWrite<Proposal>(
-  context: CommandContext,
+  context: OperationContext,
   procedure: Procedure<Proposal>,
 ): Promise<boolean> {
   const { session, terminal, signal } = context

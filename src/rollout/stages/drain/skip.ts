@@ -8,7 +8,7 @@ import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { isVirtual, recordOf, workOn } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
-import { rebootsMachine } from '../../reconcile/service-start.ts'
+import { isRebootExpected } from '../../reconcile/service-start.ts'
 import { repairsUnready } from '../../reconcile/unready.ts'
 
 const DRAIN_SKIPPED = 'not drained, because no other node can run its pods'
@@ -79,7 +79,7 @@ export const isOnlyPlaceForPods = (node: NodeView, { cluster }: Reconcile): bool
  * Containers do not survive a reboot, and the effect of another Plan's script is unknown.
  */
 const onlyRestartsService = (rollout: Rollout): boolean =>
-  (rollout.kubernetesUpgrade || !rollout.operation.changesSoftware) && !rebootsMachine(rollout)
+  (rollout.kubernetesUpgrade || !rollout.operation.changesSoftware) && !isRebootExpected(rollout)
 
 /**
  * A node that is not Ready, or cordoned by Drover, counts, because it is expected back. The pods of
