@@ -142,7 +142,9 @@ async function runAndCheck(play: Play, command: OperatorCommand): Promise<Finish
   report(play, 'backup', findWrongBackup(ledger, finished))
   report(play, 'backup', findMissingScripts(ledger, finished))
   report(play, 'stop first', await awaitLateBinaries(cluster, finished))
-  if (verb === 'upgrade' && outcome !== 'Started') await checkCluster(play, outcome)
+  // Plans for a release that all machines already ran have no rollout to report.
+  const isEmpty = code === 0 && !ledger.changes.some((change) => change.version === version)
+  if (verb === 'upgrade' && outcome !== 'Started' && !isEmpty) await checkCluster(play, outcome)
   return finished
 }
 
