@@ -29,7 +29,7 @@ export async function awaitAgreement(cluster: OperatedCluster, outcome = ''): Pr
 }
 
 async function compare(cluster: OperatedCluster, outcome: string): Promise<string[]> {
-  const status = await read(cluster, 'status --exit-code')
+  const status = await read<{ skipped?: { endedBy: string }[] }>(cluster, 'status --exit-code')
   const fleet = await read<{ clusters: [{ state: string; target?: string }] }>(
     cluster,
     'status --context * --exit-code',
@@ -43,6 +43,7 @@ async function compare(cluster: OperatedCluster, outcome: string): Promise<strin
   const last = history.json.rollouts.findLast(({ target }) => target === row.target)
   const verdicts: Verdicts = {
     statusCode: status.code,
+    hasRefusedNode: (status.json.skipped ?? []).some(({ endedBy }) => endedBy === 'person'),
     fleetCode: fleet.code,
     fleet: row.state,
     report: report.json.outcome,

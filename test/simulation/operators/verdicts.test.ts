@@ -3,6 +3,7 @@ import { findContradictions, findDisagreements, type Truth, type Verdicts } from
 
 const DONE: Verdicts = {
   statusCode: 0,
+  hasRefusedNode: false,
   fleetCode: 0,
   fleet: 'Done',
   report: 'Complete',
@@ -12,6 +13,7 @@ const DONE: Verdicts = {
 
 const FAILED: Verdicts = {
   statusCode: 3,
+  hasRefusedNode: false,
   fleetCode: 3,
   fleet: 'Failed',
   report: 'Failed',
@@ -41,6 +43,15 @@ test.each<[string, Verdicts]>([
   ['no RolloutComplete', { ...DONE, events: ['RolloutStarted'] }],
 ])('a reader that differs is named: %s', (text, verdicts) => {
   expect(findDisagreements(verdicts, WELL)).toEqual([expect.stringContaining(text)])
+})
+
+test('the fleet may miss only a refused node of a paused Plan', () => {
+  const countWith = (fleet: string, hasRefusedNode: boolean): number =>
+    findDisagreements({ ...DONE, statusCode: 3, fleet, hasRefusedNode }, WELL).length
+
+  expect(countWith('Paused', true)).toBe(0)
+  expect(countWith('Paused', false)).toBe(1)
+  expect(countWith('Upgrading', true)).toBe(1)
 })
 
 test('readers that agree can all be wrong about the machines', () => {

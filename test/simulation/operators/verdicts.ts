@@ -3,6 +3,8 @@
 /** What each reader says at one moment, in its released words. */
 export interface Verdicts {
   readonly statusCode: number
+  /** `status` lists a skipped node that needs an operator. */
+  readonly hasRefusedNode: boolean
   readonly fleetCode: number
   readonly fleet: string
   readonly report: string
@@ -34,9 +36,12 @@ export function findDisagreements(verdicts: Verdicts, truth: Truth): string[] {
   ]
 }
 
-function amongCommands({ statusCode, fleetCode, fleet, report, history }: Verdicts): string[] {
+function amongCommands(verdicts: Verdicts): string[] {
+  const { statusCode, hasRefusedNode, fleetCode, fleet, report, history } = verdicts
   const found: string[] = []
-  if (statusCode !== fleetCode)
+  // A paused Plan reports no refusals, and the fleet reads no nodes.
+  const isHiddenFromFleet = fleet === 'Paused' && hasRefusedNode
+  if (statusCode !== fleetCode && !isHiddenFromFleet)
     found.push(`status exits with ${statusCode}, but the fleet (${fleet}) with ${fleetCode}`)
   if (TROUBLES.includes(report) && statusCode !== TROUBLE_CODE)
     found.push(`report says ${report}, but status exits with ${statusCode}`)
