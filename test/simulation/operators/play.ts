@@ -17,7 +17,7 @@ import { findWrongDowngrades } from './downgrades.ts'
 import { passTime, regainQuorum, saveScheduledSnapshot } from './events.ts'
 import { featuresOfStart, noteEffect, pairsMet } from './meetings.ts'
 import { awaitRest } from './moments.ts'
-import { awaitAgreement } from './readers.ts'
+import { awaitAgreement, hasWatchedUpgrade } from './readers.ts'
 import { awaitLateBinaries, findMissingScripts, findWrongBackup } from './restores.ts'
 import { findStartsAfterStop, findStepsOverDamage } from './stops.ts'
 import { findFalseSuccess } from './success.ts'
@@ -142,9 +142,7 @@ async function runAndCheck(play: Play, command: OperatorCommand): Promise<Finish
   report(play, 'backup', findWrongBackup(ledger, finished))
   report(play, 'backup', findMissingScripts(ledger, finished))
   report(play, 'stop first', await awaitLateBinaries(cluster, finished))
-  // Plans for a release that all machines already ran have no rollout to report.
-  const isEmpty = code === 0 && !ledger.changes.some((change) => change.version === version)
-  if (verb === 'upgrade' && outcome !== 'Started' && !isEmpty) await checkCluster(play, outcome)
+  if (hasWatchedUpgrade(cluster, finished)) await checkCluster(play, outcome)
   return finished
 }
 

@@ -1,8 +1,9 @@
 /** Asks every reader for its verdict, and the machines for the truth. */
 import { MINUTE } from '../../support/time.ts'
 import { describeMachine, MONITOR, type OperatedCluster } from './cluster.ts'
-import { plansMarked } from './plans.ts'
-import { dueMachines } from './requests.ts'
+import type { FinishedCommand } from './commands.ts'
+import { OPERATED_PLANS, plansMarked } from './plans.ts'
+import { dueMachines, targetOf } from './requests.ts'
 import { damageText, standingDamage } from './stops.ts'
 import { findContradictions, findDisagreements, type Truth, type Verdicts } from './verdicts.ts'
 import { isLaterRelease, releaseOfTag } from './versions.ts'
@@ -11,6 +12,18 @@ import { isLaterRelease, releaseOfTag } from './versions.ts'
 const LAGS_SECONDS = [5, 25, 65]
 /** The longest deadline is ten minutes. */
 const OVERDUE_MS = 12 * MINUTE
+
+/** Whether the command's outcome is about the rollout that the readers show. */
+export function hasWatchedUpgrade(
+  cluster: OperatedCluster,
+  { verb, code, reply: { outcome, version } }: FinishedCommand,
+): boolean {
+  if (verb !== 'upgrade' || outcome === 'Started') return false
+  // Plans skip a channel's release that was rolled back, so the readers still show the rollback.
+  if (OPERATED_PLANS.some((plan) => targetOf(cluster, plan)?.undoes === version)) return false
+  // A release that all machines already ran has no rollout.
+  return code !== 0 || cluster.ledger.changes.some((change) => change.version === version)
+}
 
 /**
  * The disagreements that last. Time passes only if there is one.
