@@ -157,10 +157,11 @@ const policyOf = ({ hasWindows, hasSteppingPolicy }: Setup): object =>
   })
 
 /** A member gets a random name when it joins, and when etcd is reset. */
-export async function nameEtcdMembers({ dice, machines, patch }: OperatedCluster): Promise<void> {
+export async function nameEtcdMembers(cluster: OperatedCluster): Promise<void> {
+  const { dice, machines } = cluster
   for (const { name, spec } of machines().filter(isServerMachine)) {
     const member = `${name}-${dice.int(0x1000_0000, 0xffff_ffff).toString(16)}`
-    await patch(`/api/v1/nodes/${name}`, {
+    await cluster.patch(`/api/v1/nodes/${name}`, {
       metadata: { annotations: { [`etcd.${spec.distro}.cattle.io/node-name`]: member } },
     })
   }

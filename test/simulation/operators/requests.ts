@@ -39,9 +39,11 @@ export const dueMachines = (cluster: OperatedCluster): Machine[] =>
     return machine.running === target.undoes || isLaterRelease(target.version, machine.running)
   })
 
-export function isRestarting({ sandbox, complete }: OperatedCluster): boolean {
-  const plan = writtenPlan(sandbox, RESTART_PLAN)
-  return plan !== undefined && markOn(plan, 'abort') === undefined && !complete(RESTART_PLAN)
+export function isRestarting(cluster: OperatedCluster): boolean {
+  const plan = writtenPlan(cluster.sandbox, RESTART_PLAN)
+  return (
+    plan !== undefined && markOn(plan, 'abort') === undefined && !cluster.complete(RESTART_PLAN)
+  )
 }
 
 export const isUpgradeUnfinished = (cluster: OperatedCluster): boolean =>
