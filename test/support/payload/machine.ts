@@ -34,7 +34,7 @@ import {
 import type { StaticPod } from '../../../src/payload/find/static-pods.ts'
 import type { Host } from '../../../src/payload/machine/host.ts'
 
-export type { Inode, Proc, StaticPod }
+export type { Proc, StaticPod }
 export { checksumOfData as sha256, simulatedSnapshot as snapshotFile }
 
 export interface ServiceSpec {

@@ -23,7 +23,7 @@ export interface HostedService {
   intercept(command: readonly string[]): RunResult | undefined
 }
 
-export interface CommandContext {
+export interface HostContext {
   readonly clock: Clock
   readonly machine: MemoryMachine
   readonly service: HostedService
@@ -40,7 +40,7 @@ export const simulatedSnapshot = (database = 'keys'.repeat(128)): string =>
   database + Buffer.from(checksumOfData(database), 'hex').toString('latin1')
 
 export function runMachineCommand(
-  context: CommandContext,
+  context: HostContext,
   command: readonly string[],
   timeoutMs: number,
 ): RunResult {
@@ -74,7 +74,7 @@ function systemctl(service: HostedService, line: string): RunResult {
 
 /** With the words of its real messages. */
 function crictl(
-  { machine, service }: CommandContext,
+  { machine, service }: HostContext,
   command: readonly string[],
   timeoutMs: number,
 ): RunResult {
@@ -100,7 +100,7 @@ function crictl(
 }
 
 function etcdSnapshot(
-  { clock, machine }: CommandContext,
+  { clock, machine }: HostContext,
   [, , action, ...args]: readonly string[],
 ): RunResult {
   const { disk } = machine

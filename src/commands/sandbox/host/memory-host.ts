@@ -1,7 +1,7 @@
 /** The payload's `Host` in memory, for the demo, the sandbox and all tests. */
 import { dirname } from 'node:path/posix'
 import type { Host } from '../../../payload/machine/host.ts'
-import { type CommandContext, type HostedService, runMachineCommand } from './machine-commands.ts'
+import { type HostContext, type HostedService, runMachineCommand } from './machine-commands.ts'
 import { type ImageContent, memoryImageFiles, memoryMachineFiles } from './memory-files.ts'
 import { runSimulatedBinary } from './simulated-binary.ts'
 import { LATE_PROBES } from './static-pod-files.ts'
@@ -15,7 +15,7 @@ type Surroundings = Pick<
 const ETCD_HEALTH = 'http://127.0.0.1:2381/health?serializable=true'
 
 export function memoryHost(
-  context: CommandContext,
+  context: HostContext,
   image: ImageContent,
   surroundings: Surroundings,
 ): Host {

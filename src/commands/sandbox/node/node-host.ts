@@ -37,12 +37,19 @@ export function nodeHost(machine: Machine, process: PayloadProcess): Host {
     machine.power === 'on' && machine.bootID === bootID && sigkill?.aborted !== true
   const mirror = mirrorOf(machine, process.clock)
   mirror.refresh()
-  // The machine changes only while the payload waits. A process that was killed never wakes up.
-  const wakeUp = (): Promise<never> | void => (isAlive() ? mirror.refresh() : new Promise(() => {}))
   const clock: Clock = {
     wall: () => process.clock.wall(),
     mono: () => process.clock.mono(),
-    sleep: (ms, signal) => process.clock.sleep(ms, signal).finally(wakeUp),
+    async sleep(ms, signal) {
+      try {
+        await process.clock.sleep(ms, signal)
+      } finally {
+        // A process that was killed never wakes up.
+        if (!isAlive()) await new Promise(() => {})
+        // The machine changes by itself only while the payload waits.
+        mirror.refresh()
+      }
+    },
   }
   const service = sandboxService(machine, mirror, process.registry)
   const host = memoryHost({ clock, machine: mirror, service }, image, {

@@ -190,7 +190,7 @@ test('a failed agent stops the others, whatever the policy tolerates', async () 
 test('another binary on disk stops it before the cordon', async () => {
   const cluster = await supervisedCluster()
   machine(cluster, 'server-1').replaceBinary(NEW)
-  expect(await expectExit(cluster, 'restart --yes', 3)).toContain('not the one that is running')
+  expect(await expectExit(cluster, 'restart --yes', 3)).toContain('not the binary that is running')
   expect([restarts(cluster), cordoned(cluster)]).toEqual([[], []])
 })
 
