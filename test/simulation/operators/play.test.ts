@@ -13,6 +13,7 @@ import { removeAnnotations } from './tool.ts'
 
 const [NEVER_RUN, OLD, NEW] = ['v1.30.3+rke2r1', 'v1.30.4+rke2r1', 'v1.30.5+rke2r1']
 const NEWER = 'v1.30.6+rke2r1'
+const SHORT_PATH_SEED = 62
 const UNSUPERVISED_SEED = 1
 
 const rollback = (fields: Partial<FinishedCommand>): FinishedCommand => ({
@@ -44,10 +45,10 @@ const inCluster = (body: (cluster: OperatedCluster) => Promise<void>) => async (
 }
 
 test('a seed gives the same transcript again', async () => {
-  const first = await playOperator(2)
+  const first = await playOperator(SHORT_PATH_SEED)
 
   expect(first.exercised.length).toBeGreaterThanOrEqual(5)
-  expect(await playOperator(2)).toEqual(first)
+  expect(await playOperator(SHORT_PATH_SEED)).toEqual(first)
 }, 280_000)
 
 test(

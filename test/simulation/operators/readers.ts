@@ -47,13 +47,18 @@ async function compare(cluster: OperatedCluster, outcome: string): Promise<strin
     cluster,
     'status --context * --exit-code',
   )
-  const report = await read<{ outcome: string }>(cluster, 'report')
+  const report = await read<{ outcome: string; plans: { name: string; to?: string }[] }>(
+    cluster,
+    'report',
+  )
   const history = await read<{ rollouts: { kind: string; target: string; outcome: string }[] }>(
     cluster,
     'history',
   )
   const [row] = fleet.json.clusters
-  const last = history.json.rollouts.findLast(({ target }) => target === row.target)
+  // During a step, the agents' Plan and so the fleet may already name the final target.
+  const release = report.json.plans.find(({ name }) => name === 'server-plan')?.to ?? row.target
+  const last = history.json.rollouts.findLast(({ target }) => target === release)
   const verdicts: Verdicts = {
     statusCode: status.code,
     hasRefusedNode: (status.json.skipped ?? []).some(({ endedBy }) => endedBy === 'person'),
@@ -62,7 +67,7 @@ async function compare(cluster: OperatedCluster, outcome: string): Promise<strin
     report: report.json.outcome,
     history: last?.outcome,
     events: cluster.notifications
-      .filter(({ version }) => releaseOfTag(version) === row.target)
+      .filter(({ version }) => releaseOfTag(version) === release)
       .map(({ event }) => event),
   }
   cluster.note(`  ${JSON.stringify({ ...verdicts, events: verdicts.events.slice(-2) })}`)
