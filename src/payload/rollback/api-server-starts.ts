@@ -24,7 +24,6 @@ const POD = 'kube-apiserver'
 const SERVING = 'Serving securely on'
 /** The last words of a Kubernetes component, after the prefix of the container runtime. */
 const EXITED = /^\S+ std(?:err|out) F (?:Error: |panic: |F\d{4} |.*"command failed")/m
-/** What `MachineFiles.text` reads. */
 /** Names the upgrade by its start, for the process that takes over if this one is killed. */
 const SERVED_FILE = `${STATE_FOLDER}/api-server.served`
 const JOURNALCTL_MS = 30_000
