@@ -5,15 +5,16 @@
 import { type Blocker, blocker, hasCause } from '../../api/reasons/reasons.ts'
 import { NODE_GUARDS } from '../guards/all-guards.ts'
 import { failureLimitBlockers, requireFailuresWithinLimits } from '../guards/drain-timeouts.ts'
-import { drainTimeoutOf } from '../guards/failures.ts'
+import { drainTimeoutOf, isNodeRetryRequested } from '../guards/failures.ts'
 import { nodeStartBlockers } from '../guards/gates.ts'
 import { checkNode } from '../guards/guard.ts'
 import { acquireKuredLock } from '../guards/kured.ts'
 import { queueOf } from '../guards/queue.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { claimKey } from '../reconcile/node.ts'
+import { claimKey, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
+import { isLeftCordoned } from '../workloads/moves.ts'
 import { MAX_AHEAD, willBePreparedAhead } from './ahead/next-nodes.ts'
 import { findAheadPod } from './ahead/pod.ts'
 import { skipAlreadyDone } from './already-done.ts'
@@ -230,7 +231,30 @@ export function admit(
   reconcile: Reconcile,
 ): Admission {
   const open = queueOf(rollout, slots, reconcile)
-  if (planBlockers.length > 0 || rollout.hash === '') return { claims: [], line: open }
+  if (rollout.hash === '') return { claims: [], line: open }
+  if (planBlockers.length === 0) return claimAmong(open, rollout, slots, reconcile)
+  // What has not settled may be waiting for the uncordon of the very node that is to be retried.
+  const isOnlySettling = planBlockers.every(({ reason }) => reason === 'ClusterSettling')
+  const retried = isOnlySettling ? open.filter((node) => isRetriedWhileCordoned(rollout, node)) : []
+  const { claims } = claimAmong(retried, rollout, slots, reconcile)
+  return { claims, line: open.filter((node) => !claims.includes(node)) }
+}
+
+function isRetriedWhileCordoned(rollout: Rollout, node: NodeView): boolean {
+  const failure = recordOf(node).past?.[rollout.key]
+  return (
+    failure?.hash === rollout.hash &&
+    isLeftCordoned(node) &&
+    isNodeRetryRequested(rollout, node, failure)
+  )
+}
+
+function claimAmong(
+  open: readonly NodeView[],
+  rollout: Rollout,
+  slots: Slots,
+  reconcile: Reconcile,
+): Admission {
   const waiting = skipAlreadyDone(rollout, open, reconcile)
   if (waiting.length === 0) return { claims: [], line: [] }
   const selection = beginSelection(rollout, slots, reconcile)

@@ -108,3 +108,25 @@ for (const stop of STOPS)
 
     expect(continues).toEqual([false, false, false, true])
   })
+
+const pinned = { ...dns, template: { nodeSelector: { 'kubernetes.io/hostname': 'server-1' } } }
+
+story(
+  "a retry does not wait for an add-on that the failed node's cordon keeps down",
+  { cluster: { ...twoNodes.cluster, workloads: [pinned] } },
+  async (s) => {
+    s.sandbox.releases.set(NEW, 'crash')
+    await s.begin(undefined, PROTECT)
+    await s.apply(serverPlan({ drain: {} }))
+    await s.until('it fails', () => s.condition('server-plan', 'Stalled').startsWith('True'))
+    s.sandbox.releases.delete(NEW)
+
+    await s.annotatePlan('server-plan', { [RETRY]: 'now' })
+    await s.wait(4 * MINUTE)
+
+    expect([s.sandbox.machines.get('server-1')?.running, s.cordoned('server-1')]).toEqual([
+      NEW,
+      false,
+    ])
+  },
+)
