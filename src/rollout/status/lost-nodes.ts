@@ -5,8 +5,9 @@
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { upToFive } from '../../base/text.ts'
 import { stopsForDamage } from '../guards/health.ts'
+import { requireNodeNotOnHold } from '../guards/node-eligibility.ts'
 import { wasReadyBefore } from '../health/lost-agents.ts'
-import { NODE_GRACE_MS } from '../health/node-faults.ts'
+import { isBeingUpgraded, NODE_GRACE_MS } from '../health/node-faults.ts'
 import { storedRecord } from '../health/record.ts'
 import { kubernetesPlansOf } from '../health/watch.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -21,15 +22,19 @@ export function reportLostNodes(
   const remaining = unfinishedOf(rollout)
   if (!stopsForDamage(rollout) || reconcile.slots(key).size > 0 || hasReadyNode(rollout))
     return undefined
+  // Agents may be waiting for a server that restarts.
+  if (reconcile.servers.some(isBeingUpgraded) || reconcile.cluster.settings.stalledAfterMs === 0)
+    return undefined
   const hasBegun = kubernetesPlansOf(reconcile).some(
     ({ state }) => state.health?.target === targetOf(rollout),
   )
   if (!hasBegun || remaining.length === 0) return undefined
 
   const record = storedRecord(reconcile)
-  // A cordon shows maintenance.
+  // A cordon or a hold shows maintenance.
   const lost = remaining
     .filter((node) => !node.unschedulable && !node.deleting && wasReadyBefore(node, record))
+    .filter((node) => requireNodeNotOnHold(rollout, node, reconcile) === undefined)
     .map(({ name }) => name)
   const [node] = lost
   if (node === undefined || !reconcile.timers.elapsed('onlyLostNodes', key, NODE_GRACE_MS))

@@ -44,7 +44,7 @@ export function progressOf(
   }
   const continues = continuesDespiteFailures(rollout, report, counts.inFlight)
   const canStall = counts.done < counts.selected && isProgressExpected(rollout, report, reconcile)
-  const lost = canStall ? reportLostNodes(rollout, reconcile) : undefined
+  const lost = reportLostNodes(rollout, reconcile)
   const leading = findLeading(report, continues)
   // Its timer keeps running while another cause is reported.
   const noProgress = canStall

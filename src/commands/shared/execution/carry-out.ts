@@ -2,6 +2,7 @@
 import { type Operation, OPERATIONS } from '../../../api/plan/operations.ts'
 import type { MissingWorkload } from '../../../api/plan/status.ts'
 import { undoAdvice } from '../../../api/reasons/advice.ts'
+import { RESTART_PLAN } from '../../../api/state/restart.ts'
 import type { DroverError } from '../../../base/errors.ts'
 import { stripControlCharacters } from '../../../base/plain-text.ts'
 import { shellCommand } from '../../../base/shell.ts'
@@ -252,11 +253,14 @@ export function writeAndWatch(context: UpgradeContext): Promise<UpgradeResult> {
   const undo = operation.repairs ? '' : `\nTo undo the upgrade, run: ${command} rollback`
   function adviceAfter({ unhealthy = [], failsProtection }: Ending, lastView?: View): Advice {
     const offeredUndo = offersRollback(lastView, command) ? undo : ''
+    // The Plans may only be waiting behind a restart that has failed.
+    const failedPlan = lastView?.say.find(({ failed }) => failed === true)?.plan
+    const undoFailure = failedPlan === RESTART_PLAN ? '' : undo
     return {
       Interrupted: ` ${continues}`,
       TimedOut: ` ${continues}${offeredUndo}`,
       Scheduled: `\n${follow}\nStart it now with: ${shellCommand(command, ['start'], { '--version': target.version.text })}`,
-      Failed: `${undo}\nFor details and other options, run: ${command} status`,
+      Failed: `${undoFailure}\nFor details and other options, run: ${command} status`,
       Stalled: `\nThe rollout continues once that is resolved. ${follow}${offeredUndo}`,
       Upgraded: unhealthy.length > 0 || failsProtection === true ? undo : '',
     }

@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals'
 import { NEW } from '../../../support/controller/harness.ts'
 import { MINUTE } from '../../../support/time.ts'
-import { type Cluster, flat, idle } from './harness.ts'
+import { type Cluster, flat, idle, policy } from './harness.ts'
 import { installs, stored, supervisedCluster } from './rollback-kit.ts'
 
 function setDown({ sandbox }: Cluster, isDown: boolean) {
@@ -52,4 +52,19 @@ test('under Report, the command waits for the agent', async () => {
   setDown(cluster, false)
 
   expect((await run.done()).code).toBe(0)
+})
+
+test('a closed window does not hide the loss', async () => {
+  const cluster = await supervisedCluster({ cluster: { agents: 1 } })
+  const windows = [{ start: '0 12 * * *', duration: '1h', timeZone: 'UTC' }]
+  await cluster.apply(policy({ planNames: ['agent-plan'], windows }))
+  await cluster.run(`--to ${NEW} --yes --no-wait`)
+  await cluster.wait(() => installs(cluster).length === 1)
+
+  setDown(cluster, true)
+  await idle(cluster, 8)
+
+  expect(cluster.plan('agent-plan')?.status?.conditions).toContainEqual(
+    expect.objectContaining({ type: 'Stalled', status: 'True', reason: 'NodeNotReady' }),
+  )
 })

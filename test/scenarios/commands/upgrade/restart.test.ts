@@ -4,7 +4,7 @@ import { readRestartFlags } from '../../../../src/commands/restart/run.ts'
 import { compileLabelSelector, matchesSelector } from '../../../../src/kube/objects/selector.ts'
 import type { Job } from '../../../../src/kube/objects/types.ts'
 import { lineOf } from '../../../support/cli/line.ts'
-import { NEW, OLD } from '../../../support/controller/harness.ts'
+import { agentPlan, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { IMAGE } from '../../../support/controller/supervision-kit.ts'
 import { SERVERS } from '../../../support/names.ts'
 import { MINUTE } from '../../../support/time.ts'
@@ -22,7 +22,15 @@ import {
   restarts,
   threeServers,
 } from './restart-kit.ts'
-import { BOTH, cordoned, installs, stored, supervisedCluster, upgraded } from './rollback-kit.ts'
+import {
+  BOTH,
+  cordoned,
+  installs,
+  patchPlans,
+  stored,
+  supervisedCluster,
+  upgraded,
+} from './rollback-kit.ts'
 
 test.each([OLD, 'v1.33.3+k3s1'])(
   'each run restarts every node of %s once, servers first',
@@ -290,4 +298,18 @@ describe('it refuses', () => {
     expect(await expectExit(cluster, 'restart -l a=(', 1)).toContain('rejects --selector')
     expect(await expectExit(cluster, 'restart -l a=b', 1)).toContain('no Linux node')
   })
+})
+
+test('an upgrade that waits behind a failed restart advises no rollback', async () => {
+  const cluster = await supervisedCluster({ cluster: { agents: 1 } })
+  await cluster.apply(serverPlan({}, { 'drover.io/paused': 'true' }))
+  await cluster.apply(agentPlan())
+  machine(cluster, 'server-1').replaceBinary(NEW)
+  await expectExit(cluster, 'restart --yes', 3)
+  await patchPlans(cluster, { metadata: { annotations: { 'drover.io/paused': null } } })
+
+  const text = await expectExit(cluster, `--to ${NEW} --yes`, 3)
+
+  expect(text).toContain('The restart of server-1 failed')
+  expect(text).not.toContain('To undo the upgrade')
 })
