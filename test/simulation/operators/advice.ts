@@ -15,6 +15,7 @@ const MISSING_FLAG = /add (--to v1\.\d+\.\d+\+\w+)/g
 const RETRY = /drover retry [\w -]+/g
 const UNBLOCK = /kubectl .* annotate plan (.+) drover\.io\/rollback-/
 const OVERRIDE = /(v1\.[\d.]+\+\w+)>(v1\.[\d.]+\+\w+)/
+const ORIGIN = /(agent-\d+) ran (v1\.[\d.]+\+\w+)/g
 const WARNING = /restore|data/
 const RETRY_SECONDS = 180
 
@@ -77,6 +78,7 @@ export async function awaitProgress(
   if (verb === 'retry') return hasWritten && (await awaitAttempt(cluster))
   if (verb === 'abort' || verb === 'resume') return hasWritten
   if (code === 0 || reply.restore !== undefined) return true
+  if (verb === 'rollback' && namesDifferentOrigins(cluster, command)) return true
   return cluster.ledger.changes.length > changesBefore || namesObstacle(cluster, command)
 }
 
@@ -86,6 +88,17 @@ async function awaitAttempt(cluster: OperatedCluster): Promise<boolean> {
   const cordons = (): number => cluster.nodes().filter(({ spec }) => spec.unschedulable).length
   const before = cordons()
   return cluster.wait(RETRY_SECONDS, () => cluster.ledger.busy.size > 0 || cordons() < before)
+}
+
+/** If machines have really come from different releases, only the operator can choose one. */
+function namesDifferentOrigins(cluster: OperatedCluster, { message }: FinishedCommand): boolean {
+  const hasRun = (name = '', version = ''): boolean =>
+    cluster.sandbox.machines.get(name)?.running === version ||
+    cluster.ledger.changes.some(
+      (change) => change.machine.name === name && change.wasRunning === version,
+    )
+  const origins = [...message.matchAll(ORIGIN)].filter(([, name, version]) => hasRun(name, version))
+  return new Set(origins.map(([, , version]) => version)).size > 1
 }
 
 /** No command repairs a machine, or ends the operator's pause unasked. */

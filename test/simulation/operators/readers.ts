@@ -42,7 +42,10 @@ export async function awaitAgreement(cluster: OperatedCluster, outcome = ''): Pr
 }
 
 async function compare(cluster: OperatedCluster, outcome: string): Promise<string[]> {
-  const status = await read<{ skipped?: { endedBy: string }[] }>(cluster, 'status --exit-code')
+  const status = await read<{ skipped?: { plan: string; endedBy: string }[] }>(
+    cluster,
+    'status --exit-code',
+  )
   const fleet = await read<{ clusters: [{ state: string; target?: string }] }>(
     cluster,
     'status --context * --exit-code',
@@ -57,24 +60,45 @@ async function compare(cluster: OperatedCluster, outcome: string): Promise<strin
   )
   const [row] = fleet.json.clusters
   // During a step, the agents' Plan and so the fleet may already name the final target.
-  const release = report.json.plans.find(({ name }) => name === 'server-plan')?.to ?? row.target
+  const installed = report.json.plans.find(({ name }) => name === 'server-plan')?.to ?? row.target
+  // An upgrade that waits behind a failed restart ends with that failure.
+  const newest = history.json.rollouts.findLast(({ kind }) => kind === 'Restart')
+  const release = outcome === 'Failed' && newest?.outcome === 'Failed' ? newest.target : installed
   const last = history.json.rollouts.findLast(({ target }) => target === release)
   const verdicts: Verdicts = {
     statusCode: status.code,
-    hasRefusedNode: (status.json.skipped ?? []).some(({ endedBy }) => endedBy === 'person'),
+    hasRefusedNode: (status.json.skipped ?? []).some(
+      ({ plan, endedBy }) => endedBy === 'person' && isBlockedAsAWhole(cluster, plan),
+    ),
     fleetCode: fleet.code,
     fleet: row.state,
     report: report.json.outcome,
     history: last?.outcome,
-    events: cluster.notifications
-      .filter(({ version }) => releaseOfTag(version) === release)
-      .map(({ event }) => event),
+    events: eventsAbout(cluster, release),
   }
   cluster.note(`  ${JSON.stringify({ ...verdicts, events: verdicts.events.slice(-2) })}`)
   return [
     ...findContradictions(outcome, verdicts),
     ...findDisagreements(verdicts, truthOf(cluster, row.target)),
   ]
+}
+
+function isBlockedAsAWhole(cluster: OperatedCluster, plan: string): boolean {
+  const { leadingHold } = (cluster.plan(plan)?.status ?? {}) as { leadingHold?: { node?: string } }
+  return leadingHold !== undefined && leadingHold.node === undefined
+}
+
+/** A step has no end of its own, so its start no longer counts once a later one has begun. */
+function eventsAbout({ notifications }: OperatedCluster, release: string | undefined): string[] {
+  const isAbout = (version: string): boolean =>
+    version === release || releaseOfTag(version) === release
+  const nextStart = notifications.findLastIndex(
+    ({ event, version }) => event === 'RolloutStarted' && !isAbout(version),
+  )
+  return notifications
+    .filter(({ event }, index) => event !== 'RolloutStarted' || index > nextStart)
+    .filter(({ version }) => isAbout(version))
+    .map(({ event }) => event)
 }
 
 async function read<T>(cluster: OperatedCluster, line: string): Promise<{ code: number; json: T }> {
@@ -95,8 +119,9 @@ function truthOf(cluster: OperatedCluster, target: string | undefined): Truth {
     ...[...ledger.starts, ...orders].map(({ at }) => at),
   )
   const isStopped = plansMarked(sandbox, 'paused', 'abort').length > 0
-  const overdue = standingDamage({ orders, damage: harms.damage }, now).filter(
-    ({ from }) => !isStopped && Math.max(from, restartedAt) + OVERDUE_MS < now,
-  )
+  const overdue = standingDamage({ orders, damage: harms.damage }, now)
+    // Under Report, a Plan waits two hours for a lost agent, as in every release.
+    .filter(({ kind }) => kind !== 'AgentLost' || cluster.isProtected)
+    .filter(({ from }) => !isStopped && Math.max(from, restartedAt) + OVERDUE_MS < now)
   return { behind: behind.map(describeMachine), overdue: overdue.map(damageText) }
 }

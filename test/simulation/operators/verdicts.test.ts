@@ -45,13 +45,14 @@ test.each<[string, Verdicts]>([
   expect(findDisagreements(verdicts, WELL)).toEqual([expect.stringContaining(text)])
 })
 
-test('the fleet may miss only a refused node of a paused Plan', () => {
+test('the fleet may miss only a refused node of a blocked Plan', () => {
   const countWith = (fleet: string, hasRefusedNode: boolean): number =>
     findDisagreements({ ...DONE, statusCode: 3, fleet, hasRefusedNode }, WELL).length
 
   expect(countWith('Paused', true)).toBe(0)
   expect(countWith('Paused', false)).toBe(1)
-  expect(countWith('Upgrading', true)).toBe(1)
+  expect(countWith('Upgrading', true)).toBe(0)
+  expect(countWith('Upgrading', false)).toBe(1)
 })
 
 test('readers that agree can all be wrong about the machines', () => {

@@ -3,7 +3,7 @@
 /** What each reader says at one moment, in its released words. */
 export interface Verdicts {
   readonly statusCode: number
-  /** `status` lists a skipped node that needs an operator. */
+  /** `status` lists a skipped node that needs an operator, of a Plan that is blocked as a whole. */
   readonly hasRefusedNode: boolean
   readonly fleetCode: number
   readonly fleet: string
@@ -39,8 +39,8 @@ export function findDisagreements(verdicts: Verdicts, truth: Truth): string[] {
 function amongCommands(verdicts: Verdicts): string[] {
   const { statusCode, hasRefusedNode, fleetCode, fleet, report, history } = verdicts
   const found: string[] = []
-  // A paused Plan reports no refusals, and the fleet reads no nodes.
-  const isHiddenFromFleet = fleet === 'Paused' && hasRefusedNode
+  // A blocked Plan reports no refusals, and the fleet reads no nodes.
+  const isHiddenFromFleet = fleetCode === 0 && hasRefusedNode
   if (statusCode !== fleetCode && !isHiddenFromFleet)
     found.push(`status exits with ${statusCode}, but the fleet (${fleet}) with ${fleetCode}`)
   if (TROUBLES.includes(report) && statusCode !== TROUBLE_CODE)
