@@ -16,6 +16,7 @@ const RETRY = /drover retry [\w -]+/g
 const UNBLOCK = /kubectl .* annotate plan (.+) drover\.io\/rollback-/
 const OVERRIDE = /(v1\.[\d.]+\+\w+)>(v1\.[\d.]+\+\w+)/
 const ORIGIN = /(agent-\d+) ran (v1\.[\d.]+\+\w+)/g
+const ROLLOUT = /the rollout of (\S+) began/
 const WARNING = /restore|data/
 const RETRY_SECONDS = 180
 
@@ -97,7 +98,11 @@ function namesDifferentOrigins(cluster: OperatedCluster, { message }: FinishedCo
     cluster.ledger.changes.some(
       (change) => change.machine.name === name && change.wasRunning === version,
     )
-  const origins = [...message.matchAll(ORIGIN)].filter(([, name, version]) => hasRun(name, version))
+  const target = ROLLOUT.exec(message)?.[1]
+  const spelledOut = message.replace('already ran it', `ran ${target}`)
+  const origins = [...spelledOut.matchAll(ORIGIN)].filter(([, name, version]) =>
+    hasRun(name, version),
+  )
   return new Set(origins.map(([, , version]) => version)).size > 1
 }
 
