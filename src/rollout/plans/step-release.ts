@@ -28,7 +28,7 @@ export function releaseOfMinor(minor: Version, to: Destination, reconcile: Recon
   const earlier = notBlocked(notLaterThan(newest.version, target), release)
   // A mirror may have only the releases that the channels name, so it takes known harm to leave them.
   const wouldLoseCrds = reasonsAgainst(reversibilityOf({ from: earlier, to: newest.version })).some(
-    ({ kind }) => kind === 'BundledCrd',
+    (reason) => reason.kind === 'BundledCrd' && reason.effect === 'Reinstalls',
   )
   return target.distribution === 'k3s' || wouldLoseCrds ? { ok: true, version: earlier } : newest
 }
