@@ -3,6 +3,7 @@
  * trace of the failed upgrade, so the Plan would install the release that an operator has just
  * rolled back. A restart would likewise forget the node at which it has failed.
  */
+import { isSameVersion } from '../../api/policy/release.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
 import type { PlanState } from '../../api/state/memory.ts'
@@ -22,9 +23,15 @@ const remedyFor = (rollout: Rollout): string =>
       `install ${toReleaseForm(targetOf(rollout))} anyway`
     : 'check the configuration of the nodes, then set annotation drover.io/retry on the Plan'
 
+/** A rollback is a new request, even if it leads to the Plan's step and so keeps the hash. */
+const isJustSetBack = ({ rules: { rollback }, state, version }: Rollout): boolean =>
+  rollback !== undefined &&
+  rollback.value !== state.rollback?.value &&
+  isSameVersion(version, rollback.to.text)
+
 export const requireNoEtcdReset: PlanGuard = (rollout, reconcile) => {
   const evidence = stopsAfterReset(rollout) ? findEtcdReset(rollout, reconcile) : undefined
-  if (evidence === undefined || !hasNodesAhead(rollout)) return undefined
+  if (evidence === undefined || !hasNodesAhead(rollout) || isJustSetBack(rollout)) return undefined
   return blocker(
     'RestoredState',
     'the rollout has stopped because etcd was restored or reset, or a server rejoined ' +

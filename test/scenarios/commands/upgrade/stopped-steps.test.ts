@@ -176,6 +176,18 @@ describe.each(['a path', 'a policy'])('with the steps of %s', (source) => {
     expect([installs(cluster), reasonOf(cluster)]).toEqual([FIRST_STEP, 'Aborted'])
   })
 
+  test('a rollback to the step ends the stop after a restore', async () => {
+    const cluster = await begin({ env: PROTECT })
+    await untilInstalls(cluster, 2)
+    await untilNextStep(cluster)
+    await nameMember(cluster, 'server-1-bbbbbbbb')
+    cluster.sandbox.machine({ name: 'agent-9', role: 'agent', version: STEP })
+    await idle(cluster, 1)
+
+    expect(await cluster.run('rollback --yes')).toMatchObject({ code: 0 })
+    expect(installs(cluster)).toEqual(FIRST_STEP)
+  })
+
   test('another target ends an abort', async () => {
     const cluster = await begin()
     await untilInstalls(cluster, 2)
