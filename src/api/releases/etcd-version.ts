@@ -1,12 +1,6 @@
 /** Answers questions about the etcd rows of the known risks. */
-import {
-  crosses,
-  ETCD_3_6,
-  hasReached,
-  KNOWN_RISKS,
-  type KnownRisk,
-  type OldEtcd,
-} from './known-risks.ts'
+import { crosses, ETCD_3_6, hasReached, KNOWN_RISKS } from './known-risks.ts'
+import type { KnownRisk, OldEtcd } from './risk.ts'
 import { compareVersions, minorName, releaseWith, type Version } from './version.ts'
 
 export type EtcdRisk = KnownRisk<OldEtcd>

@@ -1,47 +1,12 @@
 /**
  * What Drover knows about particular releases. `drover check`, the controller, its announcements and
  * the payload all read this table, so a new minor version adds rows and no code. The rows about
- * CRDs are in known-crds.ts, and the dates in end-of-life.ts.
+ * settings are in known-settings.ts, those about CRDs in known-crds.ts, and
+ * the dates in end-of-life.ts.
  */
 import { NEWEST_KNOWN_MINOR, REJECTED_OPTIONS } from './rejected-options.ts'
-import type { CoreVersion, Distribution, Version } from './version.ts'
-
-/** RKE2 and K3s have changed to each etcd version in releases with the same numbers. */
-interface Release {
-  readonly minor: number
-  readonly patch: number
-  readonly revision: number
-}
-
-export interface OldEtcd {
-  readonly kind: 'OldEtcd'
-  /** The version that every member must have run before. */
-  readonly needs: string
-  /** For each minor version, the first release that has it. */
-  readonly preparing: readonly Release[]
-}
-
-export type RiskCondition =
-  | OldEtcd
-  /** A node has this option. See `optionKey`. */
-  | { readonly kind: 'Option'; readonly key: string }
-  | { readonly kind: 'HelmChart'; readonly name: string }
-  /** No API object shows it. The payload checks it on the machine. */
-  | { readonly kind: 'OnMachine' }
-
-export interface KnownRisk<Condition extends RiskCondition = RiskCondition> {
-  /** An upgrade has the risk if it crosses this Kubernetes v1 version. */
-  readonly from: readonly [minor: number, patch?: number]
-  readonly lastMinor?: number | undefined
-  readonly distribution?: Distribution
-  readonly condition: Condition
-  /** Only certain harm blocks. */
-  readonly severity: 'Blocks' | 'Warns'
-  /** Follows the name of the target version. */
-  readonly problem: string
-  readonly remedy: string
-  readonly source: string
-}
+import type { ChartCondition, KnownRisk, OldEtcd } from './risk.ts'
+import type { CoreVersion, Version } from './version.ts'
 
 /** Members that were removed can reappear, and the cluster loses its quorum. */
 export const ETCD_3_6: KnownRisk<OldEtcd> = {
@@ -70,8 +35,6 @@ export const CGROUP_V1: KnownRisk = {
   source: 'https://github.com/kubernetes/kubernetes/blob/master/CHANGELOG/CHANGELOG-1.35.md',
 }
 
-const CHANGELOG_37 =
-  'https://github.com/kubernetes/kubernetes/blob/master/CHANGELOG/CHANGELOG-1.37.md'
 const ETCD_37_NOTES = 'https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/'
 
 /** RKE2 v1.37 lists the image hardened-etcd:v3.7.1-k3s1, which is built from K3s's fork of etcd. */
@@ -97,23 +60,32 @@ const IN_1_37: readonly KnownRisk[] = [
     remedy: "Replace them with etcd's stable flags and feature gates.",
     source: ETCD_37_NOTES,
   },
+]
+
+export const CHART_RISKS: readonly KnownRisk<ChartCondition>[] = [
   {
-    from: [37],
+    from: [36],
     distribution: 'rke2',
-    condition: { kind: 'HelmChart', name: 'rke2-ingress-nginx' },
+    condition: {
+      kind: 'HelmChart',
+      name: /^(?!rke2-|rancher-vsphere-|harvester-)/,
+      isUsual: false,
+    },
     severity: 'Warns',
-    problem: 'is planned to drop ingress-nginx, which upgraded clusters have kept so far',
-    remedy: 'If the cluster uses it, move to Traefik or install ingress-nginx yourself first.',
-    source:
-      'https://github.com/rancher/rke2/blob/master/docs/adrs/012-prime-flag-and-ingress-nginx.md',
+    problem:
+      "no longer adds the cluster's values, such as global.systemDefaultRegistry, to your own HelmCharts in server/manifests",
+    remedy:
+      'If one needs them, annotate it in its file with rke2.cattle.io/inject-cluster-config: "true".',
+    source: 'https://github.com/rancher/rke2/blob/v1.36.3%2Brke2r1/pkg/bootstrap/bootstrap.go',
   },
   {
     from: [37],
-    condition: { kind: 'Option', key: 'kubelet with SELinux' },
+    distribution: 'rke2',
+    condition: { kind: 'HelmChart', name: /^rke2-ingress-nginx$/, isUsual: true },
     severity: 'Warns',
-    problem: 'turns on SELinuxMount, which can stop pods that share a volume, for',
-    remedy: 'Find pods with different SELinux labels on one volume before the upgrade.',
-    source: CHANGELOG_37,
+    problem: 'supports ingress-nginx only for a migration',
+    remedy: 'If the cluster uses it, move to Traefik or install an ingress controller yourself.',
+    source: 'https://github.com/rancher/rke2/pull/11156',
   },
 ]
 
@@ -156,6 +128,7 @@ const UNREGISTERED_FLAGS: readonly KnownRisk[] = [
   rejection('kube-controller-manager --concurrent-service-syncs', [37]),
 ]
 
+/** Without the rows about settings and charts. */
 export const KNOWN_RISKS: readonly KnownRisk[] = [
   ETCD_3_6,
   CGROUP_V1,
@@ -170,10 +143,13 @@ export const RISK_BY_OPTION: ReadonlyMap<string, KnownRisk> = new Map(
   ),
 )
 
-export const hasReached = (
-  { from: [minor, patch = 0] }: KnownRisk,
+export function hasReached(
+  { from: [minor, patch = 0], backports }: KnownRisk,
   version: CoreVersion,
-): boolean => version.minor > minor || (version.minor === minor && version.patch >= patch)
+): boolean {
+  const firstPatch = version.minor === minor ? patch : backports?.[version.minor]
+  return firstPatch === undefined ? version.minor > minor : version.patch >= firstPatch
+}
 
 export const affects = (risk: KnownRisk, version: Version): boolean =>
   hasReached(risk, version) &&

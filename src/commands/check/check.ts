@@ -109,7 +109,7 @@ export async function checkCluster(
     rollback: rollback ?? {},
     nodes: await withNodes((of) => checkNodes(of, pressures)),
     cgroups: upgrade === undefined ? {} : checkCgroups(upgrade),
-    risks: await withNodes(() => checkRisks(steps, charts.names)),
+    risks: await withNodes(() => checkRisks(steps, charts.names, options)),
     drain,
     protection,
     charts,

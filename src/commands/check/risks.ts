@@ -3,6 +3,7 @@ import { publicRevision } from '../../api/releases/known-releases.ts'
 import { CGROUP_V1, crosses } from '../../api/releases/known-risks.ts'
 import { parseCore } from '../../api/releases/version.ts'
 import { plural } from '../../base/text.ts'
+import { imageBasename } from '../../kube/objects/image.ts'
 import {
   isAllowedStep,
   optionRisks,
@@ -10,7 +11,11 @@ import {
   type RiskReport,
   riskWarnings,
 } from '../../rollout/public/decisions.ts'
-import { type CheckedUpgrade, nodeRef } from '../shared/planning/checked-upgrade.ts'
+import {
+  type CheckedUpgrade,
+  type CheckOptions,
+  nodeRef,
+} from '../shared/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { mergedOutcome, releaseOrderProblems } from './steps.ts'
 import { NO_TARGET } from './versions.ts'
@@ -19,10 +24,25 @@ import { NO_TARGET } from './versions.ts'
 export function checkRisks(
   steps: readonly CheckedUpgrade[],
   charts: readonly string[] | undefined,
+  options: CheckOptions,
 ): CheckOutcome {
   const outcome = mergedOutcome(steps.map((step, index) => risksOfStep(step, index === 0, charts)))
-  const ofReleases = [...releaseOrderProblems(steps), ...steps.flatMap(privateRelease)]
+  const ofReleases = [
+    ...releaseOrderProblems(steps),
+    ...steps.flatMap(privateRelease),
+    ...unlistedIngress(options, charts),
+  ]
   return { ...outcome, problems: [...(outcome.problems ?? []), ...ofReleases] }
+}
+
+/** From v1.36 on, RKE2's main list lacks the ingress-nginx that an upgraded cluster keeps. */
+function unlistedIngress({ images }: CheckOptions, charts: readonly string[] = []): CheckProblem[] {
+  if (images === undefined || !charts.includes('rke2-ingress-nginx')) return []
+  if (images.some((image) => imageBasename(image) === 'nginx-ingress-controller')) return []
+  const message = 'the cluster runs ingress-nginx, but the image lists lack its images'
+  const fix =
+    "From v1.36 on, add the release's list rke2-images-ingress-nginx with another --images."
+  return [{ code: 'KnownRisk', severity: 'warning', message, fix }]
 }
 
 /** Only a warning, because a mirror in the nodes' registries.yaml may have the image. */

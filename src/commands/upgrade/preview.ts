@@ -93,7 +93,7 @@ export async function previewUpgrade(
   const checked = await checkCluster(
     process,
     settings,
-    { to: target.version, steps, amend, isRollback, kubectl },
+    { to: target.version, steps, images: target.images?.needed, amend, isRollback, kubectl },
     signal,
   )
   const failure =

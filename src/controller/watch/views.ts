@@ -21,11 +21,13 @@ import type { PlanCondition } from '../../api/plan/status.ts'
 import { parsePayloadResult } from '../../api/pods/payload-result.ts'
 import { parseProbeResult, PROBE_ROLE } from '../../api/pods/probe.ts'
 import { RISK_BY_OPTION } from '../../api/releases/known-risks.ts'
+import { SETTING_RISKS } from '../../api/releases/known-settings.ts'
 import { parseMemory } from '../../api/state/memory.ts'
 import { parseRecord } from '../../api/state/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { lastErrorOf } from '../../base/log-excerpt.ts'
 import { bounded } from '../../base/plain-text.ts'
+import { nodeSettings } from '../../kube/objects/node-settings.ts'
 import {
   etcdMemberName,
   etcdVoter,
@@ -68,6 +70,7 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
     kubeletVersion: kubeletVersion(node),
     staticPodConfig: staticPodConfig(node),
     ...riskyOptions(node),
+    ...riskySettings(node),
     bootID: bounded(node.status?.nodeInfo?.bootID ?? '', MAX_NAME_LENGTH),
     ready: nodeReady(node),
     silentSince: silentSince(node),
@@ -86,6 +89,13 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
 function riskyOptions(node: Node): Pick<NodeView, 'options'> {
   const options = nodeOptions(node).filter((option) => RISK_BY_OPTION.has(optionKey(option)))
   return options.length === 0 ? {} : { options }
+}
+
+function riskySettings(node: Node): Pick<NodeView, 'settings'> {
+  const published = nodeSettings(node)
+  if (published === undefined) return {}
+  const met = SETTING_RISKS.filter(({ condition }) => condition.holds(published))
+  return met.length === 0 ? {} : { settings: met.map(({ condition }) => condition.text) }
 }
 
 /** A kubelet can write its Node's annotations, and this one is copied to Jobs. */

@@ -1,5 +1,5 @@
 /** Reads the options that a node's configuration passes to the Kubernetes programs. */
-import { isFlagSet, nodeArgs, nodeEnv } from './node-config.ts'
+import { nodeArgs } from './node-config.ts'
 import type { Node } from './types.ts'
 
 export type KubernetesProgram =
@@ -17,43 +17,36 @@ export interface NodeOption {
 }
 
 /** Source: k3s, pkg/cli/cmds. */
-const PROGRAM_OF: ReadonlyMap<unknown, KubernetesProgram> = new Map([
-  ['--etcd-arg', 'etcd'],
-  ['--kube-apiserver-arg', 'kube-apiserver'],
-  ['--kube-controller-manager-arg', 'kube-controller-manager'],
-  ['--kube-controller-arg', 'kube-controller-manager'],
-  ['--kube-scheduler-arg', 'kube-scheduler'],
-  ['--kube-proxy-arg', 'kube-proxy'],
-  ['--kubelet-arg', 'kubelet'],
+const PROGRAM_OF: ReadonlyMap<string, KubernetesProgram> = new Map([
+  ['etcd-arg', 'etcd'],
+  ['kube-apiserver-arg', 'kube-apiserver'],
+  ['kube-controller-manager-arg', 'kube-controller-manager'],
+  ['kube-controller-arg', 'kube-controller-manager'],
+  ['kube-scheduler-arg', 'kube-scheduler'],
+  ['kube-proxy-arg', 'kube-proxy'],
+  ['kubelet-arg', 'kubelet'],
 ])
 
 /** A flag belongs to one program. Feature gates and admission plugins are the same in all. */
 export const optionKey = ({ program, name }: NodeOption): string =>
   /^(feature gate|admission plugin) /.test(name) ? name : `${program} ${name}`
 
-export function optionText({ program, name }: NodeOption): string {
-  return name.startsWith('with ') ? `the ${program} ${name}` : `${name} for ${program}`
-}
+export const optionText = ({ program, name }: NodeOption): string => `${name} for ${program}`
 
 export function nodeOptions(node: Node): NodeOption[] {
-  const args = nodeArgs(node)
-  const isAgent = args[0] === 'agent'
+  const { role, flags } = nodeArgs(node)
   const options = new Map<string, NodeOption>()
-  for (const [index, flag] of args.entries()) {
-    const [program, argument] = [PROGRAM_OF.get(flag), args[index + 1]]
-    if (program === undefined || typeof argument !== 'string') continue
-    if (isAgent && program !== 'kubelet' && program !== 'kube-proxy') continue
-    for (const name of namesIn(program, argument)) {
+  for (const flag of flags) {
+    const program = PROGRAM_OF.get(flag.name)
+    if (program === undefined) continue
+    if (role === 'agent' && program !== 'kubelet' && program !== 'kube-proxy') continue
+    for (const name of namesIn(program, flag.value)) {
       // The last value of a feature gate applies.
       const [gate, value] = name.split('=')
       options.set(`${program} ${gate} ${value === undefined ? '' : 'value'}`, { program, name })
     }
   }
-  const hasSELinux = isFlagSet(args, '--selinux') || nodeEnv(node, 'selinux') === 'true'
-  return [
-    ...options.values(),
-    ...(hasSELinux ? [{ program: 'kubelet', name: 'with SELinux' } as const] : []),
-  ]
+  return [...options.values()]
 }
 
 /** `flag+=value` and `flag-=value` extend the default (k3s, `GetArgs` in pkg/util). */

@@ -84,9 +84,9 @@ function labeledRoles({ metadata }: Node): RoleEvidence {
  */
 function reportedRoles(node: Node): RoleEvidence {
   const args = nodeArgs(node)
-  if (args[0] === 'agent') return { controlPlane: false, etcd: false }
-  const controlPlane = args[0] === 'server' ? !isFlagSet(args, '--disable-apiserver') : undefined
-  if (isFlagSet(args, '--disable-etcd')) return { controlPlane, etcd: false }
+  if (args.role === 'agent') return { controlPlane: false, etcd: false }
+  const controlPlane = args.role === 'server' ? !isFlagSet(args, 'disable-apiserver') : undefined
+  if (isFlagSet(args, 'disable-etcd')) return { controlPlane, etcd: false }
   const condition = conditionOf(node, 'EtcdIsVoter')
   if (condition !== undefined) return { controlPlane, etcd: condition.reason !== 'NotAMember' }
   if (etcdMemberName(node) !== undefined) return { controlPlane, etcd: true }
@@ -152,7 +152,8 @@ export type Provisioner = 'RKE1' | 'Rancher' | 'Cluster API'
 export function provisionerOf(node: Node): Provisioner | undefined {
   const { annotations = {}, labels = {} } = node.metadata ?? {}
   // A cluster that was migrated with its etcd data keeps its Nodes, and so RKE1's annotations.
-  const isMigrated = /[+-](?:rke2|k3s)/.test(kubeletVersion(node)) || nodeArgs(node).length > 0
+  const isMigrated =
+    /[+-](?:rke2|k3s)/.test(kubeletVersion(node)) || nodeArgs(node).words.length > 0
   if (
     !isMigrated &&
     ('rke.cattle.io/external-ip' in annotations || 'rke.cattle.io/internal-ip' in annotations)

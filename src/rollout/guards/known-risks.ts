@@ -2,14 +2,15 @@
 import { blocker } from '../../api/reasons/reasons.ts'
 import {
   affects,
+  CHART_RISKS,
   crosses,
   hasReached,
   isNewerThanKnown,
-  KNOWN_RISKS,
-  type KnownRisk,
   NEWEST_KNOWN,
   RISK_BY_OPTION,
 } from '../../api/releases/known-risks.ts'
+import { SETTING_RISKS } from '../../api/releases/known-settings.ts'
+import type { ChartCondition, KnownRisk } from '../../api/releases/risk.ts'
 import { type CoreVersion, minorName, parseCore, type Version } from '../../api/releases/version.ts'
 import { parseRelease } from '../../api/state/rollback-request.ts'
 import { groupedBy } from '../../base/cached.ts'
@@ -30,18 +31,18 @@ export interface RiskReport {
   readonly remedy: string
 }
 
-const HAS_CHART = KNOWN_RISKS.filter(({ condition }) => condition.kind === 'HelmChart')
+export const hasRiskyConfig = ({ options, settings }: NodeView): boolean =>
+  options !== undefined || settings !== undefined
 
 export const requireOptionsAccepted: NodeGuard = (rollout, node, reconcile) => {
-  const to = node.options === undefined ? undefined : parseRelease(rollout.version)
+  const to = hasRiskyConfig(node) ? parseRelease(rollout.version) : undefined
   if (to === undefined || !rollout.kubernetes || isAllowedStep(rollout, node)) return undefined
   const [found] = optionRisks(node, to, 'Blocks', reconcile)
   return (
     found &&
     blocker(
       'OptionRejected',
-      `${found.message}; remove that from its configuration and restart its service, ` +
-        `or ${overrideFor(rollout, node)}`,
+      `${found.message}. ${found.remedy} To upgrade anyway, ${overrideFor(rollout, node)}`,
     )
   )
 }
@@ -52,8 +53,38 @@ export const requireOptionsAccepted: NodeGuard = (rollout, node, reconcile) => {
  */
 export type OptionSeverity = KnownRisk['severity'] | 'RejectedAlready'
 
-/** One report for each remedy, however many options have it. */
+/** The risks of the node's own configuration. */
 export function optionRisks(
+  node: NodeView,
+  to: Version,
+  severity: OptionSeverity,
+  reconcile: Reconcile,
+): RiskReport[] {
+  return [...settingRisks(node, to, severity), ...componentRisks(node, to, severity, reconcile)]
+}
+
+const reportOf = (risk: KnownRisk, what: string, node: NodeView, to: Version): RiskReport => ({
+  risk,
+  node,
+  message: `${to.text} ${risk.problem} ${what}, which node ${node.name} has configured`,
+  remedy: risk.remedy,
+})
+
+/** None is rejected already, because the service has started with the settings that it published. */
+function settingRisks(node: NodeView, to: Version, severity: OptionSeverity): RiskReport[] {
+  const { settings = [], kubeletVersion } = node
+  const from = parseCore(kubeletVersion)
+  if (from === undefined) return []
+  return SETTING_RISKS.filter(
+    (risk) =>
+      risk.severity === severity &&
+      crosses(risk, from, to) &&
+      settings.includes(risk.condition.text),
+  ).map((risk) => reportOf(risk, risk.condition.text, node, to))
+}
+
+/** One report for each remedy, however many options have it. */
+function componentRisks(
   node: NodeView,
   to: Version,
   severity: OptionSeverity,
@@ -74,9 +105,7 @@ export function optionRisks(
   return [...groupedBy(distinct, ({ risk }) => risk.remedy).values()].flatMap((group) => {
     const { risk } = group[0] ?? {}
     const options = upToThree(group.map(({ option }) => optionText(option)))
-    if (risk === undefined) return []
-    const message = `${to.text} ${risk.problem} ${options}, which node ${node.name} has configured`
-    return { risk, node, message, remedy: risk.remedy }
+    return risk === undefined ? [] : reportOf(risk, options, node, to)
   })
 }
 
@@ -105,13 +134,13 @@ export function riskWarnings(
   const versions = [...new Set(nodes.map(({ kubeletVersion }) => kubeletVersion))].flatMap(
     (text) => parseCore(text) ?? [],
   )
-  const ofCharts = HAS_CHART.filter(
-    (risk) =>
-      versions.some((from) => crosses(risk, from, to)) &&
-      (charts === undefined || ('name' in risk.condition && charts.includes(risk.condition.name))),
+  const hasChart = ({ name, isUsual }: ChartCondition): boolean =>
+    charts?.some((chart) => name.test(chart)) ?? isUsual
+  const ofCharts = CHART_RISKS.filter(
+    (risk) => versions.some((from) => crosses(risk, from, to)) && hasChart(risk.condition),
   ).map((risk) => ({ risk, message: `${to.text} ${risk.problem}`, remedy: risk.remedy }))
   const isUnknown = isNewerThanKnown(to) && versions.some(({ minor }) => minor < to.minor)
-  const configured = nodes.filter(({ options }) => options !== undefined)
+  const configured = nodes.filter(hasRiskyConfig)
   return [
     ...configured.flatMap((node) => optionRisks(node, to, 'Warns', reconcile)),
     ...ofCharts,

@@ -5,6 +5,7 @@ import { isServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasStepsAhead, type Rollout, targetOf, unfinishedOf } from '../reconcile/rollout.ts'
 import { refusalGuards } from './all-guards.ts'
+import { hasRiskyConfig } from './known-risks.ts'
 import { requireNodeNotOnHold } from './node-eligibility.ts'
 import { joinedAhead } from './versions.ts'
 
@@ -21,7 +22,7 @@ export function refusalOf(
   const planned = { ...rollout, version }
   // A large Plan asks this in every reconcile for days, and one plain agent speaks for the others.
   const isTelling = (node: NodeView, index: number): boolean =>
-    index === 0 || node.options !== undefined || isServer(node)
+    index === 0 || hasRiskyConfig(node) || isServer(node)
   for (const node of nodes.filter(isTelling)) {
     const isHeld = requireNodeNotOnHold(rollout, node, reconcile) !== undefined
     if (isHeld || node.ready !== 'True' || joinedAhead(planned, node, reconcile)) continue

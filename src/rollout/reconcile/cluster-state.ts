@@ -67,6 +67,8 @@ export interface NodeView extends NodeRoles {
   readonly staticPodConfig?: StaticPodConfig | undefined
   /** Those that a known risk is about. Undefined if there are none. */
   readonly options?: readonly NodeOption[] | undefined
+  /** The `text` of each known risk's condition that its settings meet. Undefined if there is none. */
+  readonly settings?: readonly string[] | undefined
   /** Changes when the machine boots. */
   readonly bootID: string
   readonly ready: 'True' | 'False' | 'Unknown'

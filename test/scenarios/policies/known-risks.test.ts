@@ -80,13 +80,35 @@ releaseStory(
 )
 
 releaseStory(
+  "a policy's steps stop before the release that would add Traefik, until the setting is there",
+  { cluster: { agents: 0, version: v('34.10') } },
+  async (s, r) => {
+    const args = ['server', '--disable', 'rke2-ingress-nginx']
+    const startWith = (...more: string[]) =>
+      s.annotateNode('server-1', { 'rke2.io/node-args': JSON.stringify([...args, ...more]) })
+    await startWith()
+    Object.assign(r.channels, { stable: v('36.3'), 'v1.35': v('35.7') })
+    await r.follow({ versionPath: { stepThroughMinors: true } })
+    await s.wait(HOUR)
+
+    expect(s.condition('server-plan', 'Stalled')).toMatch(
+      /^True OptionRejected.*Traefik.*ingress-controller: none/,
+    )
+    expect(r.everRun()).toEqual([v('34.10'), v('35.7')])
+
+    await startWith('--ingress-controller', 'none')
+    await r.reach(v('36.3'))
+  },
+)
+
+releaseStory(
   'the warnings of a release are announced and recorded, and do not stop it',
   { cluster: { agents: 0, version: v('36.3') } },
   async (s, r) => {
     await r.follow()
     await r.setPolicy({ release: { minAge: '1h' } })
     await r.publish(v('37.1'))
-    expect(r.told('ReleaseAnnounced')[0]?.text).toMatch(/starts .*Warning: .*drop ingress-nginx/)
+    expect(r.told('ReleaseAnnounced')[0]?.text).toMatch(/starts .*Warning: .*ingress-nginx/)
 
     await r.reach(v('37.1'), 3 * HOUR)
     expect(s.events('KnownRisk')).toHaveLength(1)

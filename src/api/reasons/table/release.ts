@@ -140,8 +140,8 @@ export const RELEASE_REASONS = {
     recheck: 'None',
     message: 'Shown',
     advice: {
-      text: 'The new version would not start with the configuration of {node}',
-      run: ['Show what to remove', EXPLAIN],
+      text: 'The new version would not work with the configuration of {node}',
+      run: ['Show what to change', EXPLAIN],
       rollbackFirst: 'Never',
     },
   },

@@ -4,7 +4,8 @@
  */
 import type { Distribution } from '../../../api/releases/version.ts'
 import { imageBasename } from '../../../kube/objects/image.ts'
-import { isSwitchedOn, itemsOf, type ServerConfig } from './server-config.ts'
+import { isSwitchedOn, itemsOf } from '../../../kube/objects/node-settings.ts'
+import type { ServerConfig } from './server-config.ts'
 
 type IsUsed = (server: ServerConfig) => boolean
 

@@ -31,6 +31,8 @@ export interface CheckOptions {
    * are. Without it, they are assumed to get a Plan with `DEFAULT_DRAIN`.
    */
   readonly amend?: ((cluster: ClusterState) => ClusterState) | undefined
+  /** The images of `--images` that the nodes will be checked for. */
+  readonly images?: readonly string[] | undefined
   /** Those Plans roll a release back. */
   readonly isRollback?: boolean
   /** How suggested kubectl commands begin. */

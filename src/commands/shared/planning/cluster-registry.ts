@@ -4,7 +4,8 @@ import { groupedBy } from '../../../base/cached.ts'
 import { bounded } from '../../../base/plain-text.ts'
 import { upToFive } from '../../../base/text.ts'
 import { parseImage } from '../../../kube/objects/image.ts'
-import { isSwitchedOn, type ServerConfig } from './server-config.ts'
+import { isSwitchedOn } from '../../../kube/objects/node-settings.ts'
+import type { ServerConfig } from './server-config.ts'
 
 export type ClusterRegistry =
   | { readonly is: 'Public' }

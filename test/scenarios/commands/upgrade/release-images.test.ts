@@ -6,6 +6,7 @@ import { NEW, OLD, settingsFor } from '../../../support/controller/harness.ts'
 import { storyOf } from '../../../support/controller/story-kit.ts'
 import { AUTO, IMAGE } from '../../../support/controller/supervision-kit.ts'
 import { MINUTE } from '../../../support/time.ts'
+import { definition } from './crds-kit.ts'
 import { type Cluster, createCluster, flat, type RunOptions } from './harness.ts'
 import { listFile, publish } from './images-kit.ts'
 import { installs, patchPlans, stored, supervisedCluster, upgraded } from './rollback-kit.ts'
@@ -68,6 +69,25 @@ test('an image that one agent lacks stops the first server, until it is supplied
   expect(await cluster.wait(() => installs(cluster).length > 0, 7 * MINUTE)).toBe(true)
   expect(await cluster.wait(isUpgraded(cluster))).toBe(true)
   expect(checkPods(cluster)).toEqual([])
+})
+
+test('lists without ingress-nginx are a warning, if the cluster has that chart', async () => {
+  const cluster = await lackingOn([], 0)
+  const warns = async (more = ''): Promise<boolean> => {
+    const { out } = await cluster.run(`${TO_NEW} --dry-run${more}`)
+    return flat(out).includes('runs ingress-nginx, but the image lists lack')
+  }
+  expect(await warns()).toBe(false)
+
+  await cluster.apply(definition('HelmChart', 'helm.cattle.io', ['v1'], ''))
+  await cluster.apply({
+    apiVersion: 'helm.cattle.io/v1',
+    kind: 'HelmChart',
+    metadata: { name: 'rke2-ingress-nginx', namespace: 'kube-system' },
+  })
+
+  expect(await warns()).toBe(true)
+  expect(await warns(` --images ${listFile('rancher/nginx-ingress-controller:v1')}`)).toBe(false)
 })
 
 test('each node is checked once, for the images that it can need', async () => {

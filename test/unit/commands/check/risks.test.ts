@@ -80,7 +80,7 @@ describe('options', () => {
 describe('v1.37', () => {
   const nginx = { '/helmcharts': [{ metadata: { name: 'rke2-ingress-nginx' } }] }
   test.each<[string, string[], object]>([
-    ['drop ingress-nginx', [], nginx],
+    ['ingress-nginx only for a migration', [], nginx],
     ['--experimental-* for etcd', ['--etcd-arg', 'experimental-compaction-batch-limit=9'], {}],
     ['SELinuxMount', ['--selinux', 'true'], {}],
   ])('warns of "%s"', async (text, args, more) => {
