@@ -36,9 +36,14 @@ export interface InstalledCrd {
 
 export const hasObjects = ({ objects }: InstalledCrd): boolean => objects.state === 'Exist'
 
+/**
+ * `Installing` also covers a chart that cannot be rendered, whose container restarts up to 1,000
+ * times. `Unconfirmed`: its Job has completed, which a failed release can look like at first.
+ */
+export type ChartState = 'Installed' | 'Installing' | 'Unconfirmed' | 'JobFailed' | 'ReleaseFailed'
+
 export interface InstalledChart {
-  /** `Installing`: its Job has not finished, so the CRDs may be about to change. */
-  readonly state: 'Installed' | 'Installing' | 'Unmanaged'
+  readonly state: ChartState | 'Unmanaged'
   /** Of its HelmChartConfig, which overrides that of the release. */
   readonly failurePolicy?: string | undefined
   /** Those that the change could delete, and that belong to the chart's Helm release. */
@@ -80,6 +85,8 @@ export type CrdHazard =
       readonly rejected: readonly RejectedCrd[]
       readonly lost: readonly InstalledCrd[]
     }
+  /** The release has failed already, so the next Job uninstalls it. */
+  | { readonly kind: 'ReinstallsFailed'; readonly lost: readonly InstalledCrd[] }
   /** The chart fails, and stays failed. */
   | { readonly kind: 'Fails'; readonly rejected: readonly RejectedCrd[] }
   | { readonly kind: 'Removes'; readonly lost: readonly InstalledCrd[] }
@@ -98,11 +105,14 @@ export function crdHazardOf(change: ChartChange, installed: InstalledChart): Crd
 function hazardOfApplying(change: ChartChange, installed: InstalledChart): CrdHazard {
   const used = installed.crds.filter(({ objects }) => objects.state !== 'None')
   const rejected = installed.crds.flatMap((crd) => rejectionOf(crd, change, installed) ?? [])
+  const reinstalls = failurePolicyOf(change, installed) === 'reinstall'
   if (rejected.length === 0) {
+    if (installed.state === 'ReleaseFailed' && reinstalls && used.length > 0)
+      return { kind: 'ReinstallsFailed', lost: used }
     const lost = used.filter(({ name, isKept }) => !isKept && !change.after.has(name))
     return lost.length === 0 ? NONE : { kind: 'Removes', lost }
   }
-  if (failurePolicyOf(change, installed) !== 'reinstall') return { kind: 'Fails', rejected }
+  if (!reinstalls) return { kind: 'Fails', rejected }
   return used.length === 0 ? NONE : { kind: 'Reinstalls', rejected, lost: used }
 }
 
@@ -114,8 +124,8 @@ function rejectionOf(
   const next = change.after.get(crd.name)
   if (next === undefined) return undefined
   // The newer release's Job may still succeed before the older release starts.
-  const coming =
-    state === 'Installing' && isStepBack(change) ? change.before.get(crd.name) : undefined
+  const mayStillInstall = state !== 'Installed' && state !== 'Unmanaged'
+  const coming = mayStillInstall && isStepBack(change) ? change.before.get(crd.name) : undefined
   const stored = crd.storedVersions.concat(coming?.storage ?? [])
   const missingVersion = stored.find((version) => !hasVersion(next, version))
   return missingVersion === undefined ? undefined : { ...crd, missingVersion }

@@ -40,6 +40,13 @@ export function crdReport(
         message: `${chart} ${lackText(hazard.rejected)}, so Helm would uninstall the chart and ${lossText(hazard.lost)}`,
         ...remedyForRejection(change, hazard.rejected, kubectl),
       }
+    case 'ReinstallsFailed':
+      return {
+        code: 'CrdsAtRisk',
+        blocks: isStepBack(change) || hazard.lost.some(hasObjects),
+        message: `${chart} would find a failed release, so Helm would uninstall the chart and ${lossText(hazard.lost)}`,
+        ...leaveChart(change, kubectl),
+      }
     case 'Removes':
       return {
         code: 'CrdsAtRisk',

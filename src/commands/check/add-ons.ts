@@ -2,17 +2,25 @@
  * Checks the charts that RKE2 and K3s bundle, which every upgrade installs again.
  * Source: k3s-io/helm-controller, pkg/controllers/chart/chart.go.
  */
+import type { Clock } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
 import { formatSpan } from '../../cli/terminal/time-format.ts'
-import { ADD_ON_NAMESPACE as NAMESPACE, listChartJobs } from '../../controller/public/reads.ts'
+import {
+  ADD_ON_NAMESPACE as NAMESPACE,
+  CHART_JOB_WORDS,
+  chartsByReleases,
+  type ObservedChart,
+} from '../../controller/public/reads.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
-import type { JobView } from '../../rollout/public/state.ts'
 import { attempt, failureOf, valuesOf } from '../shared/cluster/attempt.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 
 /** RKE2 embeds each chart's archive in its HelmChart. */
 const CHARTS_PER_PAGE = 20
+
+const CORRECT =
+  'Correct the HelmChart or its HelmChartConfig. With the failure policy reinstall, the next Job uninstalls a failed release first, with its CRDs.'
 
 interface HelmChart {
   readonly metadata?: { readonly name?: string }
@@ -27,7 +35,7 @@ interface ChartsOutcome extends CheckOutcome {
   readonly names?: readonly string[]
 }
 
-export async function checkCharts(client: Client, nowMs: number): Promise<ChartsOutcome> {
+export async function checkCharts(client: Client, clock: Clock): Promise<ChartsOutcome> {
   const [charts, jobs] = await Promise.all([
     attempt(
       'HelmCharts',
@@ -38,14 +46,13 @@ export async function checkCharts(client: Client, nowMs: number): Promise<Charts
         { pageSize: CHARTS_PER_PAGE },
       ),
     ),
-    attempt(`Jobs in ${NAMESPACE}`, listChartJobs(client)),
+    attempt(`Jobs in ${NAMESPACE}`, chartsByReleases(client, clock)()),
   ])
   if (!charts.ok) return { notChecked: charts.why }
   const problems = charts.value.flatMap(({ name, status }) => {
-    const job = valuesOf(jobs).find(
-      (candidate) => candidate.name === (status?.jobName ?? `helm-install-${name}`),
-    )
-    return chartProblem(name, status, job, nowMs) ?? []
+    const jobName = status?.jobName ?? `helm-install-${name}`
+    const observed = valuesOf(jobs).find(({ job }) => job.name === jobName)
+    return chartProblem(name, status, observed, clock.wall()) ?? []
   })
   return {
     names: charts.value.map(({ name }) => name),
@@ -55,26 +62,30 @@ export async function checkCharts(client: Client, nowMs: number): Promise<Charts
   }
 }
 
-/**
- * The condition `Failed` only says that no Job could be created. A Job whose Helm command fails
- * restarts its container up to 1,000 times, so it usually shows as unfinished, not as failed.
- */
 function chartProblem(
   name: string,
   status: HelmChart['status'],
-  job: JobView | undefined,
+  observed: ObservedChart | undefined,
   nowMs: number,
 ): CheckProblem | undefined {
   const common = { severity: 'warning', object: `HelmChart/${NAMESPACE}/${name}` } as const
-  const fix = `Read the log of the chart's helm-install Job in ${NAMESPACE}, and correct the HelmChart or its HelmChartConfig. By default, a failed release is uninstalled and installed again.`
+  const fix = `Read the log of the chart's helm-install Job in ${NAMESPACE}. ${CORRECT}`
   const condition = status?.conditions?.find(
     (condition) => condition['type'] === 'Failed' && condition['status'] === 'True',
   )
-  const failure = condition === undefined ? job?.failed?.message : (condition['message'] ?? '')
+  const failure =
+    condition === undefined ? observed?.job.failed?.message : (condition['message'] ?? '')
   if (failure !== undefined)
     return { code: 'ChartFailed', ...common, message: `chart ${name} has failed: ${failure}`, fix }
-  if (job === undefined || job.complete) return undefined
+  if (observed === undefined || observed.state === 'Installed') return undefined
+  const { job, state } = observed
+  const what = `Job ${job.name} ${CHART_JOB_WORDS[state]}`
+  if (state === 'ReleaseFailed') {
+    const history = `"helm history -n ${NAMESPACE} ${name}" shows the cause.`
+    return { code: 'ChartFailed', ...common, message: what, fix: `${history} ${CORRECT}` }
+  }
   const age = formatSpan(Math.max(0, nowMs - job.createdAt))
-  const message = `chart ${name} is not installed: Job ${job.name} has not finished after ${age}`
+  const message =
+    state === 'Installing' ? `chart ${name} is not installed: ${what} after ${age}` : what
   return { code: 'ChartNotInstalled', ...common, message, fix }
 }

@@ -9,8 +9,13 @@ import {
 import { recordedChanges, type RecordedStepBack } from '../../api/releases/crd-inventory.ts'
 import { type CrdReport, crdReport } from '../../api/releases/crd-report.ts'
 import type { Version } from '../../api/releases/version.ts'
+import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
-import { readCrdInventory, readInstalledChart } from '../../controller/public/reads.ts'
+import {
+  chartsByReleases,
+  readCrdInventory,
+  readInstalledChart,
+} from '../../controller/public/reads.ts'
 import type { Client } from '../../kube/client/client.ts'
 import {
   allowsCrdLoss,
@@ -25,19 +30,21 @@ import { mergedOutcome } from './steps.ts'
 
 export async function checkCrds(
   client: Client,
+  clock: Clock,
   steps: readonly CheckedUpgrade[],
   kubectl: string | undefined,
 ): Promise<CheckOutcome> {
   const releases = steps.flatMap(({ to }) => to ?? [])
   const outcomes: CheckOutcome[] = []
   for (const [index, step] of steps.entries())
-    outcomes.push(await checkStep(client, step, releases.slice(0, index), kubectl))
+    outcomes.push(await checkStep(client, clock, step, releases.slice(0, index), kubectl))
   return mergedOutcome(outcomes)
 }
 
 /** @param earlier the releases that the cluster installs before this step */
 async function checkStep(
   client: Client,
+  clock: Clock,
   { to, pending, nodes, reconcile, rolloutOf, intentOf }: CheckedUpgrade,
   earlier: readonly Version[],
   kubectl: string | undefined,
@@ -56,7 +63,7 @@ async function checkStep(
   const isAllowed = [...earlier, to].some(({ text }) =>
     servers.every((node) => allowsCrdLoss(intentOf(node).plan, text)),
   )
-  const problems = await crdProblems(client, risks, { earlier, isAllowed, kubectl })
+  const problems = await crdProblems(client, clock, risks, { earlier, isAllowed, kubectl })
   return {
     problems: problems.map((problem) =>
       problem.severity === 'error'
@@ -77,6 +84,7 @@ interface Circumstances {
 /** @param risks of servers that will all start with the same release */
 export async function crdProblems(
   client: Client,
+  clock: Clock,
   risks: readonly CrdRisks[],
   { earlier = [], isAllowed, kubectl }: Circumstances,
 ): Promise<CheckProblem[]> {
@@ -85,7 +93,7 @@ export async function crdProblems(
   const recorded = await compareWithRecord(client, stepBack)
   const problems: CheckProblem[] = []
   for (const change of [...known, ...recorded.changes]) {
-    const report = await readReport(client, change, earlier, kubectl)
+    const report = await readReport(client, clock, change, earlier, kubectl)
     if (report === undefined || problems.some(({ message }) => message === report.message)) continue
     const { code, message, fix, commands } = report
     const object = `HelmChart/${CHART_NAMESPACE}/${change.chart.name}`
@@ -125,13 +133,14 @@ async function compareWithRecord(
 
 async function readReport(
   client: Client,
+  clock: Clock,
   change: ChartChange,
   earlier: readonly Version[],
   kubectl: string | undefined,
 ): Promise<CrdReport | undefined> {
   let installed: InstalledChart
   try {
-    installed = await readInstalledChart(client, change)
+    installed = await readInstalledChart(client, chartsByReleases(client, clock), change)
   } catch (error) {
     return crdReport(change, { kind: 'Unreadable', why: messageOf(error) }, kubectl)
   }

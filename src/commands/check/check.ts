@@ -69,7 +69,7 @@ export async function checkCluster(
   // Alone and first: beside the pods of a large cluster, the memory for both would add up.
   const helm = await checkHelmReleases(client, options.to, process.clock)
   const independent = Promise.all([
-    checkCharts(client, process.clock.wall()),
+    checkCharts(client, process.clock),
     checkRemovedApis(client, options.to),
   ])
   const { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, defaults, unread } =
@@ -89,7 +89,7 @@ export async function checkCluster(
     forEachStep((of) => checkVersionPath(of, cluster.plans)),
     withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
     withNodes((of) => checkDrains(client, of, allocatable, protection.facts)),
-    checkCrds(client, steps, options.kubectl),
+    checkCrds(client, process.clock, steps, options.kubectl),
     checkHealth(client, cluster),
     withNodes((of) => checkCertificates(client, of)),
     independent,

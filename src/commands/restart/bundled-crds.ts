@@ -30,7 +30,7 @@ export async function checkCrdsOfRestart(
   for (const [release, servers] of byRelease) {
     const risks = servers.map((server) => crdRisksOf(rollout, server, reconcile))
     const isAllowed = isCrdLossAllowed(rollout, release, reconcile)
-    problems.push(...(await crdProblems(client, risks, { isAllowed, kubectl })))
+    problems.push(...(await crdProblems(client, process.clock, risks, { isAllowed, kubectl })))
   }
   signal.throwIfAborted()
   return problems

@@ -1,16 +1,15 @@
-/**
- * Reads the add-ons of a cluster: its workloads, and the Jobs that install the bundled charts. A
- * Job is in the namespace of its HelmChart, and RKE2 and K3s put theirs into kube-system. Source:
- * k3s-io/helm-controller, pkg/controllers/chart/chart.go.
- */
+/** Reads the add-ons of a cluster: its workloads, and the bundled charts. */
 import { CommandError } from '../../base/errors.ts'
 import type { Client, ListOptions, Page } from '../../kube/client/client.ts'
-import { listReduced } from '../../kube/client/list-reduced.ts'
 import { isInScope } from '../../rollout/health/add-on-faults.ts'
 import type { AddOnFault, AddOnKind, AddOnReport, Unread } from '../../rollout/reconcile/add-ons.ts'
-import type { JobView } from '../../rollout/reconcile/cluster-state.ts'
-import { jobView } from '../watch/views.ts'
 import { isBundledChart, serviceOf } from './bundled.ts'
+import {
+  CHART_JOB_WORDS,
+  chartsByJobs,
+  type ObservedChart,
+  type ReadCharts,
+} from './chart-states.ts'
 import { isRefusal, type Reader, type Sources } from './reader.ts'
 import {
   ADD_ON_NAMESPACE,
@@ -20,13 +19,8 @@ import {
   workloadFault,
 } from './workloads.ts'
 
-const INSTALL_PREFIX = 'helm-install-'
-
 /** A list of all namespaces that was refused or too large is tried only in every so many reads. */
 const READS_PER_RETRY = 10
-
-/** The label of helm-install and helm-delete Jobs. */
-const CHART_LABEL = 'helmcharts.helm.cattle.io/chart'
 
 /**
  * An API server that is starting refuses requests until it has loaded the roles. A refusal is
@@ -51,6 +45,7 @@ function isStillRefused(client: Client, { kind, except }: Unread): Promise<boole
 export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
   let known: readonly Unread[] = []
   let reads = 0
+  const readCharts = chartsByJobs(client, process.clock)
   /** How many reads in a row each list was refused. */
   let refusals: ReadonlyMap<string, number> = new Map()
   /** The refused lists in the last result, if there was one. */
@@ -60,12 +55,10 @@ export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
     isRefused(gap) && timesRefused(gap) < REFUSALS_TO_BELIEVE
 
   async function readOnce(namespaces: readonly string[]) {
-    let requests = 0
-    const report = await reportAddOns(
-      counting(client, () => requests++),
-      namespaces,
-      known,
-    )
+    // The list of Jobs. Their pods are read rarely, and must not delay the next read.
+    let requests = 1
+    const counted = counting(client, () => requests++)
+    const report = await reportAddOns(counted, readCharts, namespaces, known)
     refusals = new Map(
       report.unread.filter(isRefused).map((gap) => [listOf(gap), timesRefused(gap) + 1]),
     )
@@ -119,6 +112,7 @@ const counting = (client: Client, count: () => void): Client => ({
 
 async function reportAddOns(
   client: Client,
+  readCharts: ReadCharts,
   namespaces: readonly string[],
   known: readonly Unread[],
 ): Promise<AddOnReport & { readonly unread: readonly Unread[] }> {
@@ -128,8 +122,8 @@ async function reportAddOns(
     unread.push({ kind, cause: 'Refused', why: error.serverMessage, except: [] })
     return []
   }
-  const [jobs, ...lists] = await Promise.all([
-    listChartJobs(client).catch((error: unknown) => noteRefusal('Job', error)),
+  const [allCharts, ...lists] = await Promise.all([
+    readCharts().catch((error: unknown) => noteRefusal('Job', error)),
     ...WORKLOAD_KINDS.map(async (kind) => {
       try {
         const obstacle = known.find((gap) => gap.kind === kind)
@@ -141,13 +135,13 @@ async function reportAddOns(
       }
     }),
   ])
-  const charts = jobs.filter((job) => bundledChartOfJob(job) !== undefined)
+  const charts = allCharts.filter(({ job }) => isBundledChart(job.chart))
   const workloads = lists.flat()
   return {
-    faults: [...charts.flatMap(jobFault), ...workloads.flatMap(workloadFault)],
+    faults: [...charts.flatMap(chartFault), ...workloads.flatMap(workloadFault)],
     providers: workloads.flatMap(asProvider),
     chartsCreatedAt:
-      charts.length === 0 ? undefined : Math.max(...charts.map((job) => job.createdAt)),
+      charts.length === 0 ? undefined : Math.max(...charts.map(({ job }) => job.createdAt)),
     // In a fixed order, so that the same refusal is reported each time.
     unread: unread.toSorted((a, b) => a.kind.localeCompare(b.kind, 'en')),
   }
@@ -161,24 +155,12 @@ function asProvider(workload: Workload): NonNullable<AddOnReport['providers']> {
   return isInScope(workload, []) || isReplacement ? [{ ...workload, service }] : []
 }
 
-export function bundledChartOfJob({ name }: JobView): string | undefined {
-  const chart = name.slice(INSTALL_PREFIX.length)
-  return name.startsWith(INSTALL_PREFIX) && isBundledChart(chart) ? chart : undefined
-}
-
-export const listChartJobs = (client: Client): Promise<JobView[]> =>
-  listReduced(client, `/apis/batch/v1/namespaces/${ADD_ON_NAMESPACE}/jobs`, jobView, {
-    query: { labelSelector: CHART_LABEL },
-  })
-
-/**
- * A Job whose Helm command fails restarts its container up to 1,000 times, so it usually shows as
- * unfinished, not as failed.
- */
-function jobFault({ name, complete, failed, deleting }: JobView): AddOnFault[] {
-  // A Job is deleted to be replaced.
-  if (complete && !deleting) return []
-  const what = failed === undefined ? 'has not finished' : `has failed (${failed.reason})`
-  const message = `Job ${ADD_ON_NAMESPACE}/${name} ${what}`
-  return [{ kind: 'Job', name, origin: 'Release', message, missing: 1, available: 0 }]
+function chartFault({ job: { name, failed }, state }: ObservedChart): AddOnFault[] {
+  if (state === 'Installed') return []
+  const reason = failed === undefined ? '' : ` (${failed.reason})`
+  const message = `Job ${ADD_ON_NAMESPACE}/${name} ${CHART_JOB_WORDS[state]}${reason}`
+  const isUnconfirmed = state === 'Unconfirmed'
+  return [
+    { kind: 'Job', name, origin: 'Release', message, missing: 1, available: 0, isUnconfirmed },
+  ]
 }

@@ -19,15 +19,14 @@ import {
 } from '../../api/releases/crd-hazard.ts'
 import { BUILT_IN_OBJECTS } from '../../api/releases/known-crds.ts'
 import { messageOf } from '../../base/errors.ts'
-import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
+import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import type { CustomResourceDefinition, ObjectMeta } from '../../kube/objects/types.ts'
-import { listChartJobs } from './add-ons.ts'
-import type { Reader, Sources } from './reader.ts'
+import { chartsByJobs, type ReadCharts } from './chart-states.ts'
+import { ifVisible, METADATA_LIST, type Reader, type Sources } from './reader.ts'
 
 export const CRDS_PATH = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions'
 const HELM_PATH = `/apis/helm.cattle.io/v1/namespaces/${CHART_NAMESPACE}`
-export const METADATA_LIST = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1'
 
 /** One object is evidence enough. */
 const OBJECTS_PER_PAGE = 5
@@ -44,16 +43,19 @@ interface HelmObject {
  * What cannot be read does not block a step forward. So evidence of a loss stands until a read
  * refutes it, or one failed request would start a server that was refused.
  */
-export function crdsReader({ client }: Sources): Reader<'crds'> {
+export function crdsReader({ client, process }: Sources): Reader<'crds'> {
+  const readCharts = chartsByJobs(client, process.clock)
   const evidence = new Map<string, InstalledChart>()
   return {
     maxPauseMs: 60_000,
     async read({ about, change }) {
       const earlier = evidence.get(about)
-      const current = await readInstalledChart(client, change).catch((error: unknown) => {
-        if (earlier === undefined) throw error
-        return earlier
-      })
+      const current = await readInstalledChart(client, readCharts, change).catch(
+        (error: unknown) => {
+          if (earlier === undefined) throw error
+          return earlier
+        },
+      )
       const hazard = crdHazardOf(change, current)
       if (!('lost' in hazard)) evidence.delete(about)
       else if (hazard.lost.some(hasObjects)) evidence.set(about, current)
@@ -65,37 +67,42 @@ export function crdsReader({ client }: Sources): Reader<'crds'> {
 /** @throws if the CRDs cannot be read */
 export async function readInstalledChart(
   client: Client,
+  readCharts: ReadCharts,
   change: ChartChange,
 ): Promise<InstalledChart> {
   const { name } = change.chart
+  const exposed = await readCrds(client, exposedCrds(change), name)
+  if (exposed.length === 0) return CHART_WITHOUT_CRDS
+  const state = await readState(client, readCharts, name)
+  // An uninstall deletes all of the chart's CRDs.
+  const crds =
+    state === 'ReleaseFailed' ? await readCrds(client, [...change.before.keys()], name) : exposed
+  const config =
+    dropsVersion(change) || state === 'ReleaseFailed'
+      ? await ifVisible(client.get<HelmObject>(`${HELM_PATH}/helmchartconfigs/${name}`))
+      : undefined
+  return { state, failurePolicy: config?.spec?.failurePolicy, crds }
+}
+
+async function readCrds(
+  client: Client,
+  names: readonly string[],
+  chart: string,
+): Promise<InstalledCrd[]> {
   const limit = pLimit(MAX_CONCURRENT_CRD_READS)
-  const found = await Promise.all(
-    exposedCrds(change).map((crd) => limit(() => readCrd(client, crd, name))),
-  )
-  const crds = found.filter((crd) => crd !== undefined)
-  if (crds.length === 0) return CHART_WITHOUT_CRDS
-  const config = dropsVersion(change)
-    ? await ifVisible(client.get<HelmObject>(`${HELM_PATH}/helmchartconfigs/${name}`))
-    : undefined
-  return { state: await readState(client, name), failurePolicy: config?.spec?.failurePolicy, crds }
+  const found = await Promise.all(names.map((crd) => limit(() => readCrd(client, crd, chart))))
+  return found.filter((crd) => crd !== undefined)
 }
 
-/** A missing permission for the chart must not hide what its CRDs have shown. */
-export async function ifVisible<T>(reading: Promise<T>): Promise<T | undefined> {
-  try {
-    return await reading
-  } catch (error) {
-    if (isNotFound(error) || isForbidden(error)) return undefined
-    throw error
-  }
-}
-
-async function readState(client: Client, name: string): Promise<InstalledChart['state']> {
+async function readState(
+  client: Client,
+  readCharts: ReadCharts,
+  name: string,
+): Promise<InstalledChart['state']> {
   const chart = await ifVisible(client.get<HelmObject>(`${HELM_PATH}/helmcharts/${name}`))
   if (chart?.metadata?.annotations?.[ANNOTATION_UNMANAGED] !== undefined) return 'Unmanaged'
-  const jobs = await ifVisible(listChartJobs(client))
-  const job = jobs?.find((candidate) => candidate.name === `helm-install-${name}`)
-  return job === undefined || job.complete ? 'Installed' : 'Installing'
+  const charts = await ifVisible(readCharts())
+  return charts?.find(({ job }) => job.chart === name)?.state ?? 'Installed'
 }
 
 export function chartOwning({ annotations = {} }: ObjectMeta = {}): string | undefined {

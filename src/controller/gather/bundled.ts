@@ -16,6 +16,7 @@ export const isBundledChart = (name: string): boolean => CHART.test(name)
 export function originOf({
   name = '',
   namespace = '',
+  labels = {},
   annotations = {},
 }: ObjectMeta): AddOn['origin'] {
   const {
@@ -25,13 +26,24 @@ export function originOf({
   } = annotations
   if (CALICO_NAMESPACES.includes(namespace)) return 'Release'
   if (namespace !== 'kube-system') return chart === undefined ? undefined : 'Application'
-  // K3s creates one for each Service of type LoadBalancer, and can name that Service as its owner
-  // (k3s, pkg/cloudprovider/servicelb.go).
-  if (name.startsWith('svclb-')) return 'Application'
+  if (name.startsWith('svclb-')) return balancesBundledService(labels) ? 'Release' : 'Application'
   if (MANIFESTS.includes(manifest)) return 'Release'
   if (chart === undefined) return undefined
   return isBundledChart(chart) && chartNamespace === 'kube-system' ? 'Release' : 'Application'
 }
+
+/**
+ * K3s creates a DaemonSet for each Service of type LoadBalancer, also a tenant's, and names the
+ * Service in its labels (k3s, pkg/cloudprovider/servicelb.go).
+ */
+const balancesBundledService = (labels: Readonly<Record<string, string>>): boolean =>
+  ['k3s', 'rke2'].some((program) => {
+    const prefix = `svccontroller.${program}.cattle.io`
+    const service = labels[`${prefix}/svcname`] ?? ''
+    // Traefik's chart appends a suffix for its further Services.
+    const isBundled = isBundledChart(service) || service.startsWith('traefik-')
+    return isBundled && labels[`${prefix}/svcnamespace`] === 'kube-system'
+  })
 
 /** By the names of the bundled workloads (rancher/rke2-charts), and of their usual replacements. */
 export function serviceOf(kind: AddOnKind, name: string): EssentialService | undefined {

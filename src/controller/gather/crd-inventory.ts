@@ -5,16 +5,10 @@ import { messageOf } from '../../base/errors.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { CustomResourceDefinition, ObjectMeta } from '../../kube/objects/types.ts'
-import { bundledChartOfJob, listChartJobs } from './add-ons.ts'
 import { isBundledChart } from './bundled.ts'
-import {
-  chartOwning,
-  CRDS_PATH,
-  ifVisible,
-  MAX_CONCURRENT_CRD_READS,
-  METADATA_LIST,
-} from './bundled-crds.ts'
-import { isRefusal, type Reader, type Sources } from './reader.ts'
+import { chartOwning, CRDS_PATH, MAX_CONCURRENT_CRD_READS } from './bundled-crds.ts'
+import { listChartJobs } from './chart-jobs.ts'
+import { ifVisible, isRefusal, METADATA_LIST, type Reader, type Sources } from './reader.ts'
 
 /** Each costs a request. */
 const MAX_CRDS = 200
@@ -65,7 +59,7 @@ export async function readCrdInventory(
   ).finally(() => limit.clearQueue())
   const jobs = (await ifVisible(listChartJobs(client))) ?? []
   const charts: Record<string, SimilarCrds[]> = {}
-  for (const chart of jobs.flatMap((job) => bundledChartOfJob(job) ?? [])) charts[chart] = []
+  for (const chart of jobs.map((job) => job.chart).filter(isBundledChart)) charts[chart] = []
   for (const { chart, entry } of crds) charts[chart] = withEntry(charts[chart] ?? [], entry)
   return charts
 }

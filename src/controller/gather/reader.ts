@@ -4,7 +4,7 @@
  */
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
-import { ApiError } from '../../kube/client/api-error.ts'
+import { ApiError, isForbidden, isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import type { Metrics } from '../../observability/metrics.ts'
 import type { QuestionKind, Question, Questions } from '../../rollout/reconcile/questions.ts'
@@ -42,3 +42,15 @@ export const isRefusal = (error: unknown): error is ApiError =>
   error.status >= 400 &&
   error.status < 500 &&
   ![401, 408, 429].includes(error.status)
+
+/** One missing permission must not hide what other reads have shown. */
+export async function ifVisible<T>(reading: Promise<T>): Promise<T | undefined> {
+  try {
+    return await reading
+  } catch (error) {
+    if (isNotFound(error) || isForbidden(error)) return undefined
+    throw error
+  }
+}
+
+export const METADATA_LIST = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1'

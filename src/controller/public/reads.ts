@@ -1,8 +1,8 @@
 /** Lets commands read a cluster as the controller does. */
 export { decideOnce } from '../decide-once.ts'
-export { listChartJobs } from '../gather/add-ons.ts'
 export { readInstalledChart } from '../gather/bundled-crds.ts'
 export { isBundledChart } from '../gather/bundled.ts'
+export { CHART_JOB_WORDS, chartsByReleases, type ObservedChart } from '../gather/chart-states.ts'
 export { readCrdInventory } from '../gather/crd-inventory.ts'
 export { drainPod } from '../gather/drain-pod.ts'
 export { listSnapshots, SNAPSHOTS_PATH, snapshotView } from '../gather/etcd-snapshots.ts'

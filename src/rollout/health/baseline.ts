@@ -66,6 +66,7 @@ function entriesFor(
   return faults
     .filter((fault) => isInScope(fault, addedNamespaces(reconcile)))
     .filter((fault) => !problems.includes(idOf(fault)))
+    .filter((fault) => !fault.isUnconfirmed)
     .filter((fault) => fault.kind !== 'Job' || !doServersDiffer(reconcile))
     .map((fault): Entry => [idOf(fault), missingPods(fault, reconcile)])
     .filter(([, missing]) => missing !== 0)

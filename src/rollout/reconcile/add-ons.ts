@@ -17,9 +17,11 @@ export interface AddOn extends ObjectName {
   readonly createdAt?: number
 }
 
-/** A workload that lacks available pods, or the Job of a bundled chart that has not succeeded. */
+/** A workload that lacks available pods, or the Job of a bundled chart that is not installed. */
 export interface AddOnFault extends AddOn {
   readonly message: string
+  /** The chart is probably installed, so it does not count as broken before a rollout. */
+  readonly isUnconfirmed?: boolean
   /** Numbers of pods. */
   readonly missing: number
   readonly available: number

@@ -15,14 +15,16 @@ import type { KubeletStaticPod, LateStaticPod, MirrorComponent } from './mirror-
  * How a broken release behaves. `crash`: restarts every 5 s, until the binary is replaced. `hang`:
  * stays down until a restart. `apiServer`: only the kube-apiserver of a server does not come up,
  * because it refuses a flag. The name of another static pod: that pod crash-loops. `chart`: the
- * nodes work, but the Job of RKE2's bundled chart keeps failing. `diesAfterServing`: the service
- * and a server's API server run for some seconds, and then it is like `crash`.
+ * nodes work, but the Job of RKE2's bundled chart keeps failing. `rejectedChart`: the API server
+ * rejects that chart's objects. `diesAfterServing`: the service and a server's API server run for
+ * some seconds, and then it is like `crash`.
  */
 export type BadRelease =
   | 'crash'
   | 'hang'
   | 'apiServer'
   | 'chart'
+  | 'rejectedChart'
   | 'diesAfterServing'
   | LateStaticPod
   | NetworkFault

@@ -4,6 +4,11 @@ import { addOnsReader } from '../../../../src/controller/gather/add-ons.ts'
 import type { Sources } from '../../../../src/controller/gather/reader.ts'
 import { ApiError } from '../../../../src/kube/client/api-error.ts'
 
+function readerWith(reads: object) {
+  const process = { clock: { wall: () => 0, sleep: () => Promise.resolve() } }
+  return addOnsReader({ client: { ...reads, skew: () => 0 }, process } as unknown as Sources)
+}
+
 /** Reads a cluster that has only this object in kube-system. */
 function read(resource: string, object: object, name = 'x') {
   const item = { metadata: { name, uid: 'u' }, ...object }
@@ -11,7 +16,7 @@ function read(resource: string, object: object, name = 'x') {
     yield { first: true, items: path.endsWith(`/${resource}`) ? [item] : [] }
   }
   const get = async (path: string) => (await pages(path).next()).value
-  const reader = addOnsReader({ client: { get, pages } } as unknown as Sources)
+  const reader = readerWith({ get, pages })
   return reader.read({ kind: 'addOns', about: '', maxAgeMs: 0 })
 }
 
@@ -108,6 +113,23 @@ test.each([
 })
 
 test.each([
+  ['k3s', 'kube-system', 'traefik', 'Release'],
+  ['k3s', 'kube-system', 'traefik-udp', 'Release'],
+  ['rke2', 'kube-system', 'rke2-ingress-nginx-controller', 'Release'],
+  ['k3s', 'shop', 'traefik', 'Application'],
+  ['k3s', 'kube-system', 'registry', 'Application'],
+])("the origin of %s's load balancer for %s/%s", async (program, namespace, service, origin) => {
+  const labels = {
+    [`svccontroller.${program}.cattle.io/svcname`]: service,
+    [`svccontroller.${program}.cattle.io/svcnamespace`]: namespace,
+  }
+  const metadata = { namespace: 'kube-system', name: `svclb-${service}-1a2b3c4d`, labels }
+  expect(await read('daemonsets', { ...daemonSet(3, 0), metadata })).toMatchObject({
+    faults: [{ origin }],
+  })
+})
+
+test.each([
   ['many', async () => ({ metadata: { continue: 'more' }, items: [] })],
   ['large', () => Promise.reject(new TransportError('TooLong', 'too long'))],
 ])("a tenant's too %s Deployments do not hide the release's", async (_name, overflow) => {
@@ -122,7 +144,7 @@ test.each([
   async function* pages(path: string) {
     yield { first: true, items: path.endsWith('/calico-system/deployments') ? [typha] : [] }
   }
-  const reader = addOnsReader({ client: { get, pages } } as unknown as Sources)
+  const reader = readerWith({ get, pages })
   expect(
     await reader.read({ kind: 'addOns', about: '', maxAgeMs: 0, namespaces: ['shop'] }),
   ).toMatchObject({
@@ -155,8 +177,7 @@ test.each([
   async function* pages() {
     yield { first: true, items: [] }
   }
-  const process = { clock: { sleep: () => Promise.resolve() } }
-  const reader = addOnsReader({ client: { get, pages }, process } as unknown as Sources)
+  const reader = readerWith({ get, pages })
   const results: string[] = []
   while (results.length < expected.length)
     results.push(

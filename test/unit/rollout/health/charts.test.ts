@@ -93,3 +93,17 @@ test.each([
   })
   expect(found).toEqual(waits ? ['Charts Settling AwaitingCharts'] : [])
 })
+
+test.each([
+  ['failing', false, { 'Job/helm-install-rke2-canal': 'all' }],
+  ['unconfirmed', true, {}],
+])('the baseline of a cluster with a chart that is %s', (_name, isUnconfirmed, baseline) => {
+  const { memory } = play({
+    minutes: 0,
+    policy: { paused: true },
+    health: { ...WATCH, round: 1, phase: 'Starting' },
+    nodes: () => [aServer('s1')],
+    faults: () => chart().map((job) => ({ ...job, available: 0, isUnconfirmed })),
+  })
+  expect(memory.health?.baseline).toEqual(baseline)
+})
