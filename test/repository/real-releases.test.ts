@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
-import { FILES, findReleases } from '../e2e/distributions/releases.ts'
+import { FILES, findReleases, releasesUsedBy } from '../e2e/distributions/releases.ts'
 
 const parent = mkdtempSync(join(tmpdir(), 'drover releases-'))
 afterAll(() => rmSync(parent, { recursive: true }))
@@ -45,18 +45,37 @@ test.each([
   ['need releases of RKE2 and K3s', ''],
   ['is not a folder', join(parent, 'absent')],
   ['has no release of rke2', folderWith(...K3S)],
-  ['has no release of v1.33 before v1.34.3+rke2r2', folderWith(...K3S, ...RKE2.slice(1))],
-  ['has no release of v1.35 before v1.35.10+k3s1', folderWith(...K3S.slice(2), ...RKE2)],
-  ['has no second release of v1.35', folderWith(...K3S.slice(1), ...RKE2)],
+  ['needs 1 release of rke2 v1.33', folderWith(...RKE2.slice(1))],
 ])('the error says "%s", and what to provide', (problem, folder) => {
-  expect(() => findReleases(folder)).toThrow(problem)
-  expect(() => findReleases(folder)).toThrow(/Set DROVER_TEST_RELEASES.*k3s-upgrade\.tar/s)
+  expect(() => findReleases(folder).rke2.previousMinor).toThrow(problem)
+  expect(() => findReleases(folder).rke2.previousMinor).toThrow(
+    /Set DROVER_TEST_RELEASES.*k3s-upgrade\.tar/s,
+  )
 })
 
 test('a missing file is named', () => {
   const folder = folderWith(...K3S, ...RKE2)
   rmSync(join(folder, 'v1.35.9+k3s1/install.sh'))
-  expect(() => findReleases(folder)).toThrow('v1.35.9+k3s1 lacks install.sh.')
+  expect(() => findReleases(folder).k3s.previousPatch).toThrow('v1.35.9+k3s1 lacks install.sh.')
+})
+
+const SCENARIOS = 'test/e2e/distributions'
+
+test('a scenario demands only the releases that it uses', () => {
+  const releases = findReleases(folderWith(...RKE2.slice(2)))
+  const used = releasesUsedBy(`${SCENARIOS}/rke2-charts.test.ts`, releases)
+  expect(used.map(({ version }) => version)).toEqual([RKE2[3], RKE2[2]])
+  expect(() => releasesUsedBy(`${SCENARIOS}/rke2-undo.test.ts`, releases)).toThrow(
+    'needs 3 releases of rke2 v1.34',
+  )
+})
+
+test('every scenario names its releases', () => {
+  const releases = findReleases(folderWith(...K3S, ...RKE2, 'v1.33.1+rke2r1', 'v1.32.9+rke2r1'))
+  const files = readdirSync(SCENARIOS).filter((name) => name.endsWith('.test.ts'))
+  expect(
+    files.filter((file) => releasesUsedBy(join(SCENARIOS, file), releases).length === 0),
+  ).toEqual([])
 })
 
 test('the manual lists every scenario', () => {

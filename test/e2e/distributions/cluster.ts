@@ -32,7 +32,7 @@ export interface ClusterSpec {
   readonly supervise?: Supervise | 'NotInstalled'
   /** RKE2's setting of that name. */
   readonly profile?: 'cis'
-  /** Runs the release's CoreDNS, and on K3s its Traefik. */
+  /** Runs the release's CNI and CoreDNS, and on K3s its Traefik. */
   readonly networkAddOns?: boolean
   /** With `None`, machines have only the images that `beforeStart` gives them. */
   readonly registry?: 'None'
@@ -80,7 +80,7 @@ export async function withCluster<T>(
     if (spec.profile === 'cis') machines.forEach(harden)
     for (const machine of machines) await spec.beforeStart?.(machine)
     const cluster = clusterOf(paths, machines, life.signal)
-    if (spec.networkAddOns) cluster.servers.forEach(enableNetworkAddOns)
+    if (spec.networkAddOns) machines.forEach(enableNetworkAddOns)
     await start(paths, cluster, spec)
     return scenario(cluster)
   }

@@ -95,23 +95,15 @@ export function configurationFiles(
 
 const NETWORK_ADD_ONS = ['coredns', 'traefik', 'rke2-coredns']
 
-/** The chart's autoscaler would choose two replicas as well. */
-const RKE2_DNS = {
-  apiVersion: 'helm.cattle.io/v1',
-  kind: 'HelmChartConfig',
-  metadata: { name: 'rke2-coredns', namespace: 'kube-system' },
-  spec: { valuesContent: stringify({ autoscaler: { enabled: false }, replicaCount: 2 }) },
+/** What the distributions do without the settings in SERVER. */
+const DEFAULTS: Readonly<Record<Distribution, ServerSettings>> = {
+  k3s: { disable: [], 'disable-network-policy': false, 'flannel-backend': 'vxlan' },
+  rke2: { disable: [], 'disable-cloud-controller': false, cni: 'canal' },
 }
 
-/** The further files of a server that runs CoreDNS, and on K3s also Traefik. */
-export function networkAddOnFiles(
-  distribution: Distribution,
-  dataDir: string,
-): Readonly<Record<string, string>> {
+/** The further settings of a server that runs CoreDNS, with K3s's Traefik or RKE2's flannel. */
+export function networkAddOnSettings(distribution: Distribution): string {
+  if (process.env['DROVER_TEST_ADD_ONS'] === 'default') return stringify(DEFAULTS[distribution])
   const disable = SERVER[distribution].disable.filter((name) => !NETWORK_ADD_ONS.includes(name))
-  const files = {
-    [`/etc/rancher/${distribution}/config.yaml.d/add-ons.yaml`]: stringify({ disable }),
-  }
-  if (distribution === 'k3s') return files
-  return { ...files, [`${dataDir}/server/manifests/rke2-coredns-config.yaml`]: stringify(RKE2_DNS) }
+  return stringify({ disable, cni: distribution === 'rke2' ? 'flannel' : undefined })
 }

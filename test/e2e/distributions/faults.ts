@@ -1,4 +1,5 @@
 /** Faults that need no special build of a release. */
+import { stringify } from 'yaml'
 import type { RealMachine } from './machine.ts'
 import type { RealRelease } from './releases.ts'
 
@@ -41,6 +42,39 @@ export const dropPodTrafficIn = (machine: RealMachine, release: RealRelease): Pr
     cause: 'iptables --table mangle --policy FORWARD DROP',
     clear: 'iptables --table mangle --policy FORWARD ACCEPT',
   })
+
+/** With that release, the API server rejects the chart's Deployments, as a user's webhook might. */
+export function rejectChartIn(
+  server: RealMachine,
+  release: RealRelease,
+  chart: string,
+): Promise<() => void> {
+  const isOtherUser = `request.userInfo.username != 'system:serviceaccount:kube-system:helm-${chart}'`
+  server.write('/root/rejects.yaml', admissionPolicy(isOtherUser))
+  server.write('/root/admits.yaml', admissionPolicy('true'))
+  // Manifests are applied in the order of their names.
+  const active = `${server.dataDir}/server/manifests/admission.yaml`
+  return runAtStart(server, release, {
+    cause: `cp /root/rejects.yaml ${active}`,
+    clear: `cp /root/admits.yaml ${active}`,
+  })
+}
+
+function admissionPolicy(expression: string): string {
+  const common = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name: 'fault' } }
+  const rule = {
+    apiGroups: ['apps'],
+    apiVersions: ['v1'],
+    resources: ['deployments'],
+    operations: ['UPDATE'],
+  }
+  const policy = { matchConstraints: { resourceRules: [rule] }, validations: [{ expression }] }
+  const binding = { policyName: 'fault', validationActions: ['Deny'] }
+  return [
+    stringify({ ...common, kind: 'ValidatingAdmissionPolicy', spec: policy }),
+    stringify({ ...common, kind: 'ValidatingAdmissionPolicyBinding', spec: binding }),
+  ].join('---\n')
+}
 
 function configureOnly(
   machine: RealMachine,

@@ -4,14 +4,14 @@ import type { Pod } from '../../../src/kube/objects/types.ts'
 import type { RealCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded, journalOf } from './expectations.ts'
 import { REJECTED_VALUE, rejectSettingIn } from './faults.ts'
-import { NODE_IMAGE } from './prepared.ts'
+import { PLAIN_INSTALL } from './operator.ts'
 import type { RealRelease } from './releases.ts'
 import { until } from './until.ts'
 
 /** Only the pods of supervised Jobs have this volume. */
 const RELEASE_VOLUMES = '/var/lib/kubelet/pods/*/volumes/kubernetes.io~empty-dir/drover-release'
 
-/** Needs one server. The registry cannot serve the official image's digest, so it is named. */
+/** Needs one server. */
 export async function installRollBackAndUpgrade(
   cluster: RealCluster,
   from: RealRelease,
@@ -19,7 +19,7 @@ export async function installRollBackAndUpgrade(
 ): Promise<void> {
   const server = cluster.machine('server-1')
   const upgrade = ['upgrade', '--to', to.version, '--yes']
-  await cluster.drover('install', '--yes', '--base-image', NODE_IMAGE).exitsWith(0)
+  await cluster.drover(...PLAIN_INSTALL).exitsWith(0)
   expect(await cluster.drover('version').exitsWith(0)).toMatch(/^Controller: \d/m)
 
   // The pod is deleted with its volumes, so the standby must have loaded all of its code.

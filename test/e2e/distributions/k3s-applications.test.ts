@@ -3,8 +3,10 @@ import { findReleases } from './releases.ts'
 import { TRAFFIC_SCENARIO_MS } from './traffic/serving-cluster.ts'
 import { upgradeWithoutOutage } from './traffic/uninterrupted.ts'
 
+const { previousPatch, newest } = findReleases().k3s
+
 test(
   'two commands upgrade K3s with no failed request, except in the rolling updates of its add-ons',
-  () => upgradeWithoutOutage(findReleases().k3s),
+  () => upgradeWithoutOutage({ previousPatch, newest }),
   TRAFFIC_SCENARIO_MS,
 )

@@ -1,16 +1,12 @@
 import { expect, test } from '@jest/globals'
 import { expectRunning, expectUpgraded } from './expectations.ts'
 import { breakNewPodsIn, dropPodTrafficIn } from './faults.ts'
-import { upgradeTo } from './operator.ts'
+import { PLAIN_INSTALL, upgradeTo } from './operator.ts'
 import { findReleases } from './releases.ts'
 import { untilRequestsSucceed } from './traffic/clients.ts'
 import { avoidableFailures, measureTraffic } from './traffic/measure.ts'
 import { hasFailed, type SentRequest } from './traffic/outages.ts'
-import {
-  PLAIN_INSTALL,
-  TRAFFIC_SCENARIO_MS,
-  withServingCluster,
-} from './traffic/serving-cluster.ts'
+import { TRAFFIC_SCENARIO_MS, withServingCluster } from './traffic/serving-cluster.ts'
 
 const { previousPatch, newest } = findReleases().k3s
 

@@ -3,13 +3,13 @@ import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { findReleases } from './releases.ts'
 import { undoBrokenChart } from './undo.ts'
 
-const { k3s } = findReleases()
+const { oldestPatch, previousPatch, newest } = findReleases().k3s
 
 test(
   'one command takes the only server back from a broken chart, and the channel then brings the fix',
   () =>
-    withCluster({ release: k3s.oldestPatch, parts: ['sqlite'] }, (cluster) =>
-      undoBrokenChart(cluster, k3s),
+    withCluster({ release: oldestPatch, parts: ['sqlite'] }, (cluster) =>
+      undoBrokenChart(cluster, { oldestPatch, previousPatch, newest }),
     ),
   SCENARIO_MS,
 )

@@ -1,12 +1,12 @@
 /** A machine with Debian and systemd, on which a real release is installed as upstream documents. */
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Distribution } from '../../../src/api/releases/version.ts'
 import { boot, type BootedMachine } from '../nodes/boot.ts'
 import type { Layout } from '../nodes/layout.ts'
 import { addressOf, writePodNetwork } from '../nodes/network.ts'
-import { configurationFiles, networkAddOnFiles, type Part } from './configuration.ts'
+import { configurationFiles, networkAddOnSettings, type Part } from './configuration.ts'
 import { debianRoot } from './debian.ts'
 import { unpacked } from './prepared.ts'
 import { FILES, type RealRelease } from './releases.ts'
@@ -125,9 +125,16 @@ export function harden(machine: RealMachine): void {
   machine.write('/etc/group', `${machine.read('/etc/group')}etcd:x:900:\n`)
 }
 
-export function enableNetworkAddOns(server: RealMachine): void {
-  for (const [file, text] of Object.entries(networkAddOnFiles(server.distribution, server.dataDir)))
-    server.write(file, text)
+export function enableNetworkAddOns(machine: RealMachine): void {
+  const { distribution, role, path } = machine
+  // The bundled CNI brings its own plugins and configuration.
+  for (const folder of ['/etc/cni', '/opt/cni'])
+    rmSync(path(folder), { recursive: true, force: true })
+  if (role === 'server')
+    machine.write(
+      `/etc/rancher/${distribution}/config.yaml.d/add-ons.yaml`,
+      networkAddOnSettings(distribution),
+    )
 }
 
 function furnish(paths: Layout, release: RealRelease, number: number, root: string): void {

@@ -11,7 +11,7 @@ import { missingSucFiles, SUC_IMAGE_ARCHIVE } from './bench/suc.ts'
 import { bootstrapDebian, RPM_PACKAGES } from './debian.ts'
 import { addSavedImages } from './image-store.ts'
 import { prepareDistributions } from './prepare.ts'
-import { findReleases, type RealRelease, type RealReleases } from './releases.ts'
+import { findReleases, type RealRelease, type RealReleases, releasesUsedBy } from './releases.ts'
 
 const PROGRAMS = ['kubectl', 'mmdebstrap', 'zstd']
 
@@ -20,17 +20,15 @@ async function prepareWithSuc(paths: Layout, needed: readonly RealRelease[]): Pr
   if (missingSucFiles().length === 0) addSavedImages(paths.registry, SUC_IMAGE_ARCHIVE)
 }
 
-function suiteOf({ k3s, rke2 }: RealReleases): Suite {
+function suiteOf(releases: RealReleases): Suite {
   return {
     project: 'distributions',
     programs: PROGRAMS,
     prepare(paths, files) {
       if (files.length === 0)
         throw new Error('No scenario has that name. Each is a file in test/e2e/distributions.')
-      // A scenario's name begins with its distribution.
-      const needed = [...Object.values(k3s), ...Object.values(rke2)].filter(({ distribution }) =>
-        files.some((file) => basename(file).startsWith(distribution)),
-      )
+      const used = files.flatMap((file) => releasesUsedBy(file, releases))
+      const needed = [...new Map(used.map((release) => [release.version, release])).values()]
       say(`releases: ${needed.map(({ version }) => version).join(', ')}`)
       if (files.some((file) => basename(file).includes('-rpm'))) bootstrapDebian(RPM_PACKAGES, say)
       return prepareWithSuc(paths, needed)
@@ -45,13 +43,15 @@ function bench(needed: readonly RealRelease[], measure: () => Promise<number>): 
 }
 
 function run(releases: RealReleases, args: readonly string[]): Promise<number> {
-  const { previousMinor, oldestPatch, previousPatch, newest } = releases.rke2
-  const k3s = releases.k3s.newest
+  const { k3s, rke2 } = releases
   if (args[0] === '--bench')
-    return bench([previousMinor, newest], () => compareModes(previousMinor, newest))
+    return bench([rke2.previousMinor, rke2.newest], () =>
+      compareModes(rke2.previousMinor, rke2.newest),
+    )
   if (args[0] === '--bench-speed')
-    return bench([oldestPatch, previousPatch, newest], () => compareSpeed(releases.rke2))
-  if (args[0] === '--bench-install') return bench([k3s], () => measureInstallation(k3s))
+    return bench([rke2.oldestPatch, rke2.previousPatch, rke2.newest], () => compareSpeed(rke2))
+  if (args[0] === '--bench-install')
+    return bench([k3s.newest], () => measureInstallation(k3s.newest))
   if (args[0] === '--bench-applications') {
     const { distribution, modes } = parseTrafficRuns(args.slice(1))
     const patches = releases[distribution]

@@ -33,9 +33,9 @@ import {
   TRAFFIC_IMAGE,
   unpacked,
 } from './prepared.ts'
-import { FILES, type RealRelease } from './releases.ts'
+import { FILES, imageArchivesOf, officialNodeImage, type RealRelease } from './releases.ts'
 
-/** RKE2's own CNIs come as charts, which these tests turn off. */
+/** RKE2's own CNIs come as charts, which most scenarios turn off. */
 const CNI_PLUGINS = ['host-local', 'loopback', 'ptp']
 const TAR_MS = 120_000
 
@@ -55,10 +55,11 @@ export async function prepareDistributions(
   const work = join(paths.folder, 'image-roots')
   createStore(paths.registry, ownImages(paths, releases, packages, work))
   rmSync(work, { recursive: true })
-  for (const { distribution, folder } of releases) {
-    addSavedImages(paths.registry, join(folder, FILES[distribution].images))
-    addSavedImages(paths.registry, join(folder, FILES[distribution].upgradeImage))
-  }
+  for (const archive of releases.flatMap(imageArchivesOf)) addSavedImages(paths.registry, archive)
+  // It is pulled by its digest, so it needs no name.
+  const node = officialNodeImage()
+  if (node !== undefined)
+    cpSync(join(node, 'blobs'), join(paths.registry, 'blobs'), { recursive: true })
 }
 
 async function installCommand(paths: Layout, checkout: string): Promise<void> {

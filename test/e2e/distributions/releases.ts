@@ -1,5 +1,5 @@
 /** Finds the releases of RKE2 and K3s in the folder that the user provides. */
-import { existsSync, readdirSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import {
   compareVersions,
@@ -7,6 +7,7 @@ import {
   parseVersion,
   type Version,
 } from '../../../src/api/releases/version.ts'
+import { plural } from '../../../src/base/text.ts'
 import { ARCHITECTURE } from '../nodes/image.ts'
 
 export const RELEASES_VARIABLE = 'DROVER_TEST_RELEASES'
@@ -32,22 +33,29 @@ export interface RealRelease {
   readonly folder: string
 }
 
-export type PatchReleases = Readonly<
-  Record<'oldestPatch' | 'previousPatch' | 'newest', RealRelease>
->
+/** How many minor versions each release is behind the newest, and how many of its own are later. */
+const POSITIONS = {
+  newest: { minorsBehind: 0, later: 0 },
+  previousPatch: { minorsBehind: 0, later: 1 },
+  oldestPatch: { minorsBehind: 0, later: 2 },
+  previousMinor: { minorsBehind: 1, later: 0 },
+  olderPreviousMinor: { minorsBehind: 1, later: 1 },
+  oldestMinor: { minorsBehind: 2, later: 0 },
+} as const
 
-export interface RealReleases {
-  readonly k3s: PatchReleases
-  readonly rke2: PatchReleases &
-    Readonly<Record<'previousMinor' | 'olderPreviousMinor' | 'oldestMinor', RealRelease>>
-}
+type Position = keyof typeof POSITIONS
+type ReleasesAt<P extends Position> = Readonly<Record<P, RealRelease>>
 
-const INSTRUCTIONS = `Set ${RELEASES_VARIABLE} to a folder with one subfolder for each release, named like v1.34.3+rke2r1:
+export type PatchStep = ReleasesAt<'previousPatch' | 'newest'>
+export type PatchReleases = PatchStep & ReleasesAt<'oldestPatch'>
+export type RealReleases = Readonly<Record<Distribution, ReleasesAt<Position>>>
 
-  K3s   three patch releases of one minor version, each with
-        ${Object.values(FILES.k3s).join(', ')}
-  RKE2  three patch releases of one minor version, two of the one before, and one before that, each with
-        ${Object.values(FILES.rke2).join(', ')}
+const ALL_POSITIONS = Object.keys(POSITIONS) as Position[]
+
+const INSTRUCTIONS = `Set ${RELEASES_VARIABLE} to a folder with one subfolder for each release, named like v1.34.3+rke2r1, with these files:
+
+  K3s   ${Object.values(FILES.k3s).join(', ')}
+  RKE2  ${Object.values(FILES.rke2).join(', ')}
 
 The files are on the release pages, and install.sh is in K3s's source. Save each upgrade image with a command such as:
 
@@ -55,54 +63,61 @@ The files are on the release pages, and install.sh is in K3s's source. Save each
 
 const unusable = (problem: string): Error => new Error(`${problem}\n\n${INSTRUCTIONS}`)
 
-/** @throws an error that says what to put into the folder */
+/**
+ * A release is looked for only when its property is read.
+ * @throws an error that says what to put into the folder
+ */
 export function findReleases(folder: string = process.env[RELEASES_VARIABLE] ?? ''): RealReleases {
   if (folder === '') throw unusable('These tests need releases of RKE2 and K3s.')
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw unusable(`${folder} is not a folder.`)
-  const k3s = choose(resolve(folder), 'k3s')
-  const rke2 = choose(resolve(folder), 'rke2')
-  return {
-    k3s: patchesOf(k3s),
-    rke2: {
-      ...patchesOf(rke2),
-      previousMinor: rke2.earlier(1),
-      olderPreviousMinor: rke2.earlier(1, 1),
-      oldestMinor: rke2.earlier(2),
-    },
-  }
+  return { k3s: releasesIn(resolve(folder), 'k3s'), rke2: releasesIn(resolve(folder), 'rke2') }
 }
 
-const patchesOf = (choice: Choice): PatchReleases => ({
-  newest: choice.newest,
-  previousPatch: choice.earlier(0),
-  oldestPatch: choice.earlier(0, 1),
-})
-
-interface Choice {
-  readonly newest: RealRelease
-  /** The latest of the other releases that are this many minor versions behind, after `skipped`. */
-  earlier(minorsBehind: number, skipped?: number): RealRelease
+function releasesIn(folder: string, distribution: Distribution): ReleasesAt<Position> {
+  const releases = {}
+  for (const position of ALL_POSITIONS)
+    Object.defineProperty(releases, position, { get: () => choose(folder, distribution, position) })
+  return releases as ReleasesAt<Position>
 }
 
-function choose(folder: string, distribution: Distribution): Choice {
-  const [newest, ...others] = readdirSync(folder)
+/** Images are prepared before Jest starts, so this reads the scenario's source. */
+export function releasesUsedBy(file: string, releases: RealReleases): readonly RealRelease[] {
+  const declaration = /const \{([^}]+)\} =\s+findReleases\(\)\.(k3s|rke2)/
+  const [, names, distribution] = declaration.exec(readFileSync(file, 'utf8')) ?? []
+  if (names === undefined)
+    throw new Error(`${file} must name its releases, as in: const { newest } = findReleases().rke2`)
+  const used = ALL_POSITIONS.filter((position) => names.split(/\W+/).includes(position))
+  return used.map((position) => releases[distribution as Distribution][position])
+}
+
+function choose(folder: string, distribution: Distribution, position: Position): RealRelease {
+  const versions = readdirSync(folder)
     .filter((name) => name.includes(`+${distribution}`))
     .flatMap((name) => parseVersion(name) ?? [])
     .toSorted((a, b) => compareVersions(b, a))
+  const [newest] = versions
   if (newest === undefined) throw unusable(`${folder} has no release of ${distribution}.`)
-  return {
-    newest: readRelease(folder, distribution, newest),
-    earlier(minorsBehind, skipped = 0) {
-      const minor = newest.minor - minorsBehind
-      const found = others.filter((version) => version.minor === minor)[skipped]
-      if (found === undefined)
-        throw unusable(
-          `${folder} has no ${skipped === 0 ? '' : 'second '}release of v1.${minor} before ${newest.text}.`,
-        )
-      return readRelease(folder, distribution, found)
-    },
-  }
+  const { minorsBehind, later } = POSITIONS[position]
+  const minor = newest.minor - minorsBehind
+  const found = versions.filter((version) => version.minor === minor)[later]
+  if (found === undefined)
+    throw unusable(
+      `${folder} needs ${plural(later + 1, 'release')} of ${distribution} v1.${minor}.`,
+    )
+  return readRelease(folder, distribution, found)
+}
+
+/** RKE2 has further archives for its CNIs and ingress controllers. */
+export function imageArchivesOf({ distribution, folder }: RealRelease): readonly string[] {
+  const names = readdirSync(folder).filter((name) => name.endsWith(`-${ARCHITECTURE}.tar.zst`))
+  return [...names, FILES[distribution].upgradeImage].map((name) => join(folder, name))
+}
+
+/** The default image of `drover install` in the OCI layout, if the folder has it. */
+export function officialNodeImage(): string | undefined {
+  const folder = join(process.env[RELEASES_VARIABLE] ?? '', 'node')
+  return existsSync(join(folder, 'blobs')) ? folder : undefined
 }
 
 function readRelease(parent: string, distribution: Distribution, { text }: Version): RealRelease {

@@ -3,8 +3,10 @@ import { findReleases } from './releases.ts'
 import { TRAFFIC_SCENARIO_MS } from './traffic/serving-cluster.ts'
 import { upgradeWithoutOutage } from './traffic/uninterrupted.ts'
 
+const { previousPatch, newest } = findReleases().rke2
+
 test(
   'two commands upgrade RKE2 with no failed request to DNS or to an application that can move',
-  () => upgradeWithoutOutage(findReleases().rke2),
+  () => upgradeWithoutOutage({ previousPatch, newest }),
   TRAFFIC_SCENARIO_MS,
 )

@@ -3,7 +3,7 @@ import { withCluster } from './cluster.ts'
 import { findReleases } from './releases.ts'
 import { undoBrokenChart } from './undo.ts'
 
-const { rke2 } = findReleases()
+const { oldestPatch, previousPatch, newest } = findReleases().rke2
 /** Three rollouts. */
 const LIMIT_MS = 45 * 60_000
 
@@ -12,11 +12,11 @@ test(
   () =>
     withCluster(
       {
-        release: rke2.oldestPatch,
+        release: oldestPatch,
         parts: ['founder', 'server', 'server', 'agent'],
         limitMs: LIMIT_MS,
       },
-      (cluster) => undoBrokenChart(cluster, rke2),
+      (cluster) => undoBrokenChart(cluster, { oldestPatch, previousPatch, newest }),
     ),
   LIMIT_MS,
 )

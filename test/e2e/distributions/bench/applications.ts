@@ -3,6 +3,7 @@ import { exceeded, type Figure, line, median } from '../../../../bench/figure.ts
 import type { Distribution } from '../../../../src/api/releases/version.ts'
 import { rolloutPolicy } from '../../../support/policy.ts'
 import { type RealCluster, untilNodesRun } from '../cluster.ts'
+import { PLAIN_INSTALL } from '../operator.ts'
 import type { PatchReleases, RealRelease } from '../releases.ts'
 import { deleteBlockingBudget } from '../traffic/applications.ts'
 import {
@@ -11,7 +12,7 @@ import {
   type MeasuredTraffic,
   measureTraffic,
 } from '../traffic/measure.ts'
-import { PLAIN_INSTALL, withServingCluster } from '../traffic/serving-cluster.ts'
+import { withServingCluster } from '../traffic/serving-cluster.ts'
 import { installRealSuc, missingSucFiles, upgradeWithRealSuc } from './suc.ts'
 
 const MODES = {

@@ -2,15 +2,11 @@
 import type { Distribution } from '../../../../src/api/releases/version.ts'
 import { type ClusterSpec, type RealCluster, withCluster } from '../cluster.ts'
 import type { Part } from '../configuration.ts'
-import { NODE_IMAGE } from '../prepared.ts'
 import type { RealRelease } from '../releases.ts'
 import { deployApplications, untilRolledOut } from './applications.ts'
 import { startClients } from './clients.ts'
 
 export const TRAFFIC_SCENARIO_MS = 35 * 60_000
-
-/** Arguments of `drover`. The registry cannot serve the official image's digest. */
-export const PLAIN_INSTALL = ['install', '--yes', '--base-image', NODE_IMAGE]
 
 const PARTS: Readonly<Record<Distribution, readonly Part[]>> = {
   k3s: ['sqlite', 'agent', 'agent'],
@@ -20,6 +16,15 @@ const PARTS: Readonly<Record<Distribution, readonly Part[]>> = {
 const ADD_ON_DEPLOYMENTS: Readonly<Record<Distribution, readonly string[]>> = {
   k3s: ['coredns', 'traefik'],
   rke2: ['rke2-coredns-rke2-coredns'],
+}
+
+export async function untilAddOnsRun(
+  cluster: RealCluster,
+  { distribution }: RealRelease,
+): Promise<void> {
+  for (const name of ADD_ON_DEPLOYMENTS[distribution])
+    await untilRolledOut(cluster, 'kube-system', `deployment/${name}`)
+  await untilRolledOut(cluster, 'kube-system', 'deployments,daemonsets')
 }
 
 export function withServingCluster<T>(
@@ -34,8 +39,7 @@ export function withServingCluster<T>(
     limitMs: TRAFFIC_SCENARIO_MS,
   }
   return withCluster(spec, async (cluster) => {
-    for (const name of ADD_ON_DEPLOYMENTS[release.distribution])
-      await untilRolledOut(cluster, 'kube-system', `deployment/${name}`)
+    await untilAddOnsRun(cluster, release)
     await deployApplications(cluster)
     await startClients(cluster)
     return scenario(cluster)

@@ -18,7 +18,7 @@ test.each([
       '/helmcharts': [{ metadata: { name: CHART } }],
       '/kube-system/jobs': [job],
       '/kube-system/secrets': [{ metadata: { labels: { name: CHART, status, version: '2' } } }],
-      [crd.metadata.name]: json(crd),
+      [crd.metadata.name]: { status: 200, body: crd },
       '/volumesnapshots': [{ metadata: { name: 'nightly' } }],
     },
     { to: 'v1.34.5+rke2r1' },

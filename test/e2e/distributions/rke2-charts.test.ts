@@ -1,0 +1,89 @@
+import { gunzipSync } from 'node:zlib'
+import { expect, test } from '@jest/globals'
+import type { Secret } from '../../../src/kube/objects/types.ts'
+import { type RealCluster, withCluster } from './cluster.ts'
+import { expectRunning, expectUpgraded } from './expectations.ts'
+import { rejectChartIn } from './faults.ts'
+import { PLAIN_INSTALL, upgradeTo } from './operator.ts'
+import { findReleases, type RealRelease } from './releases.ts'
+import { deployApplications } from './traffic/applications.ts'
+import { startClients } from './traffic/clients.ts'
+import { untilAddOnsRun } from './traffic/serving-cluster.ts'
+import { expectUninterruptedUpgrade } from './traffic/uninterrupted.ts'
+import { note } from './until.ts'
+
+const { previousPatch, newest } = findReleases().rke2
+const CHART = 'rke2-coredns'
+const LIMIT_MS = 50 * 60_000
+
+/** The newest revision of each Helm release. A bundled chart requires its own Kubernetes version. */
+async function helmReleases(cluster: RealCluster) {
+  const secrets = await cluster.list<Secret>(
+    'secrets',
+    '--namespace=kube-system',
+    '--selector=owner=helm',
+  )
+  const revisions = secrets
+    .map(({ data }) => Buffer.from(atob(data?.['release'] ?? ''), 'base64'))
+    .map((compressed) => JSON.parse(gunzipSync(compressed).toString()))
+    .toSorted((a, b) => a.version - b.version)
+  const states = Object.fromEntries(
+    revisions.map(({ name, info, chart }) => [
+      name,
+      `${info.status} ${chart.metadata.kubeVersion}`,
+    ]),
+  )
+  note(`Helm releases: ${JSON.stringify(states)}`)
+  return states
+}
+
+async function expectChartsOf(cluster: RealCluster, { version }: RealRelease) {
+  const states = Object.values(await helmReleases(cluster))
+  expect(states.length).toBeGreaterThan(1)
+  expect(new Set(states)).toEqual(new Set([`deployed >= ${version.split('+')[0]}`]))
+}
+
+async function stopAndUndoRejectedChart(cluster: RealCluster) {
+  const repair = await rejectChartIn(cluster.machine('server-1'), newest, CHART)
+  const upgrade = cluster.drover(...upgradeTo(newest))
+  await upgrade.exitsWith(3)
+  expect(upgrade.output()).toContain(`helm-install-${CHART}`)
+  expect((await helmReleases(cluster))[CHART]).toMatch(/^(failed|pending-upgrade) /)
+  await expectRunning(cluster, cluster.machine('server-1'), newest)
+  for (const agent of cluster.machines.slice(1)) await expectRunning(cluster, agent, previousPatch)
+  expect(
+    await cluster.drover('check', `--to=${newest.version}`, '--output=json').finalOutput(),
+  ).toMatch(/ChartFailed|ChartNotInstalled/)
+
+  await cluster.drover('rollback', '--yes').exitsWith(0)
+  await expectUpgraded(cluster, previousPatch)
+  await expectChartsOf(cluster, previousPatch)
+  await cluster.drover('status', '--exit-code').exitsWith(0)
+  repair()
+}
+
+test(
+  'a rejected chart stops the agents and is rolled back, and then the cluster and its charts are upgraded',
+  () =>
+    withCluster(
+      {
+        release: previousPatch,
+        parts: ['founder', 'agent', 'agent'],
+        supervise: 'NotInstalled',
+        networkAddOns: true,
+        limitMs: LIMIT_MS,
+      },
+      async (cluster) => {
+        await untilAddOnsRun(cluster, previousPatch)
+        await expectChartsOf(cluster, previousPatch)
+        await cluster.drover(...PLAIN_INSTALL).exitsWith(0)
+        await stopAndUndoRejectedChart(cluster)
+
+        await deployApplications(cluster)
+        await startClients(cluster)
+        await expectUninterruptedUpgrade(cluster, newest)
+        await expectChartsOf(cluster, newest)
+      },
+    ),
+  LIMIT_MS,
+)
