@@ -5,7 +5,7 @@ import { existsSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { until } from '../distributions/until.ts'
-import { hierarchies, removeCgroup } from './cgroups.ts'
+import { CGROUPS, hasOnlyCgroupV2, hierarchies, removeCgroup } from './cgroups.ts'
 import { BRIDGE_ADDRESS, CGROUP_VARIABLE, type Layout } from './layout.ts'
 import { addressOf, unplug } from './network.ts'
 import { whereIs } from './programs.ts'
@@ -60,10 +60,9 @@ export async function boot(paths: Layout, spec: BootSpec): Promise<BootedMachine
     encoding: 'utf8',
     timeout: COMMAND_MS,
   } as const
-  const enter = () => ['-t', power.pid, '-m', '-p', '-n', '-u', '-i', '-C', '-r', '-w']
   const on = (...command: readonly string[]): Promise<string> =>
     new Promise((resolve, reject) => {
-      execFile('nsenter', [...enter(), ...command], options, (error, stdout, stderr) => {
+      execFile(...inMachine(name, power, command), options, (error, stdout, stderr) => {
         if (error === null) resolve(stdout)
         else
           reject(new Error(`${name}: ${command.join(' ')}: ${stderr}${stdout}`, { cause: error }))
@@ -72,7 +71,7 @@ export async function boot(paths: Layout, spec: BootSpec): Promise<BootedMachine
   return {
     path: (inside) => join(root, inside),
     on,
-    journal: () => execFileSync('nsenter', [...enter(), 'journalctl', '--no-pager'], options),
+    journal: () => execFileSync(...inMachine(name, power, ['journalctl', '--no-pager']), options),
     async powerCycle() {
       await powerOff(power, spec)
       await until(`${name} is off`, () => !isRunning(power.pid), 60)
@@ -95,6 +94,18 @@ interface Power {
   readonly child: ChildProcess
   /** Of the machine's process 1. */
   readonly pid: string
+}
+
+function inMachine(
+  name: string,
+  { pid }: Power,
+  command: readonly string[],
+): [program: string, args: string[]] {
+  const args = ['-t', pid, '-m', '-p', '-n', '-u', '-i', '-C', '-r', '-w', ...command]
+  if (!hasOnlyCgroupV2()) return ['nsenter', args]
+  // A machine cannot move a process from outside of its group, such as a container that this starts.
+  const processes = join(CGROUPS, cgroupOf(name), 'init.scope/cgroup.procs')
+  return ['sh', ['-c', 'echo 0 >"$0" && exec nsenter "$@"', processes, ...args]]
 }
 
 async function powerOn(paths: Layout, { name, role, number, env }: BootSpec): Promise<Power> {

@@ -1,13 +1,18 @@
-/** The control groups that machines leave on this host. */
+/** The control groups of the machines on this host. */
 import { existsSync, readdirSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { CGROUPS } from './needs.ts'
 
-export const hierarchies = (): string[] =>
-  readdirSync(CGROUPS)
+export const CGROUPS = '/sys/fs/cgroup'
+
+export const hasOnlyCgroupV2 = (): boolean => existsSync(join(CGROUPS, 'cgroup.controllers'))
+
+export function hierarchies(): string[] {
+  if (hasOnlyCgroupV2()) return [CGROUPS]
+  return readdirSync(CGROUPS)
     .map((name) => join(CGROUPS, name))
     .filter((tree) => existsSync(join(tree, 'cgroup.procs')))
+}
 
 /** The last processes of a namespace may need a moment to end, so removal is retried. */
 export async function removeCgroup(folder: string): Promise<void> {

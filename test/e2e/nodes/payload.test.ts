@@ -131,7 +131,7 @@ async function restarted(): Promise<void> {
 
 const BINARIES = '/usr/local/bin'
 const restart =
-  'kill $(cat /sys/fs/cgroup/systemd/system.slice/rke2-agent.service/cgroup.procs | while read p; do [ "$(cat /proc/$p/comm)" = rke2 ] && echo $p; done)'
+  'kill $(cd /sys/fs/cgroup; [ -f cgroup.controllers ] || cd systemd; cat system.slice/rke2-agent.service/cgroup.procs | while read p; do [ "$(cat /proc/$p/comm)" = rke2 ] && echo $p; done)'
 /** Moves the binary to a filesystem of its own, and restarts the service from there. */
 const remount = (mount: string): string =>
   `set -e; cp -p ${BINARIES}/rke2 /run/rke2.kept; ${mount}; [ -e ${BINARIES}/rke2 ] || cp -p /run/rke2.kept ${BINARIES}/rke2`

@@ -27,26 +27,34 @@ const STEP_MS = 600_000
 const run = (program: string, ...args: readonly string[]): void =>
   void execFileSync(program, args, { timeout: STEP_MS, stdio: 'pipe' })
 
-/** Creates `root`, and from it `disk`, in the folder. */
-export function buildDisk(folder: string, say: (text: string) => void): void {
+/** Creates `root`, and from it `disk`, in the folder. `furnish` adds the test's files to `root`. */
+export function buildDisk(
+  folder: string,
+  say: (text: string) => void,
+  furnish: (root: string) => void = (root) => addPayloadWithSelinux(root, folder),
+): void {
   const root = join(folder, 'root')
   bootstrapDebian(PACKAGES, say)
   run('cp', '--archive', cachedRoot(PACKAGES), root)
-  addService(root)
-  addImage(join(root, 'srv/image'), folder)
   cpSync(join(project, 'test/e2e/qemu/files'), join(root, 'srv'), { recursive: true })
   cpSync(join(root, 'srv/commands.service'), join(root, 'etc/systemd/system/commands.service'))
   run('chroot', root, 'systemctl', 'enable', 'commands.service')
+  // It was copied from this machine, and the guest has no network.
+  rmSync(join(root, 'etc/resolv.conf'), { force: true })
+  furnish(root)
+  run('mke2fs', '-q', '-t', 'ext4', '-d', root, join(folder, 'disk'), '2G')
+}
+
+function addPayloadWithSelinux(root: string, folder: string): void {
+  addService(root)
+  addImage(join(root, 'srv/image'), folder)
   // Overlayfs acts with the rights of the process that mounted it. The policy confines mount, but
   // not this copy, which takes the place of a container runtime.
   cpSync(join(root, 'usr/bin/mount'), join(root, 'usr/local/sbin/unconfined-mount'))
-  // It was copied from this machine, and the guest has no network.
-  rmSync(join(root, 'etc/resolv.conf'), { force: true })
   run('chroot', root, 'semodule', '--noreload', '--install=/srv/pod.cil')
   const contexts = '/etc/selinux/default/contexts/files/file_contexts'
   // setfiles opens the files through /proc.
   run('unshare', `--root=${root}`, '--mount-proc', 'setfiles', '-m', '-F', contexts, '/')
-  run('mke2fs', '-q', '-t', 'ext4', '-d', root, join(folder, 'disk'), '2G')
 }
 
 function addService(root: string): void {
@@ -61,11 +69,7 @@ function addService(root: string): void {
   mkdirSync(join(root, 'etc/rancher/rke2'), { recursive: true })
   writeFileSync(join(root, 'etc/rancher/rke2/kubelet.args'), '')
   const unit = readFileSync(join(project, 'test/e2e/nodes/machine/files/rke2.service'), 'utf8')
-  writeFileSync(
-    join(root, 'etc/systemd/system/rke2-agent.service'),
-    // With cgroup v2, the unit's control group is not in a hierarchy named systemd.
-    unit.replace('ROLE', 'agent').replace('/cgroup/systemd/', '/cgroup/'),
-  )
+  writeFileSync(join(root, 'etc/systemd/system/rke2-agent.service'), unit.replace('ROLE', 'agent'))
 }
 
 /** @param packages a folder without libraries, so that those of this machine are used */

@@ -12,17 +12,26 @@ export interface Guest {
   stop(): Promise<void>
 }
 
-const KERNEL_ARGUMENTS = 'root=/dev/nvme0n1 rw console=ttyS0 security=selinux enforcing=1'
+const KERNEL_ARGUMENTS = 'root=/dev/nvme0n1 rw console=ttyS0'
+const SECURITY = { SELinux: 'security=selinux enforcing=1', AppArmor: 'security=apparmor' }
 const REPLY_SECONDS = 600
 
 /** @param folder has the results of `buildDisk` */
-export async function bootGuest(folder: string): Promise<Guest> {
+export async function bootGuest(
+  folder: string,
+  security: keyof typeof SECURITY = 'SELinux',
+): Promise<Guest> {
   const log = join(folder, 'console.log')
   const options = [
     ['-accel', 'tcg', '-smp', '1', '-m', '1536'],
     ['-nodefaults', '-no-reboot', '-display', 'none', '-nic', 'none'],
     // The kernel has the driver for NVMe built in, so it needs no initial RAM disk.
-    ['-kernel', join(folder, 'root/vmlinuz'), '-append', KERNEL_ARGUMENTS],
+    [
+      '-kernel',
+      join(folder, 'root/vmlinuz'),
+      '-append',
+      `${KERNEL_ARGUMENTS} ${SECURITY[security]}`,
+    ],
     ['-drive', `file=${join(folder, 'disk')},format=raw,if=none,id=disk,cache=unsafe`],
     ['-device', 'nvme,drive=disk,serial=disk'],
     ['-serial', `file:${log}`, '-serial', 'stdio'],

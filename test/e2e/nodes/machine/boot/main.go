@@ -12,15 +12,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 )
-
-const cgroups = "/sys/fs/cgroup/"
 
 type machine struct{ name, address, gateway, cgroup, root, role string }
 
@@ -52,33 +49,7 @@ func main() {
 	m.outside()
 }
 
-// hierarchies returns the cgroup v1 hierarchies of this host.
-func hierarchies() (names []string) {
-	for _, name := range []string{"cpu", "cpuacct", "cpuset", "memory", "devices", "freezer", "blkio", "pids", "systemd"} {
-		if _, err := os.Stat(cgroups + name + "/cgroup.procs"); err == nil {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 func (m machine) outside() {
-	for _, name := range hierarchies() {
-		tree := cgroups + name + "/"
-		check(os.MkdirAll(tree+m.cgroup, 0o755))
-		if name == "cpuset" {
-			// A new cpuset accepts no process until its processors and memory nodes are set.
-			for folder, parts := tree, strings.Split(m.cgroup, "/"); len(parts) > 0; parts = parts[1:] {
-				folder += parts[0] + "/"
-				for _, file := range []string{"cpuset.cpus", "cpuset.mems"} {
-					value, err := os.ReadFile(tree + file)
-					check(err)
-					check(os.WriteFile(folder+file, value, 0o644))
-				}
-			}
-		}
-		check(os.WriteFile(tree+m.cgroup+"/cgroup.procs", []byte("0"), 0o644), "enter", tree+m.cgroup)
-	}
 	ready, tell, err := os.Pipe()
 	check(err)
 	self, err := os.Executable()
@@ -90,6 +61,7 @@ func (m machine) outside() {
 		Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWUTS | syscall.CLONE_NEWIPC |
 			syscall.CLONE_NEWCGROUP,
 	}
+	hostCgroups().create(m.cgroup, child.SysProcAttr)
 	check(child.Start())
 	cable := "v-" + m.name
 	command("ip", "link", "add", cable, "type", "veth", "peer", "name", "eth0", "netns", strconv.Itoa(child.Process.Pid))
@@ -116,15 +88,7 @@ func (m machine) inside() {
 	mount(r, r, "", syscall.MS_BIND, "")
 	mount("proc", r+"/proc", "proc", 0, "")
 	mount("sysfs", r+"/sys", "sysfs", 0, "")
-	mount("tmpfs", r+"/sys/fs/cgroup", "tmpfs", 0, "mode=755")
-	trees := hierarchies()
-	for _, name := range trees {
-		option := name
-		if name == "systemd" {
-			option = "none,name=systemd"
-		}
-		mount("cgroup", r+"/sys/fs/cgroup/"+name, "cgroup", 0, option)
-	}
+	hostCgroups().mount(r + cgroups)
 	m.devices()
 	mount("tmpfs", r+"/run", "tmpfs", 0, "mode=755")
 	mount("tmpfs", r+"/tmp", "tmpfs", 0, "")
@@ -171,21 +135,21 @@ func (m machine) devices() {
 // supervise does what rke2's unit says: Restart=always, KillMode=process (only the main process is killed), and an ExecStopPost that ends
 // containerd and the kubelet. Shims, and with them the pods, keep running.
 func (m machine) supervise() {
-	unit := "/sys/fs/cgroup/systemd/system.slice/rke2-" + m.role + ".service"
+	services, here := hostCgroups().groups()
+	unit := services + "/rke2-" + m.role + ".service"
 	check(os.MkdirAll(unit, 0o755))
 	log, err := os.OpenFile("/var/log/rke2.log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	check(err)
-	here := filepath.Join("/sys/fs/cgroup/systemd", "cgroup.procs")
 	pause, err := strconv.Atoi(os.Getenv("BOOT_RESTART_SECONDS"))
 	check(err)
 	for ; ; wait(time.Duration(pause) * time.Second) {
 		// A child starts in its parent's cgroup, so the service is never outside of its unit.
-		check(os.WriteFile(unit+"/cgroup.procs", []byte("0"), 0o644))
+		enter(unit)
 		started, err := os.StartProcess("/usr/local/bin/rke2", []string{"/usr/local/bin/rke2", m.role}, &os.ProcAttr{
 			Files: []*os.File{nil, log, log},
 			Env:   []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root"},
 		})
-		check(os.WriteFile(here, []byte("0"), 0o644))
+		enter(here)
 		if err != nil {
 			fmt.Fprintln(log, "supervisor: cannot start:", err)
 			continue

@@ -14,7 +14,7 @@ func becomeSystemd() {
 	// These settings belong to the machine's network namespace, so they stay writable.
 	check(syscall.Mount("/proc/sys/net", "/proc/sys/net", "", syscall.MS_BIND, ""))
 	check(syscall.Mount("/proc/sys", "/proc/sys", "", syscall.MS_BIND|syscall.MS_REC, ""))
-	for _, path := range []string{"/proc/sys", "/sys", cgroups} {
+	for _, path := range append([]string{"/proc/sys", "/sys"}, hostCgroups().readOnly()...) {
 		check(syscall.Mount("", path, "", syscall.MS_BIND|syscall.MS_REMOUNT|syscall.MS_RDONLY, ""), "make read-only:", path)
 	}
 	for name, number := range hostWide {
