@@ -39,6 +39,7 @@ export const PATHS = {
   kubernetes: ['e2e/kubernetes/'],
   nodes: ['e2e/nodes/'],
   distributions: ['e2e/distributions/'],
+  download: ['e2e/published/'],
   qemu: ['e2e/qemu/'],
 
   promises: Object.values(PROMISES),

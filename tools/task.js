@@ -84,8 +84,16 @@ const tasks = {
         start(program('test/e2e/distributions/main.ts', 'distributions'), args),
       ),
   },
+  'test:published': {
+    help: 'download releases, and run a few of those tests: test:published -- rke2|k3s [VERSION|CHANNEL…]',
+    run: (args) => start(program('test/e2e/published/main.ts', 'published'), args),
+  },
+  'test:download': {
+    help: 'the tests of that download, on loopback; needs curl and skopeo',
+    run: (args) => jestProjects(args, ['download']),
+  },
   'test:qemu': {
-    help: 'the tests of the payload on a kernel with SELinux and cgroup v2 (root on Debian)',
+    help: 'the tests of the payload and the test machines on a kernel with SELinux and cgroup v2 (root on Debian)',
     run: testQemu,
   },
   check: { help: 'types, lint, format, unused code, and the tests of single parts', run: check },
