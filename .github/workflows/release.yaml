@@ -1,4 +1,4 @@
-# A tag such as v0.1.0 publishes a release. A manual run is a trial: it ends after `rehearse`, and no job of it may write.
+# A tag such as v0.1.0 publishes a release. A manual run is a trial: it ends after `test`, and no job of it may write.
 # `npm run release` makes the files once, and `.ci/release` publishes them, so a rerun of failed jobs publishes the same files.
 #
 # NOT RUN YET on GitHub. docs/reference/supply-chain.md says which steps have run elsewhere.
@@ -30,11 +30,10 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - name: Check the tag and the repository's settings
+      - name: Check the tag
         if: github.event_name == 'push'
         env:
           GH_TOKEN: ${{ github.token }}
-          DROVER_TEST_RELEASES: ${{ vars.DROVER_TEST_RELEASES }}
         run: bash .ci/release check-tag
       - name: Name the registry, without capitals
         id: names
@@ -145,15 +144,15 @@ jobs:
       - run: sudo apt-get update
       - run: bash .ci/release rehearse
 
-  # The tests on real nodes need root and cgroup v1, which GitHub's own machines do not have. `.ci/full` lists what else the runner needs.
+  published:
+    uses: ./.github/workflows/published.yaml
+    permissions:
+      contents: read
+
   test:
-    if: github.event_name == 'push'
     needs: [scan, try, rehearse]
-    runs-on: [self-hosted, linux, cgroup-v1]
+    runs-on: ubuntu-24.04
     timeout-minutes: 300
-    env:
-      # A folder on the runner with published releases of RKE2 and K3s. See docs/development/testing.md.
-      DROVER_TEST_RELEASES: ${{ vars.DROVER_TEST_RELEASES }}
     permissions:
       contents: read
     steps:
@@ -162,14 +161,15 @@ jobs:
           persist-credentials: false
           # Earlier releases are built from the history.
           fetch-depth: 0
-      - name: Require the tests on real RKE2 and K3s
-        run: ls "${DROVER_TEST_RELEASES:?set this variable of the repository}"
-      - run: bash .ci/full
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+      - run: bash .ci/hosted bash .ci/full
 
   # From here on, jobs may write, so they run no code of an npm package.
   push:
     if: github.event_name == 'push'
-    needs: [prepare, test]
+    needs: [prepare, published, test]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     env:
@@ -191,7 +191,6 @@ jobs:
       - name: Check the tag again, because this job can be rerun alone
         env:
           GH_TOKEN: ${{ github.token }}
-          DROVER_TEST_RELEASES: ${{ vars.DROVER_TEST_RELEASES }}
         run: bash .ci/release check-tag
       - name: Log in to the registry
         env:

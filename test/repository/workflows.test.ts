@@ -61,10 +61,7 @@ test('every change runs the gate, and a release is published only after the full
     'bash .ci/run',
   ])
   const release = jobsOf('release.yaml')
-  expect(commandsOf(release['test'])).toEqual([
-    expect.stringContaining('DROVER_TEST_RELEASES:?'),
-    'bash .ci/full',
-  ])
+  expect(commandsOf(release['test'])).toEqual(['bash .ci/hosted bash .ci/full'])
   expect(Object.entries(release).map(([name, { needs }]) => [name, needs])).toEqual([
     ['prepare', undefined],
     ['scan', undefined],
@@ -72,8 +69,9 @@ test('every change runs the gate, and a release is published only after the full
     ['try', 'executables'],
     ['build', ['prepare', 'executables']],
     ['rehearse', 'build'],
+    ['published', undefined],
     ['test', ['scan', 'try', 'rehearse']],
-    ['push', ['prepare', 'test']],
+    ['push', ['prepare', 'published', 'test']],
     ['pull', ['prepare', 'push']],
     ['publish', 'pull'],
   ])
@@ -89,7 +87,7 @@ test('a manual run rehearses a release on hosted runners, without a permission t
   expect(on).toEqual({ push: { tags: ['v*'] }, workflow_dispatch: null })
   expect(trial).toContain(jobs['rehearse'])
   expect(trial.filter(mayWrite)).toEqual([])
-  expect(trial.flatMap((job) => job['runs-on'])).not.toContain('self-hosted')
+  expect(Object.values(jobs).flatMap((job) => job['runs-on'])).not.toContain('self-hosted')
 })
 
 test('no job that may write runs npm, and the job that pulls does not log in', () => {

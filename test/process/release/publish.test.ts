@@ -45,7 +45,6 @@ function run(step: string, variables: object = {}) {
       PATH: `${folder}/bin:${process.env['PATH']}`,
       REGISTRY: 'example.com',
       GITHUB_REF_NAME: 'v1.2.3',
-      DROVER_TEST_RELEASES: 'releases',
       ...variables,
     },
   })
@@ -61,7 +60,6 @@ test('the tag of an unpublished version passes', () => {
 
 test.each([
   ['The tag is v1.2.4', 'missing', { GITHUB_REF_NAME: 'v1.2.4' }],
-  ['Set the repository variable', 'missing', { DROVER_TEST_RELEASES: '' }],
   ['v1.2.3 is already published', 'published', {}],
   ['HTTP 502', 'unreadable', {}],
 ] as const)('a tag is refused with "%s"', (text, state, variables) => {
