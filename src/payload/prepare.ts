@@ -3,13 +3,17 @@
  * server's datastore. It also fetches what the restart needs, but changes nothing that the service
  * uses.
  */
+import type { Version } from '../api/releases/version.ts'
+import { shortenLine } from '../base/log-excerpt.ts'
+import { runningService } from './find/running-service.ts'
+import { droppedFlagsWarning } from './prechecks/dropped-flags.ts'
 import { checkArchitecture, checkTarget } from './prechecks/prechecks.ts'
 import { checkBuildDate } from './prechecks/build-date.ts'
 import { requireSupportedCgroups } from './prechecks/cgroup-v1.ts'
 import { changedFiles, listFiles } from './prechecks/changed-files.ts'
 import { requireRestartable, requireWholeConfiguration } from './prechecks/restartable.ts'
 import { currentJournal } from './journal/current-journal.ts'
-import { onlyService, findServices, type Service } from './find/find-service.ts'
+import type { Service } from './find/find-service.ts'
 import type { Host } from './machine/host.ts'
 import type { Run, Success } from './options.ts'
 import { downloadPackages } from './packages/sync.ts'
@@ -33,10 +37,13 @@ import {
 } from './prechecks/versions.ts'
 import { checkWayBack, isRollback } from './prechecks/way-back.ts'
 
+/** The controller accepts 512 characters. */
+const MAX_WARNING = 500
+
 /** On an etcd member, before the upgrade of a server that has no etcd. */
 async function backUpOnly(host: Host, run: Run): Promise<Success> {
   const { unit, planVersion = '' } = run.options
-  const service = onlyService(findServices(host), unit)
+  const service = await runningService(host, unit)
   checkPrograms(host.machine, service)
   requireWholeConfiguration(host, service)
   const exe = `/proc/${service.main.pid}/exe`
@@ -58,7 +65,7 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
       release,
       readAttempt(host.image, options.podInfo),
     )
-  const service = onlyService(findServices(host), options.unit)
+  const service = await runningService(host, options.unit)
   say(
     `found ${service.distribution} ${service.role}, ${service.binary}${service.unit === undefined ? '' : `, ${service.unit.name}`}`,
   )
@@ -110,7 +117,7 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
     await checkTarget(host, service, release, to, options)
     await tryReplacement(host, run, service.binary)
   }
-  const configWarning = changesWarning(host, service)
+  const configWarning = configurationWarning(host, service, to)
   await pullImages(
     host,
     service,
@@ -149,6 +156,11 @@ async function checkProgramsOf(host: Host, { options }: Run, service: Service): 
     await requireRestartable(host, service, undefined, options)
     throw error
   }
+}
+
+function configurationWarning(host: Host, service: Service, to: Version): string | undefined {
+  const warnings = [droppedFlagsWarning(service, to), changesWarning(host, service)].filter(Boolean)
+  return warnings.length === 0 ? undefined : shortenLine(warnings.join('; '), MAX_WARNING)
 }
 
 function changesWarning({ machine }: Host, service: Service): string | undefined {

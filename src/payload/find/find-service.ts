@@ -4,6 +4,7 @@
  */
 import { posix } from 'node:path'
 import type { Distribution } from '../../api/releases/version.ts'
+import type { StrayWordRule } from '../../base/service-arguments.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import {
   environmentOf,
@@ -65,8 +66,11 @@ export const UNPACKED = /\/data\/([0-9a-f]{64})\/bin\/[^/]+$/
 /** RKE2 unpacks kubelet and containerd below its data directory and starts them from there. */
 const RKE2_CHILD = /^(\/.+)\/data\/[^/]+\/bin\/(?:kubelet|containerd)$/
 
-/** @throws Refusal `NoPrivilege` */
-export function findServices(host: Host): FoundServices {
+/**
+ * @param strayWords that of current releases by default. `runningService` asks for the release.
+ * @throws Refusal `NoPrivilege`
+ */
+export function findServices(host: Host, strayWords: StrayWordRule = 'EndsFlags'): FoundServices {
   const processes = listProcesses(host)
   const byPid = new Map(processes.map((process) => [process.pid, process]))
   const ignored: string[] = []
@@ -86,7 +90,7 @@ export function findServices(host: Host): FoundServices {
   for (const [pid, group] of groups) {
     const main = byPid.get(pid)
     if (main === undefined) continue
-    const service = serviceOf(host.machine, main, group, byPid)
+    const service = serviceOf(host.machine, main, group, byPid, strayWords)
     if (typeof service === 'string')
       ignored.push(`process ${pid} (${main.words.join(' ')}): ${service}`)
     else services.push(service)
@@ -95,8 +99,12 @@ export function findServices(host: Host): FoundServices {
 }
 
 /** Returns the service that was started from this binary; undefined while it is down. */
-export const findServiceOf = (host: Host, binary: string): Service | undefined =>
-  findServices(host).services.find((service) => service.binary === binary)
+export const findServiceOf = (
+  host: Host,
+  binary: string,
+  strayWords?: StrayWordRule,
+): Service | undefined =>
+  findServices(host, strayWords).services.find((service) => service.binary === binary)
 
 /** Returns the only service or, when `unit` is given, the service of that unit. */
 export function onlyService(
@@ -158,6 +166,7 @@ function serviceOf(
   main: MachineProcess,
   group: readonly MachineProcess[],
   byPid: ReadonlyMap<number, MachineProcess>,
+  strayWords: StrayWordRule,
 ): Service | string {
   const role = group.map(({ words }) => roleOf(words)).find((found) => found !== undefined)
   if (role === undefined) return 'the process is not an RKE2 or K3s server or agent'
@@ -186,7 +195,7 @@ function serviceOf(
     configuration: readConfiguration(
       machine,
       distribution,
-      commandLineOf(machine, group, command, binary),
+      commandLineOf(machine, group, command, binary, strayWords),
       environment,
       dataDirSeen(main, group, byPid),
     ),
@@ -200,10 +209,12 @@ function commandLineOf(
   group: readonly MachineProcess[],
   command: readonly string[],
   binary: string,
+  strayWords: StrayWordRule,
 ): ServiceCommandLine {
   return {
     // What a process still shows comes last and so wins: the unit may have changed since the start.
-    words: [...command, ...group.flatMap(({ words }) => words)],
+    commands: [command, ...group.map(({ words }) => words)],
+    strayWords,
     complete: startsBinary(machine, command, binary) && !command.some((word) => word.includes('$')),
   }
 }

@@ -5,6 +5,12 @@
 import { posix } from 'node:path'
 import { PRIME_REGISTRY } from '../../api/releases/registries.ts'
 import type { Distribution } from '../../api/releases/version.ts'
+import {
+  readServiceArguments,
+  type ServiceFlag,
+  type StrayWordRule,
+  valuesOfFlag,
+} from '../../base/service-arguments.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { readYamlEntries } from '../machine/yaml-file.ts'
 
@@ -87,10 +93,7 @@ export interface Configuration {
   readonly supervisorPort: number | undefined
   /** Folder of the server's etcd snapshots. */
   readonly snapshots: string
-  /**
-   * RKE2: the registry of its own images. Undefined when the settings name the image of etcd or of
-   * the API server.
-   */
+  /** RKE2: the registry of its own images. Undefined when no setting selects one. */
   readonly imageRegistry?: string | undefined
   /**
    * What an earlier payload, if it continues from the journal, adds to `server --cluster-reset`.
@@ -102,7 +105,10 @@ export interface Configuration {
 }
 
 /** Where the settings come from. Holds secrets, so it belongs in no journal and no message. */
-interface SettingSources extends ServiceCommandLine {
+interface SettingSources {
+  readonly strayWords: StrayWordRule
+  readonly flags: readonly ServiceFlag[]
+  readonly ignored: readonly ServiceFlag[]
   readonly environment: Readonly<Record<string, string>>
   /** The configuration file, whether it exists or not, and then its drop-ins in order. */
   readonly files: readonly string[]
@@ -134,7 +140,9 @@ interface KubeletSettings {
 
 /** The service's command line, as far as it can be seen. */
 export interface ServiceCommandLine {
-  readonly words: readonly string[]
+  /** Each view of it. The flags of a later one win. */
+  readonly commands: readonly (readonly string[])[]
+  readonly strayWords: StrayWordRule
   /** False when a script or a variable may add arguments. */
   readonly complete: boolean
 }
@@ -147,32 +155,36 @@ export interface ServiceCommandLine {
 export function readConfiguration(
   machine: MachineFiles,
   distribution: Distribution,
-  { words: written, complete }: ServiceCommandLine,
+  { commands, strayWords, complete }: ServiceCommandLine,
   environment: Readonly<Record<string, string>>,
   dataDirSeen: string | undefined,
 ): Configuration {
-  const words = expandVariables(written, environment)
+  const views = commands.map((words) =>
+    readServiceArguments(expandVariables(words, environment), strayWords),
+  )
+  const flags = views.flatMap((view) => view.flags)
+  const ignored = views.flatMap((view) => view.ignored)
+  const flag = (name: string) => valuesOfFlag(flags, name).at(-1)
   const prefix = distribution.toUpperCase()
-  // Here the variable overrides the flag, and the first flag counts (`findConfigFileFlag` in K3s'
-  // pkg/configfilearg).
+  // Here the variable overrides the flag (`findConfigFileFlag` in K3s' pkg/configfilearg).
   const file =
     textOf(environment[`${prefix}_CONFIG_FILE`]) ??
-    flagValues(words, '--config', '-c')[0] ??
+    views.find((view) => view.configFile !== undefined)?.configFile ??
     `/etc/rancher/${distribution}/config.yaml`
   const { config, files, invalid } = fromFiles(machine, file)
   const dataDir =
-    flag(words, '--data-dir', '-d') ??
+    flag('data-dir') ??
     textOf(config['data-dir']) ??
     fromEnvironment(environment[`${prefix}_DATA_DIR`])
-  const setting = (name: string) => settingOf({ words, config, environment }, distribution, name)
+  const sources = { strayWords, flags, ignored, environment, files, config }
+  const setting = (name: string) => settingOf(sources, distribution, name)
   const datastore = setting('datastore-endpoint') ?? ''
   const sqlitePath = SQLITE_ENDPOINT.exec(datastore)?.[1]
-  const isOn = (name: string): boolean =>
-    /^(?:1|t|true)$/i.test(String(switchValue(words, name) ?? setting(name) ?? config[name]))
+  const isOn = (name: string): boolean => isSwitchOn(sources, distribution, name)
   // K3s, pkg/cli/server/server.go. RKE2 has neither setting.
   const supervisorPort = [
     setting('supervisor-port') ?? config['supervisor-port'],
-    flag(words, '--https-listen-port') ?? config['https-listen-port'],
+    flag('https-listen-port') ?? config['https-listen-port'],
   ]
     .map(Number)
     .find((port) => port > 0)
@@ -184,9 +196,6 @@ export function readConfiguration(
     ...(textOf(config['server']) === undefined ? [] : ['--server=']),
     ...(String(config['etcd-s3']) === 'true' ? ['--etcd-s3=false'] : []),
   ]
-  const ownImages = ['etcd-image', 'kube-apiserver-image'].some(
-    (name) => setting(name) !== undefined,
-  )
   const ownKubelet = ['kubelet-path', 'runtime-image'].find((name) => setting(name) !== undefined)
   const hidden = [
     !complete && "the service's arguments come from a script or a variable",
@@ -195,8 +204,11 @@ export function readConfiguration(
   ].find((reason) => reason !== false)
   const unknown =
     hidden ?? (ownKubelet === undefined ? undefined : `${ownKubelet} selects another kubelet`)
-  const snapshots = flag(words, '--etcd-snapshot-dir') ?? textOf(config['etcd-snapshot-dir'])
-  const data = dataDir ?? dataDirSeen ?? `/var/lib/rancher/${distribution}`
+  const snapshots = flag('etcd-snapshot-dir') ?? textOf(config['etcd-snapshot-dir'])
+  // K3s' launcher unpacks to a `--data-dir` that the service ignores (`findDataDir` in cmd/k3s).
+  const isUnpackedElsewhere = distribution === 'k3s' && valuesOfFlag(ignored, 'data-dir').length > 0
+  const inUse = isUnpackedElsewhere ? undefined : dataDirSeen
+  const data = dataDir ?? inUse ?? `/var/lib/rancher/${distribution}`
   return {
     ...(restoreFlags.length === 0 ? {} : { restoreFlags }),
     dataDir: data,
@@ -205,26 +217,22 @@ export function readConfiguration(
     datastoreSettings: {
       sqlitePath,
       etcdDisabled: isOn('disable-etcd'),
-      joins:
-        (flag(words, '--server', '-s') ?? environment[`${prefix}_URL`] ?? config['server']) !==
-        undefined,
+      joins: (flag('server') ?? environment[`${prefix}_URL`] ?? config['server']) !== undefined,
       complete: hidden === undefined,
     },
     supervisorPort: distribution === 'k3s' ? supervisorPort : undefined,
     // The server works in this folder (`setupDataDirAndChdir` in K3s' pkg/server/server.go).
     snapshots: posix.resolve('/', data, 'server', snapshots || 'db/snapshots'),
-    imageRegistry: ownImages
-      ? undefined
-      : (setting('system-default-registry') ??
-        (isOn('prime') ? PRIME_REGISTRY : 'index.docker.io')),
+    imageRegistry:
+      setting('system-default-registry') || (isOn('prime') ? PRIME_REGISTRY : undefined),
     kubelet: {
       disabled: isOn('disable-agent'),
-      args: [config['kubelet-arg'] ?? [], flagValues(words, '--kubelet-arg', '-kubelet-arg')]
+      args: [config['kubelet-arg'] ?? [], valuesOfFlag(flags, 'kubelet-arg')]
         .flat()
         .flatMap((arg) => textOf(arg)?.replace(/^--/, '') ?? []),
       unknown,
     },
-    sources: { words, complete, environment, files, config },
+    sources,
   }
 }
 
@@ -263,30 +271,24 @@ function fromEnvironment(value: string | undefined): string | undefined {
     : value
 }
 
-/** Go's flag package takes each name with one dash or two, and the last value wins. */
-function flag(words: readonly string[], ...names: readonly string[]): string | undefined {
-  const bare = names.map((name) => name.replace(/^-+/, ''))
-  return flagValues(words, ...bare.flatMap((name) => [`-${name}`, `--${name}`])).at(-1)
-}
-
-/** A boolean flag takes its value only after `=`. */
-function switchValue(words: readonly string[], name: string): string | undefined {
-  const isBare = (word: string) => word === `--${name}` || word === `-${name}`
-  const explicit = words.map((word) => (isBare(word) ? `${word}=true` : word))
-  return flag(explicit, name)
-}
+export const isSwitchOn = (
+  sources: SettingSources,
+  distribution: Distribution,
+  name: string,
+): boolean =>
+  /^(?:1|t|true)$/i.test(String(settingOf(sources, distribution, name) ?? sources.config[name]))
 
 /** For a setting with one text as its value. */
 export const settingOf = (
-  { words, config, environment }: Pick<SettingSources, 'words' | 'config' | 'environment'>,
+  { flags, config, environment }: SettingSources,
   distribution: Distribution,
   name: string,
 ): string | undefined =>
-  flag(words, `--${name}`) ??
+  valuesOfFlag(flags, name).at(-1) ??
   textOf(config[name]) ??
   environment[`${distribution}_${name}`.toUpperCase().replaceAll('-', '_')]
 
-/** Returns the value of each `name value` and `name=value`, in order. */
+/** For the kubelet's options: the value of each `name value` and `name=value`, in order. */
 export function flagValues(
   words: readonly string[],
   ...names: readonly string[]

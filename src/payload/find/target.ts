@@ -11,6 +11,7 @@ import type { Run } from '../options.ts'
 import { type PodAttempt, retryOfAttempt } from '../machine/pod-info.ts'
 import { Refusal } from '../refusal.ts'
 import type { PackagedRelease } from './release.ts'
+import { runningService } from './running-service.ts'
 
 export interface TargetService
   extends Pick<
@@ -46,7 +47,8 @@ export async function findTarget(
   const deadline = clock.mono() + SERVICE_WAIT_MS
   for (;;) {
     const found = findServices(host)
-    if (found.services.length > 0) return targetOfService(host, onlyService(found, options.unit))
+    if (found.services.length > 0)
+      return targetOfService(host, await runningService(host, options.unit, found))
     if (clock.mono() >= deadline) {
       if (journal !== undefined)
         return { ...journal, storage: datastoreOf(host.machine, journal), service: undefined }

@@ -2,13 +2,10 @@
  * Before a step that may need a restore, finds each image of RKE2's new control plane. Elsewhere a
  * failed pull is left to RKE2, because the payload can roll back.
  */
-import { PRIME_REGISTRY } from '../../api/releases/registries.ts'
 import { shortenLine } from '../../base/log-excerpt.ts'
 import { findDatastore } from '../find/find-datastore.ts'
 import type { Service } from '../find/find-service.ts'
 import type { PackagedRelease } from '../find/release.ts'
-import { settingOf } from '../find/service-config.ts'
-import { staticPodImage } from '../find/static-pods.ts'
 import type { Host } from '../machine/host.ts'
 import type { Run } from '../options.ts'
 import { Refusal } from '../refusal.ts'
@@ -16,20 +13,17 @@ import { mayNeedRestore, type VersionChange } from '../rollback/one-way.ts'
 import { searchArchives } from './archives.ts'
 import { crictlOf, hasImage, PULL_MS, tryPull } from './containerd.ts'
 import { imagesFolder } from './images.ts'
-import { isUnpacked, nameInRelease, registryToPullFrom } from './pull.ts'
+import { configuredImage, imagesOfStaticPods } from './pod-images.ts'
+import {
+  isUnpacked,
+  MACHINE_IMAGES,
+  nameInRelease,
+  registryToPullFrom,
+  RKE2_DEFAULT_REGISTRY,
+} from './pull.ts'
 
-/** The setting `NAME-image` replaces each of them (RKE2, pkg/images/images.go). */
-const REPOSITORIES = [
-  ['etcd', 'rancher/hardened-etcd'],
-  ['kube-apiserver', 'rancher/hardened-kubernetes'],
-  ['kube-controller-manager', 'rancher/hardened-kubernetes'],
-  ['kube-scheduler', 'rancher/hardened-kubernetes'],
-  ['cloud-controller-manager', 'rancher/rke2-cloud-provider'],
-  ['pause', 'rancher/mirrored-pause'],
-  // Before v1.28.3.
-  ['pause', 'rancher/pause'],
-  ['runtime', 'rancher/rke2-runtime'],
-] as const
+/** Before v1.28.3. */
+const OLD_PAUSE = { part: 'pause', repository: 'rancher/pause' } as const
 
 /** @throws Refusal `ImageMissing` */
 export async function requireControlPlaneImages(
@@ -65,22 +59,19 @@ async function neededImages(
   service: Service,
   release: PackagedRelease,
 ): Promise<ReadonlySet<string>> {
-  const { dataDir, sources, imageRegistry } = service.configuration
-  const setting = (name: string) => settingOf(sources, 'rke2', name) || undefined
+  const { dataDir, imageRegistry } = service.configuration
   const registry =
-    setting('system-default-registry') ??
-    (imageRegistry === PRIME_REGISTRY ? imageRegistry : undefined) ??
-    registryToPullFrom(host, service, release) ??
-    'index.docker.io'
+    imageRegistry ?? registryToPullFrom(host, service, release) ?? RKE2_DEFAULT_REGISTRY
+  const inRelease = (repository: string) => nameInRelease(host, release, registry, repository)
   const names = new Set<string>()
-  for (const [part, repository] of REPOSITORIES) {
-    const configured = setting(`${part}-image`)
-    if (part !== 'pause' && part !== 'runtime') {
-      const running = staticPodImage(host.machine, dataDir, part)
-      const hasHiddenSetting = configured === undefined && !running.includes(`${repository}:`)
-      if (running === '' || hasHiddenSetting) continue
-    }
-    const name = configured ?? (await nameInRelease(host, release, registry, repository))
+  for (const { repository, running, configured } of imagesOfStaticPods(host.machine, service)) {
+    const hasHiddenSetting = configured === undefined && !running.includes(`${repository}:`)
+    if (hasHiddenSetting) continue
+    const name = configured ?? (await inRelease(repository))
+    if (name !== undefined) names.add(name)
+  }
+  for (const { part, repository } of [OLD_PAUSE, ...MACHINE_IMAGES]) {
+    const name = configuredImage(service, part) ?? (await inRelease(repository))
     if (name === undefined || (part === 'runtime' && isUnpacked(host, dataDir, name))) continue
     names.add(name)
   }

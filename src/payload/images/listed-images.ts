@@ -1,7 +1,7 @@
 /** `drover payload images`: finds each image on the machine or in an archive, or else pulls it. */
 import { shortenLine } from '../../base/log-excerpt.ts'
 import { plural, upToFive } from '../../base/text.ts'
-import { findServices, onlyService } from '../find/find-service.ts'
+import { runningService } from '../find/running-service.ts'
 import type { Host } from '../machine/host.ts'
 import type { Run, Success } from '../options.ts'
 import { missingSpaceForPull } from '../prechecks/disk-space.ts'
@@ -22,7 +22,7 @@ export async function requireListedImages(
   { options, say }: Run,
   images: readonly string[],
 ): Promise<Success> {
-  const service = onlyService(findServices(host), options.unit)
+  const service = await runningService(host, options.unit)
   const { dataDir } = service.configuration
   const crictl = crictlOf(service)
   checkOwners(host.machine, crictl.program)

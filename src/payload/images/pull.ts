@@ -12,16 +12,15 @@ import { imagesFolder } from './images.ts'
 import { checkOwners } from '../prechecks/file-permissions.ts'
 import { Refusal } from '../refusal.ts'
 import type { PackagedRelease } from '../find/release.ts'
-import { staticPodImage, staticPodsOf } from '../find/static-pods.ts'
+import { configuredImage, imagesOfStaticPods, type PodImage } from './pod-images.ts'
 
-/**
- * Repositories of RKE2's own images. RKE2 appends them to its default registry or to
- * `system-default-registry`.
- */
-const STATIC_POD_IMAGES = ['rancher/hardened-etcd', 'rancher/hardened-kubernetes']
+export const RKE2_DEFAULT_REGISTRY = 'index.docker.io'
 const RUNTIME_IMAGE = 'rancher/rke2-runtime'
-/** On a server, the new kubelet starts only after these have been pulled, too. */
-const OTHER_IMAGES = ['rancher/mirrored-pause', RUNTIME_IMAGE, 'rancher/rke2-cloud-provider']
+/** Every machine needs these, besides the images of its static pods. */
+export const MACHINE_IMAGES = [
+  { part: 'pause', repository: 'rancher/mirrored-pause' },
+  { part: 'runtime', repository: RUNTIME_IMAGE },
+] as const
 
 /**
  * Since January 2024, RKE2 writes the name of its runtime image to this file when it downloads the
@@ -49,8 +48,7 @@ export async function runtimeImage(
  * @param isRollback nothing is left to RKE2. The machine has imported the archives that it has, so
  *   none of them has an image that containerd lacks.
  * @param refuses false with `--no-image-check`, which does not apply to a rollback
- * @throws Refusal `ImageMissing` when the registry does not have an image that etcd or the API
- *   server needs
+ * @throws Refusal `ImageMissing` when the registry does not have the image of a static pod
  */
 export async function pullImages(
   host: Host,
@@ -60,7 +58,7 @@ export async function pullImages(
   isRollback = false,
   refuses = true,
 ): Promise<void> {
-  const { dataDir, imageRegistry } = service.configuration
+  const { dataDir } = service.configuration
   const registry = registryToPullFrom(host, service, release)
   if (registry === undefined) return
   try {
@@ -69,14 +67,12 @@ export async function pullImages(
     // Only on agents: on a server, `checkPrograms` has refused the upgrade.
     return say(`cannot pull images before the restart: ${messageOf(error)}`)
   }
-  const running = staticPodImages(host, service)
-  const needed = STATIC_POD_IMAGES.filter((repository) =>
-    running.some((name) => name.startsWith(`${registry}/${repository}:`)),
-  )
+  const needed = podsOfRelease(host, service)
+    .filter(({ running, repository }) => running.startsWith(`${registry}/${repository}:`))
+    .map(({ repository }) => repository)
+  const others = MACHINE_IMAGES.filter(({ part }) => configuredImage(service, part) === undefined)
   const deadline = host.clock.mono() + PULL_MS
-  for (const repository of service.role === 'server'
-    ? [...needed, ...OTHER_IMAGES]
-    : [RUNTIME_IMAGE]) {
+  for (const repository of new Set([...needed, ...others.map((image) => image.repository)])) {
     const name = await nameInRelease(host, release, registry, repository)
     if (name === undefined) continue
     if (await hasImage(host, crictlOf(service), name)) continue
@@ -89,7 +85,7 @@ export async function pullImages(
       refuses &&
       needed.includes(repository) &&
       /code = NotFound/.test(why) &&
-      registry === imageRegistry &&
+      keepsRegistry(service, registry) &&
       (await isInNoArchive(host, dataDir, name, say))
     ) {
       throw new Refusal(
@@ -112,8 +108,7 @@ export async function pullImages(
 
 /**
  * Returns the registry of the running release's images; undefined if it is unknown or the upgrade
- * image contains the images. Agents get `system-default-registry` from their server, so their own
- * settings do not have it.
+ * image contains the images.
  */
 export function registryToPullFrom(
   host: Host,
@@ -122,7 +117,7 @@ export function registryToPullFrom(
 ): string | undefined {
   if (service.distribution !== 'rke2' || release.images.length > 0) return undefined
   const names = [
-    ...staticPodImages(host, service),
+    ...podsOfRelease(host, service).map(({ running }) => running),
     host.machine.text(runtimeList(service.configuration.dataDir)) ?? '',
   ]
   return names
@@ -130,11 +125,17 @@ export function registryToPullFrom(
     .find((found) => found !== undefined)
 }
 
-function staticPodImages({ machine }: Host, service: Service): readonly string[] {
-  const { dataDir } = service.configuration
-  return staticPodsOf(machine, { ...service, dataDir }).map((pod) =>
-    staticPodImage(machine, dataDir, pod),
-  )
+/** The static pods whose image changes with the release. */
+const podsOfRelease = ({ machine }: Host, service: Service): readonly PodImage[] =>
+  imagesOfStaticPods(machine, service).filter(({ configured }) => configured === undefined)
+
+/** Agents get `system-default-registry` from their server, so their own settings may lack it. */
+function keepsRegistry(
+  { role, configuration: { imageRegistry } }: Service,
+  registry: string,
+): boolean {
+  if (imageRegistry !== undefined) return registry === imageRegistry
+  return role === 'agent' || registry === RKE2_DEFAULT_REGISTRY
 }
 
 export async function nameInRelease(

@@ -1,5 +1,6 @@
 /** Turns settings such as `kubelet-arg` into the flags that RKE2 and K3s give to a component. */
-import { flagValues } from '../find/service-config.ts'
+import { readServiceArguments, valuesOfFlag } from '../../base/service-arguments.ts'
+import { isSwitchOn } from '../find/service-config.ts'
 import type { StaticPod } from '../find/static-pods.ts'
 import type { StartCheck } from './start-check.ts'
 
@@ -49,23 +50,20 @@ const TAKEN_BY_RKE2: Partial<Record<ConfiguredComponent['program'], RegExp>> = {
 
 export function enabledComponents({ service }: StartCheck): readonly ConfiguredComponent[] {
   if (service.role === 'agent') return ON_EVERY_NODE
-  const { words, config } = service.configuration.sources
-  const flags = words.map((word) => word.replace(/^--?/, '--'))
-  return [...ON_EVERY_NODE, ...ON_SERVERS].filter(({ disabledBy }) => {
-    if (flags.includes(`--${disabledBy}`)) return false
-    const value = flagValues(flags, `--${disabledBy}`).at(-1) ?? config[disabledBy]
-    return !/^(?:1|t|true)$/i.test(String(value))
-  })
+  return [...ON_EVERY_NODE, ...ON_SERVERS].filter(
+    ({ disabledBy }) =>
+      !isSwitchOn(service.configuration.sources, service.distribution, disabledBy),
+  )
 }
 
 export function flagsOf(
   { service, args }: StartCheck,
   { program, setting }: ConfiguredComponent,
 ): ComponentFlag[] {
-  const inFiles = [service.configuration.sources.config[setting]].flat().map(textOfEntry)
-  const entries = [...inFiles, ...flagValues(args, `--${setting}`, `-${setting}`)].filter(
-    (entry) => entry !== '',
-  )
+  const { config, strayWords } = service.configuration.sources
+  const { flags } = readServiceArguments(args, strayWords)
+  const inFiles = [config[setting]].flat().map(textOfEntry)
+  const entries = [...inFiles, ...valuesOfFlag(flags, setting)].filter((entry) => entry !== '')
   const taken = service.distribution === 'rke2' ? TAKEN_BY_RKE2[program] : undefined
   return (program === 'kubelet' ? withoutSwallowed(entries) : entries)
     .map(flagOf)

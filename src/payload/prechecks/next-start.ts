@@ -22,6 +22,7 @@ const CONFIG_FLAG = /\s(?:server|agent)\b[^]*\s(?:--config|-c)\b/
 
 export function readNextStart(machine: MachineFiles, running: Service): NextStart {
   const { distribution, unit, binary } = running
+  const { strayWords } = running.configuration.sources
   const variables = readVariables(machine, unit?.environmentFiles ?? [])
   const [program = ''] = unit?.command ?? []
   const startsBinary = program === distribution || machine.real(program) === binary
@@ -30,7 +31,7 @@ export function readNextStart(machine: MachineFiles, running: Service): NextStar
       ? readConfiguration(
           machine,
           distribution,
-          { words: unit.command, complete: true },
+          { commands: [unit.command], strayWords, complete: true },
           { ...running.environment, ...variables },
           running.configuration.dataDir,
         )

@@ -1,6 +1,7 @@
 /** `drover payload prepare-restart`: the checks before a restart. They change nothing. */
-import { findServices, onlyService, type Service } from '../find/find-service.ts'
+import type { Service } from '../find/find-service.ts'
 import { runsInstalledBinary } from '../find/running-binary.ts'
+import { runningService } from '../find/running-service.ts'
 import { awaitsVerdict, currentJournal } from '../journal/current-journal.ts'
 import { LOCK } from '../journal/journal.ts'
 import type { Host } from '../machine/host.ts'
@@ -19,7 +20,7 @@ import { readRestartJournal } from './restart-journal.ts'
 export async function prepareRestart(host: Host, run: Run): Promise<Success> {
   // A journal that cannot be read would otherwise fail the node after its drain.
   readRestartJournal(host.machine)
-  const service = onlyService(findServices(host), run.options.unit)
+  const service = await runningService(host, run.options.unit)
   await requireNoUpgradeInProgress(host)
   await checkRestart(host, run, service)
   return { result: 'Prepared', message: 'ready for the restart' }

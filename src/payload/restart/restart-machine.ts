@@ -6,7 +6,8 @@ import { formatTime } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { handOverLeadership } from '../etcd/etcd-leader.ts'
 import { quorumRefusal, quorumRisk, waitForQuorum } from '../etcd/etcd-quorum.ts'
-import { findServiceOf, findServices, onlyService, type Service } from '../find/find-service.ts'
+import { findServiceOf, type Service } from '../find/find-service.ts'
+import { runningService } from '../find/running-service.ts'
 import { FIRST_STATIC_PODS, hasManifest, LATE_PODS, type StaticPod } from '../find/static-pods.ts'
 import { targetOfService } from '../find/target.ts'
 import { LOCK_WAIT_MS, lockMachine } from '../journal/journal.ts'
@@ -69,7 +70,7 @@ async function checkAndRestart(
   run: Run,
   last: RestartJournal | undefined,
 ): Promise<RestartJournal> {
-  const service = onlyService(findServices(host), run.options.unit)
+  const service = await runningService(host, run.options.unit)
   const target = targetOfService(host, service)
   await checkRestart(host, run, service)
   const journal = await observeBeforeRestart(host, run, service, last)

@@ -1,6 +1,8 @@
 /** Reaches the verdict on a restart. Nothing is rolled back: the old configuration is gone. */
 import { createHash } from 'node:crypto'
+import { parseVersion } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
+import { strayWordRule } from '../../base/service-arguments.ts'
 import { findServiceOf, type Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
 import type { Run } from '../options.ts'
@@ -20,8 +22,10 @@ export function configurationChecksum({ machine }: Host, service: Service): stri
     .digest('hex')
 }
 
-export function isReconfigured(host: Host, { binary, configuration }: RestartJournal): boolean {
-  const service = findServiceOf(host, binary)
+export function isReconfigured(host: Host, journal: RestartJournal): boolean {
+  const { binary, configuration, version } = journal
+  const role = findServiceOf(host, binary)?.role ?? 'server'
+  const service = findServiceOf(host, binary, strayWordRule(parseVersion(version), role))
   return service !== undefined && configurationChecksum(host, service) !== configuration
 }
 

@@ -3,7 +3,8 @@
  * but only a machine knows its service. The payload's script has what the payload saw before the
  * upgrade. The portable script is for every other server, and reads the service when it runs.
  */
-import type { Distribution } from '../../api/releases/version.ts'
+import { type Distribution, parseVersion } from '../../api/releases/version.ts'
+import { strayWordRule } from '../../base/service-arguments.ts'
 import { shellQuote } from '../../base/shell.ts'
 import type { Datastore } from '../find/find-datastore.ts'
 import { type Journal, STATE_FOLDER } from '../journal/journal.ts'
@@ -140,8 +141,9 @@ const lines = (...parts: readonly string[]): string => `${parts.join('\n')}\n`
 /** The installers put the programs in folders that root's PATH may lack. */
 function preamble({ distribution, version, upgraded }: RestoredCluster): string {
   const prefix = distribution.toUpperCase()
+  const rule = strayWordRule(parseVersion(version), 'server')
   return sh`
-${assignments({ version, upgraded, distribution, prefix })}
+${assignments({ version, upgraded, distribution, prefix, stray_words: rule })}
 PATH=$PATH:/usr/local/bin:/opt/rke2/bin:/opt/bin
 ${MESSAGES}
 `

@@ -31,16 +31,17 @@ restore_binary() {
 /**
  * A reset is refused while `server` is set, and with `etcd-s3` it looks for the snapshot in the
  * bucket. The last flag wins over earlier ones, files and variables, but urfave/cli refuses a flag
- * that is given by both of its names.
+ * that is given by both of its names. Each flag is one word with its value, so that nothing can end
+ * the flags before `--cluster-reset`: the server would then start on the newer datastore.
  */
 export const RESET_ETCD = sh`
 reset_with_current_arguments() {
-  flag=$(flag_in_use 'server|s')
+  server_flag=$(flag_in_use 'server|s')
+  data_flag=$(flag_in_use 'data-dir|d')
   while IFS= read -r word; do set -- "$@" "$word"; done <<END
-$(words | sed 1d; echo "\${flag:---server}=")
+$(echo server; flags)
 END
-  [ -n "$(flag_in_use 'data-dir|d')" ] || set -- "$@" --data-dir="$data"
-  "$binary" "$@" --etcd-s3=false --cluster-reset --cluster-reset-restore-path="$snapshot"
+  "$binary" "$@" "\${data_flag:---data-dir}=$data" "\${server_flag:---server}=" --etcd-s3=false --cluster-reset --cluster-reset-restore-path="$snapshot"
 }
 `
 

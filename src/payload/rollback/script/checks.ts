@@ -73,6 +73,8 @@ check_join() {
   folder=$config.d
   while [ ! -d "$folder" ]; do folder=$(dirname "$folder"); done
   [ -w "$folder" ] || refuse "$folder is read-only, so the settings for joining cannot be written."
+  [ -z "$(flag_in_use 'server|s')" ] || flags > /dev/null ||
+    die "Cannot override --server, because a word in the arguments of $service belongs to no flag. Remove that word and those after it, but keep any --config. The server ignores them."
   sees_arguments || echo "Warning: cannot see the arguments of $service. If they include --server, point it to the restored server." >&2
 }
 `

@@ -1,5 +1,37 @@
 /** The part of a restore script that reads how the service is started, also while it is down. */
+import { FREE_TEXT_NAMES, SWITCH_NAMES } from '../../../base/service-arguments.ts'
 import { sh } from './sh.ts'
+
+/**
+ * Follows `readServiceArguments`, and needs `stray_words`. Prints each flag that takes effect as one
+ * word. Fails if a flag that is appended to the command line would have no effect.
+ */
+const FLAGS = sh`
+flags() {
+  words | awk -v rule="$stray_words" '
+    function is_flag(text) { return text ~ /^--?[A-Za-z]/ }
+    function is_switch(text) { return text ~ /^--?(${SWITCH_NAMES})$/ }
+    { word[NR] = $0 }
+    !start && $0 == "server" { start = NR + 1 }
+    !first && is_flag($0) { first = NR }
+    !config && /^(--config|-c)(=|$)/ { config = NR }
+    END {
+      if (!start) start = first ? first : NR + 1
+      for (i = start; i <= NR && !ended; i++) {
+        flag = word[i]
+        if (!is_flag(flag)) { ended = flag == "--" || rule == "EndsFlags" || follows_switch; continue }
+        follows_switch = is_switch(flag)
+        if (!index(flag, "=") && !follows_switch) {
+          has_value = i < NR && (flag ~ /^--?(${FREE_TEXT_NAMES})$/ || !is_flag(word[i + 1]))
+          flag = flag "=" (has_value ? word[++i] : "true")
+        }
+        if (flag !~ /^--?(config|c)=/) print flag
+      }
+      if (config) print "--config=" (sub(/^[^=]*=/, "", word[config]) ? word[config] : word[config + 1])
+      exit ended
+    }'
+}
+`
 
 /**
  * Needs `service` and `init`. `xargs` splits quoted words without running anything, but that of
@@ -46,7 +78,8 @@ words() {
       printf "%s", substr($0, 1, RSTART - 1) gap ENVIRON[name]; $0 = substr($0, RSTART + RLENGTH)
     } print }') | split_words | grep -v '^[0-9]*>'
 }
-flag_in_use() { words | sed 's/=.*//' | grep -Ex -e "--?($1)" | tail -n 1; }
+${FLAGS}
+flag_in_use() { flags | sed 's/=.*//' | grep -Ex -e "--?($1)" | tail -n 1; }
 sees_arguments() {
   [ "\${DROVER_SERVER_ARGS+set}" ] && return
   [ "$(readlink -f "$(command -v "$(words | head -n 1)")")" = "$binary" ] &&
@@ -74,7 +107,7 @@ server_services() {
 setting() {
   { (load_environment; printenv "\${prefix}_$2")
     [ -z "$config" ] || sed -nE "s/^\s*\"?($1)\"?: *[\"']?([^\"'#]*[^\"'#,[:space:]]).*/\2/p" "$config" "$config".d/*.y*ml 2>/dev/null
-    echo; words | sed -nE -e "s/^--?($1)=//p" -e "/^--?($1)$/{n;p;}"
+    echo; flags | sed -nE "s/^--?($1)=//p"
   } | grep . | tail -n 1 | grep . || echo "$3"
 }
 service=\${DROVER_SERVICE:-$(server_services)}
@@ -83,7 +116,7 @@ case $service in *[[:space:]]*) die "Several services start a server:" $service"
 [ -n "$(command_line)" ] || die "$init has no service $service. Run: export DROVER_SERVICE=NAME"
 program=$(words | head -n 1 | grep -E "/$distribution(-a[a-z0-9]+)?$" || command -v "$distribution")
 binary=$(readlink -f "$program")
-config=$(config=; setting 'config|c' CONFIG_FILE /etc/rancher/$distribution/config.yaml)
+config=$(config=; (load_environment; printenv "\${prefix}_CONFIG_FILE") | grep . || setting config '' /etc/rancher/$distribution/config.yaml)
 data=$(setting 'data-dir|d' DATA_DIR /var/lib/rancher/$distribution)
 port=$(setting supervisor-port SUPERVISOR_PORT "$(setting https-listen-port '' ${String(port)})")
 snapshot=$(setting etcd-snapshot-dir '' db/snapshots)/

@@ -2,6 +2,13 @@
  * The part of a restore script with what the payload saw before the upgrade. The arguments and the
  * environment contain secrets, so this text belongs only in a file that is for root alone.
  */
+import { parseVersion } from '../../../api/releases/version.ts'
+import {
+  isServiceSwitch,
+  readServiceArguments,
+  type ServiceFlag,
+  strayWordRule,
+} from '../../../base/service-arguments.ts'
 import { shellQuote } from '../../../base/shell.ts'
 import type { Service } from '../../find/find-service.ts'
 import type { Journal } from '../../journal/journal.ts'
@@ -51,18 +58,18 @@ export function resetFunction(journal?: Journal, start?: ServiceStart): string {
 }
 
 /** See `RESET_ETCD` for the flags. */
-function resetCommand({ binary, dataDir }: Journal, args: readonly string[]): string {
-  const kept = withoutFlags(args, /^--?(?:server|s|data-dir|d)$/)
-  const words = [binary, ...kept, `--data-dir=${dataDir}`, '--server=', '--etcd-s3=false']
-  return `${words.map(shellQuote).join(' ')} --cluster-reset --cluster-reset-restore-path="$snapshot"`
+function resetCommand({ binary, dataDir, from }: Journal, args: readonly string[]): string {
+  const rule = strayWordRule(parseVersion(from.version), 'server')
+  const { flags, configFile } = readServiceArguments(args, rule)
+  const kept = flags.filter(({ name }) => !['server', 'data-dir', 'config'].includes(name))
+  const config = configFile === undefined ? [] : [`--config=${configFile}`]
+  const own = [`--data-dir=${dataDir}`, '--server=', '--etcd-s3=false', '--cluster-reset']
+  const words = [binary, 'server', ...kept.map(asOneWord), ...config, ...own]
+  return `${words.map(shellQuote).join(' ')} --cluster-reset-restore-path="$snapshot"`
 }
 
-/** For flags that take a value. */
-function withoutFlags(args: readonly string[], names: RegExp): readonly string[] {
-  const isFlag = (word: string): boolean => names.test(word.replace(/=.*/s, ''))
-  const isValue = (index: number): boolean => names.test(args[index - 1] ?? '')
-  return args.filter((word, index) => !isFlag(word) && !isValue(index))
-}
+const asOneWord = ({ spelling, value }: ServiceFlag): string =>
+  isServiceSwitch(spelling) && value === 'true' ? spelling : `${spelling}=${value}`
 
 /** What systemd, OpenRC, a shell or K3s itself set for one run (systemd.exec(5), openrc-run(8)). */
 const OF_ONE_RUN =

@@ -147,11 +147,6 @@ describe('an image that the registry does not have', () => {
       'images',
     ],
     [
-      'the settings name another image',
-      '/etc/rancher/rke2/config.yaml',
-      'kube-apiserver-image: registry.example.com/kubernetes:1\n',
-    ],
-    [
       'the settings name another registry by now',
       '/etc/rancher/rke2/config.yaml.d/1.yaml',
       'system-default-registry: registry.example.com\n',
@@ -234,4 +229,69 @@ test('nothing is pulled if the registry is unknown, or if the upgrade image cont
   for (const machine of [agent, server, carried])
     expect((await run(machine)).result.result).toBe('Upgraded')
   expect([agent, server, carried].map((machine) => pulled(machine).length)).toEqual([0, 3, 0])
+})
+
+describe("kube-proxy's image", () => {
+  const MIRROR = 'registry.example.com'
+  const image = `${MIRROR}/${IMAGES['kube-apiserver']}`
+  const runtime = `${MIRROR}/${IMAGES.runtime}`
+  const SAME = `system-default-registry: ${MIRROR}\n`
+
+  function withProxy(role: 'agent' | 'server', config = ''): Machine {
+    const pods = role === 'agent' ? (['kube-proxy'] as const) : (['etcd', 'kube-proxy'] as const)
+    const machine = rke2Machine(role, OLD, pods, `${MIRROR}/`)
+    machine.file('/etc/rancher/rke2/config.yaml', config)
+    carry(machine, { version: NEW })
+    return machine
+  }
+
+  test.each([
+    ['agent', '', [image, runtime]],
+    ['server', '', [image, runtime]],
+    ['agent', 'disable-kube-proxy: true', [image, runtime]],
+    ['server', 'disable-kube-proxy: true', [runtime]],
+    ['server', 'kube-proxy-image: own/proxy:1', [runtime]],
+    ['agent', 'kube-proxy-image: own/proxy:1', []],
+    ['agent', 'runtime-image: own/runtime:1', [image]],
+  ] as const)('%s with %j pulls %j', async (role, config, names) => {
+    const machine = withProxy(role, config)
+    expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
+    expect(pulled(machine)).toEqual(names)
+  })
+
+  test.each([
+    ['agent', '', 'ImageMissing'],
+    ['agent', SAME, 'ImageMissing'],
+    ['agent', 'system-default-registry: other.example.com', 'Prepared'],
+    ['server', SAME, 'ImageMissing'],
+    ['server', `${SAME}etcd-image: own/etcd:1`, 'ImageMissing'],
+    ['server', '', 'Prepared'],
+  ] as const)('is not in the registry: %s with %j gives %s', async (role, config, expected) => {
+    const machine = withProxy(role, config)
+    machine.state.missing = [image]
+    expect((await run(machine, 'prepare')).result.result).toBe(expected)
+  })
+
+  test('may come from an archive', async () => {
+    const machine = withProxy('agent')
+    machine.state.missing = [image]
+    machine.file(`${FOLDER}/rke2-images.linux-amd64.tar`, archiveOf(image))
+    expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
+  })
+
+  test('must be at hand for a rollback', async () => {
+    const machine = rke2Machine('agent', NEW, ['kube-proxy'])
+    machine.state.programs.set(`${CRICTL} pull`, { code: 1, stdout: '', stderr: 'i/o timeout' })
+    carry(machine, { version: OLD })
+    const { result } = await run(machine, 'prepare', { rollbackFrom: NEW })
+    expect(result.message).toMatch(/^the older release needs \S+hardened-kubernetes/)
+  })
+})
+
+test('a server with its own image of the API server does not need that of the release', async () => {
+  const machine = rke2Machine('server')
+  machine.state.missing = [`index.docker.io/${IMAGES['kube-apiserver']}`]
+  machine.file('/etc/rancher/rke2/config.yaml', 'kube-apiserver-image: own/kubernetes:1\n')
+  carry(machine, RELEASE)
+  expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
 })

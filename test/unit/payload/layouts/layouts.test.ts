@@ -83,7 +83,8 @@ function expectRestore(layout: Layout, version: string, script = RESTORE_SCRIPT)
 
   for (const path of commandsOf(layout)) expect(read(path)).toContain(` version ${version} `)
   if (isAgent) return
-  const flags = layout.command.split(' ').filter((word) => /^--(?!server)/.test(word))
+  const words = layout.command.replaceAll(/( --[\w-]+) (?!-)/g, '$1=').split(' ')
+  const flags = words.filter((word) => /^--(?!server)/.test(word))
   expect(read('/var/reset-arguments')?.split('\n')).toEqual(expect.arrayContaining(flags))
 }
 

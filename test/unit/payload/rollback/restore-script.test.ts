@@ -77,8 +77,8 @@ describe.each(['payload', 'portable'])('the %s script', (kind) => {
     expect(call('restore', 'before')).toEqual({ status: 0, actions: RESTORED, said: '' })
 
     const args = linesOf('/var/reset-arguments')
-    expect(args.slice(0, 9).join('|')).toBe(
-      'server|--node-ip|10.0.0.3|--node-label=a=b; `id` *|--x||--y=5%|--flannel-iface|eth1',
+    expect(args.slice(0, 6).join('|')).toBe(
+      'server|--node-ip=10.0.0.3|--node-label=a=b; `id` *|--x=|--y=5%|--flannel-iface=eth1',
     )
     expect(args.findLast((word) => word.startsWith('--server'))).toBe('--server=')
     expect(args.slice(-3)).toEqual([
@@ -172,7 +172,7 @@ describe.each(['payload', 'portable'])('the %s script', (kind) => {
       said: expect.stringContaining('cannot see'),
     })
     call('restore', SNAPSHOT, { DROVER_SERVER_ARGS: '--node-name "a b"' })
-    expect(linesOf('/var/reset-arguments').slice(0, 3)).toEqual(['server', '--node-name', 'a b'])
+    expect(linesOf('/var/reset-arguments').slice(0, 2)).toEqual(['server', '--node-name=a b'])
   })
 
   test('does nothing for another version, step or a bad address', async () => {
@@ -180,6 +180,18 @@ describe.each(['payload', 'portable'])('the %s script', (kind) => {
     const refused = ['v1.32.1+k3s1 stop', `${OLD} reset`, `${OLD} join`, `${OLD} join 'a b'`]
     expect(refused.flatMap((words) => paste(`sh ${RESTORE_SCRIPT} ${words}`).actions)).toEqual([])
     expect([read(BINARY), read(REJOIN)]).toEqual([launcher(NEW, B), undefined])
+  })
+
+  test('does not join if a stray word keeps it from overriding --server', async () => {
+    await server({ args: '--server https://gone:6443 --disable a b' })
+    const refused = { status: 1, actions: [], said: expect.stringContaining('belongs to no flag') }
+    expect([call('check-join'), call('join', 'server-2')]).toEqual([refused, refused])
+  })
+
+  test('joins through the configuration if the service ignores its flags', async () => {
+    await server({ args: '--disable a b --server https://gone:6443 -t secret' })
+    expect(call('join', 'server-2').status).toBe(0)
+    expect(parse(read(REJOIN) ?? '')).toEqual({ server: 'https://server-2:6443', token: TOKEN })
   })
 
   test('lets the founder join, and keeps its snapshots', async () => {
@@ -282,8 +294,8 @@ describe('a server that was not upgraded', () => {
     expect(call('restore', SNAPSHOT).actions.at(-1)).toBe('rc-service k3s-edge start')
     expect(linesOf('/var/reset-arguments').slice(0, 4)).toEqual([
       'server',
-      '--server',
-      'https://gone',
+      '--server=https://gone',
+      '--data-dir=/var/lib/rancher/k3s',
       '--server=',
     ])
     expect(linesOf('/var/reset-environment')).toContain('K3S_NODE_NAME=one')
