@@ -11,6 +11,7 @@ import { Refusal } from '../refusal.ts'
 import { changedFiles, listFiles, startFiles, untriedFiles } from './changed-files.ts'
 import { componentProblem } from './component-options.ts'
 import { configFileProblem } from './config-files.ts'
+import { requireDataFlagsKept } from './dropped-flags.ts'
 import { readNextStart } from './next-start.ts'
 import { settingsProblem } from './service-settings.ts'
 import type { StartCheck } from './start-check.ts'
@@ -26,6 +27,7 @@ export async function requireRestartable(
   { configCheck }: Pick<PayloadOptions, 'configCheck'>,
 ): Promise<void> {
   requireWholeConfiguration(host, service)
+  if (to !== undefined) requireDataFlagsKept(service, to)
   if (!configCheck) return
   const next = readNextStart(host.machine, service)
   const untried = untriedFiles(host.machine, next)

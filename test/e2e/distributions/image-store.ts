@@ -48,7 +48,7 @@ export function addSavedImages(store: string, archive: string): void {
     for (const image of saved) {
       const manifest = addImage(store, work, image)
       for (const tag of image.RepoTags ?? []) {
-        const name = tag.replace(/^rancher\//, 'docker.io/rancher/')
+        const name = tag.replace(/^(?:index\.docker\.io\/)?rancher\//, 'docker.io/rancher/')
         index.manifests.push({ ...manifest, annotations: { 'io.containerd.image.name': name } })
       }
     }

@@ -63,6 +63,18 @@ test.each([
   expect(result.configWarning ?? 'none').toMatch(warning)
 })
 
+test.each([
+  ['prepare', '-d /var/lib/rancher/k3s', '--data-dir'],
+  ['upgrade', '--datastore-endpoint postgres://db', '--datastore-endpoint'],
+] as const)('%s refuses a release that would ignore %s', async (command, args, flag) => {
+  const machine = k3sMachine({ about: { version: V1 }, args: `--disable a b ${args}` })
+  carry(machine, { version: V2, carries: B }, 'k3s')
+  expect((await run(machine, command)).result).toMatchObject({
+    result: 'InvalidConfiguration',
+    message: expect.stringContaining(`ignores ${flag}, `),
+  })
+})
+
 test('a restart reads the same files before and after it', async () => {
   const machine = k3sMachine({
     about: { version: V1 },
