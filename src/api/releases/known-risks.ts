@@ -158,7 +158,7 @@ export const affects = (risk: KnownRisk, version: Version): boolean =>
 
 /** Whether the upgrade has the risk if the condition holds. */
 export const crosses = (risk: KnownRisk, from: CoreVersion, to: Version): boolean =>
-  !hasReached(risk, from) && affects(risk, to)
+  !hasReached({ ...risk, from: risk.safeFrom ?? risk.from }, from) && affects(risk, to)
 
 export const NEWEST_KNOWN = `v1.${NEWEST_KNOWN_MINOR}`
 

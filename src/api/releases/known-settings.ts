@@ -98,13 +98,21 @@ const REMOVED_SWITCHES: readonly SettingRisk[] = [
   ...removedSwitch('multi-cluster-cidr', onServer, { from: [29], source: `${K3S}/issues/9074` }),
 ]
 
-const providerOf = (settings: NodeSettings): string => lastValueOf(settings, 'cloud-provider-name')
+/** The last value of a component's flag, which overrides that of RKE2 or K3s. */
+function optionOf(settings: NodeSettings, setting: string, flag: string): string | undefined {
+  const options = settings.values(setting).map((arg) => arg.replace(/^-+/, '').split('='))
+  return options.findLast(([name]) => name === flag)?.[1]
+}
+
+const providerOf = (settings: NodeSettings): string =>
+  optionOf(settings, 'kubelet-arg', 'cloud-provider') ??
+  lastValueOf(settings, 'cloud-provider-name')
 
 const PROVIDER_REMOVED = {
   distribution: 'rke2',
   ...FATAL,
   remedy:
-    "Migrate to the cloud's external controller and CSI driver, change the setting, and restart the service.",
+    "Migrate to the cloud's external controller and CSI driver, change the setting, and restart the service. Set node-name too, so that the node keeps its name.",
 } as const
 
 /** RKE2 passes the name to the kubelet, which exits on a provider that it no longer contains. */
@@ -142,6 +150,10 @@ const CLOUD_PROVIDERS: readonly SettingRisk[] = [
 
 const ingressesOf = (settings: NodeSettings): string[] => itemsOf(settings, 'ingress-controller')
 
+/** RKE2 keeps ingress-nginx only where it finds its HelmChart. */
+const getsDefaultIngress = (settings: NodeSettings): boolean =>
+  disables(settings, 'rke2-ingress-nginx') && !isSet(settings, 'ingress-controller')
+
 const TRAEFIK_3 = {
   from: [32, 2],
   severity: 'Warns',
@@ -168,10 +180,7 @@ const INGRESS: readonly SettingRisk[] = [
     distribution: 'rke2',
     condition: onApiServer(
       '"disable: rke2-ingress-nginx"',
-      (settings) =>
-        disables(settings, 'rke2-ingress-nginx') &&
-        !disables(settings, 'rke2-traefik') &&
-        !isSet(settings, 'ingress-controller'),
+      (settings) => getsDefaultIngress(settings) && !disables(settings, 'rke2-traefik'),
     ),
     // The operator has declined a bundled ingress, and only a restore undoes the step.
     severity: 'Blocks',
@@ -179,6 +188,33 @@ const INGRESS: readonly SettingRisk[] = [
     remedy:
       'Add "ingress-controller: none" (known from v1.30.3 on) to config.yaml on all servers, and restart their service.',
     source: `${RKE2}/blob/v1.36.3%2Brke2r1/pkg/bootstrap/bootstrap.go`,
+  },
+  {
+    from: [36],
+    distribution: 'rke2',
+    condition: onApiServer(
+      '"disable: rke2-traefik"',
+      (settings) =>
+        getsDefaultIngress(settings) &&
+        disables(settings, 'rke2-traefik') &&
+        !disables(settings, 'rke2-traefik-crd'),
+    ),
+    severity: 'Warns',
+    problem: "installs Traefik's CRDs, which fails if you have your own, despite",
+    remedy: 'Add "ingress-controller: none" to config.yaml on all servers.',
+    source: `${RKE2}/blob/v1.36.3%2Brke2r1/pkg/bootstrap/bootstrap.go`,
+  },
+  {
+    from: [37],
+    distribution: 'k3s',
+    condition: onApiServer(
+      '"disable: traefik"',
+      (settings) => disables(settings, 'traefik') && !disables(settings, 'gateway-api-crd'),
+    ),
+    severity: 'Warns',
+    problem: "installs the Gateway API's CRDs despite",
+    remedy: 'If you install them yourself, add gateway-api-crd to disable.',
+    source: `${K3S}/pull/14573`,
   },
   {
     from: [36],
@@ -237,6 +273,36 @@ export const SETTING_RISKS: readonly SettingRisk[] = [
     remedy:
       'Set "profile: cis" (below v1.28.2, install the last patch release first), and restart the service.',
     source: `${RKE2}/blob/v1.30.0%2Brke2r1/pkg/rke2/rke2.go`,
+  },
+  {
+    from: [32],
+    safeFrom: [31, 5],
+    distribution: 'k3s',
+    condition: onApiServer('the default authorization', (settings) =>
+      settings
+        .values('kube-apiserver-arg')
+        .every((arg) => !/AuthorizeNodeWithSelectors=[f0]/i.test(arg)),
+    ),
+    // A single node is not affected.
+    severity: 'Warns',
+    problem: 'denies requests of nodes below v1.31.5, because of',
+    remedy:
+      'If the cluster has several nodes, upgrade all of them to a later patch of v1.31 first.',
+    source: `${K3S}/releases/tag/v1.32.0%2Bk3s1`,
+  },
+  {
+    from: [33, 1],
+    backports: { 32: 5 },
+    condition: onApiServer(
+      'authentication-config',
+      (settings) =>
+        optionOf(settings, 'kube-apiserver-arg', 'authentication-config') !== undefined &&
+        optionOf(settings, 'kube-apiserver-arg', 'anonymous-auth') === undefined,
+    ),
+    severity: 'Warns',
+    problem: 'no longer turns off anonymous requests to an API server with',
+    remedy: 'Add anonymous-auth=false to kube-apiserver-arg.',
+    source: `${K3S}/pull/12344`,
   },
   {
     from: [33, 4],

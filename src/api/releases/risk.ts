@@ -45,6 +45,8 @@ export interface KnownRisk<Condition extends RiskCondition = RiskCondition> {
   readonly from: readonly [minor: number, patch?: number]
   /** For earlier minor versions that got the change too, their first patch with it. */
   readonly backports?: Readonly<Record<number, number>>
+  /** An upgrade that starts at this earlier version, or after it, does not have the risk. */
+  readonly safeFrom?: readonly [minor: number, patch: number]
   readonly lastMinor?: number | undefined
   readonly distribution?: Distribution
   readonly condition: Condition

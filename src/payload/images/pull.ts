@@ -90,7 +90,7 @@ export async function pullImages(
     ) {
       throw new Refusal(
         'ImageMissing',
-        `the registry does not have ${name}, which the new release needs: it was not found there, nor in an archive; add it to the registry or to ${imagesFolder(dataDir)}, or set DROVER_PAYLOAD_NO_IMAGE_CHECK=true in the Plan's envs`,
+        `the registry does not have ${name}, which the new release needs: it was not found there, nor in an archive; add it to the registry or to ${imagesFolder(dataDir)}, or set DROVER_PAYLOAD_NO_IMAGE_CHECK=true in the Plan's envs. If the servers have a new system-default-registry, restart this node's service first`,
       )
     }
     const isNeeded =

@@ -66,7 +66,7 @@ export function optionRisks(
 const reportOf = (risk: KnownRisk, what: string, node: NodeView, to: Version): RiskReport => ({
   risk,
   node,
-  message: `${to.text} ${risk.problem} ${what}, which node ${node.name} has configured`,
+  message: `${to.text} ${risk.problem} ${what}`,
   remedy: risk.remedy,
 })
 
@@ -80,7 +80,7 @@ function settingRisks(node: NodeView, to: Version, severity: OptionSeverity): Ri
       risk.severity === severity &&
       crosses(risk, from, to) &&
       settings.includes(risk.condition.text),
-  ).map((risk) => reportOf(risk, risk.condition.text, node, to))
+  ).map((risk) => reportOf(risk, `${risk.condition.text} on node ${node.name}`, node, to))
 }
 
 /** One report for each remedy, however many options have it. */
@@ -105,7 +105,9 @@ function componentRisks(
   return [...groupedBy(distinct, ({ risk }) => risk.remedy).values()].flatMap((group) => {
     const { risk } = group[0] ?? {}
     const options = upToThree(group.map(({ option }) => optionText(option)))
-    return risk === undefined ? [] : reportOf(risk, options, node, to)
+    return risk === undefined
+      ? []
+      : reportOf(risk, `${options}, which node ${node.name} has configured`, node, to)
   })
 }
 

@@ -33,6 +33,7 @@ function nodeWith(line: string, kubeletVersion: string, name = 'a') {
 const NO_NGINX = 'server --disable rke2-ingress-nginx'
 const NGINX = 'server --ingress-controller ingress-nginx'
 const S3 = 'server --etcd-s3 true --etcd-snapshot-retention'
+const AUTHENTICATION = 'server --kube-apiserver-arg authentication-config=/a'
 const CLOUD = 'agent --cloud-provider-name'
 
 test.each<[string, Step, 'Blocks' | 'Warns' | '']>([
@@ -66,8 +67,9 @@ test.each<[string, Step, 'Blocks' | 'Warns' | '']>([
   ['server --profile cis-1.23', ['unknown', rke2(30)[1]], ''],
   ['agent RKE2_CIS_PROFILE=cis-1.23', rke2(30), 'Blocks'],
   ['agent RKE2_CIS_PROFILE=cis-1.23 --profile cis', rke2(30), ''],
-  ['server', k3s(32), 'Warns'],
-  ['server --disable servicelb,traefik', k3s(32), ''],
+  ['server', ['v1.31.5+k3s1', 'v1.32.3+k3s1'], 'Warns'],
+  ['server --disable servicelb,traefik', ['v1.31.5+k3s1', 'v1.32.3+k3s1'], ''],
+  ['server --disable traefik', k3s(32), 'Warns'],
   ['server --ingress-controller traefik', rke2(32), 'Warns'],
   [`${S3} 6`, ['v1.32.7+k3s1', 'v1.32.8+k3s1'], 'Warns'],
   [`${S3} 6`, ['v1.32.8+k3s1', 'v1.33.4+k3s1'], ''],
@@ -76,7 +78,13 @@ test.each<[string, Step, 'Blocks' | 'Warns' | '']>([
   [`${S3} 6 --etcd-s3-retention 6`, rke2(34), ''],
   [NO_NGINX, rke2(36), 'Blocks'],
   [`${NO_NGINX},rke2-coredns --disable rke2-canal`, rke2(36), 'Blocks'],
-  [`${NO_NGINX} --disable rke2-traefik`, rke2(36), ''],
+  [`${NO_NGINX} --disable rke2-traefik`, rke2(36), 'Warns'],
+  [`${NO_NGINX},rke2-traefik,rke2-traefik-crd`, rke2(36), ''],
+  ['server --disable traefik', k3s(37), 'Warns'],
+  ['server --disable traefik,gateway-api-crd', k3s(37), ''],
+  [AUTHENTICATION, rke2(33), 'Warns'],
+  [`${AUTHENTICATION} --kube-apiserver-arg anonymous-auth=false`, rke2(33), ''],
+  [`${CLOUD} aws --kubelet-arg cloud-provider=external`, rke2(27), ''],
   [`${NO_NGINX} --disable-apiserver true`, rke2(36), ''],
   [`${NO_NGINX} RKE2_INGRESS_CONTROLLER=none`, rke2(36), ''],
   [`${NO_NGINX} stray --ingress-controller none`, rke2(36), 'Blocks'],
@@ -108,7 +116,7 @@ test("an agent's setting blocks only that agent, and is known before the release
   const world = aWorld({ plans: [aPlan('p', { version })], nodes })
   const refusal = expect.objectContaining({
     reason: 'OptionRejected',
-    message: expect.stringMatching(/"profile: cis-1.23", which node b .* Set "profile: cis"/),
+    message: expect.stringMatching(/"profile: cis-1.23" on node b. Set "profile: cis"/),
   })
   expect(nodes.map(({ name }) => allBlockers(world, 'system-upgrade/p', name))).toEqual([
     [],
