@@ -73,6 +73,7 @@ export function configurationFiles(
 ): Readonly<Record<string, string>> {
   const folder = `/etc/rancher/${distribution}`
   const data = dataDir ?? `/var/lib/rancher/${distribution}`
+  const dropIn = `${data}/agent/etc/containerd/config-v3.toml.d/oom.toml`
   const mirror = { endpoint: [`http://${BRIDGE_ADDRESS}:${REGISTRY_PORT}`] }
   return {
     [`${folder}/config.yaml`]: stringify({
@@ -82,8 +83,9 @@ export function configurationFiles(
     }),
     [`${folder}/registries.yaml`]: stringify({ mirrors: { '*': mirror } }),
     // The host may not allow a score below its own.
-    [`${folder}/containerd.toml`]: `version = 3\n[plugins.'io.containerd.cri.v1.runtime']\nrestrict_oom_score_adj = true\n`,
-    [`${data}/agent/etc/containerd/config-v3.toml.tmpl`]: `imports = ["${folder}/containerd.toml"]\n{{ template "base" . }}\n`,
+    [dropIn]: `version = 3\n[plugins.'io.containerd.cri.v1.runtime']\nrestrict_oom_score_adj = true\n`,
+    // Only newer base templates import drop-ins. TOML refuses a repeated key, but containerd ignores case.
+    [`${data}/agent/etc/containerd/config-v3.toml.tmpl`]: `Imports = ["${dropIn}"]\n{{ template "base" . }}\n`,
     // In a container with cgroup v1, systemd is not told when a scope is empty, and would wait 90 s.
     '/etc/systemd/system/scope.d/stop.conf': '[Scope]\nTimeoutStopSec=2\n',
     // runc 1.4 stops a hostPID pod by the processes in its devices cgroup, which systemd would omit.

@@ -10,7 +10,7 @@ import { deployApplications } from './traffic/applications.ts'
 import { startClients } from './traffic/clients.ts'
 import { untilAddOnsRun } from './traffic/serving-cluster.ts'
 import { expectUninterruptedUpgrade } from './traffic/uninterrupted.ts'
-import { note } from './until.ts'
+import { note, until } from './until.ts'
 
 const { previousPatch, newest } = findReleases().rke2
 const CHART = 'rke2-coredns'
@@ -75,7 +75,7 @@ test(
       },
       async (cluster) => {
         await untilAddOnsRun(cluster, previousPatch)
-        await expectChartsOf(cluster, previousPatch)
+        await until('all charts are installed', () => expectChartsOf(cluster, previousPatch))
         await cluster.drover(...PLAIN_INSTALL).exitsWith(0)
         await stopAndUndoRejectedChart(cluster)
 
