@@ -8,7 +8,8 @@ export type ChartCrds = ReadonlyMap<string, CrdSet>
 
 /** A chart whose CRDs differ between the two releases of a step, forward or back. */
 export interface ChartChange {
-  readonly source: 'Table' | 'Record'
+  /** `FailedRelease`: the CRDs need not differ, because any new Job can uninstall that. */
+  readonly source: 'Table' | 'Record' | 'FailedRelease'
   readonly chart: Pick<CrdChart, 'name'>
   readonly from: Version
   readonly to: Version
@@ -83,7 +84,7 @@ export function rejectedCrds({ before, after }: ChartChange): string[] {
 }
 
 /** A CRD loses a version, in which a cluster may have stored objects at some time. */
-export function dropsVersion({ before, after }: ChartChange): boolean {
+function dropsVersion({ before, after }: ChartChange): boolean {
   return [...before].some(([name, { storage, otherVersions = [] }]) => {
     const next = after.get(name)
     return (
@@ -93,9 +94,17 @@ export function dropsVersion({ before, after }: ChartChange): boolean {
   })
 }
 
+export function changeOfFailedChart(name: string, from: Version, to: Version): ChartChange {
+  const crds = crdsOfRelease(name, from)
+  return { source: 'FailedRelease', chart: { name }, from, to, before: crds, after: crds }
+}
+
+export const mayUninstall = (change: ChartChange): boolean =>
+  change.source === 'FailedRelease' || dropsVersion(change)
+
 /** The CRDs that the change could delete. A chart that fails takes all of them with it. */
 export const exposedCrds = (change: ChartChange): string[] =>
-  dropsVersion(change) ? [...change.before.keys()] : removedCrds(change)
+  mayUninstall(change) ? [...change.before.keys()] : removedCrds(change)
 
 export const exposesCrds = (change: ChartChange): boolean => exposedCrds(change).length > 0
 

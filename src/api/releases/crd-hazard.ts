@@ -97,22 +97,30 @@ export type CrdHazard =
 const NONE: CrdHazard = { kind: 'None' }
 
 export function crdHazardOf(change: ChartChange, installed: InstalledChart): CrdHazard {
+  if (change.source === 'FailedRelease') return hazardOfFailedRelease(change, installed)
   const hazard = hazardOfApplying(change, installed)
   if (installed.state !== 'Unmanaged') return hazard
   return hazard.kind === 'None' && !isStepBack(change) ? { kind: 'StaysUnmanaged' } : NONE
 }
 
+const usedCrds = ({ crds }: InstalledChart): InstalledCrd[] =>
+  crds.filter(({ objects }) => objects.state !== 'None')
+
+function hazardOfFailedRelease(change: ChartChange, installed: InstalledChart): CrdHazard {
+  const lost = usedCrds(installed)
+  const reinstalls =
+    installed.state !== 'Unmanaged' && failurePolicyOf(change, installed) === 'reinstall'
+  return reinstalls && lost.length > 0 ? { kind: 'ReinstallsFailed', lost } : NONE
+}
+
 function hazardOfApplying(change: ChartChange, installed: InstalledChart): CrdHazard {
-  const used = installed.crds.filter(({ objects }) => objects.state !== 'None')
+  const used = usedCrds(installed)
   const rejected = installed.crds.flatMap((crd) => rejectionOf(crd, change, installed) ?? [])
-  const reinstalls = failurePolicyOf(change, installed) === 'reinstall'
   if (rejected.length === 0) {
-    if (installed.state === 'ReleaseFailed' && reinstalls && used.length > 0)
-      return { kind: 'ReinstallsFailed', lost: used }
     const lost = used.filter(({ name, isKept }) => !isKept && !change.after.has(name))
     return lost.length === 0 ? NONE : { kind: 'Removes', lost }
   }
-  if (!reinstalls) return { kind: 'Fails', rejected }
+  if (failurePolicyOf(change, installed) !== 'reinstall') return { kind: 'Fails', rejected }
   return used.length === 0 ? NONE : { kind: 'Reinstalls', rejected, lost: used }
 }
 

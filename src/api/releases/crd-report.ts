@@ -46,6 +46,7 @@ export function crdReport(
         blocks: isStepBack(change) || hazard.lost.some(hasObjects),
         message: `${chart} would find a failed release, so Helm would uninstall the chart and ${lossText(hazard.lost)}`,
         ...leaveChart(change, kubectl),
+        fix: 'Mark the chart as unmanaged, so that the installed CRDs stay. Keep the mark until you have repaired the release with Helm.',
       }
     case 'Removes':
       return {
@@ -66,7 +67,7 @@ export function crdReport(
         code: 'ChartUnmanaged',
         blocks: false,
         message: `${chart} will not be applied, because its HelmChart is marked as unmanaged`,
-        fix: `Remove the mark when all servers run ${change.to.text}, and not before.`,
+        fix: `Remove the mark when all servers run ${change.to.text} and Helm shows the release as deployed, and not before.`,
         commands: [annotateChart(change, `${ANNOTATION_UNMANAGED}-`, kubectl)],
       }
     case 'Unreadable':

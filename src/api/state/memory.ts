@@ -81,6 +81,8 @@ const healthRecord = z.object({
   problems: z.array(z.string()).optional(),
   /** The workloads that last provided DNS, the CNI and the ingress. */
   providers: z.record(z.string(), z.string()).optional(),
+  /** The charts whose Helm release has failed, with their Job's UID. A drain deletes the evidence. */
+  failedCharts: z.record(z.string(), z.string()).optional(),
   /** The version of the servers whose charts have had time to appear, and since when. */
   charts: z.looseObject({ version: z.string(), at: stamp }).optional(),
 })

@@ -33,6 +33,8 @@ interface HelmChart {
 interface ChartsOutcome extends CheckOutcome {
   /** Undefined if the HelmCharts cannot be read. */
   readonly names?: readonly string[]
+  /** The charts whose Helm release has failed. */
+  readonly failed: readonly string[]
 }
 
 export async function checkCharts(client: Client, clock: Clock): Promise<ChartsOutcome> {
@@ -48,7 +50,10 @@ export async function checkCharts(client: Client, clock: Clock): Promise<ChartsO
     ),
     attempt(`Jobs in ${NAMESPACE}`, chartsByReleases(client, clock)()),
   ])
-  if (!charts.ok) return { notChecked: charts.why }
+  const failed = valuesOf(jobs)
+    .filter(({ state }) => state === 'ReleaseFailed')
+    .map(({ job }) => job.chart)
+  if (!charts.ok) return { failed, notChecked: charts.why }
   const problems = charts.value.flatMap(({ name, status }) => {
     const jobName = status?.jobName ?? `helm-install-${name}`
     const observed = valuesOf(jobs).find(({ job }) => job.name === jobName)
@@ -56,6 +61,7 @@ export async function checkCharts(client: Client, clock: Clock): Promise<ChartsO
   })
   return {
     names: charts.value.map(({ name }) => name),
+    failed,
     problems,
     passed: `${plural(charts.value.length, 'HelmChart')} in ${NAMESPACE}, none failed or unfinished`,
     notChecked: failureOf(jobs),

@@ -32,12 +32,15 @@ export async function checkCrds(
   client: Client,
   clock: Clock,
   steps: readonly CheckedUpgrade[],
+  failedCharts: readonly string[],
   kubectl: string | undefined,
 ): Promise<CheckOutcome> {
   const releases = steps.flatMap(({ to }) => to ?? [])
   const outcomes: CheckOutcome[] = []
   for (const [index, step] of steps.entries())
-    outcomes.push(await checkStep(client, clock, step, releases.slice(0, index), kubectl))
+    outcomes.push(
+      await checkStep(client, clock, step, releases.slice(0, index), failedCharts, kubectl),
+    )
   return mergedOutcome(outcomes)
 }
 
@@ -47,6 +50,7 @@ async function checkStep(
   clock: Clock,
   { to, pending, nodes, reconcile, rolloutOf, intentOf }: CheckedUpgrade,
   earlier: readonly Version[],
+  failedCharts: readonly string[],
   kubectl: string | undefined,
 ): Promise<CheckOutcome> {
   if (to === undefined) return {}
@@ -56,7 +60,7 @@ async function checkStep(
     .filter((node) => pending.has(node) || rolloutOf(node).rollingBack !== undefined)
   const risks = servers.map((node) => {
     const { key, plan } = intentOf(node)
-    return crdRisksOf({ ...rolloutOf(node), key, plan }, node, reconcile)
+    return crdRisksOf({ ...rolloutOf(node), key, plan }, node, reconcile, failedCharts)
   })
   if (risks.every(({ known, stepBack }) => known.length === 0 && stepBack === undefined)) return {}
   // The annotation names one release. The controller asks again for a later one.

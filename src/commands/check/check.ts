@@ -89,7 +89,9 @@ export async function checkCluster(
     forEachStep((of) => checkVersionPath(of, cluster.plans)),
     withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
     withNodes((of) => checkDrains(client, of, allocatable, protection.facts)),
-    checkCrds(client, process.clock, steps, options.kubectl),
+    independent.then(([charts]) =>
+      checkCrds(client, process.clock, steps, charts.failed, options.kubectl),
+    ),
     checkHealth(client, cluster),
     withNodes((of) => checkCertificates(client, of)),
     independent,

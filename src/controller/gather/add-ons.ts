@@ -2,7 +2,9 @@
 import { CommandError } from '../../base/errors.ts'
 import type { Client, ListOptions, Page } from '../../kube/client/client.ts'
 import { isInScope } from '../../rollout/health/add-on-faults.ts'
+import { MAX_LISTED } from '../../rollout/health/record.ts'
 import type { AddOnFault, AddOnKind, AddOnReport, Unread } from '../../rollout/reconcile/add-ons.ts'
+import type { Question } from '../../rollout/reconcile/questions.ts'
 import { isBundledChart, serviceOf } from './bundled.ts'
 import {
   CHART_JOB_WORDS,
@@ -54,11 +56,11 @@ export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
   const isUnverified = (gap: Unread): boolean =>
     isRefused(gap) && timesRefused(gap) < REFUSALS_TO_BELIEVE
 
-  async function readOnce(namespaces: readonly string[]) {
+  async function readOnce({ namespaces = [], failedJobs }: Question<'addOns'>) {
     // The list of Jobs. Their pods are read rarely, and must not delay the next read.
     let requests = 1
     const counted = counting(client, () => requests++)
-    const report = await reportAddOns(counted, readCharts, namespaces, known)
+    const report = await reportAddOns(counted, () => readCharts(failedJobs), namespaces, known)
     refusals = new Map(
       report.unread.filter(isRefused).map((gap) => [listOf(gap), timesRefused(gap) + 1]),
     )
@@ -69,14 +71,14 @@ export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
     return { ...report, requests }
   }
 
-  async function readVerified(namespaces: readonly string[]) {
-    const report = await readOnce(namespaces)
+  async function readVerified(question: Question<'addOns'>) {
+    const report = await readOnce(question)
     const news = report.unread.find((gap) => isUnverified(gap) && !reported?.has(listOf(gap)))
     if (news === undefined) return report
     if (reported !== undefined) throw new CommandError('ClusterUnreadable', news.why)
     await process.clock.sleep(FIRST_REPEAT_MS)
     // One list stands for all, so that older roles cost only one more request.
-    if (!(await isStillRefused(client, news))) return readOnce(namespaces)
+    if (!(await isStillRefused(client, news))) return readOnce(question)
     refusals = new Map([...refusals.keys()].map((list) => [list, REFUSALS_TO_BELIEVE]))
     known = report.unread.filter(({ except }) => except.length > 0)
     return report
@@ -84,9 +86,9 @@ export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
 
   return {
     maxPauseMs: 30_000,
-    async read({ namespaces = [] }) {
+    async read(question) {
       if (reads++ % READS_PER_RETRY === 0) known = []
-      const report = await readVerified(namespaces)
+      const report = await readVerified(question)
       reported = new Set(refusals.keys())
       const [first, ...others] = report.unread.filter(({ except }) => except.length === 0)
       const isAllRefused = first !== undefined && others.length === WORKLOAD_KINDS.length
@@ -140,6 +142,7 @@ async function reportAddOns(
   return {
     faults: [...charts.flatMap(chartFault), ...workloads.flatMap(workloadFault)],
     providers: workloads.flatMap(asProvider),
+    failedCharts: failedChartsOf(charts),
     chartsCreatedAt:
       charts.length === 0 ? undefined : Math.max(...charts.map(({ job }) => job.createdAt)),
     // In a fixed order, so that the same refusal is reported each time.
@@ -153,6 +156,14 @@ function asProvider(workload: Workload): NonNullable<AddOnReport['providers']> {
   // Elsewhere, a DNS server is a tenant's own, and nothing else would notice a broken replacement.
   const isReplacement = service !== 'DNS' && workload.available > 0
   return isInScope(workload, []) || isReplacement ? [{ ...workload, service }] : []
+}
+
+/** A Job that is replaced again and again needs no memory, and would cause a write each time. */
+function failedChartsOf(charts: readonly ObservedChart[]): AddOnReport['failedCharts'] {
+  const entries = charts
+    .filter(({ state }) => state === 'ReleaseFailed')
+    .map(({ job }) => [job.chart, job.onRejection === 'IsReplaced' ? '' : job.uid] as const)
+  return entries.length === 0 ? undefined : Object.fromEntries(entries.slice(0, MAX_LISTED))
 }
 
 function chartFault({ job: { name, failed }, state }: ObservedChart): AddOnFault[] {

@@ -2,8 +2,8 @@
 import pLimit from 'p-limit'
 import {
   type ChartChange,
-  dropsVersion,
   exposedCrds,
+  mayUninstall,
   splitCrdName,
 } from '../../api/releases/bundled-crds.ts'
 import {
@@ -71,27 +71,17 @@ export async function readInstalledChart(
   change: ChartChange,
 ): Promise<InstalledChart> {
   const { name } = change.chart
-  const exposed = await readCrds(client, exposedCrds(change), name)
-  if (exposed.length === 0) return CHART_WITHOUT_CRDS
-  const state = await readState(client, readCharts, name)
-  // An uninstall deletes all of the chart's CRDs.
-  const crds =
-    state === 'ReleaseFailed' ? await readCrds(client, [...change.before.keys()], name) : exposed
-  const config =
-    dropsVersion(change) || state === 'ReleaseFailed'
-      ? await ifVisible(client.get<HelmObject>(`${HELM_PATH}/helmchartconfigs/${name}`))
-      : undefined
-  return { state, failurePolicy: config?.spec?.failurePolicy, crds }
-}
-
-async function readCrds(
-  client: Client,
-  names: readonly string[],
-  chart: string,
-): Promise<InstalledCrd[]> {
   const limit = pLimit(MAX_CONCURRENT_CRD_READS)
-  const found = await Promise.all(names.map((crd) => limit(() => readCrd(client, crd, chart))))
-  return found.filter((crd) => crd !== undefined)
+  const found = await Promise.all(
+    exposedCrds(change).map((crd) => limit(() => readCrd(client, crd, name))),
+  )
+  const crds = found.filter((crd) => crd !== undefined)
+  if (crds.length === 0) return CHART_WITHOUT_CRDS
+  const config = mayUninstall(change)
+    ? await ifVisible(client.get<HelmObject>(`${HELM_PATH}/helmchartconfigs/${name}`))
+    : undefined
+  const state = await readState(client, readCharts, name)
+  return { state, failurePolicy: config?.spec?.failurePolicy, crds }
 }
 
 async function readState(

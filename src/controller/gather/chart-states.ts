@@ -15,7 +15,8 @@ export interface ObservedChart {
   readonly state: ChartState
 }
 
-export type ReadCharts = () => Promise<readonly ObservedChart[]>
+/** @param failedJobs the UIDs of Jobs that are known to have left a failed release */
+export type ReadCharts = (failedJobs?: readonly string[]) => Promise<readonly ObservedChart[]>
 
 export const CHART_JOB_WORDS: Readonly<Record<Exclude<ChartState, 'Installed'>, string>> = {
   Installing: 'has not finished',
@@ -30,13 +31,14 @@ export function chartsByJobs(client: Client, clock: Clock): ReadCharts {
   const lastOf = ({ name }: ChartJob): ObservedChart | undefined =>
     last.find(({ job }) => job.name === name)
 
-  return async () => {
+  return async (failedJobs = []) => {
     const jobs = await listChartJobs(client)
     const now = clock.wall() + (client.skew() ?? 0)
     const needsPods = jobs.some((job) => isInDoubt(job, lastOf(job), now))
     const gaveUp = needsPods ? await ifVisible(listJobsThatGaveUp(client)) : undefined
+    const failed = new Set([...failedJobs, ...(gaveUp ?? [])])
     const current = jobs.map((job): ObservedChart => {
-      const hasFailed = gaveUp?.includes(job.uid) || continuesFailure(job, lastOf(job))
+      const hasFailed = failed.has(job.uid) || continuesFailure(job, lastOf(job))
       return { job, state: stateOf(job, hasFailed, now) }
     })
     const gone = last.filter(({ job }) => jobs.every(({ name }) => name !== job.name))

@@ -1,12 +1,14 @@
 /**
  * Keeps a server from a release whose charts would make Helm delete the user's objects. Nothing is
- * read unless the step crosses a row of the known CRDs, or returns to recorded ones.
+ * read unless the step crosses a row of the known CRDs, returns to recorded ones, or meets a
+ * failed Helm release.
  */
 import { ANNOTATION_ALLOW_CRD_LOSS } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import {
+  changeOfFailedChart,
   type ChartChange,
   chartChanges,
   exposedCrds,
@@ -23,6 +25,7 @@ import {
   type Version,
 } from '../../api/releases/version.ts'
 import { parseRelease, rollbackRequestOf } from '../../api/state/rollback-request.ts'
+import { storedRecord } from '../health/record.ts'
 import { recordedCrds, releasesTriedOnServers } from '../history/crds.ts'
 import type { Fresh, NodeView } from '../reconcile/cluster-state.ts'
 import { planEvent } from '../reconcile/events.ts'
@@ -50,8 +53,15 @@ const NO_RISKS: CrdRisks = { known: [] }
 /**
  * What the node's next start could do harm with. The installed charts are those of the server
  * that started last, which can be any.
+ *
+ * @param failedCharts those whose Helm release has failed, besides the ones in the health record
  */
-export function crdRisksOf(rollout: Rollout, node: NodeView, reconcile: Reconcile): CrdRisks {
+export function crdRisksOf(
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+  failedCharts: readonly string[] = [],
+): CrdRisks {
   const to = isServer(node) ? releaseAtStart(rollout, node) : undefined
   if (to === undefined) return NO_RISKS
   const bad = awaitsRollback(rollout, node) ? rollout.rollingBack?.from.text : undefined
@@ -72,7 +82,23 @@ export function crdRisksOf(rollout: Rollout, node: NodeView, reconcile: Reconcil
     ),
   )
   const newest = applied.toSorted(compareVersions).at(-1)
-  return { known, stepBack: newest && recordedStepBack(newest, to, reconcile) }
+  if (newest === undefined) return NO_RISKS
+  return {
+    known: [...known, ...changesOfFailedCharts(newest, to, failedCharts, reconcile)],
+    stepBack: recordedStepBack(newest, to, reconcile),
+  }
+}
+
+function changesOfFailedCharts(
+  from: Version,
+  to: Version,
+  charts: readonly string[],
+  reconcile: Reconcile,
+): ChartChange[] {
+  // The same chart gets no new Job.
+  if (from.text === to.text) return []
+  const names = new Set([...charts, ...Object.keys(storedRecord(reconcile).failedCharts ?? {})])
+  return [...names].map((name) => changeOfFailedChart(name, from, to)).filter(exposesCrds)
 }
 
 /** If `to` has no record, the next patch that has one stands for it: what that lacked, `to` lacks. */
@@ -146,7 +172,9 @@ const stepOf = ({ chart, from, to }: ChartChange): string => `${chart.name} ${fr
 
 /** A change that follows from the record depends on what is installed. */
 const subjectOf = (change: ChartChange): string =>
-  change.source === 'Table' ? stepOf(change) : `${stepOf(change)} ${exposedCrds(change).join()}`
+  change.source === 'Table'
+    ? stepOf(change)
+    : `${stepOf(change)} ${change.source} ${exposedCrds(change).join()}`
 
 function blockerFor(change: ChartChange, reconcile: Reconcile): Blocker | undefined {
   const seen = reconcile.ask('crds', subjectOf(change), READ_MAX_AGE_MS, { change })

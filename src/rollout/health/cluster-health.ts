@@ -114,7 +114,8 @@ function observeAddOns(stored: HealthRecord, reconcile: Reconcile): ObservedAddO
     stored.phase === 'Starting'
       ? withBaseline(completed, addOns, reconcile)
       : { ...completed, phase: watchers.every(isQualified) ? 'Qualified' : stored.phase }
-  const record = { ...current, charts, providers: trackProviders(addOns, current, reconcile) }
+  const providers = trackProviders(addOns, current, reconcile)
+  const record = { ...current, charts, providers, failedCharts: addOns.failedCharts }
   return { addOns, record, faults: addOnFaults(addOns, record, reconcile), awaited }
 }
 

@@ -2,6 +2,7 @@
 import type { AddOnReport } from '../reconcile/add-ons.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { parseID } from './ids.ts'
+import { storedRecord } from './record.ts'
 import { addedNamespaces } from './watch.ts'
 
 export const ADD_ON_POLL_MS = {
@@ -34,7 +35,10 @@ export type AddOns =
 /** @param neededAt a monotonic time at which a read should begin */
 export function readAddOns(pollMs: number, reconcile: Reconcile, neededAt?: number): AddOns {
   const maxAgeMs = intervalOf(pollMs, neededAt, reconcile)
-  const answer = reconcile.ask('addOns', '', maxAgeMs, { namespaces: addedNamespaces(reconcile) })
+  const answer = reconcile.ask('addOns', '', maxAgeMs, {
+    namespaces: addedNamespaces(reconcile),
+    failedJobs: Object.values(storedRecord(reconcile).failedCharts ?? {}),
+  })
   if (answer?.ok === true && reconcile.now.mono - answer.at <= maxAgeMs + LATE_MS) {
     const { value, at } = answer
     return 'refused' in value ? { is: 'Refused', why: value.refused } : { is: 'Read', at, ...value }

@@ -51,6 +51,8 @@ export interface AddOnReport {
   readonly providers?: readonly (AddOn & { readonly service: EssentialService })[] | undefined
   /** When the newest Job of a bundled chart was created, if there is one. */
   readonly chartsCreatedAt?: number | undefined
+  /** As in the health record. */
+  readonly failedCharts?: Readonly<Record<string, string>> | undefined
   readonly unread?: readonly Unread[]
   /** How many requests the next report will take. */
   readonly requests?: number

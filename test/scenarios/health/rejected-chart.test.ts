@@ -1,6 +1,10 @@
 /** What becomes of a rejected chart's Job depends on the release. The result must not. */
 import { expect, test } from '@jest/globals'
-import { supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
+import { PROTECT } from '../../support/controller/supervision-kit.ts'
+import { addChart, CHART, HELM_CHART, UNMANAGED } from '../commands/upgrade/crds-kit.ts'
+import { createCluster, idle } from '../commands/upgrade/harness.ts'
+import { patchPlans, stored, supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
+import { unfinishedChart } from './health-kit.ts'
 
 test.each([
   ['keeps running', 'v1.35.1+rke2r1', 'v1.35.2+rke2r1'],
@@ -23,3 +27,61 @@ test.each([
     expect(out.slice(out.lastIndexOf('The cluster is back'))).not.toContain('Warning')
   },
 )
+
+const [FROM, TO] = ['v1.35.5+rke2r1', 'v1.35.6+rke2r1']
+
+test('a new leader knows of the failure after the pod that showed it is gone', async () => {
+  const cluster = await createCluster({ installed: false, cluster: { version: FROM, agents: 1 } })
+  const { sandbox } = cluster
+  const first = cluster.controller('drover-1', PROTECT)
+  await idle(cluster, 0.1)
+  sandbox.releases.set(TO, 'rejectedChart')
+  const upgrade = cluster.start(`--to ${TO} --yes`)
+  await cluster.wait(() => cluster.versions().includes(TO))
+  await idle(cluster, 2)
+
+  const pods = sandbox.server.peekAll('pods').map(({ metadata }) => metadata.name)
+  const path = `/api/v1/namespaces/kube-system/pods/${pods.find((name) => name.startsWith('helm-'))}`
+  const deletion = sandbox
+    .as('admin')
+    .send({ method: 'DELETE', path }, new AbortController().signal)
+  expect(await sandbox.finish(deletion)).toMatchObject({ status: 200 })
+  first.crash()
+  cluster.controller('drover-2', PROTECT)
+
+  expect([(await upgrade.done()).code, sandbox.machines.get('agent-1')?.running]).toEqual([3, FROM])
+})
+
+test('no rollback lets Helm uninstall a failed chart of CRDs that have objects', async () => {
+  const cluster = await supervisedCluster({ cluster: { version: FROM, agents: 0 } })
+  await addChart(cluster)
+  expect((await cluster.run(`--to ${TO} --yes`)).code).toBe(0)
+  cluster.sandbox.releases.set(TO, 'rejectedChart')
+  const labels = { 'helmcharts.helm.cattle.io/chart': CHART }
+  const env = [{ name: 'EXPECTED_RELEASE_REVISION', value: '1' }]
+  const containers = [{ name: 'helm', image: 'rancher/klipper-helm:v1', args: [TO], env }]
+  const spec = { restartPolicy: 'OnFailure', nodeName: 'server-1', containers }
+  await cluster.apply({
+    ...unfinishedChart(CHART),
+    spec: { template: { metadata: { labels }, spec } },
+  })
+  await idle(cluster, 1)
+
+  expect((await cluster.run('rollback --yes')).out).toContain('CrdsAtRisk')
+  await patchPlans(
+    cluster,
+    {
+      spec: { version: FROM },
+      metadata: { annotations: { 'drover.io/rollback': `${TO}>${FROM}` } },
+    },
+    ['server-plan'],
+  )
+  await idle(cluster, 1)
+  expect([stored(cluster).status.leadingHold?.reason, cluster.versions()]).toEqual([
+    'CrdsAtRisk',
+    [TO],
+  ])
+
+  await cluster.patch(HELM_CHART, UNMANAGED)
+  expect(await cluster.wait(() => cluster.versions().includes(FROM))).toBe(true)
+})

@@ -14,14 +14,14 @@ test.each([
   }
   const { findings } = await checkOf(
     {
-      '/nodes': [server('s1', { version: 'v1.34.6+rke2r1' })],
+      '/nodes': [server('s1', { version: 'v1.35.5+rke2r1' })],
       '/helmcharts': [{ metadata: { name: CHART } }],
       '/kube-system/jobs': [job],
       '/kube-system/secrets': [{ metadata: { labels: { name: CHART, status, version: '2' } } }],
       [crd.metadata.name]: { status: 200, body: crd },
       '/volumesnapshots': [{ metadata: { name: 'nightly' } }],
     },
-    { to: 'v1.34.5+rke2r1' },
+    { to: 'v1.35.6+rke2r1' },
   )
   const ofChart = findings.filter(({ object }) => object?.endsWith(CHART))
   expect(ofChart.map(({ severity, code }) => `${severity} ${code}`).toSorted()).toEqual(expected)
