@@ -126,6 +126,24 @@ describe('promise 5', () => {
     ])
   })
 
+  test.each([
+    ['a supervised rollback', true, 'v1.33.4+rke2r1>v1.33.3+rke2r1', true, 0],
+    ['the same without its etcd', true, 'v1.33.4+rke2r1>v1.33.3+rke2r1', false, 1],
+    ['a rollback with the stock script', false, 'v1.33.4+rke2r1>v1.33.3+rke2r1', true, 1],
+    ['a supervised upgrade', true, '', true, 1],
+  ])('a member that reports NotReady, in %s', (_name, isSupervised, request, up, violations) => {
+    const truth = { namespace: '', well: () => true, namespaceHeld: () => false, isSupervised }
+    const s = story((mirror) => quorum(mirror, truth))
+    for (const name of ['s1', 's2', 's3']) s.node(name, { role: 'server' })
+    s.plan('p', {}, { version: 'v1.33.3+rke2r1', annotations: { 'drover.io/rollback': request } })
+    s.claim('p', ['s1'])
+    s.patchNode('s2', { ready: 'False' }, 'system:node:s2')
+    s.see({ kind: 'etcd', member: 's2', up, mono: 0 })
+    s.wait(300_000)
+    cordon(s, 's1')
+    expect(s.said).toHaveLength(violations)
+  })
+
   test('a member that a person has cordoned is not down', () => {
     const s = begun(3)
     s.patchNode('s2', { unschedulable: true }, 'person')

@@ -2,6 +2,7 @@ import { type Checker, type HistoryWrite, took } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { disrupts, isJobUnheard, isTakenAside, isTakenUnheard, type Truth } from './plans.ts'
 import { membersOf } from './policy-budget.ts'
+import { rollbackOf } from './rollback-seen.ts'
 import {
   hostnameOf,
   isCordoned,
@@ -161,14 +162,23 @@ export function quorum(mirror: Mirror, truth?: Truth): Checker {
     isOurs: boolean,
     known: number,
     silent: number | undefined,
+    plan: string,
   ): string | undefined {
     const { name, uid } = member.metadata
     const story = mirror.node(uid)
     if (isOurs) return `${name} is being worked on`
-    if (story.notReadySince !== undefined && story.notReadySince <= known)
-      return `${name} is not Ready`
+    const isKnownUnready = story.notReadySince !== undefined && story.notReadySince <= known
+    if (isKnownUnready && !votesAlthoughUnready(member, plan)) return `${name} is not Ready`
     if (silent !== undefined && story.beat.mono + SILENT_MS <= silent) return `${name} is silent`
     return undefined
+  }
+
+  /** A bad release can leave every server NotReady, so a supervised rollback asks etcd itself. */
+  function votesAlthoughUnready({ metadata, status }: SeenNode, plan: string): boolean {
+    const asksEtcd =
+      truth?.isSupervised === true && rollbackOf(mirror.plans.get(plan)) !== undefined
+    const isReporting = status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'False'
+    return asksEtcd && isReporting && !mirror.etcdDownSince.has(metadata.name)
   }
 
   return {
@@ -245,6 +255,7 @@ export function quorum(mirror: Mirror, truth?: Truth): Checker {
                 !isAlsoTried(other) && ours(other, again, isDisruptive, fact.write),
                 known,
                 silent,
+                touch.plan ?? '',
               ) ?? (touch.what === 'cordon' ? undefined : trulyDown(other, touch.node, mono)),
           )
           .filter((cause) => cause !== undefined)
