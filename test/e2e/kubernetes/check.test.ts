@@ -73,7 +73,10 @@ group('before Drover is installed', () => {
     expect(asked.length).toBeGreaterThan(10)
     expect(
       asked.filter(({ verb, allowed }) => !allowed || !/^(get|list)$/.test(verb)),
-    ).toMatchObject([{ verb: 'list', resource: 'secrets' }])
+    ).toMatchObject([
+      { verb: 'list', resource: 'secrets', namespace: '' },
+      { verb: 'list', resource: 'secrets', namespace: 'cattle-system' },
+    ])
   }, 180_000)
 
   test("check finds a removed API in the API server's own metric", async () => {
