@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { build, type BuildOptions, type Plugin } from 'esbuild'
+import { build, type BuildOptions, type Plugin, transform } from 'esbuild'
 
 /** The project's folder: programs run from dist/dev. */
 export const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))))
@@ -39,13 +39,13 @@ export async function bundle(
 export const changedSources = (changed: Changed): Plugin => ({
   name: 'changed',
   setup(pluginBuild) {
-    pluginBuild.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+    pluginBuild.onLoad({ filter: /\.ts$/ }, async ({ path }) => {
       const contents = changed.get(path.slice(root.length + 1)) ?? readFileSync(path, 'utf8')
+      if (!contents.includes('import.meta.url')) return { contents, loader: 'ts' }
       // Tests find their files beside them.
-      return {
-        contents: contents.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path).href)),
-        loader: 'ts',
-      }
+      const define = { 'import.meta.url': JSON.stringify(pathToFileURL(path).href) }
+      const { code } = await transform(contents, { loader: 'ts', sourcefile: path, define })
+      return { contents: code, loader: 'js' }
     })
   },
 })
