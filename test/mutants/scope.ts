@@ -65,6 +65,7 @@ const EXCLUDED_PATHS: readonly string[] = [
   'test/unit/payload/layouts/layouts.test.ts',
   'test/unit/payload/machine/linux-grpc.test.ts',
   'test/unit/payload/machine/linux-host.test.ts',
+  'test/unit/payload/rollback/reset-arguments.test.ts',
   'test/unit/payload/rollback/restore-script.test.ts',
   'test/unit/payload/rollback/rollback-commands.test.ts',
   'test/unit/payload/machine/short-write.test.ts',

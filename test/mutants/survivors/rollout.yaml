@@ -2,11 +2,6 @@
 # ../survivors.ts explains the kinds.
 
 - file: src/rollout/guards/failures.ts
-  name: "isNodeRetryRequested: always true: retry !== undefined"
-  kind: gap
-  reason: No unit test removes a node's retry annotation after it has been used.
-
-- file: src/rollout/guards/failures.ts
   name: "requireNoFailedRestart: never true: failed === undefined"
   kind: gap
   reason: No unit test has a restart without a failed node.
@@ -159,31 +154,6 @@
   scenario: test/scenarios/commands/upgrade/revisions.test.ts
   test: every version that is listed for v1.32.5+rke2r1 passes the check
 
-- file: src/rollout/plans/listed-steps.ts
-  name: "listedStep: always true: moved === 0"
-  kind: gap
-  reason: No unit test moves a channel to another minor version after the listed steps.
-
-- file: src/rollout/plans/listed-steps.ts
-  name: "upgradePlans: always true: reconcile.rules(key).version === 'Kubelet'"
-  kind: gap
-  reason: No unit test takes listed steps beside a script that has a Kubernetes version.
-
-- file: src/rollout/plans/listed-steps.ts
-  name: "upgradePlans: never true: !upgrades || plan.metadata.deletionTimestamp !== undefined"
-  kind: gap
-  reason: No unit test takes listed steps beside a Plan that does not upgrade Kubernetes.
-
-- file: src/rollout/plans/listed-steps.ts
-  name: "upgradePlans: never true: !upgrades"
-  kind: gap
-  reason: No unit test takes listed steps beside a Plan that does not upgrade Kubernetes.
-
-- file: src/rollout/plans/listed-steps.ts
-  name: "whyUnfinished: never true: slots.has(slotName(node))"
-  kind: gap
-  reason: No unit test has a node that runs a listed step and still has its slot.
-
 - file: src/rollout/plans/node-selector.ts
   name: "selectedBy: never true: isRestartPlan(plan)"
   kind: gap
@@ -240,16 +210,6 @@
   name: "awaitOtherPlans: always true: route.current === undefined && minorsBetween(low, route.target) > 0"
   kind: gap
   reason: No unit test has a newer patch release while the servers wait at a usable step.
-
-- file: src/rollout/plans/target-version.ts
-  name: "nodesBelow: never true: plan?.metadata.namespace !== reconcile.cluster.settings.namespace"
-  kind: gap
-  reason: No unit test steps through minor versions beside a Plan that is unreadable or in another namespace.
-
-- file: src/rollout/plans/target-version.ts
-  name: "nodesBelow: never true: version"
-  kind: gap
-  reason: No unit test has another stepping Plan whose own version is classified differently from the caller's target.
 
 - file: src/rollout/policy/openings.ts
   name: "fitsNoWindow: never true: windows.some(({ durationMs }) => durationMs >= leadMs)"
@@ -451,11 +411,6 @@
   kind: scenario
   scenario: test/scenarios/policies/test-notification.test.ts
   test: a second test does not report the result of the first
-
-- file: src/rollout/status/notifications.ts
-  name: "stallOf: always true: traitsOf(stalled?.reason)?.scope !== 'UnselectedNodes'"
-  kind: gap
-  reason: No unit test notifies about nodes that Rancher has not labeled.
 
 - file: src/rollout/status/qualified.ts
   name: "withRevocations: always true: !isOvertaken"

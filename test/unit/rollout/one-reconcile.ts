@@ -1,6 +1,7 @@
 /** Calls one function of the controller in a reconcile of a small cluster. */
 import type { PlanSpec } from '../../../src/api/plan/plan.ts'
 import type { Blocker } from '../../../src/api/reasons/reasons.ts'
+import { toTagForm } from '../../../src/api/releases/version.ts'
 import type { PlanState } from '../../../src/api/state/memory.ts'
 import type { NodeRecord, Work } from '../../../src/api/state/record.ts'
 import { formatTime } from '../../../src/base/clock.ts'
@@ -125,3 +126,6 @@ export function startedOn(node: NodeView, rollout: Rollout): StartedUpgrade {
   const work = { ...recordOf(node).work!, startedAt: TIME, jobUID: 'uid-job' }
   return { rollout, node, work, job: undefined, pods: [], key: node.name, since: NOW.mono }
 }
+
+/** For `Setup.rollout`: the version that nodes run by default was a step of the Plan's request. */
+export const AFTER_A_STEP = { releases: [{ version: toTagForm(OLD), hash: 'of the step' }] }

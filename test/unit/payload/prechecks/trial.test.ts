@@ -1,4 +1,5 @@
 /** `prepare` tries the operations that would otherwise first fail after the drain. */
+import { posix } from 'node:path'
 import { expect, test } from '@jest/globals'
 import type { MachineFiles } from '../../../../src/payload/machine/host.ts'
 import { BINARY, carry, NEW, rke2Machine, run } from '../../../support/payload/kit.ts'
@@ -88,6 +89,12 @@ test('another trial may remove the folder just as this one gets the lock', async
   const lock = host.lock.bind(host)
   host.lock = (path, owner) =>
     lock(path, owner).finally(() => host.machine.removeIfEmpty('/var/lib/drover'))
+  // Unlike a real machine, the fake one writes into a folder that does not exist.
+  const write = host.machine.write.bind(host.machine)
+  host.machine.write = (path, ...rest) => {
+    if (host.machine.stat(posix.dirname(path)) === undefined) throw new Error('no such folder')
+    write(path, ...rest)
+  }
   expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
   expectNothingLeft(machine)
 })

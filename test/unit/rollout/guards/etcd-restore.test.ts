@@ -8,7 +8,11 @@ import { aPlan, aServer, aWorld, hashOf } from '../../../support/rollout/build.t
 
 const recorded = { hash: hashOf(aPlan('p')), retrySeen: '', members: { 'uid-s': 's-1' } }
 
-function seen(etcdMemberName: string, etcd: typeof recorded | undefined, annotations = {}) {
+function seen(
+  etcdMemberName: string | undefined,
+  etcd: typeof recorded | undefined,
+  annotations = {},
+) {
   const view = {
     ...aPlan('p', {}, { annotations }),
     state: { ok: true, memory: { v: 1, adopt: [] as string[], etcd } },
@@ -32,4 +36,9 @@ test('a member with a new name blocks the Plan until it is retried', () => {
     undefined,
     { ...recorded, retrySeen: '1', members: { 'uid-s': 's-2' } },
   ])
+})
+
+test('a member that reports no name is no sign of a reset', () => {
+  const [reason] = seen(undefined, recorded)
+  expect(reason).toBeUndefined()
 })

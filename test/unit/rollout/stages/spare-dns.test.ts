@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { OPERATIONS } from '../../../../src/api/plan/operations.ts'
 import { RESTART_IMAGE } from '../../../../src/api/state/restart.ts'
 import type { PresentWorkload } from '../../../../src/rollout/reconcile/workload.ts'
 import { requireSpareDNS } from '../../../../src/rollout/stages/spare-dns.ts'
@@ -73,6 +74,22 @@ test.each([
     nodes: [
       aServer('a', { kubeletVersion: 'v1.33.3+k3s1', ...claimed('a') }),
       aServer('b', { kubeletVersion: other }),
+    ],
+  })
+  expect(waitsFor).toBe(reason)
+})
+
+test.each([
+  ['upgrade', 'v1.33.3+k3s1', undefined],
+  ['rollback', 'v1.33.5+k3s1', 'WaitingForWorkload'],
+] as const)('the %s from %s beside a server at the target waits for: %s', (name, from, reason) => {
+  const { waitsFor } = runStage(requireSpareDNS, {
+    plan: aPlan('p', { version: 'v1.33.4+k3s1', upgrade: { image: 'rancher/k3s-upgrade' } }),
+    policy: PROTECT,
+    rollout: { operation: OPERATIONS[name] },
+    nodes: [
+      aServer('a', { kubeletVersion: from, ...claimed('a') }),
+      aServer('b', { kubeletVersion: 'v1.33.4+k3s1' }),
     ],
   })
   expect(waitsFor).toBe(reason)

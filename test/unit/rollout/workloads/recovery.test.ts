@@ -5,13 +5,32 @@ import { requireWorkloadsWorking } from '../../../../src/rollout/guards/workload
 import type { PresentWorkload, WorkloadPod } from '../../../../src/rollout/reconcile/workload.ts'
 import { requireWorkloadsReturned } from '../../../../src/rollout/stages/returning.ts'
 import { workloadStatus } from '../../../../src/rollout/status/health.ts'
-import { findLateFailures } from '../../../../src/rollout/workloads/late-failures.ts'
+import {
+  findLateFailures,
+  hasUnreadSuspects,
+} from '../../../../src/rollout/workloads/late-failures.ts'
 import { maintainWorkloads } from '../../../../src/rollout/workloads/maintain.ts'
 import { rememberShortfalls } from '../../../../src/rollout/workloads/shortfalls.ts'
 import { awaitWorkload, rememberStalls } from '../../../../src/rollout/workloads/stalls.ts'
 import { tallyOf } from '../../../../src/rollout/workloads/tally.ts'
-import { aNode, answers, aPlan, aRecord, hashOf, NEW, NOW } from '../../../support/rollout/build.ts'
-import { inReconcile, justRead, PROTECT, type Setup, startedOn } from '../one-reconcile.ts'
+import {
+  aNode,
+  answers,
+  aPlan,
+  aRecord,
+  aServer,
+  hashOf,
+  NEW,
+  NOW,
+} from '../../../support/rollout/build.ts'
+import {
+  AFTER_A_STEP,
+  inReconcile,
+  justRead,
+  PROTECT,
+  type Setup,
+  startedOn,
+} from '../one-reconcile.ts'
 import {
   aReplica,
   aWorkload,
@@ -115,6 +134,17 @@ describe('a stall', () => {
     expect(remembered(recovered)).toEqual({ ...workloads, stalled: {} })
   })
 
+  test.each([
+    ['ends between steps if the workload has recovered', recovered, []],
+    ['lasts into the next step while a pod is missing', moved([ready]), [WEB]],
+  ])('that was accepted %s', (_what, setup, accepted) => {
+    const state = { workloads: { ...workloads, hash: 'of the step', stalled: {}, accepted: [WEB] } }
+    const nodes = [aServer('b'), aNode('c')]
+    expect(remembered({ ...setup, nodes, state, rollout: AFTER_A_STEP })?.accepted).toEqual(
+      accepted,
+    )
+  })
+
   test('stays while the version is unknown', () => {
     expect(remembered({ ...recovered, rollout: { hash: '' } })).toBeUndefined()
   })
@@ -152,12 +182,8 @@ describe('a shortfall', () => {
   })
 })
 
-test.each([
-  ['a new pod on an upgraded node', aReplica('b1', FAILING), [{ id: WEB, ready: 2, node: 'b' }]],
-  ['an old pod', aReplica('b1', { ...FAILING, createdAt: 0 }), []],
-  ['a pod on a node with the old release', aReplica('c2', FAILING), []],
-  ['a pod that is only starting', aReplica('b1', STARTING), []],
-])('a late failure is blamed on the release or not: %s', (_pod, pod, failures) => {
+/** The health's report says that `web` lacks this pod. */
+function reportedWithout(pod: WorkloadPod): Setup {
   const setup = moved([ready, pod], { crashingTemplateAt: 0 })
   const fault = {
     kind: 'Deployment',
@@ -180,9 +206,25 @@ test.each([
     ...setup.answers!,
     ...answers('addOns', [['', justRead({ faults: [fault] })]]),
   ])
-  expect(
-    inReconcile({ ...setup, state: { health }, answers: reads }, findLateFailures).result,
-  ).toEqual(failures)
+  return { ...setup, state: { health }, answers: reads }
+}
+
+test.each([
+  ['a new pod on an upgraded node', aReplica('b1', FAILING), [{ id: WEB, ready: 2, node: 'b' }]],
+  ['an old pod', aReplica('b1', { ...FAILING, createdAt: 0 }), []],
+  ['a pod on a node with the old release', aReplica('c2', FAILING), []],
+  ['a pod that is only starting', aReplica('b1', STARTING), []],
+])('a late failure is blamed on the release or not: %s', (_pod, pod, failures) => {
+  expect(inReconcile(reportedWithout(pod), findLateFailures).result).toEqual(failures)
+})
+
+test('a workload that lacks a pod must be read at the end of an observation, or later', () => {
+  const isUnread = (end: number) =>
+    inReconcile(reportedWithout(aReplica('b1', STARTING)), (rollout, reconcile) =>
+      hasUnreadSuspects(rollout, end, reconcile),
+    ).result
+  expect(isUnread(NOW.mono)).toBe(false)
+  expect(isUnread(NOW.mono + 1)).toBe(true)
 })
 
 test('the status names no missing workloads once the watch has ended', () => {
