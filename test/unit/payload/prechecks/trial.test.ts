@@ -89,7 +89,7 @@ test('another trial may remove the folder just as this one gets the lock', async
   const lock = host.lock.bind(host)
   host.lock = (path, owner) =>
     lock(path, owner).finally(() => host.machine.removeIfEmpty('/var/lib/drover'))
-  // Unlike a real machine, the fake one writes into a folder that does not exist.
+  // The simulated machine accepts writes in a lock's folder even after its removal.
   const write = host.machine.write.bind(host.machine)
   host.machine.write = (path, ...rest) => {
     if (host.machine.stat(posix.dirname(path)) === undefined) throw new Error('no such folder')

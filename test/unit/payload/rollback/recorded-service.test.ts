@@ -7,3 +7,14 @@ test("the reset gets the service's variables, except those of one run", () => {
   const script = resetFunction(journalWith(), { args: ['server'], environment })
   expect(script.match(/export \w+/g)).toEqual(['export GOGC'])
 })
+
+test.each([
+  ['--docker', '--docker'],
+  ['--docker=false', '--docker=false'],
+  ['--node-name true', '--node-name=true'],
+  ['-c /etc/own.yaml', '--config=/etc/own.yaml'],
+])('the reset of a server with %s gets %s', (given, flag) => {
+  const start = { args: ['server', ...given.split(' ')], environment: {} }
+  const script = resetFunction(journalWith({ binary: 'k3s', dataDir: '/data' }), start)
+  expect(script.replaceAll("'", '')).toContain(`k3s server ${flag} --data-dir=/data `)
+})
