@@ -27,6 +27,11 @@
   reason: No unit test checks that a minor upgrade without steps does not wait for the charts.
 
 - file: src/rollout/guards/known-risks.ts
+  name: "requireOptionsAccepted: always true: hasRiskyConfig(node)"
+  kind: equivalent
+  reason: A node without options and settings has no risks. The check only saves time.
+
+- file: src/rollout/guards/known-risks.ts
   name: "warnAboutRisks: bound moved: events.length > 0"
   kind: equivalent
   reason: A step without actions writes nothing.
@@ -141,18 +146,6 @@
   name: "askChannel: never true: !earlier.ok"
   kind: gap
   reason: No unit test lacks an answer from the earlier minor version's channel.
-
-- file: src/rollout/plans/listed-steps.ts
-  name: "listedStep: always true: path === undefined || path.steps.length === 0 || target === undefined"
-  kind: scenario
-  scenario: test/scenarios/commands/upgrade/revisions.test.ts
-  test: every version that is listed for v1.32.5+rke2r1 passes the check
-
-- file: src/rollout/plans/listed-steps.ts
-  name: "listedStep: always true: own === undefined || step === undefined"
-  kind: scenario
-  scenario: test/scenarios/commands/upgrade/revisions.test.ts
-  test: every version that is listed for v1.32.5+rke2r1 passes the check
 
 - file: src/rollout/plans/node-selector.ts
   name: "selectedBy: never true: isRestartPlan(plan)"
