@@ -166,3 +166,16 @@ test.each<[string, NodeOption, string[]]>([
   )
   expect(reports.flatMap(({ message }) => message.match(/(?<= for )kube[\w-]+/g))).toEqual(programs)
 })
+
+test('a harmless option beside a rejected one is not reported', () => {
+  const [from, to] = rke2(34)
+  const options = [
+    { program: 'kubelet', name: '--max-pods' },
+    { program: 'kubelet', name: '--cloud-config' },
+  ] as const
+  const node = aNode('a', { kubeletVersion: from, options })
+  const reports = optionRisks(node, parseTarget(to), 'Blocks', createReconcile(aWorld({})))
+  expect(reports.map(({ message }) => message)).toEqual([
+    `${to} does not start with --cloud-config for kubelet, which node a has configured`,
+  ])
+})
