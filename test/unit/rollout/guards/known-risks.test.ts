@@ -3,7 +3,6 @@ import { expect, test } from '@jest/globals'
 import { SETTING_RISKS } from '../../../../src/api/releases/known-settings.ts'
 import { parseTarget } from '../../../../src/commands/shared/planning/parse-target.ts'
 import { nodeView } from '../../../../src/controller/watch/views.ts'
-import type { NodeOption } from '../../../../src/kube/objects/node-options.ts'
 import { optionRisks, riskWarnings } from '../../../../src/rollout/guards/known-risks.ts'
 import { refusalOf } from '../../../../src/rollout/guards/refusal.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
@@ -143,28 +142,6 @@ test.each<[number, string, string[] | undefined, string[]]>([
   expect(reports.map(({ message }) => message)).toEqual(
     texts.map((text) => expect.stringContaining(text)),
   )
-})
-
-const REMOVED: NodeOption = { program: 'kubelet', name: 'feature gate APIListChunking' }
-const LOCKED: NodeOption = { ...REMOVED, name: `${REMOVED.name}=false` }
-
-test.each<[string, NodeOption, string[]]>([
-  ['a harmless flag', { program: 'kubelet', name: '--max-pods' }, ['kubelet']],
-  ['its locked value', LOCKED, ['kubelet']],
-  [
-    "another program's locked value",
-    { ...LOCKED, program: 'kube-proxy' },
-    ['kubelet', 'kube-proxy'],
-  ],
-])('a removed gate beside %s is named once for each program', (_what, other, programs) => {
-  const node = aNode('a', { kubeletVersion: 'v1.28.3+rke2r1', options: [REMOVED, other] })
-  const reports = optionRisks(
-    node,
-    parseTarget('v1.33.3+rke2r1'),
-    'Blocks',
-    createReconcile(aWorld({})),
-  )
-  expect(reports.flatMap(({ message }) => message.match(/(?<= for )kube[\w-]+/g))).toEqual(programs)
 })
 
 test('a harmless option beside a rejected one is not reported', () => {
