@@ -88,12 +88,12 @@ test('a patch release and --no-image-check leave the pull to RKE2', async () => 
   expect((await run(server(), 'prepare', { imageCheck: false })).result.result).toBe('Prepared')
 })
 
-test('an unpacked runtime does not replace another image with the same tag', async () => {
-  const image = 'own.example/api:v1.34.1-rke2r1'
+test.each(['kube-apiserver', 'pause'])('an unpacked runtime is no %s image', async (part) => {
+  const image = 'own.example/same-tag:v1.34.1-rke2r1'
   const machine = server(RUNTIME)
   machine.folder('/var/lib/rancher/rke2/data/v1.34.1-rke2r1-0123456789ab')
   expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
-  machine.file(CONFIG, `kube-apiserver-image: ${image}`)
+  machine.file(CONFIG, `${part}-image: ${image}`)
   machine.state.missing.push(image)
   expect((await run(machine, 'prepare')).result.message).toContain(`needs ${image},`)
 })
