@@ -4,7 +4,7 @@ import type { Pod } from '../../../src/kube/objects/types.ts'
 import type { RealCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded, journalOf } from './expectations.ts'
 import { REJECTED_VALUE, rejectSettingIn } from './faults.ts'
-import { PLAIN_INSTALL } from './operator.ts'
+import { PLAIN_INSTALL } from './prepared.ts'
 import type { RealRelease } from './releases.ts'
 import { until } from './until.ts'
 

@@ -2,16 +2,11 @@
 import { expect } from '@jest/globals'
 import type { RealCluster } from './cluster.ts'
 import type { RealMachine } from './machine.ts'
-import { NODE_IMAGE, payloadImage } from './prepared.ts'
-import { officialNodeImage, type RealRelease } from './releases.ts'
+import { payloadImage } from './prepared.ts'
+import type { RealRelease } from './releases.ts'
 import { note } from './until.ts'
 
 const SETUP_FILE = '/var/lib/drover/restore-setup.sh'
-
-const BASE_IMAGE = officialNodeImage() === undefined ? ['--base-image', NODE_IMAGE] : []
-
-/** Arguments of `drover`. */
-export const PLAIN_INSTALL = ['install', '--yes', ...BASE_IMAGE]
 
 /** Arguments of `drover` for an upgrade with upstream's image. */
 export const upgradeTo = ({ version }: RealRelease): readonly string[] => [

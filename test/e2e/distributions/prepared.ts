@@ -2,12 +2,17 @@
 import { join } from 'node:path'
 import type { Distribution } from '../../../src/api/releases/version.ts'
 import type { Layout } from '../nodes/layout.ts'
-import type { RealRelease } from './releases.ts'
+import { officialNodeImage, type RealRelease } from './releases.ts'
 
 export const CONTROLLER_IMAGE = 'drover.test/drover:1'
 
 /** Stands in for the official Node.js image. It has nothing of Drover. */
 export const NODE_IMAGE = 'mirror.test/library/node:slim'
+
+const BASE_IMAGE = officialNodeImage() === undefined ? ['--base-image', NODE_IMAGE] : []
+
+/** Arguments of `drover`. */
+export const PLAIN_INSTALL = ['install', '--yes', ...BASE_IMAGE]
 
 /** Has the programs `/application` and `/client`. */
 export const TRAFFIC_IMAGE = 'drover.test/traffic:1'

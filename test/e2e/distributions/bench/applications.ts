@@ -3,7 +3,7 @@ import { exceeded, type Figure, line, median } from '../../../../bench/figure.ts
 import type { Distribution } from '../../../../src/api/releases/version.ts'
 import { rolloutPolicy } from '../../../support/policy.ts'
 import { type RealCluster, untilNodesRun } from '../cluster.ts'
-import { PLAIN_INSTALL } from '../operator.ts'
+import { PLAIN_INSTALL } from '../prepared.ts'
 import type { PatchReleases, RealRelease } from '../releases.ts'
 import { deleteBlockingBudget } from '../traffic/applications.ts'
 import {
