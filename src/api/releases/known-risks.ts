@@ -1,8 +1,8 @@
 /**
  * What Drover knows about particular releases. `drover check`, the controller, its announcements and
  * the payload all read this table, so a new minor version adds rows and no code. The rows about
- * settings are in known-settings.ts, those about CRDs in known-crds.ts, and
- * the dates in end-of-life.ts.
+ * settings are in known-settings.ts, those about CRDs in known-crds.ts, and the dates in
+ * end-of-life.ts.
  */
 import { NEWEST_KNOWN_MINOR, REJECTED_OPTIONS } from './rejected-options.ts'
 import type { ChartCondition, KnownRisk, OldEtcd } from './risk.ts'

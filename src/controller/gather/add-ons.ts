@@ -56,11 +56,11 @@ export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
   const isUnverified = (gap: Unread): boolean =>
     isRefused(gap) && timesRefused(gap) < REFUSALS_TO_BELIEVE
 
-  async function readOnce({ namespaces = [], failedJobs }: Question<'addOns'>) {
+  async function readOnce({ namespaces = [], failedCharts }: Question<'addOns'>) {
     // The list of Jobs. Their pods are read rarely, and must not delay the next read.
     let requests = 1
     const counted = counting(client, () => requests++)
-    const report = await reportAddOns(counted, () => readCharts(failedJobs), namespaces, known)
+    const report = await reportAddOns(counted, () => readCharts(failedCharts), namespaces, known)
     refusals = new Map(
       report.unread.filter(isRefused).map((gap) => [listOf(gap), timesRefused(gap) + 1]),
     )
@@ -158,7 +158,7 @@ function asProvider(workload: Workload): NonNullable<AddOnReport['providers']> {
   return isInScope(workload, []) || isReplacement ? [{ ...workload, service }] : []
 }
 
-/** A Job that is replaced again and again needs no memory, and would cause a write each time. */
+/** The UID of a Job that is replaced again and again would cause a write each time. */
 function failedChartsOf(charts: readonly ObservedChart[]): AddOnReport['failedCharts'] {
   const entries = charts
     .filter(({ state }) => state === 'ReleaseFailed')

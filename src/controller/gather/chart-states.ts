@@ -4,19 +4,25 @@ import type { Clock } from '../../base/clock.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { Secret } from '../../kube/objects/types.ts'
+import type { AddOnReport } from '../../rollout/reconcile/add-ons.ts'
 import { type ChartJob, listChartJobs, listJobsThatGaveUp } from './chart-jobs.ts'
 import { ifVisible, METADATA_LIST } from './reader.ts'
 
 /** The Helm controller replaces the completed Job of a failed release well within this time. */
 const CONFIRM_MS = 30_000
 
+/** The Job of a failed release is missing for a tenth of a second, about every six seconds. */
+const SUCCESSOR_MS = 2_000
+
 export interface ObservedChart {
   readonly job: ChartJob
   readonly state: ChartState
 }
 
-/** @param failedJobs the UIDs of Jobs that are known to have left a failed release */
-export type ReadCharts = (failedJobs?: readonly string[]) => Promise<readonly ObservedChart[]>
+/** @param failedCharts as in the health record */
+export type ReadCharts = (
+  failedCharts?: AddOnReport['failedCharts'],
+) => Promise<readonly ObservedChart[]>
 
 export const CHART_JOB_WORDS: Readonly<Record<Exclude<ChartState, 'Installed'>, string>> = {
   Installing: 'has not finished',
@@ -31,12 +37,19 @@ export function chartsByJobs(client: Client, clock: Clock): ReadCharts {
   const lastOf = ({ name }: ChartJob): ObservedChart | undefined =>
     last.find(({ job }) => job.name === name)
 
-  return async (failedJobs = []) => {
+  async function listExpecting(charts: readonly string[]): Promise<readonly ChartJob[]> {
     const jobs = await listChartJobs(client)
+    if (charts.every((chart) => jobs.some((job) => job.chart === chart))) return jobs
+    await clock.sleep(SUCCESSOR_MS)
+    return listChartJobs(client)
+  }
+
+  return async (failedCharts = {}) => {
+    const jobs = await listExpecting(Object.keys(failedCharts))
     const now = clock.wall() + (client.skew() ?? 0)
     const needsPods = jobs.some((job) => isInDoubt(job, lastOf(job), now))
     const gaveUp = needsPods ? await ifVisible(listJobsThatGaveUp(client)) : undefined
-    const failed = new Set([...failedJobs, ...(gaveUp ?? [])])
+    const failed = new Set([...Object.values(failedCharts), ...(gaveUp ?? [])])
     const current = jobs.map((job): ObservedChart => {
       const hasFailed = failed.has(job.uid) || continuesFailure(job, lastOf(job))
       return { job, state: stateOf(job, hasFailed, now) }

@@ -37,7 +37,7 @@ export function readAddOns(pollMs: number, reconcile: Reconcile, neededAt?: numb
   const maxAgeMs = intervalOf(pollMs, neededAt, reconcile)
   const answer = reconcile.ask('addOns', '', maxAgeMs, {
     namespaces: addedNamespaces(reconcile),
-    failedJobs: Object.values(storedRecord(reconcile).failedCharts ?? {}),
+    failedCharts: storedRecord(reconcile).failedCharts,
   })
   if (answer?.ok === true && reconcile.now.mono - answer.at <= maxAgeMs + LATE_MS) {
     const { value, at } = answer

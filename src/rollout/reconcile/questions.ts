@@ -59,7 +59,7 @@ export interface Questions {
    */
   readonly addOns: Asked<
     AddOnReport | { readonly refused: string },
-    { readonly namespaces?: readonly string[]; readonly failedJobs?: readonly string[] }
+    { readonly namespaces?: readonly string[] } & Pick<AddOnReport, 'failedCharts'>
   >
   /** The CRDs that a change of a bundled chart could delete. About: a key of the change. */
   readonly crds: Asked<InstalledChart, { readonly change: ChartChange }>

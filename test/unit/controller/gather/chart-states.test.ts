@@ -129,3 +129,14 @@ test.each<[string, object, Lists[string], string]>([
 ])('a command sees a release that %s', async (_name, job, secrets, expected) => {
   expect(await statesOf(chartsByReleases, [{ jobs: [job], secrets }])).toEqual([expected])
 })
+
+test("a new leader's first read is not misled by the gap between two Jobs of a failed chart", async () => {
+  const jobs: object[] = []
+  async function* pages() {
+    yield { first: true, items: jobs }
+  }
+  const clock = { wall: () => NOW, sleep: async () => jobs.push(running(REPLACED)) }
+  const read = chartsByJobs({ pages, skew: () => 0 } as never, clock as never)
+  expect(await read()).toEqual([])
+  expect(await read({ 'rke2-canal': '' })).toMatchObject([{ state: 'Installing' }])
+})
