@@ -85,3 +85,21 @@ test('no rollback lets Helm uninstall a failed chart of CRDs that have objects',
   await cluster.patch(HELM_CHART, UNMANAGED)
   expect(await cluster.wait(() => cluster.versions().includes(FROM))).toBe(true)
 })
+
+test('a rollback waits for a Job that takes two minutes to repair the chart', async () => {
+  const cluster = await supervisedCluster({ cluster: { version: FROM, agents: 0 } })
+  cluster.sandbox.releases.set(TO, 'rejectedChart')
+  expect((await cluster.run(`--to ${TO} --yes`)).code).toBe(3)
+  cluster.sandbox.programs.set(
+    'rancher/klipper-helm',
+    async (_pod, _machine, { clock, killed }) => {
+      await clock.sleep(120_000, killed)
+      return 0
+    },
+  )
+
+  const { out } = await cluster.run('rollback --yes')
+
+  expect(out.slice(out.lastIndexOf('The cluster is back'))).not.toContain('Warning')
+  expect(stored(cluster).status.health?.state).toBe('Healthy')
+})
