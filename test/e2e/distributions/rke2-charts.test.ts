@@ -1,7 +1,7 @@
 import { gunzipSync } from 'node:zlib'
 import { expect, test } from '@jest/globals'
 import type { Secret } from '../../../src/kube/objects/types.ts'
-import { type RealCluster, withCluster } from './cluster.ts'
+import { type ClusterSpec, type RealCluster, withCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded } from './expectations.ts'
 import { rejectChartIn } from './faults.ts'
 import { upgradeTo } from './operator.ts'
@@ -9,13 +9,12 @@ import { PLAIN_INSTALL } from './prepared.ts'
 import { findReleases, type RealRelease } from './releases.ts'
 import { deployApplications } from './traffic/applications.ts'
 import { startClients } from './traffic/clients.ts'
-import { untilAddOnsRun } from './traffic/serving-cluster.ts'
+import { TRAFFIC_SCENARIO_MS, untilAddOnsRun } from './traffic/serving-cluster.ts'
 import { expectUninterruptedUpgrade } from './traffic/uninterrupted.ts'
 import { note, until } from './until.ts'
 
 const { previousPatch, newest } = findReleases().rke2
 const CHART = 'rke2-coredns'
-const LIMIT_MS = 50 * 60_000
 
 /** The newest revision of each Helm release. A bundled chart requires its own Kubernetes version. */
 async function helmReleases(cluster: RealCluster) {
@@ -45,7 +44,7 @@ async function expectChartsOf(cluster: RealCluster, { version }: RealRelease) {
 }
 
 async function stopAndUndoRejectedChart(cluster: RealCluster) {
-  const repair = await rejectChartIn(cluster.machine('server-1'), newest, CHART)
+  await rejectChartIn(cluster.machine('server-1'), newest, CHART)
   const upgrade = cluster.drover(...upgradeTo(newest))
   await upgrade.exitsWith(3)
   expect(upgrade.output()).toContain(`helm-install-${CHART}`)
@@ -60,31 +59,34 @@ async function stopAndUndoRejectedChart(cluster: RealCluster) {
   await expectUpgraded(cluster, previousPatch)
   await expectChartsOf(cluster, previousPatch)
   await cluster.drover('status', '--exit-code').exitsWith(0)
-  repair()
 }
 
-test(
-  'a rejected chart stops the agents and is rolled back, and then the cluster and its charts are upgraded',
-  () =>
-    withCluster(
-      {
-        release: previousPatch,
-        parts: ['founder', 'agent', 'agent'],
-        supervise: 'NotInstalled',
-        networkAddOns: true,
-        limitMs: LIMIT_MS,
-      },
-      async (cluster) => {
-        await untilAddOnsRun(cluster, previousPatch)
-        await until('all charts are installed', () => expectChartsOf(cluster, previousPatch))
-        await cluster.drover(...PLAIN_INSTALL).exitsWith(0)
-        await stopAndUndoRejectedChart(cluster)
+async function upgradeWithTraffic(cluster: RealCluster) {
+  await deployApplications(cluster)
+  await startClients(cluster)
+  await expectUninterruptedUpgrade(cluster, newest)
+  await expectChartsOf(cluster, newest)
+}
 
-        await deployApplications(cluster)
-        await startClients(cluster)
-        await expectUninterruptedUpgrade(cluster, newest)
-        await expectChartsOf(cluster, newest)
-      },
-    ),
-  LIMIT_MS,
+const SPEC: ClusterSpec = {
+  release: previousPatch,
+  parts: ['founder', 'agent', 'agent'],
+  supervise: 'NotInstalled',
+  networkAddOns: true,
+  limitMs: TRAFFIC_SCENARIO_MS,
+}
+
+test.each([
+  ['two commands upgrade the cluster and its charts without a failed request', upgradeWithTraffic],
+  ['a rejected chart stops the agents, and a rollback repairs it', stopAndUndoRejectedChart],
+])(
+  '%s',
+  (_name, scenario) =>
+    withCluster(SPEC, async (cluster) => {
+      await untilAddOnsRun(cluster, previousPatch)
+      await until('all charts are installed', () => expectChartsOf(cluster, previousPatch))
+      await cluster.drover(...PLAIN_INSTALL).exitsWith(0)
+      await scenario(cluster)
+    }),
+  TRAFFIC_SCENARIO_MS,
 )
