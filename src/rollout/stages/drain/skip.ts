@@ -29,6 +29,14 @@ export function skipsDrain(rollout: Rollout, node: NodeView, reconcile: Reconcil
   )
 }
 
+/** The node gets a patch, a patch's rollback or a restart, and no reboot. False if that is unknown. */
+export function mayKeepPods(rollout: Rollout, node: NodeView): boolean {
+  if (!onlyRestartsService(rollout)) return false
+  if (!rollout.operation.changesSoftware) return true
+  const [running, next] = [parseCore(node.kubeletVersion), parseCore(rollout.version)]
+  return running !== undefined && next !== undefined && minorsBetween(running, next) === 0
+}
+
 /**
  * Without a network plugin, evicted pods never finish terminating (`stopPodSandbox` in containerd's
  * internal/cri/server/sandbox_stop.go).
