@@ -4,7 +4,9 @@ import type { ComponentClient } from '../client.ts'
 import { isTerminal, objectKey, PODS, type Stored } from '../kinds.ts'
 import type { WorkQueue } from '../work-queue.ts'
 import type { ControllerContext } from './context.ts'
+import { lacksHostPort } from './host-ports.ts'
 import { CORDON, isVolumeReachable, keptOutBy, pinnedTo, selects, wantsNode } from './matching.ts'
+import { requiredSpreadOf, spreadFilter } from './topology-spread.ts'
 
 /** Pods with another schedulerName are ignored. */
 const SCHEDULER_NAME = 'default-scheduler'
@@ -21,8 +23,8 @@ const UNCOUNTED = [
 ]
 
 /**
- * Binds pods by nodeSelector, required node affinity, taints and required anti-affinity by
- * hostname, to the node with the fewest pods. Ignores resource requests.
+ * Binds pods by nodeSelector, required node affinity, taints, host ports, topology spread and
+ * required anti-affinity by hostname, to the node with the fewest pods. Ignores resource requests.
  */
 export function startScheduler(context: ControllerContext, client: ComponentClient): void {
   new Scheduler(context, client).watch()
@@ -89,10 +91,20 @@ class Scheduler {
         if (before !== undefined) this.giveUp(objectKey(before))
       } else if (after.spec?.nodeName !== undefined) this.forget(objectKey(after))
     })
+    this.pods.onChange(({ before, after }) => {
+      if (this.pending.size > 0 && changesSpread(before, after)) this.retrySpreading()
+    })
+  }
+
+  /** A change in one domain can make room in any other. */
+  private retrySpreading(): void {
+    for (const key of this.pending.keys())
+      if (requiredSpreadOf(this.pods.get(key)).length > 0) this.queue.add(key)
   }
 
   /** Requeues the pending pods that may fit on this node after its change. */
   private retry(node: Stored<Node> | undefined): void {
+    this.retrySpreading()
     if (node === undefined) return
     for (const [key, pin] of this.pending) {
       const value =
@@ -191,15 +203,20 @@ class Scheduler {
     const reasons = new Map<string, number>()
     const refuse = (reason: string) => void reasons.set(reason, (reasons.get(reason) ?? 0) + 1)
     const best: { node?: Stored<Node>; load: number } = { load: Number.POSITIVE_INFINITY }
+    const skewOn = spreadFilter(pod, this.nodes.all(), ({ metadata }) => this.podsOn(metadata.name))
     let feasible = 0
     for (const node of this.candidates(pin)) {
       const taint = keptOutBy(pod, node)
+      const skew = skewOn(node)
       if (!wantsNode(pod, node)) refuse("node(s) didn't match Pod's node affinity/selector")
       else if (taint?.key === CORDON.key) refuse('node(s) were unschedulable')
       else if (taint !== undefined)
         refuse(`node(s) had untolerated taint {${taint.key}: ${taint.value ?? ''}}`)
+      else if (lacksHostPort(pod, this.podsOn(node.metadata.name)))
+        refuse("node(s) didn't have free ports for the requested pod ports")
       else if (!this.reachesVolumes(pod, node))
         refuse("node(s) didn't match PersistentVolume's node affinity")
+      else if (skew !== undefined) refuse(skew)
       else if (this.repelled(pod, node)) refuse("node(s) didn't match pod anti-affinity rules")
       else {
         const load =
@@ -293,6 +310,14 @@ function applies(term: PodAffinityTerm, pod: Stored<Pod>, other: Stored<Pod>): b
   return (
     (everywhere || namespaces.includes(other.metadata.namespace ?? '')) &&
     selects(term.labelSelector, other.metadata.labels)
+  )
+}
+
+function changesSpread(before: Pod | undefined, after: Pod | undefined): boolean {
+  return (
+    before?.spec?.nodeName !== after?.spec?.nodeName ||
+    before?.metadata?.deletionTimestamp !== after?.metadata?.deletionTimestamp ||
+    differs(before?.metadata?.labels, after?.metadata?.labels)
   )
 }
 
