@@ -14,14 +14,14 @@ const planPath = (name: string) =>
 
 export async function disturbDrain(
   cluster: DrainedCluster,
-  kind: Disturbance['kind'],
+  { kind, replicas }: Disturbance,
   application: Application,
 ): Promise<void> {
   const { sandbox, dice } = cluster
   const path = applicationPath(application)
   switch (kind) {
     case 'scale':
-      return cluster.patch(path, { spec: { replicas: dice.int(0, 4) } })
+      return cluster.patch(path, { spec: { replicas: replicas ?? dice.int(0, 4) } })
     case 'deploy': {
       const template = { metadata: { annotations: { revision: String(sandbox.history.length) } } }
       return cluster.patch(path, { spec: { template, revisionHistoryLimit: dice.pick([0, 10]) } })

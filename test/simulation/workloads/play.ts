@@ -94,9 +94,10 @@ async function follow(
 
 async function awaitAndDisturb(
   cluster: DrainedCluster,
-  { kind, after, delayMs }: Disturbance,
+  disturbance: Disturbance,
   note: Note,
 ): Promise<void> {
+  const { kind, after, delayMs } = disturbance
   const { scenario, invariants, dice } = cluster
   // A pod that is still detached serves the next disturbance too.
   const write =
@@ -112,7 +113,7 @@ async function awaitAndDisturb(
   await cluster.wait(delayMs)
   note(`${kind} (${application.name})`)
   invariants.exercised.push(kind)
-  await disturbDrain(cluster, kind, application)
+  await disturbDrain(cluster, disturbance, application)
 }
 
 async function conclude(cluster: DrainedCluster): Promise<void> {

@@ -20,6 +20,8 @@ export interface Disturbance {
   /** It follows the next such write of the controller. */
   readonly after: 'cordon' | 'detach' | 'eviction'
   readonly delayMs: number
+  /** For `scale`. Default: a random number. */
+  readonly replicas?: number
 }
 
 export interface WorkloadScenario {

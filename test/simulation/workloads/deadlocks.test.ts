@@ -1,0 +1,52 @@
+/** Situations that seeds have found, written out so that they outlast changes of the generator. */
+import { expect, test } from '@jest/globals'
+import { playWorkloads } from './play.ts'
+
+const GOOD_PATCH = {
+  mode: 'Protect',
+  plans: 'TwoPools',
+  release: 'Good',
+  idleMs: 720_000,
+  hasApiFaults: false,
+} as const
+
+test('the budget of a Deployment that is scaled to zero does not keep its detached pod', async () => {
+  const { violations, exercised, transcript } = await playWorkloads({
+    ...GOOD_PATCH,
+    seed: 670174,
+    agents: 5,
+    concurrency: 3,
+    applications: [
+      { name: 'single', replicas: 1 },
+      { name: 'half-broken', replicas: 3, trait: 'OnePodCrashes' },
+      { name: 'max-unavailable', replicas: 1, maxUnavailable: 1 },
+    ],
+    disturbances: [
+      { kind: 'scale', replicas: 0, after: 'detach', delayMs: 0 },
+      { kind: 'crash', after: 'detach', delayMs: 0 },
+    ],
+  })
+  expect(transcript.join('\n')).toContain('scale (max-unavailable)')
+  expect(violations).toEqual([])
+  expect(exercised).toContain('finished')
+})
+
+test('a second broken template does not hold the node of the only pod that works', async () => {
+  const { violations, exercised, transcript } = await playWorkloads({
+    ...GOOD_PATCH,
+    seed: 65,
+    agents: 2,
+    concurrency: 1,
+    applications: [
+      { name: 'single', replicas: 1 },
+      { name: 'stuck', replicas: 1, trait: 'StuckRollout' },
+    ],
+    disturbances: [
+      { kind: 'deploy', after: 'detach', delayMs: 1808 },
+      { kind: 'scale', replicas: 2, after: 'cordon', delayMs: 0 },
+    ],
+  })
+  expect(transcript.join('\n')).toContain('deploy (stuck)')
+  expect(violations).toEqual([])
+  expect(exercised).toContain('finished')
+})
