@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
-import { FILES, findReleases, releasesUsedBy } from '../e2e/distributions/releases.ts'
+import { FILES, findReleases, patchStepOf, releasesUsedBy } from '../e2e/distributions/releases.ts'
 
 const parent = mkdtempSync(join(tmpdir(), 'drover releases-'))
 afterAll(() => rmSync(parent, { recursive: true }))
@@ -57,6 +57,16 @@ test('a missing file is named', () => {
   const folder = folderWith(...K3S, ...RKE2)
   rmSync(join(folder, 'v1.35.9+k3s1/install.sh'))
   expect(() => findReleases(folder).k3s.previousPatch).toThrow('v1.35.9+k3s1 lacks install.sh.')
+})
+
+test('a benchmark can choose either of the two newest minor versions', () => {
+  const versions = ['v1.34.4+rke2r1', 'v1.34.5+rke2r1', 'v1.35.0+rke2r1', 'v1.35.1+rke2r1']
+  const { rke2 } = findReleases(folderWith(...versions))
+  const steps = ['1.34', '1.35'].map((minor) => patchStepOf(rke2, minor))
+  expect(steps.flatMap((step) => [step.previousPatch.version, step.newest.version])).toEqual(
+    versions,
+  )
+  expect(() => patchStepOf(rke2, '1.3')).toThrow('1.3 is not one of the two newest minor versions')
 })
 
 const SCENARIOS = 'test/e2e/distributions'

@@ -26,13 +26,14 @@ export const rejectSettingIn = (machine: RealMachine, release: RealRelease): Pro
 export const crashIn = (machine: RealMachine, release: RealRelease): Promise<() => void> =>
   configureOnly(machine, release, `lb-server-port: ${REJECTED_VALUE}`)
 
-/** With that release of K3s, new pods get no network. Running pods keep theirs. */
+/** With that release, new pods get no network. Running pods keep theirs. */
 export function breakNewPodsIn(machine: RealMachine, release: RealRelease): Promise<() => void> {
   const file = '/root/broken.conflist'
   const plugins = [{ type: 'bridge', bridge: 'broken0', mtu: 1 }]
   machine.write(file, JSON.stringify({ name: 'broken', cniVersion: '1.0.0', plugins }))
-  // containerd uses the first file in this folder.
-  const active = `${machine.dataDir}/agent/etc/cni/net.d/00-broken.conflist`
+  const folders = { k3s: `${machine.dataDir}/agent/etc/cni/net.d`, rke2: '/etc/cni/net.d' }
+  // containerd uses the first file in its folder.
+  const active = `${folders[machine.distribution]}/00-broken.conflist`
   return runAtStart(machine, release, { cause: `cp ${file} ${active}`, clear: `rm -f ${active}` })
 }
 

@@ -11,7 +11,13 @@ import { missingSucFiles, SUC_IMAGE_ARCHIVE } from './bench/suc.ts'
 import { bootstrapDebian, RPM_PACKAGES } from './debian.ts'
 import { addSavedImages } from './image-store.ts'
 import { prepareDistributions } from './prepare.ts'
-import { findReleases, type RealRelease, type RealReleases, releasesUsedBy } from './releases.ts'
+import {
+  findReleases,
+  patchStepOf,
+  type RealRelease,
+  type RealReleases,
+  releasesUsedBy,
+} from './releases.ts'
 
 const PROGRAMS = ['kubectl', 'mmdebstrap', 'zstd']
 
@@ -53,9 +59,9 @@ function run(releases: RealReleases, args: readonly string[]): Promise<number> {
   if (args[0] === '--bench-install')
     return bench([k3s.newest], () => measureInstallation(k3s.newest))
   if (args[0] === '--bench-applications') {
-    const { distribution, modes } = parseTrafficRuns(args.slice(1))
-    const patches = releases[distribution]
-    return bench([patches.previousPatch, patches.newest], () => compareTraffic(patches, modes))
+    const runs = parseTrafficRuns(args.slice(1))
+    const patches = patchStepOf(releases[runs.distribution], runs.minor)
+    return bench([patches.previousPatch, patches.newest], () => compareTraffic(patches, runs))
   }
   return runIsolated(suiteOf(releases), args)
 }

@@ -24,19 +24,21 @@ import { packaged, place, unpackPackages } from '../nodes/programs.ts'
 import { sha256 } from '../nodes/sum.ts'
 import { buildDebian } from './debian.ts'
 import { addSavedImages, createStore } from './image-store.ts'
+import { copyPostgres, hasPostgres } from './postgres.ts'
 import {
   CONTROLLER_IMAGE,
   manifestFile,
   NODE_IMAGE,
   npmPrefix,
   payloadImage,
+  POSTGRES_IMAGE,
   TRAFFIC_IMAGE,
   unpacked,
 } from './prepared.ts'
 import { FILES, imageArchivesOf, officialNodeImage, type RealRelease } from './releases.ts'
 
 /** RKE2's own CNIs come as charts, which most scenarios turn off. */
-const CNI_PLUGINS = ['host-local', 'loopback', 'ptp']
+const CNI_PLUGINS = ['bridge', 'host-local', 'loopback', 'ptp']
 const TAR_MS = 120_000
 
 export async function prepareDistributions(
@@ -101,6 +103,7 @@ function ownImages(
   const shell = join(work, 'shell')
   const node = join(work, 'node')
   const drover = join(work, 'drover')
+  const traffic = trafficImage(join(work, 'traffic'))
   busybox(packages, shell)
   payloadRuntime(node, packages)
   cpSync(join(npmPrefix(paths), 'lib/node_modules/drover'), join(drover, 'drover'), {
@@ -133,13 +136,27 @@ function ownImages(
       env: CONTROLLER_ENV.map(({ name, value }) => `${name}=${value}`),
       user: '65534:65534',
     },
-    trafficImage(join(work, 'traffic')),
+    traffic,
+    ...postgresImages([shell, ...traffic.layers], join(work, 'postgres'), packages),
     ...payloads,
   ]
+}
+
+/** Without PostgreSQL, only the scenarios that need it fail, and they say why. */
+function postgresImages(
+  base: readonly string[],
+  folder: string,
+  packages: string,
+): readonly Image[] {
+  if (!hasPostgres()) return []
+  copyPostgres(folder, packages)
+  const layers = [...base, folder]
+  return [{ name: POSTGRES_IMAGE, layers, entrypoint: ['/bin/sh', '-ec'], user: '65534:65534' }]
 }
 
 function trafficImage(folder: string): Image {
   buildMachineProgram('application', join(folder, 'application'))
   buildMachineProgram('client', join(folder, 'client'))
+  buildMachineProgram('leader', join(folder, 'leader'))
   return { name: TRAFFIC_IMAGE, layers: [folder], entrypoint: ['/application'] }
 }

@@ -14,8 +14,11 @@ const BASE_IMAGE = officialNodeImage() === undefined ? ['--base-image', NODE_IMA
 /** Arguments of `drover`. */
 export const PLAIN_INSTALL = ['install', '--yes', ...BASE_IMAGE]
 
-/** Has the programs `/application` and `/client`. */
+/** Has the programs `/application`, `/client` and `/leader`. */
 export const TRAFFIC_IMAGE = 'drover.test/traffic:1'
+
+/** Also has this machine's PostgreSQL, and runs its argument in a shell. */
+export const POSTGRES_IMAGE = 'drover.test/postgres:1'
 
 /** Drover's own upgrade image, without a tag. */
 export const payloadImage = (distribution: Distribution): string =>

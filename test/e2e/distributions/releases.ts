@@ -81,6 +81,15 @@ function releasesIn(folder: string, distribution: Distribution): ReleasesAt<Posi
   return releases as ReleasesAt<Position>
 }
 
+/** The last two releases of the newest minor version, or of the one before if `minor` names it. */
+export function patchStepOf(releases: ReleasesAt<Position>, minor?: string): PatchStep {
+  const matches = ({ version }: RealRelease): boolean => version.startsWith(`v${minor}.`)
+  if (minor === undefined || matches(releases.newest)) return releases
+  if (!matches(releases.previousMinor))
+    throw unusable(`${minor} is not one of the two newest minor versions in the folder.`)
+  return { previousPatch: releases.olderPreviousMinor, newest: releases.previousMinor }
+}
+
 /** Images are prepared before Jest starts, so this reads the scenario's source. */
 export function releasesUsedBy(file: string, releases: RealReleases): readonly RealRelease[] {
   const declaration = /const \{([^}]+)\} =\s+findReleases\(\)\.(k3s|rke2)/

@@ -1,11 +1,15 @@
 /** Compares what applications notice of an upgrade. Each run has a new cluster of the same shape. */
+import { parseArgs } from 'node:util'
 import { exceeded, type Figure, line, median } from '../../../../bench/figure.ts'
 import type { Distribution } from '../../../../src/api/releases/version.ts'
+import type { Node } from '../../../../src/kube/objects/types.ts'
 import { rolloutPolicy } from '../../../support/policy.ts'
 import { type RealCluster, untilNodesRun } from '../cluster.ts'
+import type { Part } from '../configuration.ts'
 import { PLAIN_INSTALL } from '../prepared.ts'
-import type { PatchReleases, RealRelease } from '../releases.ts'
+import type { PatchStep, RealRelease } from '../releases.ts'
 import { deleteBlockingBudget } from '../traffic/applications.ts'
+import { recordContainers } from '../traffic/containers.ts'
 import {
   avoidableFailures,
   describeTraffic,
@@ -16,34 +20,52 @@ import { withServingCluster } from '../traffic/serving-cluster.ts'
 import { installRealSuc, missingSucFiles, upgradeWithRealSuc } from './suc.ts'
 
 const MODES = {
-  Protect: { install: installDrover, upgrade: upgradeWithDrover },
-  Report: { install: installReportingDrover, upgrade: upgradeWithDrover },
-  SUC: { install: installRealSuc, upgrade: upgradeWithRealSuc },
+  Protect: { install: installDrover, upgrade: upgradeWithDrover, keepsBudget: true },
+  InPlace: { install: installDrover, upgrade: upgradeInPlace, keepsBudget: true },
+  Report: { install: installReportingDrover, upgrade: upgradeWithDrover, keepsBudget: false },
+  SUC: { install: installRealSuc, upgrade: upgradeWithRealSuc, keepsBudget: false },
 }
+const USAGE =
+  'Usage: --bench-applications k3s|rke2 [--minor=1.NN] [--one-server] [Protect|InPlace|Report|SUC]...'
+const ONE_SERVER: readonly Part[] = ['founder', 'agent', 'agent']
 const TIME_LIMIT = 1.15
 
 type Mode = keyof typeof MODES
 
 interface Run extends MeasuredTraffic {
   readonly mode: Mode
+  /** The pod of each container that was restarted or replaced. */
+  readonly restarted: readonly string[]
+  readonly kubelets: { readonly before: string; readonly after: string }
+}
+
+interface TrafficRuns {
+  readonly distribution: Distribution
+  readonly modes: readonly Mode[]
+  readonly minor: string | undefined
+  readonly parts: readonly Part[] | undefined
 }
 
 const isMode = (text: string): text is Mode => Object.hasOwn(MODES, text)
 
-export function parseTrafficRuns([distribution, ...chosen]: readonly string[]): {
-  readonly distribution: Distribution
-  readonly modes: readonly Mode[]
-} {
+export function parseTrafficRuns(args: readonly string[]): TrafficRuns {
+  const { values, positionals } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: { minor: { type: 'string' }, 'one-server': { type: 'boolean' } },
+  })
+  const [distribution, ...chosen] = positionals
   const modes = chosen.length > 0 ? chosen : Object.keys(MODES)
   if ((distribution !== 'k3s' && distribution !== 'rke2') || !modes.every(isMode))
-    throw new Error('Usage: --bench-applications k3s|rke2 [Protect|Report|SUC]...')
-  return { distribution, modes }
+    throw new Error(USAGE)
+  const parts = values['one-server'] && distribution === 'rke2' ? ONE_SERVER : undefined
+  return { distribution, modes, minor: values.minor, parts }
 }
 
 /** Returns the exit code. */
 export async function compareTraffic(
-  releases: PatchReleases,
-  modes: readonly Mode[],
+  releases: PatchStep,
+  { modes, parts }: TrafficRuns,
 ): Promise<number> {
   const runs: Run[] = []
   for (const mode of modes) {
@@ -51,16 +73,34 @@ export async function compareTraffic(
       console.log(`SUC was not run. It needs ${missingSucFiles().join(', ')}.\n`)
       continue
     }
-    const traffic = await measure(releases, mode)
-    console.log(`${mode}\n${describeTraffic(traffic)}\n`)
-    runs.push({ ...traffic, mode })
+    const run = await measure(releases, mode, parts)
+    console.log(`${describeRun(run)}\n`)
+    runs.push(run)
   }
-  const figures = figuresOf(runs)
+  const figures = [...drainFigures(runs), ...inPlaceFigures(runs)]
   for (const figure of figures) console.log(line(figure))
   return figures.some(exceeded) ? 1 : 0
 }
 
-function figuresOf(runs: readonly Run[]): readonly Figure[] {
+const describeRun = (run: Run): string =>
+  [
+    `${run.mode}, kubelet ${run.kubelets.before} to ${run.kubelets.after}`,
+    describeTraffic(run),
+    `containers restarted or replaced: ${run.restarted.length}`,
+    ...run.restarted.map((pod) => `  ${pod}`),
+  ].join('\n')
+
+const inPlaceFigures = (runs: readonly Run[]): readonly Figure[] =>
+  runs
+    .filter(({ mode }) => mode === 'InPlace')
+    .map(({ restarted }) => ({
+      name: 'containers restarted in place',
+      measured: restarted.length,
+      unit: '',
+      limit: 0,
+    }))
+
+function drainFigures(runs: readonly Run[]): readonly Figure[] {
   const protecting = runs.filter(({ mode }) => mode === 'Protect')
   const reporting = runs.filter(({ mode }) => mode === 'Report')
   if (protecting.length === 0) return []
@@ -76,15 +116,30 @@ function figuresOf(runs: readonly Run[]): readonly Figure[] {
 
 const medianSeconds = (runs: readonly Run[]): number => median(runs.map(({ seconds }) => seconds))
 
-function measure({ previousPatch, newest }: PatchReleases, mode: Mode): Promise<MeasuredTraffic> {
-  return withServingCluster(previousPatch, async (cluster) => {
-    if (mode !== 'Protect') await deleteBlockingBudget(cluster)
-    await MODES[mode].install(cluster)
-    return measureTraffic(cluster, async () => {
-      await MODES[mode].upgrade(cluster, newest)
+function measure(
+  { previousPatch, newest }: PatchStep,
+  mode: Mode,
+  parts: TrafficRuns['parts'],
+): Promise<Run> {
+  const { install, upgrade, keepsBudget } = MODES[mode]
+  async function scenario(cluster: RealCluster): Promise<Run> {
+    if (!keepsBudget) await deleteBlockingBudget(cluster)
+    await install(cluster)
+    const before = await kubeletVersions(cluster)
+    const stopped = await recordContainers(cluster)
+    const traffic = await measureTraffic(cluster, async () => {
+      await upgrade(cluster, newest)
       await untilNodesRun(cluster, newest)
     })
-  })
+    const kubelets = { before, after: await kubeletVersions(cluster) }
+    return { ...traffic, mode, kubelets, restarted: await stopped() }
+  }
+  return withServingCluster(previousPatch, scenario, parts)
+}
+
+async function kubeletVersions(cluster: RealCluster): Promise<string> {
+  const nodes = await cluster.list<Node>('nodes')
+  return [...new Set(nodes.map(({ status }) => status?.nodeInfo?.kubeletVersion))].join(', ')
 }
 
 async function installDrover(cluster: RealCluster): Promise<void> {
@@ -94,6 +149,10 @@ async function installDrover(cluster: RealCluster): Promise<void> {
 async function installReportingDrover(cluster: RealCluster): Promise<void> {
   await installDrover(cluster)
   await cluster.apply(rolloutPolicy({ workloads: 'Report' }))
+}
+
+async function upgradeInPlace(cluster: RealCluster, { version }: RealRelease): Promise<void> {
+  await cluster.drover('upgrade', '--yes', '--in-place', '--to', version).exitsWith(0)
 }
 
 async function upgradeWithDrover(cluster: RealCluster, { version }: RealRelease): Promise<void> {

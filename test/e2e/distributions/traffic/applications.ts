@@ -8,9 +8,11 @@ import { until } from '../until.ts'
 /** Its pods have local volumes, so they cannot move. */
 export const STATEFUL_APPLICATION = 'stateful'
 export const APPLICATION_NAMES = ['single', 'guarded', 'pair', 'trio', STATEFUL_APPLICATION]
-const PORT = 8080
+export const LOCAL_FOLDER = '/srv'
+export const APPLICATION_PORT = 8080
 const STORAGE = { storage: '1Mi' }
 const LOCAL_VOLUME = { storageClassName: 'local', accessModes: ['ReadWriteOnce'] }
+export const LOCAL_CLAIM = { ...LOCAL_VOLUME, resources: { requests: STORAGE } }
 
 /** Needs two agents. Resolves when all pods are Ready. */
 export async function deployApplications(cluster: RealCluster): Promise<void> {
@@ -19,23 +21,34 @@ export async function deployApplications(cluster: RealCluster): Promise<void> {
     ...APPLICATION_NAMES.map(service),
     ...agents.map(localVolume),
     statefulSet(STATEFUL_APPLICATION, agents.length),
-    deployment('trio', 3),
+    applicationDeployment('trio', 3),
     budget('trio', { maxUnavailable: 1 }),
     budget('guarded', { minAvailable: 1 }),
     ingress('trio'),
   ])
   await untilRolledOut(cluster, 'default', 'deployments,statefulsets')
 
-  // An affinity would also bind the replacements, so cordons put these on the first server.
-  const others = cluster.machines.slice(1).map(({ name }) => name)
+  await onlyOn(cluster, 'server-1', async () => {
+    await applyAll(cluster, [
+      applicationDeployment('single', 1),
+      applicationDeployment('guarded', 1),
+      applicationDeployment('pair', 2),
+    ])
+    await untilRolledOut(cluster, 'default', 'deployments')
+  })
+}
+
+/** Cordons the other nodes meanwhile. An affinity would also bind the pods' replacements. */
+export async function onlyOn<T>(
+  cluster: RealCluster,
+  node: string,
+  deploy: () => Promise<T>,
+): Promise<T> {
+  const others = cluster.machines.map(({ name }) => name).filter((name) => name !== node)
   await cluster.kubectl('cordon', ...others)
-  await applyAll(cluster, [
-    deployment('single', 1),
-    deployment('guarded', 1),
-    deployment('pair', 2),
-  ])
-  await untilRolledOut(cluster, 'default', 'deployments')
+  const result = await deploy()
   await cluster.kubectl('uncordon', ...others)
+  return result
 }
 
 /** Only `workloads: Protect` can drain the only pod under `minAvailable: 1`. */
@@ -53,7 +66,7 @@ export async function untilRolledOut(
   )
 }
 
-const applyAll = (cluster: RealCluster, items: readonly object[]): Promise<void> =>
+export const applyAll = (cluster: RealCluster, items: readonly object[]): Promise<void> =>
   cluster.apply({ apiVersion: 'v1', kind: 'List', items })
 
 const selectorOf = (app: string): object => ({ matchLabels: { app } })
@@ -65,16 +78,20 @@ const template = (app: string, volumeMounts: VolumeMount[] = []): PodTemplateSpe
       {
         name: 'application',
         image: TRAFFIC_IMAGE,
-        ports: [{ containerPort: PORT }],
+        ports: [{ containerPort: APPLICATION_PORT }],
         resources: { requests: { cpu: '20m' } },
-        readinessProbe: { httpGet: { port: PORT }, periodSeconds: 1, timeoutSeconds: 3 },
+        readinessProbe: {
+          httpGet: { port: APPLICATION_PORT },
+          periodSeconds: 1,
+          timeoutSeconds: 3,
+        },
         volumeMounts,
       },
     ],
   },
 })
 
-const deployment = (name: string, replicas: number): object => ({
+export const applicationDeployment = (name: string, replicas: number): object => ({
   apiVersion: 'apps/v1',
   kind: 'Deployment',
   metadata: { name },
@@ -90,13 +107,11 @@ const statefulSet = (name: string, replicas: number): object => ({
     serviceName: name,
     selector: selectorOf(name),
     template: template(name, [{ name: 'data', mountPath: '/data' }]),
-    volumeClaimTemplates: [
-      { metadata: { name: 'data' }, spec: { ...LOCAL_VOLUME, resources: { requests: STORAGE } } },
-    ],
+    volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: LOCAL_CLAIM }],
   },
 })
 
-function localVolume({ name }: RealMachine): object {
+export function localVolume({ name }: RealMachine): object {
   const onMachine = { key: 'kubernetes.io/hostname', operator: 'In', values: [name] }
   return {
     apiVersion: 'v1',
@@ -105,17 +120,17 @@ function localVolume({ name }: RealMachine): object {
     spec: {
       ...LOCAL_VOLUME,
       capacity: STORAGE,
-      local: { path: '/srv' },
+      local: { path: LOCAL_FOLDER },
       nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [onMachine] }] } },
     },
   }
 }
 
-const service = (name: string): object => ({
+export const service = (name: string): object => ({
   apiVersion: 'v1',
   kind: 'Service',
   metadata: { name },
-  spec: { selector: { app: name }, ports: [{ port: 80, targetPort: PORT }] },
+  spec: { selector: { app: name }, ports: [{ port: 80, targetPort: APPLICATION_PORT }] },
 })
 
 const budget = (name: string, limit: object): object => ({

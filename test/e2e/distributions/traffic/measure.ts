@@ -56,7 +56,10 @@ export function describeTraffic({ requests, evictions, seconds }: MeasuredTraffi
   return [...lines, `evictions: ${evictions}`, `total time: ${seconds.toFixed(0)} s`].join('\n')
 }
 
-function traceOf(entries: readonly TimelineEntry[], requests: readonly SentRequest[]): string {
+export function traceOf(
+  entries: readonly TimelineEntry[],
+  requests: readonly SentRequest[],
+): string {
   const failures = outagesIn(requests).map(({ at, node, target, failed, seconds, error }) => ({
     at,
     text: `FAILED ${target} from ${node}, ${failed} in ${seconds.toFixed(1)} s: ${error}`,

@@ -30,10 +30,11 @@ export async function untilAddOnsRun(
 export function withServingCluster<T>(
   release: RealRelease,
   scenario: (cluster: RealCluster) => Promise<T>,
+  parts: readonly Part[] = PARTS[release.distribution],
 ): Promise<T> {
   const spec: ClusterSpec = {
     release,
-    parts: PARTS[release.distribution],
+    parts,
     supervise: 'NotInstalled',
     networkAddOns: true,
     limitMs: TRAFFIC_SCENARIO_MS,
