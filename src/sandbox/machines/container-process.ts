@@ -27,11 +27,12 @@ interface ContainerRun {
   /** True once the pod is gone or the machine has lost power. Later output is dropped. */
   readonly isDead: () => boolean
   readonly leaveMessage: (text: string) => void
+  readonly setServing: (isServing: boolean) => void
 }
 
 /** Resolves with the exit code. */
 export async function runContainerProgram(
-  { host, pod, spec, env, sigterm, sigkill, isDead, leaveMessage }: ContainerRun,
+  { host, pod, spec, env, sigterm, sigkill, isDead, leaveMessage, setServing }: ContainerRun,
   program: ImageProgram,
 ): Promise<number> {
   const { fleet, client } = host
@@ -53,6 +54,7 @@ export async function runContainerProgram(
       random: fleet.random,
       log,
       leaveMessage,
+      setServing,
       killed: sigterm,
       sigkill,
       read: (path) => readMounted(client, pod, spec, path),

@@ -25,6 +25,9 @@ import {
   podStatus,
 } from './pod-status.ts'
 
+/** The kubelet forgets the earlier crashes of a container that has run this long. */
+const BACK_OFF_RESET_MS = 600_000
+
 /**
  * Runs one pod on one machine. Its containers keep running while containerd and kubelet restart.
  */
@@ -173,7 +176,9 @@ class RunningPod implements PodRunner {
       if (!(await this.pull(spec, view)) || !(await this.canStart())) return false
       const env = await this.environment(spec, view)
       if (env === undefined) return false
+      const startedAt = this.clock.mono()
       const code = await this.execute(spec, view, env, isInit)
+      if (this.clock.mono() - startedAt > BACK_OFF_RESET_MS) crashes = 0
       if (this.stop.signal.aborted) return false
       if (code === 0 && (isInit || this.policy !== 'Always')) return true
       if (this.policy === 'Never') return false
@@ -274,11 +279,13 @@ class RunningPod implements PodRunner {
     view.ready = readyInMs === 0 && !isInit
     this.running++
     this.queueStatus()
+    const probe = { hasStarted: view.ready, passes: true }
     const cancel =
       readyInMs === 0
         ? undefined
         : after(this.clock, readyInMs, () => {
-            view.ready = true
+            probe.hasStarted = true
+            view.ready = probe.passes
             this.queueStatus()
           })
     const left: { message?: string } = {}
@@ -291,6 +298,12 @@ class RunningPod implements PodRunner {
       sigkill: this.kill9.signal,
       isDead: () => this.dead,
       leaveMessage: (text: string) => void (left.message = text),
+      setServing: (isServing: boolean) => {
+        probe.passes = isServing
+        if (!probe.hasStarted || view.ready === isServing) return
+        view.ready = isServing
+        this.queueStatus()
+      },
     }
     // `true` and the copy of a release are no upgrades, so they are left out of the timeline.
     const exited =
@@ -301,6 +314,7 @@ class RunningPod implements PodRunner {
           : runContainerProgram(run, program)
     const code = await Promise.race([exited, whenKilled(run, exited)])
     cancel?.()
+    probe.hasStarted = false
     this.running--
     view.ready = false
     // A container that ends while containerd is down leaves no exit code, because the restarting

@@ -19,6 +19,8 @@ export interface ProgramIo {
   readonly random: () => number
   /** Appends a line to the container's log. */
   readonly log: (line: string) => void
+  /** Sets what the readiness probe finds after its initial delay. Default: true. */
+  readonly setServing?: (isServing: boolean) => void
   /** Sets the container's termination message. */
   readonly leaveMessage: (text: string) => void
   /** Aborts on SIGTERM. A program that keeps running is killed when the grace period is over. */

@@ -29,3 +29,24 @@ test('a container that crashes leaves no listener on its pod', async () => {
     await sandbox.stop()
   }
 })
+
+test('the back-off starts again after a run of more than ten minutes', async () => {
+  const startSeconds: number[] = []
+  const sandbox = createSandbox({})
+  sandbox.programs.set('example.com/crashing', async (_pod, _machine, { clock }) => {
+    startSeconds.push(clock.mono() / 1000)
+    if (startSeconds.length === 3) await clock.sleep(601_000)
+    return 1
+  })
+  try {
+    await standardCluster(sandbox, { servers: 1, agents: 0 })
+    await sandbox.finish(apply(sandbox, POD))
+
+    await sandbox.run(() => startSeconds.length === RUNS, 900_000)
+
+    const [first = 0] = startSeconds
+    expect(startSeconds.map((at) => Math.round(at - first))).toEqual([0, 10, 30, 641])
+  } finally {
+    await sandbox.stop()
+  }
+})
