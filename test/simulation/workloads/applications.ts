@@ -1,20 +1,32 @@
-/** The applications that a seed chooses from, and how their containers behave. */
+/** The applications that a seed chooses from. */
 import type { Container } from '../../../src/kube/objects/types.ts'
-import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
 import type { WorkloadSpec } from '../../../src/sandbox/standard-cluster.ts'
 import type { Dice } from '../dice.ts'
 
 export const SERVICE_IMAGE = 'registry.example/service'
 
+export interface Dependency {
+  readonly application: string
+  readonly when: 'AtStart' | 'Always'
+  readonly otherwise: 'NotReady' | 'Crashes'
+}
+
 export interface Application extends WorkloadSpec {
+  readonly needs?: Dependency
   readonly trait?:
     | 'AllPodsCrash'
     | 'OnePodCrashes'
     /** The pods of its newest template crash, and the old ones still serve. */
     | 'StuckRollout'
-    /** A quota allows no more pods than it has replicas. */
+    /** One quota allows these applications no more pods than they have replicas. */
     | 'Quota'
     | 'OptsOut'
+    /** Only the pod with the lock is Ready. It keeps the lock until it is gone. */
+    | 'ReadyAsLeader'
+    | 'HostPort'
+    /** It does not declare its host port, and exits if that is in use. */
+    | 'BindsPort'
+    | 'RunByOperator'
 }
 
 const NO_SURGE = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } }
@@ -53,22 +65,66 @@ export const applicationsFor = (dice: Dice, nodes: number): readonly Application
   { name: 'local', kind: 'StatefulSet', replicas: dice.int(1, 4), localVolume: true },
 ]
 
-export const serviceContainer = ({ readyAfterMs = 5000 }: Application, tag: string): Container => ({
+export const OPERATED_DATABASE: Application = {
+  name: 'operated',
+  replicas: 1,
+  trait: 'RunByOperator',
+  template: {
+    ...ON_ONE_NODE,
+    volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'operated' } }],
+  },
+}
+
+/** Those whose replacement can depend on the old pod, or on the drained node. */
+export const entangledApplicationsFor = (dice: Dice, nodes: number): readonly Application[] => [
+  OPERATED_DATABASE,
+  { name: 'database', kind: 'StatefulSet', replicas: 1, localVolume: true },
+  { name: 'leader', replicas: dice.pick([1, 1, 2]), trait: 'ReadyAsLeader' },
+  { name: 'host-port', replicas: dice.int(1, nodes), trait: 'HostPort' },
+  {
+    name: 'binds-port',
+    replicas: dice.int(1, 2),
+    trait: 'BindsPort',
+    template: { hostNetwork: true },
+  },
+  { name: 'same-quota', replicas: dice.int(1, 2), trait: 'Quota' },
+  {
+    name: 'skew',
+    replicas: dice.int(1, nodes),
+    template: {
+      topologySpreadConstraints: [
+        {
+          maxSkew: 1,
+          topologyKey: dice.pick(['kubernetes.io/hostname', 'pool']),
+          whenUnsatisfiable: 'DoNotSchedule',
+          labelSelector: { matchLabels: { app: 'skew' } },
+        },
+      ],
+    },
+  },
+]
+
+/** An application needs only an earlier one, so there is no cycle. */
+export const withDependencies = (dice: Dice, applications: readonly Application[]): Application[] =>
+  applications.map((application, index) => {
+    if (index === 0 || dice.chance(0.5)) return application
+    const needs: Dependency = {
+      application: dice.pick(applications.slice(0, index)).name,
+      when: dice.pick(['AtStart', 'Always']),
+      otherwise: dice.pick(['NotReady', 'Crashes']),
+    }
+    return { ...application, needs }
+  })
+
+export const hasHiddenDependency = ({ needs, trait }: Application): boolean =>
+  needs !== undefined || trait === 'ReadyAsLeader' || trait === 'BindsPort'
+
+export const serviceContainer = (
+  { readyAfterMs = 5000, trait }: Application,
+  tag: string,
+): Container => ({
   name: 'main',
   image: `${SERVICE_IMAGE}:${tag}`,
   readinessProbe: { initialDelaySeconds: readyAfterMs / 1000 },
+  ...(trait === 'HostPort' ? { ports: [{ containerPort: 80, hostPort: 80 }] } : {}),
 })
-
-/** The image's tag is the application's trait. No container starts after an upgrade to `badRelease`. */
-export function serviceProgram(badRelease: string | undefined): ImageProgram {
-  let crashingPod: string | undefined
-  return async ({ metadata }, machine, { version, killed, clock, random }) => {
-    if (version === 'OnePodCrashes') crashingPod ??= metadata.uid
-    if (version === 'AllPodsCrash' || metadata.uid === crashingPod) return 1
-    if (machine.running === badRelease && machine.spec.version !== badRelease) return 1
-    await new Promise((resolve) => killed.addEventListener('abort', resolve, { once: true }))
-    // The pod stays Ready while it shuts down.
-    await clock.sleep(random() * 8000)
-    return 0
-  }
-}

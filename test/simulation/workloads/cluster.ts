@@ -14,15 +14,13 @@ import {
 } from '../../support/controller/harness.ts'
 import { PROTECT } from '../../support/controller/supervision-kit.ts'
 import { type Dice, dice } from '../dice.ts'
-import {
-  type Application,
-  SERVICE_IMAGE,
-  serviceContainer,
-  serviceProgram,
-} from './applications.ts'
+import { type Application, SERVICE_IMAGE, serviceContainer } from './applications.ts'
 import { WorkloadInvariants } from './invariants.ts'
 import { applicationOf } from './observed.ts'
+import { runOperator, serviceProgram } from './programs.ts'
 import type { WorkloadScenario } from './scenario.ts'
+
+const PREVIOUS_MINOR = 'v1.32.7+rke2r1'
 
 const FAULT_RATES = {
   conflict: 0.02,
@@ -41,6 +39,9 @@ export interface DrainedCluster extends World {
   readonly env: Record<string, string>
   readonly plans: string[]
   readonly controllers: Spawned[]
+  isPaused: boolean
+  /** Until this monotonic time, a crash or an outage may keep every controller from acting. */
+  leaderlessUntil: number
   readonly wait: (ms: number, until?: () => boolean) => Promise<boolean>
   /** Sends a deletion, without letting time pass. */
   readonly remove: (path: string) => Promise<unknown>
@@ -49,10 +50,13 @@ export interface DrainedCluster extends World {
 export async function createDrainedCluster(scenario: WorkloadScenario): Promise<DrainedCluster> {
   const { seed, agents, plans, applications } = scenario
   const invariants = new WorkloadInvariants()
+  const { objects } = invariants
+  const limited = applications.filter(({ trait }) => trait === 'Quota').map(({ name }) => name)
+  const missingPods = (name: string): number =>
+    (objects.workloads.get(name)?.spec?.replicas ?? 0) - objects.podsOf(name).length
   const exceedsQuota = (name: string): boolean =>
-    applications.some((each) => each.name === name && each.trait === 'Quota') &&
-    invariants.objects.podsOf(name).length >=
-      (invariants.objects.workloads.get(name)?.spec?.replicas ?? 0)
+    limited.includes(name) && limited.reduce((sum, each) => sum + missingPods(each), 0) <= 0
+  const version = scenario.step === 'Minor' ? PREVIOUS_MINOR : OLD
   const world = await createWorld({
     seed,
     sandbox: {
@@ -62,11 +66,12 @@ export async function createDrainedCluster(scenario: WorkloadScenario): Promise<
           : undefined,
     },
     cluster: {
+      version,
       servers: 1,
       agents,
       machine: (spec) =>
         spec.role === 'server'
-          ? { ...spec, version: plans === 'ServerAndAgents' ? OLD : NEW, lateReplaceMs: 5000 }
+          ? { ...spec, version: plans === 'ServerAndAgents' ? version : NEW, lateReplaceMs: 5000 }
           : { ...spec, labels: { pool: /[135]$/.test(spec.name) ? 'odd' : 'even' } },
     },
   })
@@ -81,6 +86,8 @@ export async function createDrainedCluster(scenario: WorkloadScenario): Promise<
     env: { ...PROTECT, DROVER_WORKLOADS: scenario.mode, DROVER_VERIFY_MIN_READY: '5s' },
     plans: [],
     controllers: [],
+    isPaused: false,
+    leaderlessUntil: 0,
     wait: (ms, until = () => false) => sandbox.run(until, ms),
     remove: (path) =>
       sandbox.as('admin').send({ method: 'DELETE', path }, new AbortController().signal),
@@ -91,11 +98,15 @@ export const applicationPath = ({ kind = 'Deployment', name }: Application): str
   `/apis/apps/v1/namespaces/default/${kind.toLowerCase()}s/${name}`
 
 export async function startApplications(cluster: DrainedCluster): Promise<void> {
-  const { applications, release } = cluster.scenario
-  cluster.sandbox.programs.set(SERVICE_IMAGE, serviceProgram(release === 'Good' ? undefined : NEW))
+  const { applications } = cluster.scenario
+  cluster.sandbox.programs.set(SERVICE_IMAGE, serviceProgram(cluster))
   for (const application of applications) {
     const containers = [serviceContainer(application, application.trait ?? '1')]
     const template = { ...application.template, containers }
+    if (application.trait === 'RunByOperator') {
+      void runOperator(cluster, application.name, template)
+      continue
+    }
     const objects = workloadObjects({
       strategy: { type: 'RollingUpdate' },
       ...application,

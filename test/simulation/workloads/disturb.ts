@@ -9,12 +9,12 @@ import type { Disturbance } from './scenario.ts'
 const CLEANUP_MS = 180_000
 const UNINSTALL_MS = 900_000
 
-const planPath = (name: string) =>
+export const planPath = (name: string) =>
   `/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/${name}`
 
 export async function disturbDrain(
   cluster: DrainedCluster,
-  { kind, replicas }: Disturbance,
+  { kind, replicas, pauseMs }: Disturbance,
   application: Application,
 ): Promise<void> {
   const { sandbox, dice } = cluster
@@ -30,13 +30,17 @@ export async function disturbDrain(
       return void (await sandbox.finish(cluster.remove(path)))
     case 'crash':
       cluster.controllers.at(-1)?.crash()
+      cluster.leaderlessUntil = sandbox.clock.mono() + CLEANUP_MS
       return addController(cluster)
     case 'outage':
       sandbox.faults.outage(15_000)
+      cluster.leaderlessUntil = Math.max(cluster.leaderlessUntil, sandbox.clock.mono() + 30_000)
       return void (await cluster.wait(16_000))
     case 'pause':
       await annotatePlans(cluster, 'drover.io/paused', 'true')
-      await cluster.wait(dice.int(1000, 60_000))
+      cluster.isPaused = true
+      await cluster.wait(pauseMs ?? dice.int(1000, 60_000))
+      cluster.isPaused = false
       return annotatePlans(cluster, 'drover.io/paused', null)
     case 'abort':
       await abortDrains(cluster)
@@ -73,7 +77,7 @@ async function awaitCleanup({ wait, invariants }: DrainedCluster, when: string):
   // A controller whose watch lags may still detach a pod.
   await wait(10_000)
   await wait(CLEANUP_MS, () => invariants.returnablePods().length === 0)
-  invariants.checkNothingDetached(when, invariants.returnablePods())
+  invariants.checkNothingDetached(when)
 }
 
 async function runUninstall(cluster: DrainedCluster, timeoutMs: number): Promise<void> {
@@ -88,5 +92,5 @@ async function runUninstall(cluster: DrainedCluster, timeoutMs: number): Promise
     2 * UNINSTALL_MS,
   )
   cluster.plans.length = 0
-  invariants.checkNothingDetached('after the uninstall', invariants.returnablePods())
+  invariants.checkNothingDetached('after the uninstall')
 }

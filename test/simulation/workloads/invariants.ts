@@ -1,6 +1,8 @@
 /** What `workloads: Protect` promises, evaluated on the API server's history. */
-import type { Deployment, Pod } from '../../../src/kube/objects/types.ts'
+import type { Deployment, Node, Pod } from '../../../src/kube/objects/types.ts'
+import { lacksHostPort } from '../../../src/sandbox/controllers/host-ports.ts'
 import { keptOutBy, wantsNode } from '../../../src/sandbox/controllers/matching.ts'
+import { spreadFilter } from '../../../src/sandbox/controllers/topology-spread.ts'
 import { isTrue, type Stored } from '../../../src/sandbox/kinds.ts'
 import type { Write } from '../../../src/sandbox/server/types.ts'
 import { CONTROLLER } from '../../support/controller/harness.ts'
@@ -17,18 +19,21 @@ import {
 /** No controller can know what changed between its last read and its eviction. */
 const RACE_MS = 2000
 
-type Invariant =
+export type Invariant =
   | 'last Ready pod'
   | 'pace'
   | 'ask first'
   | 'finishes'
   | 'nothing detached'
+  | 'no cordon in a stall'
   | 'no crash'
 
 export class WorkloadInvariants {
   readonly violations: { invariant: Invariant; message: string }[] = []
   readonly exercised: string[] = []
   readonly objects = new ObservedObjects()
+  /** Applications that a stall has named, and whose interruption an operator has then accepted. */
+  readonly retried = new Set<string>()
   /** By application: the node of each evicted pod that no Ready pod has replaced yet. */
   private readonly away = new Map<string, string[]>()
   /** By application: when it last lost a Ready pod other than to a drain. */
@@ -58,7 +63,7 @@ export class WorkloadInvariants {
     return [...this.objects.pods.values()].filter(isStrayPod).map(({ metadata }) => metadata.name)
   }
 
-  /** Those that a rollout which is ended early has to return. */
+  /** All but the only working pod of a changed template. */
   returnablePods(): string[] {
     return [...this.objects.pods.values()]
       .filter(isStrayPod)
@@ -78,8 +83,9 @@ export class WorkloadInvariants {
     return isServingPod(pod) && others.length > 0 && !hasSibling && !others.some(isServingPod)
   }
 
-  checkNothingDetached(when: string, pods: readonly string[] = this.strayPods()): void {
-    for (const pod of pods) this.report('nothing detached', `${pod} is left ${when}`)
+  checkNothingDetached(when: string): void {
+    for (const pod of this.returnablePods())
+      this.report('nothing detached', `${pod} is left ${when}`)
   }
 
   private noteReturn(pod: Pod): void {
@@ -118,6 +124,7 @@ export class WorkloadInvariants {
   }
 
   private generalExemption(application: string, now: number): string | undefined {
+    if (this.retried.has(application)) return 'retry'
     const isRecent = (at: number | undefined) => at !== undefined && now - at <= RACE_MS
     if (isRecent(this.confinedAt.get(application))) return 'fits nowhere'
     return isRecent(this.shrunkAt.get(application)) ? 'race' : undefined
@@ -126,15 +133,22 @@ export class WorkloadInvariants {
   /** Whether another pod could not be created or scheduled. */
   private isConfined({ metadata, spec, status }: Stored<Deployment>): boolean {
     if (isTrue(status?.conditions, 'ReplicaFailure')) return true
-    const template: Pod = spec?.template ?? {}
-    const repelling = template.spec?.affinity?.podAntiAffinity
-      ? this.objects.podsOf(metadata.name)
-      : []
+    const template: Pod = {
+      ...spec?.template,
+      metadata: { ...spec?.template.metadata, namespace: 'default' },
+    }
+    const pods = this.objects.podsOf(metadata.name)
+    const podsOn = (node: Stored<Node>): Pod[] =>
+      pods.filter((pod) => isServingPod(pod) && pod.spec?.nodeName === node.metadata.name)
+    const skewOn = spreadFilter(template, this.objects.nodes.values(), podsOn)
+    const repelsPeers = template.spec?.affinity?.podAntiAffinity !== undefined
     return ![...this.objects.nodes.values()].some(
       (node) =>
         wantsNode(template, node) &&
         keptOutBy(template, node) === undefined &&
-        !repelling.some((pod) => isServingPod(pod) && pod.spec?.nodeName === node.metadata.name),
+        skewOn(node) === undefined &&
+        !lacksHostPort(template, podsOn(node)) &&
+        !(repelsPeers && podsOn(node).length > 0),
     )
   }
 }

@@ -11,6 +11,9 @@ export class ObservedObjects {
   /** Also StatefulSets, of which only the common fields are read. */
   readonly workloads = new Map<string, Stored<Deployment>>()
   readonly budgets = new Map<string, Stored<PodDisruptionBudget>>()
+  /** Applications that have had a Ready pod. */
+  private readonly started = new Set<string>()
+  private readonly deleted = new Set<string>()
 
   apply(write: Write): void {
     const tables: Record<string, Map<string, unknown>> = {
@@ -23,6 +26,18 @@ export class ObservedObjects {
     const { ref, before, after } = write
     if (after !== undefined) tables[ref.resource]?.set(after.metadata.name, after)
     else if (before !== undefined) tables[ref.resource]?.delete(before.metadata.name)
+    const pod = podChangeOf(write).after
+    if (isServingPod(pod)) this.started.add(applicationOf(pod))
+    const isWorkload = tables[ref.resource] === this.workloads
+    if (isWorkload && before !== undefined && after === undefined)
+      this.deleted.add(before.metadata.name)
+  }
+
+  /** It has served, its owner still wants it, and none of its pods is Ready. */
+  isDown(application: string): boolean {
+    if (!this.started.has(application) || this.deleted.has(application)) return false
+    if (this.workloads.get(application)?.spec?.replicas === 0) return false
+    return !this.podsOf(application).some(isServingPod)
   }
 
   podsOf(application: string): Stored<Pod>[] {

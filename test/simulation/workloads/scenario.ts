@@ -1,7 +1,12 @@
 /** What a seed consists of. */
 import { seededRandom } from '../../../src/base/random.ts'
 import { dice as diceFrom } from '../dice.ts'
-import { type Application, applicationsFor } from './applications.ts'
+import {
+  type Application,
+  applicationsFor,
+  entangledApplicationsFor,
+  withDependencies,
+} from './applications.ts'
 
 const PASSING = [
   'scale',
@@ -21,7 +26,11 @@ export interface Disturbance {
   readonly after: 'cordon' | 'detach' | 'eviction'
   readonly delayMs: number
   /** For `scale`. Default: a random number. */
-  readonly replicas?: number
+  readonly replicas?: number | undefined
+  /** For `pause`. Default: a random time. */
+  readonly pauseMs?: number
+  /** Default: the one whose pod was moved. */
+  readonly application?: string
 }
 
 export interface WorkloadScenario {
@@ -31,6 +40,8 @@ export interface WorkloadScenario {
   readonly concurrency: number
   readonly plans: 'Agents' | 'ServerAndAgents' | 'TwoPools'
   readonly release: 'Good' | 'BreaksNewPods'
+  /** Default `Patch`. */
+  readonly step?: 'Patch' | 'Minor'
   /** A rollout that drains nothing for this long counts as stopped. */
   readonly idleMs: number
   readonly hasApiFaults: boolean
@@ -51,7 +62,7 @@ export function workloadScenarioOf(seed: number): WorkloadScenario {
     ...(dice.chance(0.25) ? [dice.pick(FINAL)] : []),
   ]
   const isGood = dice.chance(0.8)
-  return {
+  const plain: WorkloadScenario = {
     seed,
     mode: 'Protect',
     agents,
@@ -67,5 +78,13 @@ export function workloadScenarioOf(seed: number): WorkloadScenario {
       after: dice.pick(['cordon', 'detach', 'detach', 'eviction']),
       delayMs: dice.pick([0, dice.int(0, 3000), dice.int(0, 10_000)]),
     })),
+    step: dice.chance(0.2) ? 'Minor' : 'Patch',
+  }
+  if (dice.chance(0.5)) return plain
+  const entangled = entangledApplicationsFor(dice, agents + 1)
+  const added = new Set(Array.from({ length: dice.int(1, 2) }, () => dice.pick(entangled)))
+  return {
+    ...plain,
+    applications: withDependencies(dice, [...added, ...plain.applications.slice(0, 2)]),
   }
 }

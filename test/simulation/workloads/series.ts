@@ -6,5 +6,13 @@ import { DISTURBANCES, workloadScenarioOf } from './scenario.ts'
 export const WORKLOAD_SERIES: SeedSeries = {
   options: ['--workloads'],
   play: (seed, trace) => playWorkloads(workloadScenarioOf(seed), trace),
-  required: [...DISTURBANCES, 'detach', 'reattach', 'eviction', 'finished', 'bad release'],
+  required: [
+    ...DISTURBANCES,
+    'detach',
+    'reattach',
+    'eviction',
+    'finished',
+    'bad release',
+    'hidden dependency',
+  ],
 }

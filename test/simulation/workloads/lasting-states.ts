@@ -1,0 +1,73 @@
+/** States that may occur for a moment, but must not last. */
+import type { LabelSelector } from '../../../src/kube/objects/types.ts'
+import { selects } from '../../../src/sandbox/controllers/matching.ts'
+import { NEW } from '../../support/controller/harness.ts'
+import type { DrainedCluster } from './cluster.ts'
+import type { Invariant } from './invariants.ts'
+import { applicationOf } from './observed.ts'
+
+const SAMPLE_MS = 5000
+const OWN_STALLS = new Set(['WorkloadNotReady', 'WorkloadsFailing'])
+
+interface LastingState {
+  readonly invariant: Invariant
+  readonly limitMs: number
+  readonly find: (cluster: DrainedCluster) => string[]
+}
+
+const STATES: readonly LastingState[] = [
+  { invariant: 'no cordon in a stall', limitMs: 60_000, find: cordonsInStalls },
+  { invariant: 'nothing detached', limitMs: 30_000, find: needlesslyDetached },
+]
+
+export function watchLastingStates(cluster: DrainedCluster): void {
+  for (const state of STATES) void watch(cluster, state)
+}
+
+async function watch(
+  cluster: DrainedCluster,
+  { invariant, limitMs, find }: LastingState,
+): Promise<void> {
+  const { clock } = cluster.sandbox
+  let ages = new Map<string, number>()
+  for (;;) {
+    await clock.sleep(SAMPLE_MS)
+    const found = clock.mono() < cluster.leaderlessUntil ? [] : find(cluster)
+    ages = new Map(found.map((what) => [what, (ages.get(what) ?? 0) + SAMPLE_MS]))
+    const overdue = found.find((what) => (ages.get(what) ?? 0) > limitMs)
+    if (overdue !== undefined) return cluster.invariants.report(invariant, overdue)
+  }
+}
+
+/** The message, if Drover's protection has stalled the Plan. */
+export const ownStallOf = (cluster: DrainedCluster, plan: string): string | undefined =>
+  cluster
+    .plan(plan)
+    ?.status?.conditions?.find(
+      ({ type, status, reason }) =>
+        type === 'Stalled' && status === 'True' && OWN_STALLS.has(reason),
+    )?.message
+
+export function untouchedCordonsOf(cluster: DrainedCluster, plan: string): string[] {
+  const selector = cluster.plan(plan)?.spec['nodeSelector'] as LabelSelector | undefined
+  return [...cluster.invariants.objects.nodes.values()]
+    .filter(({ metadata, spec }) => spec?.unschedulable && selects(selector, metadata.labels))
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => cluster.sandbox.machines.get(name)?.running !== NEW)
+}
+
+function cordonsInStalls(cluster: DrainedCluster): string[] {
+  return cluster.plans
+    .filter((plan) => ownStallOf(cluster, plan) !== undefined)
+    .flatMap((plan) => untouchedCordonsOf(cluster, plan))
+    .map((node) => `${node} stays cordoned and not upgraded while its Plan is stalled`)
+}
+
+function needlesslyDetached({ invariants, isPaused }: DrainedCluster): string[] {
+  const { pods, workloads } = invariants.objects
+  if (isPaused) return invariants.returnablePods().map((pod) => `${pod} is left in a pause`)
+  return invariants
+    .strayPods()
+    .filter((pod) => workloads.get(applicationOf(pods.get(pod)))?.spec?.replicas === 0)
+    .map((pod) => `${pod} is left at zero replicas`)
+}
