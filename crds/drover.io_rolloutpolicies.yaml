@@ -410,6 +410,12 @@ spec:
                       enum:
                         - Controller
                         - Job
+                    patches:
+                      type: string
+                      description: "Whether to drain a node for a patch release of RKE2 or K3s, or for its rollback. Drain (the default): drain it. InPlace: cordon it and leave its pods running, so that nodes are drained only for minor versions and reboots."
+                      enum:
+                        - Drain
+                        - InPlace
                     forecast:
                       type: string
                       description: "Whether to check, before cordoning a node, that its pods can be evicted. Warn: report PodDisruptionBudgets that would block the drain. Enforce: also dry-run the evictions, and postpone the node's upgrade while any eviction would be refused. Off: do not report drains that would be blocked. Defaults to Warn."

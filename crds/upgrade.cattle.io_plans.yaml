@@ -1009,7 +1009,7 @@ spec:
                         description: Time at which the upgrade started on the node, after any drain.
                       drainSkipped:
                         type: boolean
-                        description: True if the node was cordoned but not drained, because no other node could run its pods, a rollback kept them off the bad release, or the node was not Ready.
+                        description: True if the node was cordoned but not drained, because no other node could run its pods, it was patched in place, a rollback kept them off the bad release, or the node was not Ready.
                       doneAt:
                         type: string
                         description: Time at which the upgraded node returned to service.

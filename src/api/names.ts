@@ -125,6 +125,8 @@ export const ANNOTATION_ALLOW_VERSION = 'rollback.drover.io/allow-version'
  * install, so it has a prefix of its own too.
  */
 export const ANNOTATION_PATH = 'upgrade.drover.io/path'
+/** On a Plan: a target whose patches skip the drain (api/state/in-place.ts), and so its budgets. */
+export const ANNOTATION_IN_PLACE = 'upgrade.drover.io/in-place'
 /** On the Plan of `drover restart`: its nodes (api/state/restart.ts). The prefix has the same purpose. */
 export const ANNOTATION_RESTART = 'restart.drover.io/request'
 /** On a Plan: a version that is installed even if Helm then deletes CRDs that have objects. */

@@ -125,7 +125,7 @@ const nodeUpgrade = {
   startedAt: textField('Time at which the upgrade started on the node, after any drain.'),
   drainSkipped: flagField(
     'True if the node was cordoned but not drained, because no other node could run its pods, ' +
-      'a rollback kept them off the bad release, or the node was not Ready.',
+      'it was patched in place, a rollback kept them off the bad release, or the node was not Ready.',
   ),
   doneAt: textField('Time at which the upgraded node returned to service.'),
 }

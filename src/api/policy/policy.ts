@@ -231,6 +231,11 @@ const drain = f.group(
       'Deprecated and ignored. Nodes are always drained by the Drover controller, not by ' +
         'the upgrade Job.',
     ),
+    patches: f.choice(['Drain', 'InPlace'])(
+      'Whether to drain a node for a patch release of RKE2 or K3s, or for its rollback. Drain ' +
+        '(the default): drain it. InPlace: cordon it and leave its pods running, so that nodes ' +
+        'are drained only for minor versions and reboots.',
+    ),
     forecast: f.choice(['Enforce', 'Warn', 'Off'])(
       'Whether to check, before cordoning a node, that its pods can be evicted. Warn: ' +
         'report PodDisruptionBudgets that would block the drain. Enforce: also dry-run the ' +

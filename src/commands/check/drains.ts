@@ -15,6 +15,7 @@ import {
   filterPods,
   findEvictionObstacles,
   hasLocalStorage,
+  isPatchedInPlace,
   isRunByOperator,
   managerOf,
   podName,
@@ -59,8 +60,7 @@ export async function checkDrains(
       skipsDrain(rolloutOf(node), node, reconcile) ? [] : [[node.name, rolloutOf(node)] as const],
     ),
   )
-  if (rollouts.size === 0)
-    return { passed: 'the drain is skipped, because no other node can safely run the pods' }
+  if (rollouts.size === 0) return { passed: `the drain is skipped, because ${whySkipped(upgrade)}` }
   const budgets = await attempt('PodDisruptionBudgets', listAllBudgets(client))
   const byNamespace = groupedBy(valuesOf(budgets), ({ metadata }) => metadata?.namespace ?? '')
   const daemonSets = new Map<string, Read<unknown>>()
@@ -84,6 +84,11 @@ export async function checkDrains(
     notChecked: failureOf(budgets, pods, ...unread.slice(0, 1)) ?? outages.notChecked,
   }
 }
+
+const whySkipped = ({ pending, rolloutOf }: CheckedUpgrade): string =>
+  [...pending].every((node) => isPatchedInPlace(rolloutOf(node), node))
+    ? 'the nodes are patched in place'
+    : 'no other node can safely run the pods'
 
 /** https://kubernetes.io/releases/version-skew-policy/#kubelet-1 */
 function undrainedMinor({ to, pending, rolloutOf }: CheckedUpgrade): readonly CheckProblem[] {

@@ -118,7 +118,7 @@ function downWorkloads({ node, stranded }: Drain): CheckProblem[] {
           object: ref,
           message: `${ref.replace('/', ' ')} ${effect} while ${node.name} is drained, because ${pods[0]?.why}`,
           fix: isDown
-            ? 'Plan for the outage, or leave the pods running with a drain rule or without a drain (--no-drain).'
+            ? 'Plan for the outage, or leave the pods running with a drain rule or, for a patch, with upgrade --in-place.'
             : 'None needed if the other pods can carry the load.',
         },
       ]

@@ -8,6 +8,7 @@ import { keepsMinorVersion, runsOrInstallsBadRelease } from '../../rollout/publi
 import { isServer, keyOfPlan, releaseToUndo } from '../../rollout/public/state.ts'
 import { disruptionText, isPaused, settingsText, unreadText } from '../shared/execution/describe.ts'
 import { manualRollbackText, skippedText } from '../shared/execution/rollback-ending.ts'
+import { willPatchInPlace } from '../shared/planning/in-place.ts'
 import type { Inventory } from '../shared/planning/inventory.ts'
 import { nodesInProgress, type PlanChange, writesOf } from '../shared/planning/propose.ts'
 import { missingAnnotations } from '../shared/planning/target.ts'
@@ -26,6 +27,7 @@ function drainsOnlyIfSafe(change: PlanChange, proposal: RollbackProposal): boole
   const { changes, leftOut, target } = proposal
   if ((plan.status.workloads ?? rules.workloads) !== 'Protect') return false
   if (plan.spec.drain === undefined || rules.reboot === 'Required') return false
+  if (willPatchInPlace(change, target)) return false
   const bad = [...changes.flatMap(({ nodes }) => nodes), ...leftOut].filter((node) =>
     runsOrInstallsBadRelease(node, target.rollback),
   )
@@ -41,7 +43,7 @@ export function rollbackChangesText(proposal: RollbackProposal): string[] {
     const { action, plan, nodes } = change
     const count = `${nodesGoingBack(change, proposal).length} of ${plural(nodes.length, 'node')}`
     const versions = `${plan.spec.version || from.text} -> ${to.text}`
-    const settings = settingsText(change).map((setting) =>
+    const settings = settingsText(change, proposal.target).map((setting) =>
       setting === 'drain' && drainsOnlyIfSafe(change, proposal) ? 'drain only if safe' : setting,
     )
     return [
@@ -138,7 +140,9 @@ export function rollbackConsequences(
   ]
   return [
     ...sentences.flatMap(([applies, text]) => (applies ? text : [])),
-    ...(nodes.length === 0 ? [] : disruptionText(changing, inventory, nodes.some(isServer))),
+    ...(nodes.length === 0
+      ? []
+      : disruptionText({ changes: changing, target }, inventory, nodes.some(isServer))),
     ...changes.flatMap(({ plan }) =>
       isPaused(plan) && missingAnnotations(plan, target)[ANNOTATION_PAUSED] !== null
         ? `Plan ${plan.metadata.name} stays paused until you run: ${shellCommand(command, ['resume', plan.metadata.name])}`

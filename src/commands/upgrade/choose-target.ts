@@ -37,7 +37,7 @@ export async function findUpgradeTarget(
   signal: AbortSignal,
 ): Promise<ChosenTarget> {
   const { process, settings } = session
-  const { wanted, listed } = request
+  const { wanted, listed, inPlace } = request
   const source = releaseSourceOf(inventory, settings, request.image)
   const named = await namedTarget(session, wanted, source, signal)
   // The first Plan is the servers', which the others cannot pass.
@@ -59,9 +59,10 @@ export async function findUpgradeTarget(
     },
     signal,
   )
-  if (route.is !== 'Path') return { target, route, consent }
+  // Added only now, so that a rollout which gets the flag later keeps its steps.
+  if (route.is !== 'Path') return { target: { ...target, inPlace }, route, consent }
   const choices = [...route.choices, ...(target.choices ?? [])]
-  return { target: { ...target, path: route.path, choices }, route, consent }
+  return { target: { ...target, path: route.path, choices, inPlace }, route, consent }
 }
 
 async function findAllowedRoute(

@@ -31,6 +31,10 @@ export const UPGRADE_DEFINITION = {
       '--images FILE',
       "The release's image list, such as k3s-images.txt. No node is cordoned until every node has these images or has pulled them. Can be repeated. See docs/reference/air-gap.md.",
     ),
+    flag(
+      '--in-place',
+      'Drain only for minor versions and reboots. For a patch, cordon each node and leave its pods running. Applies to this upgrade only.',
+    ),
     ...ROLLOUT_FLAGS,
     flag(
       '--agent-concurrency N',

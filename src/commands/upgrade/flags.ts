@@ -13,6 +13,7 @@ export interface UpgradeRequest extends NewPlanOptions {
   /** Undefined if neither flag is given. */
   readonly wanted: Wanted | { readonly is: 'Channel'; readonly channel: string } | undefined
   readonly via: readonly NamedRelease[]
+  readonly inPlace?: boolean | undefined
   readonly timeoutMs: number | undefined
   /** The files of `--images`. */
   readonly imageLists: readonly string[]
@@ -34,9 +35,15 @@ export function readUpgradeFlags(line: CommandLine<UpgradeFlag>, canList = false
     throw new UsageError('exactly one of --to and --channel is required', seeHelp('upgrade'))
   if (concurrency !== undefined && !/^[1-9]\d{0,3}$/.test(concurrency))
     throw invalidValue('agent-concurrency', concurrency, 'a number from 1 to 9999')
+  if (flags['in-place'] && flags['no-drain'])
+    throw new UsageError(
+      '--in-place drains for minor versions and --no-drain never drains, so choose one',
+      seeHelp('upgrade'),
+    )
   return {
     wanted: wantedIn(to, channel),
     via: viaIn(lists['via'] ?? []),
+    inPlace: flags['in-place'],
     timeoutMs: timeoutIn(line),
     agentConcurrency: concurrency === undefined ? undefined : Number(concurrency),
     imageLists: lists['images'] ?? [],

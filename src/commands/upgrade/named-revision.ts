@@ -58,7 +58,8 @@ function namedRevisionOf({ proposal: { target, changes } }: UpgradeContext): Tar
   const isAllowed = changes.every(
     ({ owner, rules }) => owner === undefined && !isBlocked(rules.release, named.text),
   )
-  return isAllowed ? { version: named, path: { steps: [], target: exactStep(named) } } : undefined
+  if (!isAllowed) return undefined
+  return { version: named, path: { steps: [], target: exactStep(named) }, inPlace: target.inPlace }
 }
 
 /** The Plans still have the target, and no server has got it, because its image cannot be pulled. */

@@ -22,12 +22,14 @@ import { stepsText } from '../shared/execution/describe.ts'
 import type { RolloutFlag } from '../shared/execution/flags.ts'
 import { manifestOf } from '../shared/execution/manifests.ts'
 import { refusalFor } from '../shared/planning/error.ts'
+import { drainsAnyNode, willPatchInPlace } from '../shared/planning/in-place.ts'
 import { nodesInProgress, type UpgradeProposal } from '../shared/planning/propose.ts'
 import { missingAnnotations, type Target } from '../shared/planning/target.ts'
 import { type Rehearsal, rehearse } from '../shared/rehearsal/rehearse.ts'
 import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
 import { rehearsalSummary, rehearsalText } from '../shared/rehearsal/text.ts'
 import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
+import { inPlaceSuggestion } from './suggest-in-place.ts'
 
 export interface Preview {
   /** The whole check and rehearsal, for a dry run or a refusal. */
@@ -102,6 +104,9 @@ export async function previewUpgrade(
     (checked.verdict === 'Ready' ? undefined : refuse('The check did not pass'))
   // A rollback may skip its drains. How to turn protection on is in the details.
   const isProtected = checked.protection?.mode === 'Protect' && !isRollback
+  const keepsAllPods =
+    changes.some((change) => willPatchInPlace(change, target)) && !drainsAnyNode(changes, target)
+  const suggestion = bullets(inPlaceSuggestion({ changes, target }, checked.findings))
   const previewWith = (
     whole: readonly string[],
     brief: readonly string[],
@@ -111,20 +116,21 @@ export async function previewUpgrade(
     summary: [
       ...bullets([
         ...(steps.length > 0 ? [] : stepsText(changes, rehearsal)),
-        ...(isProtected ? protectionSentences(checked) : []),
+        ...(isProtected && !keepsAllPods ? protectionSentences(checked) : []),
         ...rollbackSentences(checked),
       ]),
       '',
       ...brief,
       '',
       ...concernsText(checked),
+      ...suggestion,
       checked.verdict === 'Ready' && rehearsal !== undefined && cannotStart(rehearsal)
         ? `The check found no errors, but the ${what} cannot start while it is blocked.`
         : verdictText(checked, what),
     ],
     refusal: failure,
   })
-  if (failure !== undefined && !isDryRun) return previewWith([], [])
+  if (failure !== undefined && !isDryRun) return previewWith(suggestion, [])
   const snapshot = await readSnapshot(process, settings, amend, signal).catch((error: unknown) => {
     signal.throwIfAborted()
     return `cannot rehearse the ${what}: ${messageOf(error)}`

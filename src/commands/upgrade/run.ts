@@ -25,6 +25,7 @@ import { changesText, consequences, omissions } from '../shared/execution/descri
 import {
   requireController,
   requireEditable,
+  requireInPlaceSupported,
   requireNoOtherManager,
   requireNotBlocked,
   requireStepsSupported,
@@ -33,6 +34,7 @@ import {
 import { dryRunWrites } from '../shared/execution/write.ts'
 import { availableText } from '../shared/planning/available.ts'
 import { revisionsText, stepsAhead, upgradePathText } from '../shared/planning/describe-path.ts'
+import { willPatchInPlace } from '../shared/planning/in-place.ts'
 import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
 import { isUpToDate, proposeUpgrade, writesOf } from '../shared/planning/propose.ts'
 import { requireImageCheckSupported } from '../shared/planning/release-images.ts'
@@ -155,6 +157,11 @@ async function carryOut(context: UpgradeContext, chosen: ChosenTarget): Promise<
   }
   if (controller === 'Running' && target.images !== undefined)
     await requireImageCheckSupported(client, settings, session)
+  if (
+    controller === 'Running' &&
+    proposal.changes.some((change) => willPatchInPlace(change, target))
+  )
+    await requireInPlaceSupported(client, settings, session)
   const steps = stepsAhead(proposal, inventory)
   if (controller === 'Running' && steps.length > 0)
     await requireStepsSupported(client, settings, session)

@@ -3,7 +3,7 @@
  * checks the schema and the metadata.
  */
 import type * as z from 'zod'
-import { ANNOTATION_PATH, ANNOTATION_ROLLBACK } from '../../api/names.ts'
+import { ANNOTATION_IN_PLACE, ANNOTATION_PATH, ANNOTATION_ROLLBACK } from '../../api/names.ts'
 import { decodePlan } from '../../api/plan/decode-plan.ts'
 import type { Plan, PlanSpec } from '../../api/plan/plan.ts'
 import { planSpecSchema } from '../../api/plan/plan-schema.ts'
@@ -12,6 +12,7 @@ import { isWebURL } from '../../api/policy/notify.ts'
 import { POLICY_SPEC } from '../../api/policy/policy.ts'
 import { type Fault, faultAt, type FieldPath, selectorFaults } from '../../api/schema/fault.ts'
 import { suggestInstant } from '../../api/schema/suggest-schedule.ts'
+import { inPlaceError } from '../../api/state/in-place.ts'
 import { rollbackRequestError } from '../../api/state/rollback-request.ts'
 import { pathError } from '../../api/state/upgrade-path.ts'
 import { cachedByObject } from '../../base/cached.ts'
@@ -89,6 +90,7 @@ function annotationFaults(plan: Plan): readonly Fault[] {
   const errors = {
     [ANNOTATION_ROLLBACK]: rollbackRequestError(plan),
     [ANNOTATION_PATH]: pathError(plan),
+    [ANNOTATION_IN_PLACE]: inPlaceError(plan),
   }
   return Object.entries(errors).flatMap(([key, message]) =>
     message === undefined ? [] : { path: ['metadata', 'annotations', key], message },

@@ -20,6 +20,8 @@ const ANNOTATION_CHECKS_IMAGES = 'drover.io/checks-images'
 const ANNOTATION_FOLLOWS_PATHS = 'drover.io/follows-paths'
 /** `true HOLDER`. An older controller would report a restart as complete, without any node. */
 const ANNOTATION_RESTARTS = 'drover.io/restarts'
+/** `true HOLDER`. An older controller would drain despite `--in-place`. */
+const ANNOTATION_PATCHES_IN_PLACE = 'drover.io/patches-in-place'
 
 /** Undefined where the leader has published nothing, which means Off and Report. */
 interface LeaderDefaults {
@@ -28,6 +30,7 @@ interface LeaderDefaults {
   readonly checksImages: boolean
   readonly followsPaths: boolean
   readonly restarts: boolean
+  readonly patchesInPlace: boolean
 }
 
 export function leaseAnnotations(
@@ -38,6 +41,7 @@ export function leaseAnnotations(
     [ANNOTATION_CHECKS_IMAGES]: `true ${holder}`,
     [ANNOTATION_FOLLOWS_PATHS]: `true ${holder}`,
     [ANNOTATION_RESTARTS]: `true ${holder}`,
+    [ANNOTATION_PATCHES_IN_PLACE]: `true ${holder}`,
   }
   if (supervise === 'Off' && workloads === 'Report') return abilities
   return {
@@ -54,6 +58,7 @@ export const NO_LEASE_ANNOTATIONS: Readonly<Record<string, undefined>> = {
   [ANNOTATION_CHECKS_IMAGES]: undefined,
   [ANNOTATION_FOLLOWS_PATHS]: undefined,
   [ANNOTATION_RESTARTS]: undefined,
+  [ANNOTATION_PATCHES_IN_PLACE]: undefined,
 }
 
 /** @throws when the Lease exists but cannot be read */
@@ -74,6 +79,7 @@ export async function readLeaderDefaults(
     checksImages: published(ANNOTATION_CHECKS_IMAGES, ['true']) !== undefined,
     followsPaths: published(ANNOTATION_FOLLOWS_PATHS, ['true']) !== undefined,
     restarts: published(ANNOTATION_RESTARTS, ['true']) !== undefined,
+    patchesInPlace: published(ANNOTATION_PATCHES_IN_PLACE, ['true']) !== undefined,
   }
 }
 

@@ -8,6 +8,7 @@ import { OPERATIONS, usualOperationOf } from '../../api/plan/operations.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { scriptsIn } from '../../api/plan/secret-scripts.ts'
 import { hasReleaseRules, isSameVersion, type StartRequest } from '../../api/policy/release.ts'
+import { inPlaceError } from '../../api/state/in-place.ts'
 import type { PlanState } from '../../api/state/memory.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import { restartRequestError } from '../../api/state/restart.ts'
@@ -125,6 +126,7 @@ const whyInvalid = (plan: Plan, { missing }: PlanSecrets): string | undefined =>
   validatePlan(plan, (name) => !missing.has(name)) ??
   rollbackRequestError(plan) ??
   pathError(plan) ??
+  inPlaceError(plan) ??
   restartRequestError(plan)
 
 /** Empty while the version is unknown, or a Secret is missing or has not been read. */

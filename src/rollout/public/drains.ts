@@ -20,7 +20,9 @@ export {
 export { applyRules } from '../stages/drain/rules.ts'
 export {
   canRunPodsOf,
+  isPatchedInPlace,
   keepsMinorVersion,
+  patchesInPlace,
   runsOrInstallsBadRelease,
   skipsDrain,
 } from '../stages/drain/skip.ts'

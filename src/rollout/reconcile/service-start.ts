@@ -7,7 +7,10 @@ import type { Rollout } from './rollout.ts'
 export const installsRelease = ({ kubernetes, kubernetesUpgrade }: Rollout): boolean =>
   kubernetes || kubernetesUpgrade
 
-export const isRebootExpected = ({ rebootSeconds, rules }: Rollout): boolean =>
+export const isRebootExpected = ({
+  rebootSeconds,
+  rules,
+}: Pick<Rollout, 'rebootSeconds' | 'rules'>): boolean =>
   rebootSeconds !== undefined || rules.reboot === 'Required'
 
 /** False if that is unknown, as with most scripts. */

@@ -14,6 +14,7 @@ import { bullets, print as printTo, type Terminal } from '../../../cli/terminal/
 import type { Output } from '../../../cli/terminal/write-lines.ts'
 import { type Client, createClient } from '../../../kube/client/client.ts'
 import { refusalFor } from '../planning/error.ts'
+import { willPatchInPlace } from '../planning/in-place.ts'
 import { type Inventory, readInventory } from '../planning/inventory.ts'
 import { type UpgradeProposal, writesOf } from '../planning/propose.ts'
 import { openScreen } from '../view/screen.ts'
@@ -103,6 +104,7 @@ function dataOf(
     ...(workloadsNotReturned.length === 0 ? {} : { workloadsNotReturned }),
     version: version.text,
     ...(steps.length === 0 ? {} : { steps }),
+    ...(changes.some((change) => willPatchInPlace(change, target)) ? { inPlace: true } : {}),
     ...(rollback === undefined ? {} : { from: rollback.from.text }),
     ...(channel === undefined ? {} : { channel: withoutPassword(channel) }),
     plans: changes.flatMap(({ plan, action }) =>

@@ -1,5 +1,5 @@
 /** The text that `drover upgrade` shows before it asks. */
-import { ANNOTATION_PAUSED } from '../../../api/names.ts'
+import { ANNOTATION_IN_PLACE, ANNOTATION_PAUSED } from '../../../api/names.ts'
 import { isOwnImage } from '../../../api/plan/classify.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
 import type { Prefixes } from '../../../api/reasons/advice.ts'
@@ -21,10 +21,18 @@ import {
   soakText,
   stepsAhead,
 } from '../planning/describe-path.ts'
+import { drainsAnyNode, nodesToDrain, willPatchInPlace } from '../planning/in-place.ts'
 import type { Inventory } from '../planning/inventory.ts'
 import { SERVICE_ACCOUNT } from '../planning/new-plans.ts'
 import { isSetBack, type PlanChange, type UpgradeProposal } from '../planning/propose.ts'
-import { isBehind, specHasTarget, targetField, targetText } from '../planning/target.ts'
+import {
+  isBehind,
+  missingAnnotations,
+  specHasTarget,
+  type Target,
+  targetField,
+  targetText,
+} from '../planning/target.ts'
 import type { Rehearsal } from '../rehearsal/rehearse.ts'
 import { imageCheckText, registryText } from './describe-images.ts'
 import { ownedWrites } from './refusals.ts'
@@ -38,9 +46,8 @@ export function changesText({ changes, target }: UpgradeProposal): string[] {
       plan: { metadata, spec },
       nodes,
     } = change
-    const annotation = target.images === undefined ? 'path to' : 'image list for'
     const update = specHasTarget(spec, target)
-      ? `${annotation} ${to}`
+      ? `${annotationText(change.plan, target)} ${to}`
       : `${targetText(spec)} -> ${to}`
     const heading = {
       create: `Create Plan ${metadata.name}: ${to}`,
@@ -49,22 +56,53 @@ export function changesText({ changes, target }: UpgradeProposal): string[] {
     }[action]
     return [
       `  ${heading}`,
-      `    ${[plural(nodes.length, 'node'), ...settingsText(change)].join(', ')}`,
+      `    ${[plural(nodes.length, 'node'), ...settingsText(change, target)].join(', ')}`,
     ]
   })
 }
 
-export const settingsText = ({ plan: { spec }, rules }: PlanChange): string[] => [
-  `${spec.concurrency ?? 0} at a time`,
-  spec.drain !== undefined ? 'drain' : spec.cordon === true ? 'cordon only' : 'no cordon',
-  `image ${spec.upgrade.image}`,
-  ...(spec.window === undefined ? [] : ['maintenance window']),
-  ...(rules.policy === undefined ? [] : [`RolloutPolicy ${rules.policy.name}`]),
-]
+function annotationText(plan: Plan, target: Target): string {
+  if (ANNOTATION_IN_PLACE in missingAnnotations(plan, target)) return 'in place to'
+  return target.images === undefined ? 'path to' : 'image list for'
+}
+
+export function settingsText(change: PlanChange, target: Target): string[] {
+  const { spec } = change.plan
+  const { policy } = change.rules
+  return [
+    `${spec.concurrency ?? 0} at a time`,
+    drainSetting(change, target),
+    `image ${spec.upgrade.image}`,
+    ...(spec.window === undefined ? [] : ['maintenance window']),
+    ...(policy === undefined ? [] : [`RolloutPolicy ${policy.name}`]),
+  ]
+}
+
+function drainSetting(change: PlanChange, target: Target): string {
+  const { drain, cordon } = change.plan.spec
+  if (drain === undefined) return cordon === true ? 'cordon only' : 'no cordon'
+  if (!willPatchInPlace(change, target)) return 'drain'
+  return drainsAnyNode([change], target) ? 'drain only for a minor version' : 'in place'
+}
+
+function podsText(changes: readonly PlanChange[], target: Target): string[] {
+  const drains = drainText(
+    changes.map((change) => ({ ...change, nodes: nodesToDrain(change, target) })),
+  )
+  const inPlace = changes.filter((change) => willPatchInPlace(change, target))
+  if (inPlace.length === 0) return drains
+  const drained = inPlace.flatMap((change) => nodesToDrain(change, target)).map(({ name }) => name)
+  return [
+    drained.length === 0
+      ? 'In place, a node is cordoned but not drained. Its pods keep running, and may be unready for a moment.'
+      : `Only patches are installed in place. These nodes are drained for a minor version: ${upToFive(drained)}.`,
+    ...drains,
+  ]
+}
 
 /** What happens to pods and to the API. */
 export function disruptionText(
-  changes: readonly PlanChange[],
+  { changes, target }: Pick<UpgradeProposal, 'changes' | 'target'>,
   { nodes }: Inventory,
   restartsServers: boolean,
 ): string[] {
@@ -72,7 +110,7 @@ export function disruptionText(
   return [
     ...(nodes.length === 1
       ? ['The only node is not drained, because its pods could not run elsewhere.']
-      : drainText(changes)),
+      : podsText(changes, target)),
     ...(restartsServers && apiServers.length === 1
       ? ['The Kubernetes API is unavailable while the only server restarts.']
       : []),
@@ -90,7 +128,7 @@ export function consequences(
   return [
     ...(isSetBack(proposal, inventory)
       ? [`All nodes run ${target.version.text}, so only the Plans are set back.`]
-      : disruptionText(changes, inventory, true)),
+      : disruptionText(proposal, inventory, true)),
     ...(target.channel === undefined
       ? []
       : [
@@ -152,6 +190,11 @@ export const notesOnManifests = (proposal: UpgradeProposal, inventory: Inventory
       : [],
   ),
   ...pathInManifestsText(proposal, inventory),
+  ...(proposal.target.inPlace === true
+    ? [
+        `system-upgrade-controller and older releases of Drover ignore the annotation ${ANNOTATION_IN_PLACE}, and drain.`,
+      ]
+    : []),
   ...revisionsText(proposal, inventory),
   ...registryText(proposal, inventory),
   ...omissions(proposal, inventory),
@@ -173,11 +216,12 @@ export function drainText(changes: readonly Pick<PlanChange, 'plan' | 'nodes'>[]
 }
 
 function aboutPlan(
-  { action, plan, rules, nodes }: PlanChange,
+  change: PlanChange,
   proposal: UpgradeProposal,
   inventory: Inventory,
   { command }: Prefixes,
 ): string[] {
+  const { action, plan, rules, nodes } = change
   const { target } = proposal
   const { policies, hasServiceAccount } = inventory
   const releases = [...stepsAhead(proposal, inventory), target]
@@ -196,6 +240,14 @@ function aboutPlan(
     [
       isPaused(plan) || (wasAborted && !isRetargeted),
       `Plan ${name} stays ${wasAborted && !isRetargeted ? 'aborted' : 'paused'} until you run: ${shellCommand(command, ['resume', name])}`,
+    ],
+    [
+      target.inPlace === true && spec.drain !== undefined && !willPatchInPlace(change, target),
+      `Plan ${name} drains despite --in-place, because it reboots the nodes or runs a script of its own.`,
+    ],
+    [
+      target.inPlace === true && action === 'update' && status.applying.length > failed,
+      `Plan ${name} finishes the drains of the nodes that it has already claimed.`,
     ],
     [rules.paused, `Plan ${name} is paused by RolloutPolicy ${rules.policy?.name}.`],
     [isRetargeted && wasAborted, `Plan ${name} was aborted. The new version starts it again.`],

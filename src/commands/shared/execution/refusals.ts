@@ -127,7 +127,7 @@ export function requireUsablePlans(
     if (flag !== undefined)
       throw cannotUpgrade(
         `${flag} applies only to new Plans, and the existing Plan ${name} has another setting`,
-        `Omit the flag, or change the Plan ${edit}`,
+        `${flag === '--no-drain' ? 'Use --in-place for a patch, omit' : 'Omit'} the flag, or change the Plan ${edit}`,
       )
   }
 }
@@ -296,6 +296,18 @@ export async function requireStepsSupported(
   throw cannotUpgrade(
     'the controller is too old to take several steps',
     `Update it, for example with "${command} install", or upgrade to one step at a time`,
+  )
+}
+
+export async function requireInPlaceSupported(
+  client: Client,
+  settings: Settings,
+  { command }: Prefixes,
+): Promise<void> {
+  if ((await readLeaderDefaults(client, settings)).patchesInPlace) return
+  throw cannotUpgrade(
+    'the controller is too old to patch in place, and would drain the nodes',
+    `Update it, for example with "${command} install"`,
   )
 }
 

@@ -272,7 +272,8 @@ function editedPlan(
   const gone = names.find((name) => !plans.some(({ metadata }) => metadata.name === name))
   // Removing the image list only overrides its check, and other steps lead to the same target.
   const edited = plans.find(
-    (plan) => !hasTarget(plan, { ...target, images: undefined, path: undefined }),
+    (plan) =>
+      !hasTarget(plan, { ...target, images: undefined, path: undefined, inPlace: undefined }),
   )
   const message =
     gone === undefined

@@ -18,6 +18,7 @@ import {
   joinedAhead,
   reconcileWithPlans,
 } from '../../../rollout/public/decisions.ts'
+import { patchesInPlace } from '../../../rollout/public/drains.ts'
 import type { Rules } from '../../../rollout/public/policies.ts'
 import type { ClusterState, NodeView, Reconcile, Rollout } from '../../../rollout/public/state.ts'
 
@@ -89,7 +90,10 @@ export function plannedUpgrade(
   // Under a policy that steps through minor versions, the first step would replace the target.
   const base = { ...read, ...classify(read.plan, version), version: toTagForm(version) }
   const { nodes } = reconcile.cluster
-  const like = ({ plan: { spec }, rules, operation, rollingBack }: Rollout): Rollout => {
+  const like = (own: Rollout): Rollout => {
+    const { rules, operation, rollingBack } = own
+    const { spec } = own.plan
+    const patches = patchesInPlace(own, version) ? 'InPlace' : 'Drain'
     const { drain: _drain, ...rest } = base.plan.spec
     const { drain, tolerations = [] } = spec
     // Whether a node can go back depends on the image.
@@ -97,7 +101,7 @@ export function plannedUpgrade(
     return {
       ...base,
       plan: { ...base.plan, spec: { ...rest, upgrade, tolerations, ...(drain && { drain }) } },
-      rules,
+      rules: { ...rules, drain: { ...rules.drain, patches } },
       operation,
       rollingBack,
       kubernetes: isVerifiedByKubelet(base.plan, base.version, rules),

@@ -3,6 +3,7 @@ import {
   ANNOTATION_ABORT,
   ANNOTATION_ALLOW_VERSION,
   ANNOTATION_IMAGES,
+  ANNOTATION_IN_PLACE,
   ANNOTATION_MEMORY,
   ANNOTATION_PATH,
   ANNOTATION_PAUSED,
@@ -49,6 +50,8 @@ export interface Target {
   readonly choices?: readonly ReleaseChoice[]
   /** From `--images`. */
   readonly images?: ReleaseImages | undefined
+  /** From `--in-place`. Without it, Plans that already have the target keep their choice. */
+  readonly inPlace?: boolean | undefined
   /** For `drover rollback`. A Plan on a channel then keeps its spec. */
   readonly rollback?: RollbackRequest
   /** For a rollback: no record shows that the cluster has run the version. */
@@ -175,7 +178,7 @@ export function missingAnnotations(plan: Plan, target: Target): Record<string, s
     missing[ANNOTATION_IMAGES] = list
   if (path !== undefined && !hasPath(plan, path)) missing[ANNOTATION_PATH] = annotationFor(path)
   if (wouldAbortOutlastRequest(plan, target)) missing[ANNOTATION_ABORT] = null
-  if (rollback === undefined) return missing
+  if (rollback === undefined) return { ...missing, ...inPlaceEdit(plan, target) }
   if (rollback.value !== rollbackRequestOf(plan)?.value)
     missing[ANNOTATION_ROLLBACK] = rollback.value
   const range = `${rollback.from.text}>${version.text}`
@@ -190,6 +193,14 @@ export function missingAnnotations(plan: Plan, target: Target): Record<string, s
     missing[ANNOTATION_ALLOW_VERSION] = version.text
   if (annotations[ANNOTATION_PAUSED] === PAUSED_FOR_RESTORE) missing[ANNOTATION_PAUSED] = null
   return missing
+}
+
+function inPlaceEdit({ metadata, spec }: Plan, target: Target): Record<string, string | null> {
+  const named = metadata.annotations[ANNOTATION_IN_PLACE]
+  const { text } = target.version
+  if (target.inPlace === true)
+    return isSameVersion(named ?? '', text) ? {} : { [ANNOTATION_IN_PLACE]: text }
+  return named === undefined || specHasTarget(spec, target) ? {} : { [ANNOTATION_IN_PLACE]: null }
 }
 
 /** The controller keeps a policy's unfinished step, and takes a new channel for one that has moved. */

@@ -1,13 +1,19 @@
-/** Skips the drain of a node whose pods cannot leave, or have nowhere safe to run. */
+/** Skips the drain of a node that is patched in place, or whose pods have no safe way out. */
+import { classify } from '../../../api/plan/classify.ts'
 import { minorsBetween, parseCore } from '../../../api/releases/version.ts'
-import { releaseUndoneBy, type RollbackStep } from '../../../api/state/rollback-request.ts'
+import { isInPlaceRequested } from '../../../api/state/in-place.ts'
+import {
+  parseRelease,
+  releaseUndoneBy,
+  type RollbackStep,
+} from '../../../api/state/rollback-request.ts'
 import { taintOutlook, untoleratedTaints } from '../../../kube/objects/taints.ts'
 import type { Taint } from '../../../kube/objects/types.ts'
 import { isCordonedByOthers } from '../../guards/node-in-use.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { isVirtual, recordOf, workOn } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
-import type { Rollout } from '../../reconcile/rollout.ts'
+import { type Rollout, targetOf } from '../../reconcile/rollout.ts'
 import { isRebootExpected } from '../../reconcile/service-start.ts'
 import { repairsUnready } from '../../reconcile/unready.ts'
 
@@ -23,6 +29,7 @@ export function skipsDrain(rollout: Rollout, node: NodeView, reconcile: Reconcil
   const work = workOn(node, rollout.key)
   if (work !== undefined) return work.drainSkipped === true
   return (
+    isPatchedInPlace(rollout, node) ||
     cannotBeDrained(rollout, node) ||
     isOnlyPlaceForPods(node, reconcile) ||
     risksBadRelease(rollout, node, reconcile)
@@ -33,9 +40,23 @@ export function skipsDrain(rollout: Rollout, node: NodeView, reconcile: Reconcil
 export function mayKeepPods(rollout: Rollout, node: NodeView): boolean {
   if (!onlyRestartsService(rollout)) return false
   if (!rollout.operation.changesSoftware) return true
-  const [running, next] = [parseCore(node.kubeletVersion), parseCore(rollout.version)]
-  return running !== undefined && next !== undefined && minorsBetween(running, next) === 0
+  const to = parseRelease(rollout.version)
+  return to !== undefined && keepsMinorVersion(node, { to })
 }
+
+/** The policy or the request says so, and the Plan installs the release without a reboot. */
+export function patchesInPlace(
+  { plan, rules, rollingBack }: Pick<Rollout, 'plan' | 'rules' | 'rollingBack'>,
+  target: string,
+): boolean {
+  if (rules.drain.patches !== 'InPlace' && !isInPlaceRequested(plan, target, rollingBack))
+    return false
+  const classification = classify(plan, target)
+  return classification.kubernetesUpgrade && !isRebootExpected({ ...classification, rules })
+}
+
+export const isPatchedInPlace = (rollout: Rollout, node: NodeView): boolean =>
+  patchesInPlace(rollout, targetOf(rollout)) && mayKeepPods(rollout, node)
 
 /**
  * Without a network plugin, evicted pods never finish terminating (`stopPodSandbox` in containerd's
@@ -50,6 +71,7 @@ const cannotBeDrained = (rollout: Rollout, node: NodeView): boolean =>
 export function skippedDrainText(rollout: Rollout, node: NodeView, reconcile: Reconcile): string {
   if (workOn(node, rollout.key)?.wasNotReady === true)
     return 'not drained, because it was not Ready'
+  if (isPatchedInPlace(rollout, node)) return 'not drained, because it is patched in place'
   return avoidsBadRelease(rollout) && !isOnlyPlaceForPods(node, reconcile)
     ? 'not drained, so that its pods do not move to a node with the bad release'
     : DRAIN_SKIPPED
@@ -59,7 +81,10 @@ const avoidsBadRelease = ({ rules, operation }: Rollout): boolean =>
   rules.workloads === 'Protect' && operation.repairs
 
 /** Kubernetes requires a drain before a kubelet changes its minor version. */
-export function keepsMinorVersion({ kubeletVersion }: NodeView, { to }: RollbackStep): boolean {
+export function keepsMinorVersion(
+  { kubeletVersion }: NodeView,
+  { to }: Pick<RollbackStep, 'to'>,
+): boolean {
   const running = parseCore(kubeletVersion)
   return running !== undefined && minorsBetween(running, to) === 0
 }

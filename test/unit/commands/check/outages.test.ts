@@ -129,7 +129,7 @@ test('the only pod of a Deployment is named with its local volume', async () => 
     severity: 'warning',
     message:
       'Deployment shop/web is down while a1 is drained, because its volume is bound to the node',
-    fix: expect.stringContaining('--no-drain'),
+    fix: expect.stringContaining('--in-place'),
   })
 })
 

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
+import { RESTART_IMAGE } from '../../../../../src/api/state/restart.ts'
 import { createReconcile } from '../../../../../src/rollout/reconcile/reconcile.ts'
 import type { NodeView } from '../../../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../../../src/rollout/plans/read.ts'
@@ -79,4 +80,59 @@ test.each([
   )
   readPlans(pass)
   expect(skipsDrain(pass.rollouts.get('system-upgrade/p')!, node, pass)).toBe(skips)
+})
+
+describe('patches in place', () => {
+  const LATER = 'v1.33.5+rke2r1'
+  const IN_PLACE = { drain: { patches: 'InPlace' } }
+  const SCRIPT = { upgrade: { image: 'registry.example/script' } }
+  const RESTART = { version: '1', upgrade: { image: RESTART_IMAGE } }
+  const back = (from: string) => ({ runs: from, spec: { version: OLD }, undo: `${from}>${OLD}` })
+
+  interface Situation {
+    readonly named?: string
+    readonly undo?: string
+    readonly runs?: string
+    readonly spec?: object
+    readonly policy?: object
+  }
+
+  function read({ named, undo, runs = OLD, spec, policy = {} }: Situation) {
+    const node = aNode('a', { kubeletVersion: runs })
+    const annotations = {
+      ...(named && { 'upgrade.drover.io/in-place': named }),
+      ...(undo && { 'drover.io/rollback': undo }),
+    }
+    const pass = createReconcile(
+      aWorld({
+        plans: [aPlan('p', { drain: {}, ...spec }, { annotations })],
+        policies: [aPolicy(policy)],
+        nodes: [node, aNode('b')],
+      }),
+    )
+    readPlans(pass)
+    const rollout = pass.rollouts.get('system-upgrade/p')!
+    return { rollout, skips: skipsDrain(rollout, node, pass) }
+  }
+
+  test.each<readonly [boolean, string, Situation]>([
+    [true, 'the request asks for it', { named: NEW }],
+    [true, 'the policy asks for it', { policy: IN_PLACE }],
+    [true, 'the release is rolled back', { named: NEW, ...back(NEW) }],
+    [false, 'a later release is rolled back', { named: NEW, ...back(LATER) }],
+    [false, 'the version was raised', { named: NEW, spec: { version: LATER } }],
+    [false, 'the version was lowered', { named: LATER }],
+    [false, 'the node lags a minor version', { named: NEW, runs: 'v1.32.9+rke2r1' }],
+    [false, "the node's version is unknown", { named: NEW, runs: '' }],
+    [false, 'the node reboots', { named: NEW, policy: { verify: { reboot: 'Required' } } }],
+    [false, 'the Plan runs a script', { policy: IN_PLACE, spec: SCRIPT }],
+    [false, 'a restart asks for a drain', { policy: IN_PLACE, spec: RESTART }],
+  ])('%s: %s', (skips, _when, situation) => {
+    expect(read(situation).skips).toBe(skips)
+  })
+
+  test('the request keeps the hash, and a mistyped one makes the Plan invalid', () => {
+    expect(read({ named: NEW }).rollout.hash).toBe(read({}).rollout.hash)
+    expect(read({ named: 'true' }).rollout.invalid).toContain('must name the release')
+  })
 })
