@@ -58,7 +58,7 @@ const HELPER_PODS = {
 type HelperRole = keyof typeof HELPER_PODS
 
 export interface ReleaseAllResult {
-  /** One line for each object that was cleaned up. */
+  /** One line for each object that was cleaned up, or kept on purpose. */
   readonly done: readonly string[]
   /** One line for each object that was not, with the reason. */
   readonly left: readonly string[]
@@ -235,8 +235,8 @@ async function reattachPods(
           return
         }
         if (await isOnlyWorkingPod(client, now as Pod)) {
-          report.left.push(
-            `${what} is the only working pod of its Deployment, and its old ReplicaSet would delete it; repair the Deployment, then delete the pod`,
+          report.done.push(
+            `warning: ${what} stays detached, because it is the only working pod of its Deployment, and its old ReplicaSet would delete it; repair the Deployment, then delete the pod`,
           )
           return
         }

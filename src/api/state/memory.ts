@@ -119,6 +119,18 @@ const supervisionNote = z.looseObject({
   nodes: z.array(z.string()),
 })
 
+/** A pod that a drain could not replace. It stalls the Plan while it is on a node that is due. */
+const heldPod = z.looseObject({
+  /** Its UID. */
+  pod: z.string(),
+  node: z.string(),
+  wasDetached: z.boolean(),
+  /** Its replacement was evidence against the release. */
+  isFailing: z.boolean(),
+  message: z.string(),
+})
+
+export type HeldPod = Readonly<z.infer<typeof heldPod>>
 export type SupervisionNote = Readonly<z.infer<typeof supervisionNote>>
 export type HealthRecord = Readonly<z.infer<typeof healthRecord>>
 export type HealthState = Readonly<z.infer<typeof health>>
@@ -276,8 +288,13 @@ const planState = z.looseObject({
       hash: z.string(),
       retrySeen: z.string(),
       stalled: z.record(z.string().regex(WORKLOAD_ID), z.number()),
+      held: z.record(z.string(), heldPod).optional(),
       accepted: z.array(z.string()),
     })
+    .optional(),
+  /** The workloads that may have a detached pod, with its name if it stays after its drain. */
+  detached: z
+    .record(z.string().regex(WORKLOAD_ID), z.looseObject({ pod: z.string().optional() }))
     .optional(),
   probe: planProbeSchema.optional(),
   images: imageCheckSchema.optional(),

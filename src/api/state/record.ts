@@ -100,6 +100,8 @@ const work = z.looseObject({
   supervision: supervision.optional(),
   /** The Plan's drain is skipped, because no other node could run the pods at claim time. */
   drainSkipped: z.boolean().optional(),
+  /** The drain has waited in vain for replacements, and leaves the remaining pods running. */
+  drainEnded: z.boolean().optional(),
   /** A rollback has claimed the node although it was not Ready. */
   wasNotReady: z.boolean().optional(),
   /**

@@ -7,6 +7,7 @@ import { messageOf } from '../../base/errors.ts'
 import { questionKey, type QuestionKind, type Question } from '../../rollout/reconcile/questions.ts'
 import type { Fresh, ClusterState } from '../../rollout/reconcile/cluster-state.ts'
 import { addOnsReader } from './add-ons.ts'
+import { unschedulablePodsReader } from './unschedulable-pods.ts'
 import { attachmentsReader } from './volume-attachments.ts'
 import { heartbeatReader } from './heartbeat.ts'
 import { budgetsReader } from './pod-disruption-budgets.ts'
@@ -32,6 +33,7 @@ const READERS: { readonly [K in QuestionKind]: (sources: Sources) => Reader<K> }
   drain: drainReader,
   budgets: budgetsReader,
   workload: workloadReader,
+  unschedulablePods: unschedulablePodsReader,
   tries: evictionDryRunReader,
   attachments: attachmentsReader,
   heartbeat: heartbeatReader,

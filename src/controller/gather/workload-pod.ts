@@ -9,9 +9,10 @@ import {
   volumeClaimsOf,
   workloadOfPod,
 } from '../../rollout/workloads/identity.ts'
+import { optOutOf } from '../../rollout/workloads/replace-first.ts'
 
 const MAX_CLAIMS = 8
-const MAX_REASON_LENGTH = 200
+export const MAX_POD_REASON_LENGTH = 200
 
 /** The kubelet resets its back-off after a container has run this long. */
 const STABLE_MS = 600_000
@@ -36,6 +37,7 @@ export function workloadPod(pod: Pod, now: number): WorkloadPod | undefined {
     claims: volumeClaimsOf(pod).slice(0, MAX_CLAIMS),
     replicaSet: replicaSetOf(pod),
     isDetached: isDetachedPod(pod),
+    stopsFirst: optOutOf(pod) !== undefined,
     otherOwners: otherOwnersOf(pod),
   }
 }
@@ -63,10 +65,10 @@ function conditionOf(pod: Pod, now: number): PodCondition {
   const scheduled = conditions.find(({ type }) => type === 'PodScheduled')
   // A nominated pod waits only for those that it has preempted.
   if (!spec?.nodeName && !status.nominatedNodeName && scheduled?.status === 'False')
-    return { is: 'Unschedulable', why: bounded(scheduled.message ?? '', MAX_REASON_LENGTH) }
+    return { is: 'Unschedulable', why: bounded(scheduled.message ?? '', MAX_POD_REASON_LENGTH) }
   const containers = [...initContainerStatuses, ...containerStatuses]
   const [why] = containers.flatMap((container) => failureOf(container) ?? [])
-  if (why !== undefined) return { is: 'Failing', why: bounded(why, MAX_REASON_LENGTH) }
+  if (why !== undefined) return { is: 'Failing', why: bounded(why, MAX_POD_REASON_LENGTH) }
   return { is: containers.some(({ state }) => state?.running) ? 'Starting' : 'Creating' }
 }
 

@@ -1,6 +1,7 @@
 /** Reads one workload and its pods. Nothing is watched, so the cost follows what the drains move. */
 import { LABEL_DETACHED } from '../../api/policy/workloads.ts'
 import { getOrSet } from '../../base/cached.ts'
+import { bounded } from '../../base/plain-text.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { compileLabelSelector, formatSelector } from '../../kube/objects/selector.ts'
@@ -16,7 +17,7 @@ import {
 } from '../../rollout/workloads/replace-first.ts'
 import { originOf } from './bundled.ts'
 import type { Reader, Sources } from './reader.ts'
-import { workloadPod } from './workload-pod.ts'
+import { MAX_POD_REASON_LENGTH, workloadPod } from './workload-pod.ts'
 
 /** The Ready pods of a workload that has more are counted by its status. */
 const MAX_LISTED_PODS = 50
@@ -152,13 +153,16 @@ export function workloadReader({ client, process: { clock } }: Sources): Reader<
 }
 
 export function presentWorkload(
-  { metadata = {}, spec }: Deployment,
+  { metadata = {}, spec, status }: Deployment,
   pods: readonly WorkloadPod[],
 ): PresentWorkload {
   const { namespace = '', name = '', uid = '' } = metadata
   const { replicas = 1, minReadySeconds = 0, progressDeadlineSeconds = 0 } = spec ?? {}
   const probed = (spec?.template?.spec?.containers ?? []).map(
     ({ startupProbe, readinessProbe }) => probeSeconds(startupProbe) + probeSeconds(readinessProbe),
+  )
+  const failure = status?.conditions?.find(
+    (condition) => condition.type === 'ReplicaFailure' && condition.status === 'True',
   )
   return {
     state: 'Present',
@@ -170,6 +174,7 @@ export function presentWorkload(
     minReadyMs: minReadySeconds * 1000,
     startMs: (Math.max(progressDeadlineSeconds, ...probed) + minReadySeconds) * 1000,
     surgeObstacle: strategyObstacle(spec?.strategy) ?? optOutOf(spec?.template ?? {}),
+    replicaFailure: failure && bounded(failure.message ?? '', MAX_POD_REASON_LENGTH),
     pods,
   }
 }

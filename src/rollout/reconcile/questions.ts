@@ -9,7 +9,7 @@ import type { CrdInventory } from '../../api/releases/crd-inventory.ts'
 import type { Pod, PodDisruptionBudget, Secret } from '../../kube/objects/types.ts'
 import type { AddOnReport } from './add-ons.ts'
 import type { Fresh, PodView, Ref } from './cluster-state.ts'
-import type { WorkloadView } from './workload.ts'
+import type { UnschedulablePod, WorkloadView } from './workload.ts'
 
 interface Asked<Answer, Details = unknown> {
   readonly answer: Answer
@@ -25,6 +25,8 @@ export interface Questions {
   readonly budgets: Asked<readonly PodDisruptionBudget[]>
   /** A workload and its pods; with `listsAll`, also those of a large one. About: its ID. */
   readonly workload: Asked<WorkloadView, { readonly listsAll?: boolean }>
+  /** The cluster's pods that fit on no node. About: nothing. */
+  readonly unschedulablePods: Asked<readonly UnschedulablePod[]>
   /** Dry runs of the evictions of a node's pods. About: the node's name. */
   readonly tries: Asked<
     EvictionTries,

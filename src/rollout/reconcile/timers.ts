@@ -73,6 +73,8 @@ const CONTINUOUS = [
     'mayNeedUncordon',
     'budgetsUnreadable',
     'evictionsBlocked',
+    'turnUnused',
+    'replacementAwaited',
     'workloadStatus',
     'podRetired',
     'workloadShort',
@@ -139,7 +141,6 @@ const LASTING = [
   ['pullBegun', 'pullEnded', 'awaited', 'passedOver'],
   [
     'drainSkipped',
-    'detachedInVain',
     'drainIncomplete',
     'volumesLeft',
     'jobSeen',

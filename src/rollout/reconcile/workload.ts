@@ -26,6 +26,8 @@ export interface PresentWorkload {
   readonly startMs: number
   /** Why it must not have one pod more than desired, apart from its pods and budgets. */
   readonly surgeObstacle: string | undefined
+  /** Why the API server refuses its new pods, for example because of a quota. */
+  readonly replicaFailure?: string | undefined
   /** Those that have not finished. */
   readonly pods: readonly WorkloadPod[]
   /**
@@ -50,8 +52,14 @@ export interface WorkloadPod extends Ref {
   /** Undefined unless it belongs to a Deployment. */
   readonly replicaSet: ReplicaSetOfPod | undefined
   readonly isDetached: boolean
+  /** Its annotation lets it stop before its replacement starts. */
+  readonly stopsFirst: boolean
   /** Apart from its controller, and the Deployment that stands in for that. */
   readonly otherOwners: readonly OwnerReference[]
+}
+
+export interface UnschedulablePod extends Pick<WorkloadPod, 'namespace' | 'name' | 'createdAt'> {
+  readonly workload: WorkloadID | undefined
 }
 
 export type PodCondition =

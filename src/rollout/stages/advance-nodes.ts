@@ -37,7 +37,7 @@ import {
 import { requireNetworkVerified, requireProbeBaseline, startBaselineProbe } from './probing.ts'
 import { requireWorkloadsReturned } from './returning.ts'
 import { requireSoaked } from './soaking.ts'
-import { requireSpareDNS } from './spare-dns.ts'
+import { keepSpareDNS, requireSpareDNS } from './spare-dns.ts'
 import {
   type ClaimedNode,
   heartbeatReadBlockers,
@@ -79,6 +79,7 @@ const BEFORE_START: readonly Stage<ClaimedNode>[] = [
  * deleted.
  */
 const AFTER_START: readonly Stage<StartedUpgrade>[] = [
+  keepSpareDNS,
   adoptKubectlCordon,
   revertInterruptedStart,
   adoptSucCordon,

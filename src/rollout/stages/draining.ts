@@ -1,7 +1,8 @@
 /** Draining: evicts the pods of the cordoned node, and waits for their volumes to detach. */
 import { requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { drainNode } from './drain/evict.ts'
-import { skippedDrainText, skipsDrain } from './drain/skip.ts'
+import { giveUpWaiting } from './drain/give-up.ts'
+import { mayKeepPods, skippedDrainText, skipsDrain } from './drain/skip.ts'
 import { requireVolumesDetached } from './drain/volumes.ts'
 import { nodeEvent, warnings } from '../reconcile/events.ts'
 import { claimOf, hasCordonOfClaim, recordOf } from '../reconcile/node.ts'
@@ -32,6 +33,7 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
       ])
     return undefined
   }
+  if (work.drainEnded === true && mayKeepPods(rollout, node)) return undefined
   // The policy's rules decide which pods stay and which may run to completion.
   const problem = requireUsablePolicy(rollout, reconcile)
   if (problem !== undefined) return inPhase('Draining', problem)
@@ -47,7 +49,8 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
   )
   const drain = drainNode({ rollout, node, work, since, startedAtMs }, reconcile)
   if (drain.is === 'overdue') return handleDrainTimeout(visit, drain.message, reconcile)
-  if (drain.is === 'inProgress') return inPhase('Draining', ...drain.blockers)
+  if (drain.is === 'fruitless') giveUpWaiting(visit, drain, reconcile)
+  if (drain.is !== 'done') return inPhase('Draining', ...drain.blockers)
   if (drain.left !== undefined && reconcile.timers.isNew('drainIncomplete', claim)) {
     const message =
       'the drain timed out; ' +

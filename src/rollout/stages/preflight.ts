@@ -25,6 +25,7 @@ import { requireEarlierWavesDone } from '../guards/waves.ts'
 import { claimOf, patchWork, recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { retryOf } from '../reconcile/rollout.ts'
+import { whyStallReleasesNodes } from '../workloads/stalls.ts'
 import { hasPreflightJob, recordWork } from './claim.ts'
 import { cordon } from './cordon.ts'
 import { precheckDrain } from './drain/precheck.ts'
@@ -55,6 +56,8 @@ function whyClaimIsUnwanted(visit: ClaimedNode, reconcile: Reconcile): string | 
   if (rollout.hash !== '' && work.hash !== rollout.hash) return 'the Plan has changed'
   if (!rollout.plan.status.applying.includes(slotName(node)))
     return "the node is no longer listed in the Plan's status.applying"
+  const stall = whyStallReleasesNodes(rollout, reconcile)
+  if (stall !== undefined) return stall
   const outranked = outrankedBy(
     node,
     everyBlocker(

@@ -10,7 +10,7 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
 import { isLeftCordoned, workloadPollMs } from '../workloads/moves.ts'
 import { awaitWorkload, isAcceptedWorkload } from '../workloads/stalls.ts'
-import { tallyOf } from '../workloads/tally.ts'
+import { detachedPodOf, type Tally, tallyOf } from '../workloads/tally.ts'
 import { returnToService } from './soaking.ts'
 import { inPhase, isRolledBackWork, type Stage, type StartedUpgrade } from './stage.ts'
 
@@ -37,6 +37,10 @@ function isWorthWaiting(started: StartedUpgrade, rollout: Rollout, reconcile: Re
   return checkPlan([requireNotAborted, requireNotUninstalling], rollout, reconcile).length === 0
 }
 
+/** The drain has left its only pod running. An add-on's new pod belongs to the release. */
+const isServedByOldPod = (tally: Tally): boolean =>
+  !tally.isAddOn && tally.expected === 1 && detachedPodOf(tally) !== undefined
+
 function hasReturned(id: WorkloadID, { node, key }: StartedUpgrade, reconcile: Reconcile): boolean {
   const { timers, now } = reconcile
   const since = timers.since('returning', key).mono
@@ -44,7 +48,9 @@ function hasReturned(id: WorkloadID, { node, key }: StartedUpgrade, reconcile: R
   if (timers.peek('workloadReturned', `${key} ${id}`) === undefined) {
     const answer = reconcile.ask('workload', id, workloadPollMs(now.mono - since), {})
     if (answer?.ok !== true || answer.at < since) return false
-    const replacements = tallyOf(id, reconcile)?.replacements.are ?? 'NotNeeded'
+    const tally = tallyOf(id, reconcile)
+    const isWhole = tally === undefined || isServedByOldPod(tally)
+    const replacements = isWhole ? 'NotNeeded' : tally.replacements.are
     const waitsForOtherCordon =
       replacements === 'Unplaced' &&
       answer.at > since + SCHEDULING_MS &&

@@ -1,21 +1,22 @@
 /**
  * K3s runs one CoreDNS pod with `maxUnavailable: 1` (k3s, manifests/coredns.yaml), so a server that
  * applies another image stops that pod before the new one starts. A detached pod is out of the
- * update's reach, and answers until the node's workloads have returned.
+ * update's reach, and answers until the node is back in service.
  */
 import { blocker } from '../../api/reasons/reasons.ts'
 import { parseVersion, runsExactly } from '../../api/releases/version.ts'
-import { claimOf, isTrustedApiServer } from '../reconcile/node.ts'
+import { claimOf, isTrustedApiServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { WorkloadPod } from '../reconcile/workload.ts'
 import { detachPods } from '../workloads/detach.ts'
 import { recordMoves, workloadPollMs } from '../workloads/moves.ts'
 import { uidOfPod } from '../workloads/pace.ts'
+import { keepDetached } from '../workloads/reattach.ts'
 import { obstacleToReplacing } from '../workloads/replace-first.ts'
 import { isAcceptedWorkload } from '../workloads/stalls.ts'
 import { isPodServing, tallyOf } from '../workloads/tally.ts'
 import { runsOrInstallsBadRelease } from './drain/skip.ts'
-import { type ClaimedNode, inPhase, type Stage } from './stage.ts'
+import { type ClaimedNode, inPhase, type Stage, type StartedUpgrade } from './stage.ts'
 
 const CORE_DNS = 'Deployment/kube-system/coredns'
 
@@ -31,6 +32,7 @@ export const requireSpareDNS: Stage<ClaimedNode> = (visit, reconcile) => {
     return undefined
   if (isAcceptedWorkload(CORE_DNS, rollout, reconcile) || mayLandOnBadRelease(visit, reconcile))
     return undefined
+  keepDetached(CORE_DNS, reconcile)
   if (timers.elapsed('sparingDNS', claimOf(node, work), GIVE_UP_MS)) return undefined
   const since = timers.since('sparingDNS', claimOf(node, work)).mono
   const waiting = inPhase(
@@ -54,6 +56,13 @@ export const requireSpareDNS: Stage<ClaimedNode> = (visit, reconcile) => {
   if (work.moved?.ready[CORE_DNS] === undefined) recordMoves(visit, { [CORE_DNS]: 1 }, reconcile)
   else detachPods(node, [{ tally, pod }], reconcile)
   return waiting
+}
+
+/** The server has applied its manifests by the time that it is verified. */
+export const keepSpareDNS: Stage<StartedUpgrade> = ({ node, work }, reconcile) => {
+  if (work.provenAt === undefined && recordOf(node).detached?.includes(CORE_DNS) === true)
+    keepDetached(CORE_DNS, reconcile)
+  return undefined
 }
 
 /** The same rules as in a drain: a budget may say that the pod is not to be touched. */

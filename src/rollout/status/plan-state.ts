@@ -12,6 +12,7 @@ import { hasCordonOfSuc, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { Slots } from '../stages/stage.ts'
+import { rememberDetached } from '../workloads/reattach.ts'
 import { rememberShortfalls } from '../workloads/shortfalls.ts'
 import { rememberStalls } from '../workloads/stalls.ts'
 import { rememberDuration, rememberUpgrades } from './durations.ts'
@@ -56,6 +57,7 @@ export function persistPlanState(
     upgrades: rememberUpgrades(rollout, reconcile),
     workloads: rememberStalls(rollout, reconcile),
     shortfalls: rememberShortfalls(rollout, reconcile),
+    detached: rememberDetached(rollout, reconcile),
     etcd: rememberEtcdMembers(rollout, reconcile),
     blocked: rememberBlocked(rollout),
     withdrawn: rememberWithdrawn(rollout),

@@ -1,8 +1,8 @@
 /** Follows the workloads that were moved, whichever stage their nodes are in. */
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { reattachLeftovers } from './detach.ts'
 import { grantsOf } from './grants.ts'
 import { allMoves } from './moves.ts'
+import { returnDetachedPods } from './reattach.ts'
 import { tallyOf } from './tally.ts'
 
 /** For replacements that no stage is waiting for yet. */
@@ -15,5 +15,5 @@ export function maintainWorkloads(reconcile: Reconcile): void {
     const isMoving = grantsOf(id, reconcile).size > 0 || isShort
     reconcile.ask('workload', id, isMoving ? POLL_MS : Number.POSITIVE_INFINITY, {})
   }
-  for (const node of reconcile.recorded) reattachLeftovers(node, reconcile)
+  returnDetachedPods(reconcile)
 }

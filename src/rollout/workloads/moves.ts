@@ -12,6 +12,9 @@ import { stampNow } from '../reconcile/stamps.ts'
 import { isBetweenSteps, releasesSoFar } from '../reconcile/steps.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
 
+/** A node's clock may be this far behind. */
+export const CLOCK_MARGIN_MS = 30_000
+
 export interface Move {
   readonly id: WorkloadID
   readonly node: NodeView

@@ -2,7 +2,7 @@
 import { budgetsFor } from '../../kube/objects/pod-disruption-budget.ts'
 import type { PodDisruptionBudget } from '../../kube/objects/types.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { recordOf } from '../reconcile/node.ts'
+import { claimOf } from '../reconcile/node.ts'
 import type { DrainPod } from '../reconcile/questions.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow } from '../reconcile/stamps.ts'
@@ -12,15 +12,16 @@ import { grantsOf } from './grants.ts'
 import { volumeClaimsOf } from './identity.ts'
 import { lacksPodOfFailedNode, type Move, movesOf } from './moves.ts'
 import { obstacleToReplacing } from './replace-first.ts'
-import { firstBrokenInOrder, isDownUntilUncordon, ordinalOf, type Tally, tallyOf } from './tally.ts'
+import { startLimitMs } from './stalls.ts'
+import { firstBrokenInOrder, ordinalOf, type Tally } from './tally.ts'
 
 /** How long a drain waits for something that its own cordon may be preventing. */
-const DOUBT_MS = 120_000
+export const DOUBT_MS = 120_000
 
 /** A read of the budgets also fails while an API server restarts, which takes less time. */
 const UNREADABLE_MS = 120_000
 
-/** A drain that a budget has blocked for this long lets the others go first. */
+/** A drain that has been blocked for this long lets the others go first. */
 const BLOCKED_MS = 300_000
 
 /** How far the status of a large workload may lag behind an eviction. */
@@ -40,9 +41,11 @@ export type NextMove =
   | { readonly next: 'Evict'; readonly pods: readonly DrainPod[] }
   /** No other pod takes their place first. */
   | { readonly next: 'Interrupt'; readonly pods: readonly DrainPod[]; readonly why: string }
-  | { readonly next: 'Detach' | 'Retire' | 'Reattach'; readonly pod: WorkloadPod }
+  | { readonly next: 'Detach' | 'Retire'; readonly pod: WorkloadPod }
   | { readonly next: 'AwaitReplacement' }
   | { readonly next: 'AwaitTurn' }
+  /** No pod would be created in their place. */
+  | { readonly next: 'Stay' }
 
 export const uidOfPod = ({ metadata }: DrainPod): string => metadata?.uid ?? ''
 
@@ -73,7 +76,7 @@ export function paceOf(
     broken !== undefined &&
     own.some(({ metadata }) => ordinalOf(metadata?.name) > ordinalOf(broken.name))
   )
-    return { next: 'AwaitReplacement' }
+    return { next: staysBroken(broken, tally, reconcile) ? 'Stay' : 'AwaitReplacement' }
 
   const detached = own.filter((pod) => listedPod(pod, tally)?.isDetached === true)
   const available = Math.min(tally.desired, staying + own.length - detached.length)
@@ -87,14 +90,22 @@ export function paceOf(
   if (replacements.are === 'NotNeeded')
     return leaving > 0 ? { next: 'AwaitTurn' } : paceOfLastPod(situation, reconcile)
   if (lacksPodOfFailedNode(tally.id, reconcile)) return { next: 'AwaitReplacement' }
+  if (replacements.are === 'Unplaced' && replacements.cause === 'Uncreated') return { next: 'Stay' }
   if (replacements.are === 'Unplaced')
     return ahead.some((move) => mayBringPodsBack(move, reconcile))
       ? { next: 'AwaitTurn' }
-      : paceWithoutReplacement(situation, replacements.why, reconcile)
-  const why = dependencyOnDrain(situation, replacements.pods, reconcile)
+      : { next: 'Interrupt', pods: own, why: replacements.why }
+  const why = volumeInUse(situation, replacements.pods)
   return why !== undefined && hasWaitedInDoubt(`${drain.node.uid} ${tally.id}`, reconcile)
     ? { next: 'Interrupt', pods: own, why }
     : { next: 'AwaitReplacement' }
+}
+
+/** The pod did not work before the drain either, and is not merely starting. */
+function staysBroken(pod: WorkloadPod, { id, replacements }: Tally, reconcile: Reconcile): boolean {
+  if (replacements.are !== 'NotNeeded' || pod.condition.is === 'Terminating') return false
+  if (pod.condition.is === 'Failing' || pod.condition.is === 'Unschedulable') return true
+  return stampNow(reconcile) - pod.createdAt > startLimitMs(id, reconcile)
 }
 
 export const listedPod = (pod: DrainPod, { pods }: Tally): WorkloadPod | undefined =>
@@ -175,49 +186,31 @@ function paceOfLastPod({ node, tally, own, budgets }: Situation, reconcile: Reco
   return { next: 'Interrupt', pods: [pod], why }
 }
 
-const talliesOn = (node: NodeView, reconcile: Reconcile): Tally[] =>
-  Object.keys(recordOf(node).work?.moved?.ready ?? {}).flatMap((id) => tallyOf(id, reconcile) ?? [])
-
 /** The unplaced pods may be waiting for that node. */
 const mayBringPodsBack = ({ node, work }: Move, reconcile: Reconcile): boolean =>
   work.provenAt === undefined || !hasWaitedInDoubt(`${node.uid} back`, reconcile)
 
-/** The budget that blocks its drain may need room on a node that is waiting for its turn. */
-function hasLostTurn({ node }: Move, { timers, now }: Reconcile): boolean {
+/**
+ * Its Plan is paused, or a budget blocks its drain. That budget may need room on a node that is
+ * waiting for its turn.
+ */
+function hasLostTurn({ node, work }: Move, { timers, now }: Reconcile): boolean {
+  const isDraining = timers.peek('draining', claimOf(node, work)) !== undefined
+  if (!isDraining && work.startedAt === undefined)
+    return timers.elapsed('turnUnused', node.uid, BLOCKED_MS)
   const blockedSince = timers.peek('evictionsBlocked', node.uid)
   return blockedSince !== undefined && now.mono - blockedSince.mono >= BLOCKED_MS
 }
 
-/**
- * A budget that counts no pod with a controller allows no eviction (pkg/controller/disruption), so
- * a detached pod without a replacement has to return first.
- */
-function paceWithoutReplacement(
-  { tally, own, budgets = [] }: Situation,
-  why: string,
-  { timers }: Reconcile,
-): NextMove {
-  const [pod, another] = tally.pods
-  const hasBudget = own.some((candidate) => budgetsFor(candidate, budgets).length > 0)
-  if (pod?.isDetached !== true || another !== undefined || !hasBudget)
-    return { next: 'Interrupt', pods: own, why }
-  timers.keepRunning('detachedInVain', pod.uid)
-  return { next: 'Reattach', pod }
-}
-
-/** Why the replacements may be unable to start before this drain has ended. */
-function dependencyOnDrain(
-  { node, remaining }: Situation,
+/** Such a replacement is already bound to another node, so not even the uncordon would start it. */
+function volumeInUse(
+  { remaining }: Situation,
   replacements: readonly WorkloadPod[],
-  reconcile: Reconcile,
 ): string | undefined {
   const inUse = new Set(remaining.flatMap(volumeClaimsOf))
   const waiting = replacements.find(
     ({ condition, claims }) =>
       condition.is === 'Creating' && claims.some((name) => inUse.has(name)),
   )
-  if (waiting !== undefined) return `pod ${waiting.name} needs a volume that is in use on the node`
-  return talliesOn(node, reconcile).some(isDownUntilUncordon)
-    ? 'its new pod may depend on a workload that cannot run until the node is back'
-    : undefined
+  return waiting && `pod ${waiting.name} needs a volume that is in use on the node`
 }

@@ -1,10 +1,11 @@
 /**
- * The deadline of a wait for a workload. Once it has passed, the Plan's persisted state names the
- * workload until it recovers, or until drover.io/retry accepts its state for this request.
+ * The workloads that stall a Plan. Its persisted state names each until it recovers, or until
+ * drover.io/retry accepts its state for this request.
  */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { HeldPod, PlanState } from '../../api/state/memory.ts'
 import { isNewRetry } from '../../api/state/retry.ts'
+import { shortenLine } from '../../base/log-excerpt.ts'
 import { isIgnored } from '../health/ids.ts'
 import { ADD_ON_POLL_MS } from '../health/read-add-ons.ts'
 import { isSameWhenStored } from '../health/record.ts'
@@ -16,7 +17,7 @@ import type { WorkloadID } from '../reconcile/workload.ts'
 import { isCrashingPod } from './crashes.ts'
 import { workloadText } from './identity.ts'
 import { readyBefore, workloadPollMs } from './moves.ts'
-import { shortageText, tallyOf } from './tally.ts'
+import { detachedPodOf, shortageText, type Tally, tallyOf } from './tally.ts'
 
 /** As long as Kubernetes gives a Deployment to make progress by default. */
 const MIN_WAIT_MS = 600_000
@@ -27,6 +28,8 @@ const MAX_WAIT_MS = 3_600_000
 /** The persisted state has a bounded size. */
 const MAX_STALLED = 40
 const MAX_ACCEPTED = 120
+const MAX_HELD = 8
+const MAX_MESSAGE_LENGTH = 600
 
 export const ACCEPT_ADVICE = 'to continue anyway, set annotation drover.io/retry on the Plan'
 
@@ -60,18 +63,36 @@ export function isAcceptedWorkload(
   return accepted.has(id) || isIgnored(id, rollout.rules.health.ignore)
 }
 
-/** The workloads that stall the Plan, with how many Ready pods each should have. */
-export const stalledWorkloads = (rollout: Rollout, reconcile: Reconcile): Map<WorkloadID, number> =>
+export interface WorkloadStall {
+  /** How many Ready pods the workload should have. */
+  readonly expected: number
+  /** Set if releasing the node makes the workload whole, although its drain would fail again. */
+  readonly held: HeldPod | undefined
+}
+
+export const stalledWorkloads = (
+  rollout: Rollout,
+  reconcile: Reconcile,
+): Map<WorkloadID, WorkloadStall> =>
   reconcile.once(`stalled workloads ${rollout.key}`, () => {
-    const stored = Object.entries(storedStalls(rollout).stalled)
-    return new Map(
-      stored.filter(([id, expected]) => isStillShort(id, expected, rollout, reconcile)),
+    const { stalled, held = {} } = storedStalls(rollout)
+    const stored = Object.entries(stalled).map(
+      ([id, expected]) => [id, { expected, held: held[id] }] as const,
     )
+    return new Map(stored.filter(([id, stall]) => isStillStalled(id, stall, rollout, reconcile)))
   })
 
-function isStillShort(
+/** Only a stall that is stored counts, so that a new leader does not claim the node again. */
+export function whyStallReleasesNodes(rollout: Rollout, reconcile: Reconcile): string | undefined {
+  const id = Object.keys(storedStalls(rollout).stalled).find((stored) =>
+    stalledWorkloads(rollout, reconcile).has(stored),
+  )
+  return id && `${workloadText(id)} stalls the Plan`
+}
+
+function isStillStalled(
   id: WorkloadID,
-  expected: number,
+  { expected, held }: WorkloadStall,
   rollout: Rollout,
   reconcile: Reconcile,
 ): boolean {
@@ -79,15 +100,62 @@ function isStillShort(
   if (isAcceptedWorkload(id, rollout, reconcile)) return false
   if (reconcile.ask('workload', id, workloadPollMs(MIN_WAIT_MS), {})?.ok !== true) return true
   const tally = tallyOf(id, reconcile)
-  return tally !== undefined && tally.ready < Math.min(expected, tally.desired)
+  if (tally === undefined) return false
+  if (held !== undefined && isStillHeld(held, tally, rollout)) return true
+  return tally.ready < Math.min(expected, tally.desired)
+}
+
+function isStillHeld(held: HeldPod, { pods, unlisted }: Tally, rollout: Rollout): boolean {
+  if (!unfinishedOf(rollout).some(({ name }) => name === held.node)) return false
+  if (rollout.plan.spec.drain === undefined && !held.isFailing) return false
+  const pod = pods.find(({ uid }) => uid === held.pod)
+  if (pod === undefined) return unlisted !== undefined
+  return !(held.wasDetached && pod.stopsFirst)
 }
 
 export function noteStall(id: WorkloadID, rollout: Rollout, reconcile: Reconcile): void {
   const stalled = stalledWorkloads(rollout, reconcile)
-  if (!stalled.has(id) && stalled.size < MAX_STALLED) stalled.set(id, readyBefore(id, reconcile))
+  if (stalled.has(id) || stalled.size >= MAX_STALLED) return
+  const tally = tallyOf(id, reconcile)
+  // A StatefulSet that lacks no pod of the drain stalls it for one that was broken before.
+  const needsAll = tally?.isOrdered === true && tally.replacements.are === 'NotNeeded'
+  stalled.set(id, {
+    expected: needsAll ? tally.desired : readyBefore(id, reconcile),
+    held: undefined,
+  })
 }
 
-function stateText(id: WorkloadID, reconcile: Reconcile, expected?: number): string {
+export function noteHeldPod(
+  id: WorkloadID,
+  pod: HeldPod,
+  rollout: Rollout,
+  reconcile: Reconcile,
+): void {
+  const stalled = stalledWorkloads(rollout, reconcile)
+  if (stalled.has(id) || stalled.size >= MAX_HELD) return noteStall(id, rollout, reconcile)
+  const held = { ...pod, message: shortenLine(pod.message, MAX_MESSAGE_LENGTH) }
+  stalled.set(id, { expected: readyBefore(id, reconcile), held })
+}
+
+/** A detached pod's return deletes the failing replacement, so the message is kept. */
+export function noteFailing(
+  failing: readonly Tally[],
+  message: string,
+  rollout: Rollout,
+  reconcile: Reconcile,
+): void {
+  for (const tally of failing) {
+    const pod = detachedPodOf(tally)
+    if (pod === undefined) {
+      noteStall(tally.id, rollout, reconcile)
+      continue
+    }
+    const held = { pod: pod.uid, node: pod.node, wasDetached: true, isFailing: true, message }
+    noteHeldPod(tally.id, held, rollout, reconcile)
+  }
+}
+
+export function workloadStateText(id: WorkloadID, reconcile: Reconcile, expected?: number): string {
   const tally = tallyOf(id, reconcile)
   if (tally !== undefined) return shortageText(tally, expected)
   const answer = reconcile.answer('workload', id)
@@ -96,10 +164,14 @@ function stateText(id: WorkloadID, reconcile: Reconcile, expected?: number): str
     : `checking ${workloadText(id)}`
 }
 
-export const stallBlocker = (id: WorkloadID, reconcile: Reconcile, expected?: number): Blocker =>
-  blocker('WorkloadNotReady', `${stateText(id, reconcile, expected)}; ${ACCEPT_ADVICE}`, {
-    blockedBy: id,
-  })
+export function stallBlocker(id: WorkloadID, reconcile: Reconcile, stall?: WorkloadStall): Blocker {
+  const state = stall?.held?.message ?? workloadStateText(id, reconcile, stall?.expected)
+  const reason = stall?.held?.isFailing === true ? 'WorkloadsFailing' : 'WorkloadNotReady'
+  return blocker(reason, `${state}; ${ACCEPT_ADVICE}`, { blockedBy: id })
+}
+
+export const replacementBlocker = (id: WorkloadID, reconcile: Reconcile): Blocker =>
+  blocker('WaitingForWorkload', workloadStateText(id, reconcile), { blockedBy: id })
 
 export function startLimitMs(id: WorkloadID, reconcile: Reconcile): number {
   const { startMs = 0 } = tallyOf(id, reconcile) ?? {}
@@ -114,7 +186,7 @@ export function awaitWorkload(
   reconcile: Reconcile,
 ): Blocker {
   if (!reconcile.timers.elapsed('workloadAwaited', `${wait} ${id}`, startLimitMs(id, reconcile)))
-    return blocker('WaitingForWorkload', stateText(id, reconcile), { blockedBy: id })
+    return replacementBlocker(id, reconcile)
   noteStall(id, rollout, reconcile)
   return stallBlocker(id, reconcile)
 }
@@ -135,10 +207,12 @@ export function rememberStalls(rollout: Rollout, reconcile: Reconcile): Stored |
   const stalled = stalledWorkloads(rollout, reconcile)
   if (rollout.state.workloads === undefined && stalled.size === 0) return undefined
   const stored = storedStalls(rollout)
+  const heldPods = [...stalled].flatMap(([id, { held }]) => (held ? [[id, held] as const] : []))
   const next = {
     ...stored,
     hash: rollout.hash,
-    stalled: Object.fromEntries(stalled),
+    stalled: Object.fromEntries([...stalled].map(([id, { expected }]) => [id, expected])),
+    held: heldPods.length === 0 ? undefined : Object.fromEntries(heldPods),
     accepted: stillAccepted(stored.accepted, reconcile),
   }
   return isSameWhenStored(next, rollout.state.workloads) ? undefined : next

@@ -8,16 +8,13 @@ import type { TimerKind } from '../reconcile/timers.ts'
 import type { PresentWorkload, WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
 import { failingBetweenCrashes } from './crashes.ts'
 import { workloadText } from './identity.ts'
-import { crashesOnTarget, isOnProbation, movesOf, readyBefore } from './moves.ts'
+import { CLOCK_MARGIN_MS, crashesOnTarget, isOnProbation, movesOf, readyBefore } from './moves.ts'
 
 /** Lets kube-proxy learn of a new pod, and catches one without a probe that exits at once. */
 const SETTLE_MS = 2_000
 
 /** The same for a workload on probation. One that recovers does so before it stalls the Plan. */
 const PROBATION_MS = WORKLOADS_FAILING_MS / 2
-
-/** A node's clock may be this far behind. */
-const CLOCK_MARGIN_MS = 30_000
 
 /** The scheduler tries again within its longest back-off once there is room. */
 const UNSCHEDULABLE_MS = 10_000
@@ -46,8 +43,13 @@ export interface Tally extends WorkloadRead {
 export type Replacements =
   | { readonly are: 'NotNeeded' }
   | { readonly are: 'Starting' | 'Failing'; readonly pods: readonly WorkloadPod[] }
-  /** They cannot be created or scheduled. */
-  | { readonly are: 'Unplaced'; readonly why: string }
+  | UnplacedReplacements
+
+interface UnplacedReplacements {
+  readonly are: 'Unplaced'
+  readonly cause: 'Unschedulable' | 'Uncreated'
+  readonly why: string
+}
 
 /** From the last read, whatever its age. Undefined unless that has found the workload. */
 export const tallyOf = (id: WorkloadID, reconcile: Reconcile): Tally | undefined =>
@@ -97,8 +99,8 @@ function replacementsOf(counts: Counts, reconcile: Reconcile): Replacements {
   const since = replacedSince(counts.id, reconcile)
   const created = unready.filter(({ createdAt }) => createdAt >= since)
 
-  const why = whyUnplaced(counts, created, reconcile)
-  if (why !== undefined) return { are: 'Unplaced', why }
+  const unplaced = findUnplaced(counts, created, reconcile)
+  if (unplaced !== undefined) return unplaced
   if (created.some(isFailing)) return { are: 'Failing', pods: created.filter(isFailing) }
   return { are: 'Starting', pods: created.length > 0 ? created : unready }
 }
@@ -119,11 +121,11 @@ function replacedSince(id: WorkloadID, reconcile: Reconcile): number {
 }
 
 /** Returns undefined while a missing pod may still find a place. */
-function whyUnplaced(
+function findUnplaced(
   counts: Counts,
   created: readonly WorkloadPod[],
   reconcile: Reconcile,
-): string | undefined {
+): UnplacedReplacements | undefined {
   const isStarting = created.some((pod) => !isFailing(pod) && !isUnschedulable(pod))
   const isSettling = counts.serving.length > counts.steady.length
   if (isStarting || isSettling || isMakingRoom(counts, reconcile)) return undefined
@@ -134,11 +136,20 @@ function whyUnplaced(
   if (unschedulable.length + uncreated < counts.expected - counts.ready) return undefined
 
   const [first] = unschedulable
-  const neededMs = first === undefined ? UNCREATED_MS : UNSCHEDULABLE_MS
-  if (seenForMs('unplaced', `${counts.id} ${neededMs}`, counts, reconcile) < neededMs)
-    return undefined
-  return first === undefined ? 'no new pod is created' : podText(first)
+  const neededMs = first === undefined ? uncreatedMs(counts) : UNSCHEDULABLE_MS
+  const seenMs = seenForMs('unplaced', `${counts.id} ${neededMs}`, counts, reconcile)
+  if (Math.max(0, seenMs) < neededMs) return undefined
+  if (first !== undefined) return { are: 'Unplaced', cause: 'Unschedulable', why: podText(first) }
+  const refusal = counts.replicaFailure === undefined ? '' : ` (${counts.replicaFailure})`
+  return { are: 'Unplaced', cause: 'Uncreated', why: `no new pod is created${refusal}` }
 }
+
+/** After an eviction, a refusal may date from when the old pod still used its quota. */
+const uncreatedMs = (counts: Counts): number =>
+  counts.replicaFailure !== undefined && detachedPodOf(counts) !== undefined ? 0 : UNCREATED_MS
+
+export const detachedPodOf = ({ pods }: PresentWorkload): WorkloadPod | undefined =>
+  pods.find(({ isDetached, condition }) => isDetached && condition.is === 'Ready')
 
 /** A pod that is terminating still uses its quota, and its place under an anti-affinity. */
 function isMakingRoom({ id, pods }: Counts, reconcile: Reconcile): boolean {
@@ -165,10 +176,9 @@ function podText({ name, node, condition }: WorkloadPod): string {
 export function shortageText(tally: Tally, expected: number = tally.expected): string {
   const { id, ready, replacements, pods } = tally
   const broken = firstBrokenInOrder(tally)
-  if (ready >= expected)
-    return broken === undefined
-      ? `moving a pod of ${workloadText(id)}`
-      : `${workloadText(id)} would not recreate an evicted pod while ${podText(broken)}`
+  if (broken !== undefined && replacements.are === 'NotNeeded')
+    return `${workloadText(id)} would not recreate an evicted pod while ${podText(broken)}`
+  if (ready >= expected) return `moving a pod of ${workloadText(id)}`
   const state = pods.some(({ isDetached }) => isDetached)
     ? `${workloadText(id)} has no Ready replacement for its old pod`
     : `${workloadText(id)} has ${ready} of ${plural(expected, 'pod')} Ready`
@@ -177,12 +187,6 @@ export function shortageText(tally: Tally, expected: number = tally.expected): s
   const [pod] = replacements.pods
   return pod === undefined ? state : `${state}: ${podText(pod)}`
 }
-
-/** It has no pod until a node returns. Whatever depends on it cannot become Ready either. */
-export const isDownUntilUncordon = (tally: Tally | undefined): boolean =>
-  tally?.replacements.are === 'Unplaced' &&
-  tally.ready === 0 &&
-  !tally.pods.some(({ condition }) => condition.is === 'Ready')
 
 export const ordinalOf = (name = ''): number => Number(name.slice(name.lastIndexOf('-') + 1))
 

@@ -81,6 +81,7 @@ const outlook = {
   upcoming: [{ version: '', firstSeen: '', startsAt: '', reason: '', message: '' }],
   withdrawn: [{ version: '', withdrawnAt: '', current: true }],
   silentSince: '',
+  detachedPods: [{ workload: '', pod: '' }],
   health: {
     state: '',
     since: '',

@@ -2,11 +2,11 @@
 import { expect } from '@jest/globals'
 import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
-import type { Pod } from '../../../src/kube/objects/types.ts'
 import { workloadObjects, type WorkloadSpec } from '../../../src/sandbox/standard-cluster.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
 import { agents, agentsOnly, NEW, type Story, story } from '../../support/controller/story.ts'
 import { PROTECT } from '../../support/controller/supervision-kit.ts'
+import { AGENTS } from '../../support/names.ts'
 import { rolloutPolicy } from '../../support/policy.ts'
 import { MINUTE } from '../../support/time.ts'
 import {
@@ -50,9 +50,9 @@ story('a StatefulSet keeps the pods that it would not recreate', withApps(), asy
   await s.remove('/api/v1/namespaces/default/pods/db-0')
   await s.wait(2 * MINUTE)
   await beginProtected(s)
-  await s.until('it is stalled', () => s.condition('agents', 'Stalled').startsWith('True'))
+  await s.until('the Plan is complete', () => s.complete('agents'), 5 * MINUTE)
   expect(fewestReady(s, 'db')).toBe(2)
-  expect(s.condition('agents', 'Stalled')).toContain(
+  expect(s.events('DrainIncomplete')[0]?.message).toContain(
     'would not recreate an evicted pod while pod db-0',
   )
 })
@@ -67,27 +67,6 @@ story(
     await s.apply(agents({ drain: {}, concurrency: 3 }))
     await completes(s)
     expect(fewestReady(s, 'db')).toBeGreaterThan(0)
-  },
-)
-
-let isQuotaFull = (): boolean => false
-
-story(
-  'a full quota does not block the eviction that a budget allows',
-  {
-    ...withApps(anApp('web', 1, { maxUnavailable: 1 })),
-    sandbox: {
-      admit: (_user, { verb }, body) =>
-        verb === 'create' && (body as Pod).metadata?.labels?.['app'] === 'web' && isQuotaFull()
-          ? { webhook: 'quota', message: 'exceeded quota' }
-          : undefined,
-    },
-  },
-  async (s) => {
-    isQuotaFull = () => podsOfApp(s, 'web').length > 0
-    await beginProtected(s)
-    await completes(s)
-    expect(readyCounts(s, 'web').at(-1)).toBe(1)
   },
 )
 
@@ -117,12 +96,13 @@ story(
     await s.wait(MINUTE)
     s.crash()
     const client = createClient(s.sandbox.process('cli', 'admin'))
-    const { left } = await s.sandbox.finish(
+    const { done, left } = await s.sandbox.finish(
       releaseAllNodes(client, { ...settingsFor(), keepFailures: false, now: false }),
     )
     await s.wait(MINUTE)
     expect(fewestReady(s, 'web')).toBe(1)
-    expect(left).toEqual([expect.stringContaining('the only working pod')])
+    expect(done).toContainEqual(expect.stringMatching(/^warning: .*the only working pod/))
+    expect(left).toEqual([])
   },
 )
 
@@ -140,8 +120,10 @@ story('the drain behind a failed node takes no further pod', withApps(DATABASE),
   s.sandbox.releases.set(NEW, 'newPods')
   await beginProtected(s, { concurrency: 2 })
   await s.until('a node has failed', () => s.events('NetworkBroken').length > 0)
-  await s.wait(3 * MINUTE)
+  await s.wait(12 * MINUTE)
   expect(fewestReady(s, 'db')).toBe(2)
+  expect(s.events('UpgradeStarted')).toHaveLength(1)
+  expect(AGENTS.filter((node) => s.cordoned(node))).toHaveLength(1)
 })
 
 story('an abort does not forget the damage', withApps(anApp('web', 3)), async (s) => {
@@ -183,25 +165,6 @@ story(
 )
 
 const FIRST_AGENT = { 'kubernetes.io/hostname': 'agent-1' }
-
-story(
-  'a replacement that needs a database on the cordoned node does not block its drain',
-  withApps(anApp('db', 1, { kind: 'StatefulSet', template: { nodeSelector: FIRST_AGENT } })),
-  async (s) => {
-    await startOnFirstAgent(s, anApp('web', 1))
-    failNewPods(s, (_node, app) => app === 'web' && readyCounts(s, 'db').at(-1) === 0)
-    await s.begin(undefined, PROTECT)
-    await s.apply(
-      rolloutPolicy({
-        drain: { rules: [{ podSelector: { matchLabels: { app: 'web' } }, order: 1 }] },
-      }),
-    )
-    await s.apply(agents({ drain: {}, nodeSelector: { matchLabels: FIRST_AGENT } }))
-    await completes(s)
-    expect(s.events('WorkloadInterrupted').at(-1)?.message).toMatch(/default\/web .*may depend on/)
-    expect(readyCounts(s, 'web').at(-1)).toBe(1)
-  },
-)
 
 story(
   'pods that share a volume leave together if the first cannot start elsewhere',

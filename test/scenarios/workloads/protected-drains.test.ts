@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { ANNOTATION_RECORD } from '../../../src/api/names.ts'
 import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { CONTROLLER, settingsFor } from '../../support/controller/harness.ts'
@@ -101,7 +102,7 @@ story(
 
 story(
   'a stalled Plan continues when the workload recovers',
-  withApps(anApp('web', 1)),
+  withApps(anApp('web', 2)),
   async (s) => {
     failNewPods(s, () => true)
     await beginProtected(s)
@@ -114,6 +115,14 @@ story(
 
 const ENDINGS: Record<string, (s: Story) => Promise<unknown>> = {
   'an abort': (s) => s.annotatePlan('agents', { 'drover.io/abort': s.hash().slice(0, 8) }),
+  'a pause': (s) => s.annotatePlan('agents', { 'drover.io/paused': 'true' }),
+  async "a crash, during which the node's record is lost"(s) {
+    await s.wait(5_000)
+    s.crash()
+    await s.annotatePlan('agents', { 'drover.io/paused': 'true' })
+    for (const node of AGENTS) await s.annotateNode(node, { [ANNOTATION_RECORD]: null })
+    await s.begin('drover-2', PROTECT)
+  },
   'a drain timeout': (s) => s.apply(rolloutPolicy({ drain: { timeout: '30s' } })),
   async 'a crash, during which the Plan is deleted and protection turned off'(s) {
     s.crash()

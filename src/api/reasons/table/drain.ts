@@ -106,7 +106,7 @@ export const DRAIN_REASONS = {
     recheck: 'None',
     message: 'Shown',
     advice: {
-      text: '{object} has not recovered from a drain',
+      text: '{object} did not get a Ready replacement in a drain',
       run: ['Repair it, or continue without protecting it', RETRY],
       rollbackFirst: 'Never',
     },

@@ -282,6 +282,7 @@ export class ClusterModel {
         return known(this.views?.viewOf(about) ?? { state: 'Gone' })
       case 'tries':
         return known(NO_TRIES)
+      case 'unschedulablePods':
       case 'dnsPods':
       case 'attachments':
         return known([])

@@ -7,6 +7,7 @@ import { groupedBy } from '../../../base/cached.ts'
 import { shellCommand } from '../../../base/shell.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
 import { componentsSummary } from '../../../rollout/public/decisions.ts'
+import { workloadText } from '../../../rollout/public/drains.ts'
 import { hasCompleteCondition, verdictOfPlans } from '../../../rollout/public/state.ts'
 import { type ReadPlan, withPlus } from './node-rows.ts'
 import { capitalize } from './notices.ts'
@@ -175,6 +176,11 @@ function aboutWorkloads(outlook: Outlook, { plan: { spec, status } }: ReadPlan):
   if (missing.length > 0) {
     const text = 'some workloads have not returned'
     found.push({ topic: 'NotReturned', text, ...details(componentsSummary(missing)) })
+  }
+  for (const { workload, pod } of outlook.detachedPods ?? []) {
+    const text = `pod ${pod} of ${workloadText(workload)} is still detached`
+    const more = 'It keeps running until a new pod is Ready. To stop it sooner, delete it.'
+    found.push({ topic: 'NotReturned', text, more })
   }
   const unchecked = uncheckedNetwork(status)
   if (unchecked !== undefined) found.push({ topic: 'HealthUnknown', text: unchecked })

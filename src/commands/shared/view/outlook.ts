@@ -17,6 +17,8 @@ export interface Outlook
   readonly silentSince?: string
   readonly lastQualified?: QualifiedVersion
   readonly rollback?: Rollback
+  /** Those that no drain waits for, and that have not returned to their ReplicaSets. */
+  readonly detachedPods?: readonly { readonly workload: string; readonly pod: string }[]
 }
 
 export function outlookOf(view: Extract<PlanView, { plan: Plan }>): Outlook {
@@ -28,7 +30,11 @@ export function outlookOf(view: Extract<PlanView, { plan: Plan }>): Outlook {
     workloadsNotReturned,
   } = view.plan.status
   const withdrawn = withdrawnReleases(view)
-  const silentSince = view.state.ok ? view.state.memory?.silentSince : undefined
+  const memory = view.state.ok ? view.state.memory : undefined
+  const silentSince = memory?.silentSince
+  const detachedPods = Object.entries(memory?.detached ?? {}).flatMap(([workload, { pod }]) =>
+    pod === undefined ? [] : { workload, pod },
+  )
   const lastQualified = qualified.at(-1)
   const rollback = rollbackOfPlan(view.plan)
   return {
@@ -40,6 +46,7 @@ export function outlookOf(view: Extract<PlanView, { plan: Plan }>): Outlook {
     ...(workloadsNotReturned === undefined ? {} : { workloadsNotReturned }),
     ...(lastQualified === undefined ? {} : { lastQualified }),
     ...(rollback === undefined ? {} : { rollback }),
+    ...(detachedPods.length === 0 ? {} : { detachedPods }),
   }
 }
 

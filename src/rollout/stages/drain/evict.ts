@@ -13,6 +13,7 @@ import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import { isDetachedPod } from '../../workloads/identity.ts'
 import { podName } from './filters.ts'
+import type { FruitlessDrain } from './give-up.ts'
 import {
   askForPods,
   drainOptionsOf,
@@ -21,11 +22,12 @@ import {
   type UnlistedPods,
 } from './list-pods.ts'
 import { type EvictionObstacle, findEvictionObstacles, isLasting } from './obstacles.ts'
-import { type Protection, protectWorkloads } from './protect.ts'
+import { awaitDetachedPods, type Protection, protectWorkloads } from './protect.ts'
 import type { Completing, RuledVerdict } from './rules.ts'
 import { EVICTION_RETRY_MS, evictPods, lastAnswerFor } from './send-evictions.ts'
 import { longGracePeriod, stuckPod } from './terminating.ts'
 import { drainLimitMs } from './time-limit.ts'
+import { keepWaitsRunning } from './waits.ts'
 
 const VIEW_POLL_MS = 2000
 
@@ -65,6 +67,8 @@ export interface Draining {
 
 export type DrainProgress =
   | { readonly is: 'inProgress'; readonly blockers: readonly Blocker[] }
+  /** It is in progress, but no longer waits for its replacements. */
+  | ({ readonly is: 'fruitless'; readonly blockers: readonly Blocker[] } & FruitlessDrain)
   /** `left`: pods whose eviction was refused until the timeout (`drain.onTimeout: Proceed`). */
   | { readonly is: 'done'; readonly left?: string }
   /** The drain has timed out, and pods remain. */
@@ -113,8 +117,23 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
     return { is: 'overdue', message: `the drain timed out with pods remaining: ${names}` }
   if (timeout === 'Proceeds' && mustAllStay(draining, round, reconcile))
     return { is: 'done', left: names }
-  return inProgress(...evictRound(draining, round, reconcile))
+  awaitDetachedPods(draining, reconcile)
+  const blockers = evictRound(draining, round, reconcile)
+  const waits = round.protection.ended
+  if (waits.length === 0) return inProgress(...blockers)
+  return { is: 'fruitless', blockers, waits, awaitsOtherPods: awaitsOtherPods(round) }
 }
+
+/**
+ * A budget that would pass by itself does not count, because it may be waiting for the held pods:
+ * Longhorn's does while their volumes are attached.
+ */
+function awaitsOtherPods({ left, evictable, completing, obstacles }: Round): boolean {
+  if (completing.length > 0 || left.some(isTerminating)) return true
+  return evictable.length > obstacles.length || obstacles.some(isLasting)
+}
+
+const isTerminating = (pod: DrainPod): boolean => pod.metadata?.deletionTimestamp !== undefined
 
 function timeoutOf(draining: Draining, reconcile: Reconcile): Timeout {
   if (!hasTimedOut(draining, reconcile)) return 'NotReached'
@@ -127,6 +146,8 @@ function awaitListing(
   timeout: Timeout,
   reconcile: Reconcile,
 ): DrainProgress {
+  awaitDetachedPods({ rollout, node }, reconcile)
+  keepWaitsRunning(node, reconcile)
   if (!listing.failed) return inProgress(lastReported(rollout, node) ?? listing.blocker)
   // The timer has to run before the timeout too.
   const subject = `${rollout.key} ${node.uid}`
@@ -208,7 +229,7 @@ const mustAllStay = (
 function evictRound({ rollout, node }: Draining, round: Round, reconcile: Reconcile): Blocker[] {
   const drain = drainOptionsOf(rollout, node)
   const reportedStuck = lastReported(rollout, node)?.endedBy === 'person'
-  const terminating = round.left.filter((pod) => pod.metadata?.deletionTimestamp !== undefined)
+  const terminating = round.left.filter(isTerminating)
   const stuck = stuckPod({ pods: terminating, node, drain, reportedStuck }, reconcile)
   const waits = round.completing
     .slice(0, 1)

@@ -4,11 +4,12 @@ import type { Work } from '../../../api/state/record.ts'
 import { groupedBy } from '../../../base/cached.ts'
 import { podReady } from '../../../kube/objects/pod-disruption-budget.ts'
 import { warnings } from '../../reconcile/events.ts'
+import { recordOf } from '../../reconcile/node.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { WorkloadID } from '../../reconcile/workload.ts'
-import { detachPods, retirePod, returnPod } from '../../workloads/detach.ts'
+import { detachPods, retirePod } from '../../workloads/detach.ts'
 import { grantEviction, MAX_WORKLOAD_AGE_MS } from '../../workloads/grants.ts'
 import { volumeClaimsOf, workloadOfPod, workloadText } from '../../workloads/identity.ts'
 import { readyBefore, recordMoves, workloadPollMs } from '../../workloads/moves.ts'
@@ -19,8 +20,10 @@ import {
   paceOf,
   uidOfPod,
 } from '../../workloads/pace.ts'
-import { awaitWorkload, isAcceptedWorkload } from '../../workloads/stalls.ts'
+import { keepDetached } from '../../workloads/reattach.ts'
+import { isAcceptedWorkload, replacementBlocker } from '../../workloads/stalls.ts'
 import { isPodServing, type Tally, tallyOf } from '../../workloads/tally.ts'
+import { type EndedWait, endedWaits, type ReplacementWait } from './waits.ts'
 
 /** After this many crashes, a pod counts as broken even while it is Ready. */
 const CRASH_LOOP = 3
@@ -38,6 +41,8 @@ export interface Protection {
   /** The pods that are evicted although no other has taken their place, with the reason. */
   readonly unreplaced: ReadonlyMap<DrainPod, string>
   readonly blockers: readonly Blocker[]
+  /** Empty until the drain has stopped waiting for all of its replacements. */
+  readonly ended: readonly EndedWait[]
 }
 
 /** The Ready pods of one workload on the node. */
@@ -62,17 +67,16 @@ export function protectWorkloads(
 ): Protection {
   const { rollout, node, work } = drain
   if (rollout.rules.workloads !== 'Protect')
-    return { held: new Set(), unreplaced: new Map(), blockers: [] }
+    return { held: new Set(), unreplaced: new Map(), blockers: [], ended: [] }
 
-  // Keeps these timers running while a workload is being read.
-  for (const pod of due) reconcile.timers.peek('detachedInVain', uidOfPod(pod))
   const { groups, unread } = readGroups(drain, due, reconcile)
-  const awaitReads = unread.map((id) => awaitWorkload(id, `${node.uid} read`, rollout, reconcile))
+  const awaitReads = unread.map(({ id }) => replacementBlocker(id, reconcile))
   const unrecorded = groups.filter(({ tally }) => work.moved?.ready[tally.id] === undefined)
   if (unrecorded.length > 0) {
     // One write for all workloads of the node.
     if (unread.length === 0) recordBaselines(drain, unrecorded, reconcile)
-    return { held: new Set(due), unreplaced: new Map(), blockers: awaitReads }
+    const ended = endedWaits(node, unread, reconcile)
+    return { held: new Set(due), unreplaced: new Map(), blockers: awaitReads, ended }
   }
 
   const paced = groups
@@ -90,14 +94,25 @@ export function protectWorkloads(
   const granted = new Set(leaving.flatMap((group) => grantEvictions(drain, group, reconcile)))
   const needGrant = [
     ...paced.flatMap(({ pods }) => pods),
-    ...due.filter((pod) => unread.includes(workloadOfPod(pod) ?? '')),
+    ...unread.flatMap(({ pods }) => pods),
     ...due.filter((pod) => othersGoFirst && podReady(pod) && hasClaims(pod)),
   ]
   return {
     held: new Set(needGrant.filter((pod) => !granted.has(pod))),
     unreplaced: new Map(leaving.flatMap(unreplacedIn)),
-    blockers: [...paced.flatMap((group) => waitOf(group, drain, reconcile) ?? []), ...awaitReads],
+    blockers: [...paced.flatMap((group) => blockerOf(group, reconcile) ?? []), ...awaitReads],
+    ended: endedWaits(node, [...paced.flatMap(waitOf), ...unread], reconcile),
   }
+}
+
+/** Call it in every reconcile in which the drain continues, or its detached pods return. */
+export function awaitDetachedPods(
+  { rollout, node }: Pick<ProtectedDrain, 'rollout' | 'node'>,
+  reconcile: Reconcile,
+): void {
+  if (rollout.rules.workloads !== 'Protect') return
+  for (const id of recordOf(node).detached ?? [])
+    if (!isAcceptedWorkload(id, rollout, reconcile)) keepDetached(id, reconcile)
 }
 
 function recordBaselines(
@@ -119,10 +134,8 @@ function advanceReplacements(
     pace.next === 'Detach' ? { tally, pod: pace.pod } : [],
   )
   detachPods(node, wanted, reconcile)
-  for (const { tally, pace } of groups) {
+  for (const { tally, pace } of groups)
     if (pace.next === 'Retire') retirePod(tally, pace.pod, reconcile)
-    if (pace.next === 'Reattach') returnPod(tally.id, pace.pod, reconcile)
-  }
 }
 
 const isReadyToLeave = (group: PacedGroup): group is LeavingGroup =>
@@ -160,16 +173,16 @@ function readGroups(
   drain: ProtectedDrain,
   due: readonly DrainPod[],
   reconcile: Reconcile,
-): { groups: Group[]; unread: WorkloadID[] } {
+): { groups: Group[]; unread: ReplacementWait[] } {
   const { now, cluster } = reconcile
   const groups: Group[] = []
-  const unread: WorkloadID[] = []
+  const unread: ReplacementWait[] = []
   const present = due.filter((pod) => cluster.observed.evictions.get(uidOfPod(pod))?.sent !== true)
   for (const [id, all] of groupedBy(present, workloadOfPod)) {
     if (id === undefined || isAcceptedWorkload(id, drain.rollout, reconcile)) continue
     const answer = reconcile.ask('workload', id, workloadPollMs(now.mono - drain.since), {})
     if (answer?.ok !== true || answer.at < drain.since) {
-      unread.push(id)
+      unread.push({ id, pods: all, isFutile: false })
       continue
     }
     if (answer.value.state === 'Forbidden')
@@ -204,14 +217,16 @@ function baselineOf({ id, pods, unlisted }: Tally, reconcile: Reconcile): number
   return Math.max(readyBefore(id, reconcile), working.length + (unlisted?.ready ?? 0))
 }
 
-function waitOf(
-  { tally: { id }, pace, pods }: PacedGroup,
-  { rollout, node }: ProtectedDrain,
-  reconcile: Reconcile,
-): Blocker | undefined {
+/** A turn has no deadline of its own, because the drains that go first have theirs. */
+function waitOf(group: PacedGroup): ReplacementWait[] {
+  const { tally, pods, pace } = group
+  if (isReadyToLeave(group) || pace.next === 'AwaitTurn') return []
+  return [{ id: tally.id, pods, isFutile: pace.next === 'Stay' }]
+}
+
+function blockerOf({ tally: { id }, pace }: PacedGroup, reconcile: Reconcile): Blocker | undefined {
   if (pace.next === 'Evict' || pace.next === 'Interrupt') return undefined
-  if (pace.next !== 'AwaitTurn')
-    return awaitWorkload(id, `${node.uid} ${pods.length}`, rollout, reconcile)
+  if (pace.next !== 'AwaitTurn') return replacementBlocker(id, reconcile)
   const message = `waiting for other pods of ${workloadText(id)} to move or return first`
   return blocker('Draining', message, { blockedBy: id })
 }

@@ -32,6 +32,7 @@ export const aReplica = (name: string, more: Partial<WorkloadPod> = {}): Workloa
   claims: [],
   replicaSet: { name: 'web-abc', uid: 'rs', hash: 'abc' },
   isDetached: false,
+  stopsFirst: false,
   otherOwners: [],
   ...more,
 })

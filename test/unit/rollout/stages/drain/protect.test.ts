@@ -16,7 +16,15 @@ import {
   aRecord,
   NOW,
 } from '../../../../support/rollout/build.ts'
-import { askGuard, claimed, PROTECT, runStage, type Setup } from '../../one-reconcile.ts'
+import {
+  askGuard,
+  claimed,
+  justRead,
+  PROTECT,
+  runStage,
+  type Setup,
+  TIME,
+} from '../../one-reconcile.ts'
 import {
   aReplica,
   asListed,
@@ -38,6 +46,7 @@ interface Given extends Setup {
 
 const [a, b, c] = [aReplica('a1'), aReplica('b1'), aReplica('c1')]
 const RECREATE = { surgeObstacle: 'its strategy is Recreate' }
+const ENDS = { evicts: [], events: ['DrainIncomplete'], written: { work: { drainEnded: true } } }
 const plan = aPlan('p', { drain: {} })
 
 function drain({ web, db = aWorkload([]), budgets, ...setup }: Given) {
@@ -165,10 +174,13 @@ describe('the only pod of a workload', () => {
     })
   })
 
-  test('is put back under its budget if no replacement is created in two minutes', () => {
-    const given = { web: aWorkload([{ ...a, isDetached: true }]), budgets: [aBudget('web')] }
-    expect(drain({ ...given, lastedMs: 119_999 }).does).toEqual([])
-    expect(drain({ ...given, lastedMs: 120_000 }).does).toEqual(['reattachPod'])
+  test.each([
+    ['is created for two minutes', undefined, 120_000],
+    ['is admitted', 'exceeded quota', 0],
+  ])('ends the drain of a patch if no replacement %s', (_what, replicaFailure, lastedMs) => {
+    const pods = [{ ...a, isDetached: true }]
+    expect(drain({ web: aWorkload(pods), lastedMs: 119_999 }).does).toEqual([])
+    expect(drain({ web: aWorkload(pods, { replicaFailure }), lastedMs })).toMatchObject(ENDS)
   })
 
   test('is evicted with one warning if it must not run twice', () => {
@@ -231,17 +243,34 @@ describe('the last Ready pod, whose replacement', () => {
   const claims = ['data']
   const creating = aReplica('b1', { ...STARTING, condition: { is: 'Creating' }, claims })
 
+  test('needs its volume, goes after two minutes', () => {
+    const web = aWorkload([{ ...a, claims }, creating])
+    expect(drain({ web, lastedMs: 119_999 }).evicts).toEqual([])
+    expect(drain({ web, lastedMs: 120_000 }).evicts).toEqual(['a1'])
+  })
+
   test.each([
-    ['needs its volume', { web: aWorkload([{ ...a, claims }, creating]) }],
-    [
-      'may need a workload that is down',
-      { web: starting, db: aWorkload([aReplica('c1', UNSCHEDULABLE)]) },
-    ],
-  ])('%s, goes after two minutes', (_why, given) => {
-    expect(drain({ ...given, lastedMs: 119_999 }).evicts).toEqual([])
-    expect(drain({ ...given, lastedMs: 120_000 }).evicts).toEqual(['a1'])
+    ["an operator's pod", {}, 120_000],
+    ['a pod from before the drain', { createdAt: 0 }, 600_000],
+    ['another pod of its own', { workload: WEB }, 600_000],
+    ['a pod of a Deployment that has another', { workload: DB }, 600_000],
+  ])('is starting while %s is Pending, ends the drain in time', (_pod, pending, lastedMs) => {
+    const given = { web: starting, db: aWorkload([c]), ...besidePendingPod(pending) }
+    expect(drain({ ...given, lastedMs: lastedMs - 1 }).does).toEqual([])
+    expect(drain({ ...given, lastedMs })).toMatchObject(ENDS)
   })
 })
+
+function besidePendingPod(more: object): Setup {
+  const pod = { namespace: 'default', name: 'x', createdAt: NOW.wall, workload: undefined, ...more }
+  const moved = { at: NOW.wall, ready: { [WEB]: 2, [DB]: 1 } }
+  const record = claimed('a', { moved }, { cordon: { plan: plan.key, at: TIME } })
+  const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', ...record })
+  return {
+    nodes: [node, aNode('b'), aNode('c')],
+    answers: answers('unschedulablePods', [['', justRead([pod])]]),
+  }
+}
 
 describe('a node waits for a place for its pods', () => {
   const nodes = [aNode('a'), aNode('b', claimed('b'))]

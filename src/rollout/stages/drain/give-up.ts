@@ -1,0 +1,79 @@
+/**
+ * A drain has waited in vain for replacements. They may depend on its own cordon, so Drover never
+ * keeps that: it upgrades the node with the remaining pods on it, or it stalls the Plan, which
+ * releases the node.
+ */
+import { ANNOTATION_REPLACE_FIRST } from '../../../api/policy/workloads.ts'
+import { warnings } from '../../reconcile/events.ts'
+import { patchWork } from '../../reconcile/node.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import { failingOnUpgradedNodes, failingText } from '../../workloads/failing.ts'
+import { lacksPodOfFailedNode } from '../../workloads/moves.ts'
+import { uidOfPod } from '../../workloads/pace.ts'
+import { noteFailing, noteHeldPod, noteStall, workloadStateText } from '../../workloads/stalls.ts'
+import { detachedPodOf, tallyOf } from '../../workloads/tally.ts'
+import type { ClaimedNode } from '../stage.ts'
+import { mayKeepPods } from './skip.ts'
+import type { EndedWait } from './waits.ts'
+
+export interface FruitlessDrain {
+  readonly waits: readonly EndedWait[]
+  /** Other pods are still leaving, or a user's budget or rule holds the drain for them. */
+  readonly awaitsOtherPods: boolean
+}
+
+export function giveUpWaiting(
+  visit: ClaimedNode,
+  { waits, awaitsOtherPods }: FruitlessDrain,
+  reconcile: Reconcile,
+): void {
+  const { rollout, node } = visit
+  const overdue = waits.map(({ id }) => id)
+  const failing = failingOnUpgradedNodes(rollout, overdue, reconcile)
+  if (failing.some(({ id }) => overdue.includes(id))) {
+    noteFailing(failing, failingText(failing), rollout, reconcile)
+    return
+  }
+  // What has happened to that node could happen to this one, and to the workload's last pods.
+  const followsFailure = overdue.some((id) => lacksPodOfFailedNode(id, reconcile))
+  if (followsFailure || !mayKeepPods(rollout, node)) {
+    for (const wait of waits) stallFor(wait, visit, reconcile)
+    return
+  }
+  if (!awaitsOtherPods) endDrain(visit, waits, reconcile)
+}
+
+function endDrain(
+  { rollout, node, work }: ClaimedNode,
+  waits: readonly EndedWait[],
+  reconcile: Reconcile,
+): void {
+  const causes = waits.slice(0, 3).map((wait) => endedWaitText(wait, reconcile))
+  const message = `the drain ends, and the remaining pods keep running on the node: ${causes.join('; ')}`
+  reconcile.step(node.name, [
+    patchWork(node, { ...work, drainEnded: true }),
+    ...warnings(node, rollout, 'DrainIncomplete', message),
+  ])
+}
+
+function stallFor(wait: EndedWait, { rollout, node }: ClaimedNode, reconcile: Reconcile): void {
+  const { id, pods, stranded } = wait
+  const tally = tallyOf(id, reconcile)
+  const wasDetached = tally !== undefined && detachedPodOf(tally) !== undefined
+  const [pod] = pods
+  if (pod === undefined || (!wasDetached && stranded === undefined)) {
+    noteStall(id, rollout, reconcile)
+    return
+  }
+  const cause = `cannot drain node ${node.name}, because ${endedWaitText(wait, reconcile)}`
+  const optOut = `to let the old pod stop first, annotate it with ${ANNOTATION_REPLACE_FIRST}=false`
+  const message = wasDetached ? `${cause}; ${optOut}` : cause
+  const held = { pod: uidOfPod(pod), node: node.name, wasDetached, isFailing: false, message }
+  noteHeldPod(id, held, rollout, reconcile)
+}
+
+function endedWaitText({ id, stranded }: EndedWait, reconcile: Reconcile): string {
+  const state = workloadStateText(id, reconcile)
+  if (stranded === undefined) return state
+  return `${state}, and may need pod ${stranded.namespace}/${stranded.name}, which the cordon keeps Pending`
+}

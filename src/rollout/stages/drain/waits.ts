@@ -1,0 +1,55 @@
+/** When a drain stops waiting for a replacement. `give-up.ts` decides what happens then. */
+import type { NodeView } from '../../reconcile/cluster-state.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import type { UnschedulablePod, WorkloadID } from '../../reconcile/workload.ts'
+import { DOUBT_MS } from '../../workloads/pace.ts'
+import { startLimitMs } from '../../workloads/stalls.ts'
+import { strandedPods } from '../../workloads/stranded.ts'
+import { tallyOf } from '../../workloads/tally.ts'
+
+export interface ReplacementWait {
+  readonly id: WorkloadID
+  /** The workload's pods that stay on the node meanwhile. */
+  readonly pods: readonly DrainPod[]
+  /** No replacement can come, so there is nothing to wait for. */
+  readonly isFutile: boolean
+}
+
+export interface EndedWait extends ReplacementWait {
+  /** The pod for whose sake the wait was short. */
+  readonly stranded?: UnschedulablePod
+}
+
+/** Empty while any of the waits continues. */
+export function endedWaits(
+  node: NodeView,
+  waits: readonly ReplacementWait[],
+  reconcile: Reconcile,
+): readonly EndedWait[] {
+  const ended = waits.flatMap((wait) => endOfWait(node, wait, reconcile) ?? [])
+  return ended.length === waits.length ? ended : []
+}
+
+function endOfWait(
+  node: NodeView,
+  wait: ReplacementWait,
+  reconcile: Reconcile,
+): EndedWait | undefined {
+  const { id, pods, isFutile } = wait
+  // Each pod that leaves starts the wait again.
+  const hasLasted = (ms: number): boolean =>
+    reconcile.timers.elapsed('replacementAwaited', `${node.uid} ${id} ${pods.length}`, ms)
+  if (isFutile || hasLasted(startLimitMs(id, reconcile))) return wait
+  if (!hasLasted(DOUBT_MS)) return undefined
+  const stranded = strandedPods(reconcile)?.find(({ workload }) => workload !== id)
+  const { serving = [], steady = [] } = tallyOf(id, reconcile) ?? {}
+  const isSettling = serving.length > steady.length
+  return stranded === undefined || isSettling ? undefined : { ...wait, stranded }
+}
+
+/** A failed read of the node's pods must not start its waits again. */
+export function keepWaitsRunning(node: NodeView, { timers }: Reconcile): void {
+  for (const subject of timers.subjects('replacementAwaited'))
+    if (subject.startsWith(`${node.uid} `)) timers.keepRunning('replacementAwaited', subject)
+}
