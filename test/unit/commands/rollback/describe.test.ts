@@ -26,6 +26,15 @@ function consequences(facts: ClusterFacts, plans: string[] = []): string {
 test.each<[PlanFacts, string, boolean]>([
   [{ spec: { drain: {} }, status: { workloads: 'Protect' } }, 'drain only if safe', true],
   [{ spec: { drain: {} } }, 'drain', false],
+  [
+    {
+      spec: { drain: {} },
+      status: { workloads: 'Protect' },
+      annotations: { 'upgrade.drover.io/in-place': NEW },
+    },
+    'in place',
+    false,
+  ],
   [{ status: { workloads: 'Protect' } }, 'cordon only', false],
 ])('a Plan with %j is announced as "%s"', (agents, setting, skipsDrains) => {
   const lines = rollbackChangesText(proposalFor(inventoryOf({ agents })))

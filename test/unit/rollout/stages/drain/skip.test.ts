@@ -3,7 +3,12 @@ import { RESTART_IMAGE } from '../../../../../src/api/state/restart.ts'
 import { createReconcile } from '../../../../../src/rollout/reconcile/reconcile.ts'
 import type { NodeView } from '../../../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../../../src/rollout/plans/read.ts'
-import { skipsDrain } from '../../../../../src/rollout/stages/drain/skip.ts'
+import {
+  mayKeepPods,
+  patchesInPlace,
+  skippedDrainText,
+  skipsDrain,
+} from '../../../../../src/rollout/stages/drain/skip.ts'
 import {
   aNode,
   aPlan,
@@ -112,7 +117,7 @@ describe('patches in place', () => {
     )
     readPlans(pass)
     const rollout = pass.rollouts.get('system-upgrade/p')!
-    return { rollout, skips: skipsDrain(rollout, node, pass) }
+    return { rollout, node, pass, skips: skipsDrain(rollout, node, pass) }
   }
 
   test.each<readonly [boolean, string, Situation]>([
@@ -129,6 +134,23 @@ describe('patches in place', () => {
     [false, 'a restart asks for a drain', { policy: IN_PLACE, spec: RESTART }],
   ])('%s: %s', (skips, _when, situation) => {
     expect(read(situation).skips).toBe(skips)
+  })
+
+  test.each<readonly [string, Situation, boolean, boolean]>([
+    ['a patch', {}, true, true],
+    ['a minor version', { runs: 'v1.32.9+rke2r1' }, false, true],
+    ['a restart', { spec: RESTART }, true, false],
+    ['a script', { spec: SCRIPT }, false, false],
+    ['a reboot', { policy: { ...IN_PLACE, verify: { reboot: 'Required' } } }, false, false],
+  ])('what the node and the Plan allow for %s', (_what, situation, onNode, inPlan) => {
+    const { rollout, node } = read({ policy: IN_PLACE, ...situation })
+    expect(mayKeepPods(rollout, node)).toBe(onNode)
+    expect(patchesInPlace(rollout, rollout.version)).toBe(inPlan)
+  })
+
+  test('the status says why the node is not drained', () => {
+    const { rollout, node, pass } = read({ named: NEW })
+    expect(skippedDrainText(rollout, node, pass)).toContain('patched in place')
   })
 
   test('the request keeps the hash, and a mistyped one makes the Plan invalid', () => {
