@@ -56,11 +56,11 @@ export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
   const isUnverified = (gap: Unread): boolean =>
     isRefused(gap) && timesRefused(gap) < REFUSALS_TO_BELIEVE
 
-  async function readOnce({ namespaces = [], failedCharts }: Question<'addOns'>) {
+  async function readOnce(question: Question<'addOns'>) {
     // The list of Jobs. Their pods are read rarely, and must not delay the next read.
     let requests = 1
     const counted = counting(client, () => requests++)
-    const report = await reportAddOns(counted, () => readCharts(failedCharts), namespaces, known)
+    const report = await reportAddOns(counted, readCharts, question, known)
     refusals = new Map(
       report.unread.filter(isRefused).map((gap) => [listOf(gap), timesRefused(gap) + 1]),
     )
@@ -115,7 +115,7 @@ const counting = (client: Client, count: () => void): Client => ({
 async function reportAddOns(
   client: Client,
   readCharts: ReadCharts,
-  namespaces: readonly string[],
+  { namespaces = [], failedCharts }: Question<'addOns'>,
   known: readonly Unread[],
 ): Promise<AddOnReport & { readonly unread: readonly Unread[] }> {
   const unread: Unread[] = []
@@ -125,7 +125,7 @@ async function reportAddOns(
     return []
   }
   const [allCharts, ...lists] = await Promise.all([
-    readCharts().catch((error: unknown) => noteRefusal('Job', error)),
+    readCharts(failedCharts).catch((error: unknown) => noteRefusal('Job', error)),
     ...WORKLOAD_KINDS.map(async (kind) => {
       try {
         const obstacle = known.find((gap) => gap.kind === kind)
@@ -139,10 +139,11 @@ async function reportAddOns(
   ])
   const charts = allCharts.filter(({ job }) => isBundledChart(job.chart))
   const workloads = lists.flat()
+  const areJobsRefused = unread.some(({ kind }) => kind === 'Job')
   return {
     faults: [...charts.flatMap(chartFault), ...workloads.flatMap(workloadFault)],
     providers: workloads.flatMap(asProvider),
-    failedCharts: failedChartsOf(charts),
+    failedCharts: areJobsRefused ? failedCharts : failedChartsOf(charts, failedCharts),
     chartsCreatedAt:
       charts.length === 0 ? undefined : Math.max(...charts.map(({ job }) => job.createdAt)),
     // In a fixed order, so that the same refusal is reported each time.
@@ -158,11 +159,17 @@ function asProvider(workload: Workload): NonNullable<AddOnReport['providers']> {
   return isInScope(workload, []) || isReplacement ? [{ ...workload, service }] : []
 }
 
-/** The UID of a Job that is replaced again and again would cause a write each time. */
-function failedChartsOf(charts: readonly ObservedChart[]): AddOnReport['failedCharts'] {
-  const entries = charts
-    .filter(({ state }) => state === 'ReleaseFailed')
-    .map(({ job }) => [job.chart, job.onRejection === 'IsReplaced' ? '' : job.uid] as const)
+/** A chart stays listed until it is installed or gone. */
+function failedChartsOf(
+  charts: readonly ObservedChart[],
+  stored: AddOnReport['failedCharts'] = {},
+): AddOnReport['failedCharts'] {
+  const entries = charts.flatMap(({ job, state }): [chart: string, uid: string][] => {
+    // The UID of a Job that is replaced again and again would cause a write each time.
+    const uid = job.onRejection === 'IsReplaced' ? '' : job.uid
+    const failedJob = state === 'ReleaseFailed' ? uid : stored[job.chart]
+    return state === 'Installed' || failedJob === undefined ? [] : [[job.chart, failedJob]]
+  })
   return entries.length === 0 ? undefined : Object.fromEntries(entries.slice(0, MAX_LISTED))
 }
 

@@ -188,3 +188,22 @@ test.each([
     )
   expect(results).toEqual(expected)
 })
+
+const FAILED_CHARTS = { 'rke2-canal': '' }
+
+test.each([
+  ['runs', [{ active: 1 }], FAILED_CHARTS],
+  ['may not be listed', undefined, FAILED_CHARTS],
+  ['has installed it', [{ conditions: [{ type: 'Complete', status: 'True' }] }], undefined],
+  ['is gone', [], undefined],
+])("a new leader's record of a failed chart whose Job %s", async (_name, statuses, expected) => {
+  const metadata = { name: 'helm-install-rke2-canal', uid: 'u' }
+  async function* pages(path: string) {
+    if (statuses === undefined) throw new ApiError(`GET ${path}`, { status: 403 })
+    yield { first: true, items: statuses.map((status) => ({ metadata, status })) }
+  }
+  const reader = readerWith({ get: async () => ({ items: [] }), pages })
+  expect(
+    await reader.read({ kind: 'addOns', about: '', maxAgeMs: 0, failedCharts: FAILED_CHARTS }),
+  ).toHaveProperty('failedCharts', expected)
+})
