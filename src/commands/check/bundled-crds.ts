@@ -13,6 +13,7 @@ import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import {
   chartsByReleases,
+  type ReadCharts,
   readCrdInventory,
   readInstalledChart,
 } from '../../controller/public/reads.ts'
@@ -96,8 +97,10 @@ export async function crdProblems(
   const [stepBack] = risks.flatMap((risk) => risk.stepBack ?? [])
   const recorded = await compareWithRecord(client, stepBack)
   const problems: CheckProblem[] = []
+  let charts: ReturnType<ReadCharts> | undefined
+  const readChartsOnce: ReadCharts = () => (charts ??= chartsByReleases(client, clock)())
   for (const change of [...known, ...recorded.changes]) {
-    const report = await readReport(client, clock, change, earlier, kubectl)
+    const report = await readReport(client, readChartsOnce, change, earlier, kubectl)
     if (report === undefined || problems.some(({ message }) => message === report.message)) continue
     const { code, message, fix, commands } = report
     const object = `HelmChart/${CHART_NAMESPACE}/${change.chart.name}`
@@ -137,14 +140,14 @@ async function compareWithRecord(
 
 async function readReport(
   client: Client,
-  clock: Clock,
+  readCharts: ReadCharts,
   change: ChartChange,
   earlier: readonly Version[],
   kubectl: string | undefined,
 ): Promise<CrdReport | undefined> {
   let installed: InstalledChart
   try {
-    installed = await readInstalledChart(client, chartsByReleases(client, clock), change)
+    installed = await readInstalledChart(client, readCharts, change)
   } catch (error) {
     return crdReport(change, { kind: 'Unreadable', why: messageOf(error) }, kubectl)
   }

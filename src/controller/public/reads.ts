@@ -2,7 +2,12 @@
 export { decideOnce } from '../decide-once.ts'
 export { readInstalledChart } from '../gather/bundled-crds.ts'
 export { isBundledChart } from '../gather/bundled.ts'
-export { CHART_JOB_WORDS, chartsByReleases, type ObservedChart } from '../gather/chart-states.ts'
+export {
+  CHART_JOB_WORDS,
+  chartsByReleases,
+  type ObservedChart,
+  type ReadCharts,
+} from '../gather/chart-states.ts'
 export { readCrdInventory } from '../gather/crd-inventory.ts'
 export { drainPod } from '../gather/drain-pod.ts'
 export { listSnapshots, SNAPSHOTS_PATH, snapshotView } from '../gather/etcd-snapshots.ts'

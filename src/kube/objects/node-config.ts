@@ -10,6 +10,7 @@ import {
   type StrayWordRule,
   valuesOfFlag,
 } from '../../base/service-arguments.ts'
+import { isGoTrue } from '../../base/text.ts'
 import type { Node } from './types.ts'
 
 export interface NodeArgs {
@@ -55,8 +56,7 @@ function strayWordRuleOf({ status }: Node, role: NodeArgs['role'] = 'server'): S
 }
 
 /** As Go's strconv.ParseBool reads the last value. */
-export const endsWithTrue = (values: readonly string[]): boolean =>
-  /^(?:1|t|true)$/i.test(values.at(-1) ?? '')
+export const endsWithTrue = (values: readonly string[]): boolean => isGoTrue(values.at(-1) ?? '')
 
 export const isFlagSet = ({ flags }: NodeArgs, name: string): boolean =>
   endsWithTrue(valuesOfFlag(flags, name))

@@ -1,4 +1,5 @@
 /** Reads the options that a node's configuration passes to the Kubernetes programs. */
+import { isGoTrue } from '../../base/text.ts'
 import { nodeArgs } from './node-config.ts'
 import type { Node } from './types.ts'
 
@@ -64,5 +65,5 @@ function namesIn(program: KubernetesProgram, argument: string): string[] {
 /** The name can have the prefix `kube:`, and the value is read by Go's strconv.ParseBool. */
 function gateNames(item: string): string[] {
   const [name = '', value = ''] = item.replace(/^kube:/, '').split('=')
-  return [`feature gate ${name}`, `feature gate ${name}=${/^(1|t|true)$/i.test(value)}`]
+  return [`feature gate ${name}`, `feature gate ${name}=${isGoTrue(value)}`]
 }

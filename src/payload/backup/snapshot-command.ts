@@ -3,6 +3,7 @@
  * of the service's arguments (K3s, pkg/cli/etcdsnapshot and pkg/etcd/snapshot_handler.go).
  */
 import { shortenLine } from '../../base/log-excerpt.ts'
+import { isGoTrue } from '../../base/text.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
 
@@ -25,7 +26,7 @@ export interface SnapshotCommandResult {
 }
 
 export const uploadsToS3 = ({ configuration: { sources } }: Service): boolean =>
-  /^(?:1|t|true)$/i.test(String(sources.config['etcd-s3'] ?? sources.config['s3']))
+  isGoTrue(String(sources.config['etcd-s3'] ?? sources.config['s3']))
 
 export async function runSnapshotCommand(
   host: Host,

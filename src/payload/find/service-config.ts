@@ -11,6 +11,7 @@ import {
   type StrayWordRule,
   valuesOfFlag,
 } from '../../base/service-arguments.ts'
+import { isGoTrue } from '../../base/text.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { readYamlEntries } from '../machine/yaml-file.ts'
 
@@ -275,8 +276,7 @@ export const isSwitchOn = (
   sources: SettingSources,
   distribution: Distribution,
   name: string,
-): boolean =>
-  /^(?:1|t|true)$/i.test(String(settingOf(sources, distribution, name) ?? sources.config[name]))
+): boolean => isGoTrue(String(settingOf(sources, distribution, name) ?? sources.config[name]))
 
 /** For a setting with one text as its value. */
 export const settingOf = (

@@ -97,12 +97,7 @@ function componentRisks(
       return []
     return runsTargetOf(option.program, node, reconcile) ? { risk, option } : []
   })
-  // A gate that is gone may have been locked before.
-  const distinct = found.filter(
-    ({ option: { program, name } }) =>
-      !found.some(({ option }) => option.program === program && name.startsWith(`${option.name}=`)),
-  )
-  return [...groupedBy(distinct, ({ risk }) => risk.remedy).values()].flatMap((group) => {
+  return [...groupedBy(found, ({ risk }) => risk.remedy).values()].flatMap((group) => {
     const { risk } = group[0] ?? {}
     const options = upToThree(group.map(({ option }) => optionText(option)))
     return risk === undefined

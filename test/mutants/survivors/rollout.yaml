@@ -27,11 +27,6 @@
   reason: No unit test checks that a minor upgrade without steps does not wait for the charts.
 
 - file: src/rollout/guards/known-risks.ts
-  name: "componentRisks: always true: option.program === program"
-  kind: equivalent
-  reason: In the table, a gate's lock ends before its removal, so no version has both risks.
-
-- file: src/rollout/guards/known-risks.ts
   name: "requireOptionsAccepted: always true: hasRiskyConfig(node)"
   kind: equivalent
   reason: A node without options and settings has no risks. The check only saves time.

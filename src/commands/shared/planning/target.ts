@@ -13,7 +13,6 @@ import {
 import type { Plan, PlanSpec } from '../../../api/plan/plan.ts'
 import { isSameVersion } from '../../../api/policy/release.ts'
 import {
-  compareToTarget,
   compareVersionTexts,
   type Distribution,
   DISTRIBUTION_NAMES,
@@ -32,7 +31,7 @@ import { messageOf } from '../../../base/errors.ts'
 import type { Outside } from '../../../base/process.ts'
 import { upToFive } from '../../../base/text.ts'
 import { withoutPassword } from '../../../base/url.ts'
-import { channelOf, minorBehind, namesVersion } from '../../../rollout/public/decisions.ts'
+import { channelOf, isBelow, minorBehind, namesVersion } from '../../../rollout/public/decisions.ts'
 import { isLinuxMachine, isServer, type NodeView } from '../../../rollout/public/state.ts'
 import { interpretAnswer } from '../../../suc/channel.ts'
 import { cannotUpgrade } from './error.ts'
@@ -238,5 +237,5 @@ export const targetText = ({ version, channel }: Pick<PlanSpec, 'version' | 'cha
   version ?? (channel === undefined ? 'no version' : `channel ${withoutPassword(channel)}`)
 
 /** Also true for a node whose version is unknown. */
-export const isBehind = ({ kubeletVersion }: NodeView, { version }: Target): boolean =>
-  (compareToTarget(kubeletVersion, version.text) ?? -1) < 0
+export const isBehind = (node: NodeView, { version }: Target): boolean =>
+  isBelow(node, version.text)
