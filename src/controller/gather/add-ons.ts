@@ -12,6 +12,7 @@ import {
   type ObservedChart,
   type ReadCharts,
 } from './chart-states.ts'
+import { crashLoopsReader, type ReadCrashLoops } from './crash-loops.ts'
 import { isRefusal, type Reader, type Sources } from './reader.ts'
 import {
   ADD_ON_NAMESPACE,
@@ -44,10 +45,12 @@ function isStillRefused(client: Client, { kind, except }: Unread): Promise<boole
   return client.get(path, { query: { limit: '1' } }).then(() => false, isRefusal)
 }
 
-export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
+export function addOnsReader(sources: Sources): Reader<'addOns'> {
+  const { client, process } = sources
   let known: readonly Unread[] = []
   let reads = 0
   const readCharts = chartsByJobs(client, process.clock)
+  const readCrashLoops = crashLoopsReader(sources)
   /** How many reads in a row each list was refused. */
   let refusals: ReadonlyMap<string, number> = new Map()
   /** The refused lists in the last result, if there was one. */
@@ -57,10 +60,10 @@ export function addOnsReader({ client, process }: Sources): Reader<'addOns'> {
     isRefused(gap) && timesRefused(gap) < REFUSALS_TO_BELIEVE
 
   async function readOnce(question: Question<'addOns'>) {
-    // The list of Jobs. Their pods are read rarely, and must not delay the next read.
+    // The list of Jobs. Pods are read rarely, and must not delay the next read.
     let requests = 1
     const counted = counting(client, () => requests++)
-    const report = await reportAddOns(counted, readCharts, question, known)
+    const report = await reportAddOns(counted, readCharts, readCrashLoops, question, known)
     refusals = new Map(
       report.unread.filter(isRefused).map((gap) => [listOf(gap), timesRefused(gap) + 1]),
     )
@@ -115,9 +118,11 @@ const counting = (client: Client, count: () => void): Client => ({
 async function reportAddOns(
   client: Client,
   readCharts: ReadCharts,
-  { namespaces = [], failedCharts }: Question<'addOns'>,
+  readCrashLoops: ReadCrashLoops,
+  question: Question<'addOns'>,
   known: readonly Unread[],
 ): Promise<AddOnReport & { readonly unread: readonly Unread[] }> {
+  const { namespaces = [], failedCharts } = question
   const unread: Unread[] = []
   function noteRefusal(kind: AddOnKind, error: unknown): never[] {
     if (!isRefusal(error)) throw error
@@ -142,6 +147,7 @@ async function reportAddOns(
   const areJobsRefused = unread.some(({ kind }) => kind === 'Job')
   return {
     faults: [...charts.flatMap(chartFault), ...workloads.flatMap(workloadFault)],
+    ...(await readCrashLoops(workloads, question)),
     providers: workloads.flatMap(asProvider),
     failedCharts: areJobsRefused ? failedCharts : failedChartsOf(charts, failedCharts),
     chartsCreatedAt:

@@ -81,10 +81,21 @@ function failureOf({ ready, state = {}, restartCount }: ContainerStatus): string
   return USUAL_WAITS.includes(waiting?.reason ?? '') ? undefined : waiting?.reason
 }
 
-/** It has not yet run much longer than before its last crash. */
-function isBetweenCrashes({ state, lastState }: ContainerStatus, now: number): boolean {
+/** Undefined unless the container's last run was short enough for a back-off. */
+function shortRunMs({ lastState }: ContainerStatus): number | undefined {
   const last = lastState?.terminated
-  if (last === undefined) return false
-  const lastRunMs = timeOf(last.finishedAt) - timeOf(last.startedAt)
-  return lastRunMs < STABLE_MS && now - timeOf(state?.running?.startedAt) < 2 * lastRunMs + 5_000
+  if (last === undefined) return undefined
+  const runMs = timeOf(last.finishedAt) - timeOf(last.startedAt)
+  return runMs < STABLE_MS ? runMs : undefined
+}
+
+/** How long a pod that keeps crashing ran before its last crash. */
+export const crashedRunMs = ({ status }: Pod): number =>
+  Math.max(0, ...(status?.containerStatuses ?? []).map((container) => shortRunMs(container) ?? 0))
+
+/** It has not yet run much longer than before its last crash. */
+function isBetweenCrashes(container: ContainerStatus, now: number): boolean {
+  const lastRunMs = shortRunMs(container)
+  const runningMs = now - timeOf(container.state?.running?.startedAt)
+  return lastRunMs !== undefined && runningMs < 2 * lastRunMs + 5_000
 }

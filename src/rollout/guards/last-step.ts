@@ -4,6 +4,7 @@
  */
 import { blocker } from '../../api/reasons/reasons.ts'
 import { ADD_ON_POLL_MS, isPending, readAddOns } from '../health/read-add-ons.ts'
+import { storedRecord } from '../health/record.ts'
 import { kubernetesPlansOf } from '../health/watch.ts'
 import { waitForAbort, waitForNode, withoutOffline } from '../plans/step-barrier.ts'
 import { isLabeledServer, recordOf } from '../reconcile/node.ts'
@@ -51,7 +52,7 @@ function isObserved(rollout: Rollout, reconcile: Reconcile): boolean {
   if (last?.ok === true && last.at >= end)
     return rules.workloads !== 'Protect' || !hasUnreadSuspects(rollout, end, reconcile)
   // A pod that keeps crashing is Ready in between, so a single read could miss it.
-  const addOns = readAddOns(ADD_ON_POLL_MS.awaited, reconcile, end)
+  const addOns = readAddOns(ADD_ON_POLL_MS.awaited, storedRecord(reconcile), reconcile, end)
   // As after a single upgrade, the status says so if the workloads cannot be read.
   return addOns.is !== 'Read' && !isPending(addOns)
 }

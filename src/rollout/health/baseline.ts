@@ -15,9 +15,10 @@ import { addedNamespaces, kubernetesPlansOf } from './watch.ts'
 /** If the record has a baseline, the watch was never interrupted, and only its scope grows. */
 export function withBaseline(
   record: HealthRecord,
-  report: AddOnReport,
+  read: AddOnReport,
   reconcile: Reconcile,
 ): HealthRecord {
+  const report = withCrashLoops(read)
   const { baseline, problems } = record
   const isFirst = baseline === undefined
   const isNewInScope = (fault: AddOnFault): boolean => isFirst || !counts(fault, record, reconcile)
@@ -34,6 +35,15 @@ export function withBaseline(
     problems: problems?.filter((id) => !isFirst || !isAddOn(id) || faulty.has(id)),
   }
   return { ...next, providers: trackProviders(report, next, reconcile) }
+}
+
+/** A pod that keeps crashing is broken, also between two crashes. */
+function withCrashLoops(report: AddOnReport): AddOnReport {
+  const { faults, crashLoops = [] } = report
+  if (crashLoops === 'NotRead') return report
+  const crashing = new Set(crashLoops.map(idOf))
+  const others = faults.filter((fault) => !crashing.has(idOf(fault)))
+  return { ...report, faults: [...others, ...crashLoops] }
 }
 
 /** Adds the other namespaces to a partial baseline, once an update of Drover or its roles shows them. */

@@ -13,9 +13,24 @@ import { excusedIn, excusesFor } from './excuses.ts'
 import { isAddOn, isChart, isGate } from './ids.ts'
 import { recordNodesBefore } from './lost-agents.ts'
 import { offlineAtStart } from './node-faults.ts'
-import type { AddOns } from './read-add-ons.ts'
+import { ADD_ON_POLL_MS, type AddOns, readAddOns } from './read-add-ons.ts'
 import { copyOf, listed } from './record.ts'
 import { addOnWatchersOf, kubernetesPlansOf, watchOf } from './watch.ts'
+
+/** Such a Plan shares their baseline. */
+const joinsOthers = (rollout: Rollout, { phase }: HealthRecord, reconcile: Reconcile): boolean =>
+  phase !== 'Qualified' &&
+  addOnWatchersOf(reconcile).some(({ watch }) => watch.target === targetOf(rollout))
+
+export function readAddOnsToBegin(
+  rollout: Rollout,
+  record: HealthRecord,
+  reconcile: Reconcile,
+): AddOns {
+  if (!rollout.kubernetesUpgrade) return { is: 'NotNeeded' }
+  const phase = joinsOthers(rollout, record, reconcile) ? record.phase : 'Starting'
+  return readAddOns(ADD_ON_POLL_MS.rollout, { ...record, phase }, reconcile)
+}
 
 export function beginWatch(
   rollout: Rollout,
@@ -68,10 +83,8 @@ function nextRound(
     ...offlineAtStart(rollout, damage, reconcile),
     problems: listed(before.problems?.filter((id) => isAddOn(id) || damage.includes(id)) ?? []),
   }
+  if (!rollout.kubernetesUpgrade || joinsOthers(rollout, before, reconcile)) return record
   const watchers = addOnWatchersOf(reconcile)
-  const joinsOthers =
-    before.phase !== 'Qualified' && watchers.some(({ watch }) => watch.target === targetOf(rollout))
-  if (!rollout.kubernetesUpgrade || joinsOthers) return record
   const forgotten = { baseline: undefined, providers: undefined, charts: currentCharts(reconcile) }
   const starting = {
     ...record,

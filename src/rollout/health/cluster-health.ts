@@ -103,7 +103,7 @@ function observeAddOns(stored: HealthRecord, reconcile: Reconcile): ObservedAddO
   const pollMs = isNextNodeWaiting(reconcile)
     ? ADD_ON_POLL_MS.awaited
     : pollMsOf(watchers, reconcile)
-  const addOns = readAddOns(pollMs, reconcile, firstUsefulRead(wait))
+  const addOns = readAddOns(pollMs, stored, reconcile, firstUsefulRead(wait))
   const { charts, awaited } = awaitCharts(wait, stored, addOns, reconcile)
   if (addOns.is !== 'Read') {
     keepEvidence(isAddOn, reconcile)
@@ -184,7 +184,9 @@ function observe(
   }
   if (addOns.is !== 'Read' || !includes(addOns, id)) return { is: 'Unobserved' }
   const isDisturbed = reconcile.recorded.some(isBeingUpgraded)
-  return evidenceOf({ ...common, at: addOns.at, isDisturbed }, reconcile)
+  const relapseMs = before === 'AlreadyDown' ? addOns.relapseMs?.get(id) : undefined
+  const recoveryMs = common.recoveryMs + (relapseMs ?? 0)
+  return evidenceOf({ ...common, recoveryMs, at: addOns.at, isDisturbed }, reconcile)
 }
 
 function recoveryMsOf(reconcile: Reconcile): number {

@@ -1,8 +1,8 @@
 /** Requests the charts and workloads, once for all Plans. */
+import type { HealthRecord } from '../../api/state/memory.ts'
 import type { AddOnReport } from '../reconcile/add-ons.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { parseID } from './ids.ts'
-import { storedRecord } from './record.ts'
 import { addedNamespaces } from './watch.ts'
 
 export const ADD_ON_POLL_MS = {
@@ -33,12 +33,22 @@ export type AddOns =
   | { readonly is: 'NotNeeded' | 'Awaited' | 'Failing' | 'Unreadable' }
 
 /** @param neededAt a monotonic time at which a read should begin */
-export function readAddOns(pollMs: number, reconcile: Reconcile, neededAt?: number): AddOns {
-  const maxAgeMs = intervalOf(pollMs, neededAt, reconcile)
+export function readAddOns(
+  pollMs: number,
+  { phase, baseline = {}, failedCharts }: HealthRecord,
+  reconcile: Reconcile,
+  neededAt?: number,
+): AddOns {
+  const isForBaseline = phase === 'Starting'
+  const lacksPods = isForBaseline && lastAddOnReport(reconcile)?.crashLoops === 'NotRead'
+  const maxAgeMs = lacksPods ? 0 : intervalOf(pollMs, neededAt, reconcile)
   const answer = reconcile.ask('addOns', '', maxAgeMs, {
     namespaces: addedNamespaces(reconcile),
-    failedCharts: storedRecord(reconcile).failedCharts,
+    isForBaseline,
+    alreadyDown: Object.keys(baseline),
+    failedCharts,
   })
+  if (lacksPods) return { is: 'Awaited' }
   if (answer?.ok === true && reconcile.now.mono - answer.at <= maxAgeMs + LATE_MS) {
     const { value, at } = answer
     return 'refused' in value ? { is: 'Refused', why: value.refused } : { is: 'Read', at, ...value }

@@ -10,7 +10,7 @@
  *   Settling         → Down         the fault has outlasted its deadline, or keeps returning
  *   Down             → Up           it has worked for the recovery time
  *   Settling, Down   → AlreadyDown  as for Up, but its fault from before remains
- *   AlreadyDown      → Up           it has worked for two minutes
+ *   AlreadyDown      → Up           it has worked for two minutes, or longer if it kept crashing
  *   AlreadyDown      → Settling     it is worse than before
  *
  * The cluster is degraded while a component is Down. A soak:

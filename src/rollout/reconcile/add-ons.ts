@@ -44,9 +44,22 @@ export interface Unread {
   readonly except: readonly string[]
 }
 
+export interface AddOnQuery extends Pick<AddOnReport, 'failedCharts'> {
+  /** Those that policies add. */
+  readonly namespaces?: readonly string[]
+  /** Only then are `crashLoops` read. */
+  readonly isForBaseline?: boolean
+  /** The IDs in the stored baseline. */
+  readonly alreadyDown?: readonly string[]
+}
+
 export interface AddOnReport {
   /** Of all namespaces. */
   readonly faults: readonly AddOnFault[]
+  /** The faults of workloads whose pods keep crashing, as if all those pods were down now. */
+  readonly crashLoops?: readonly AddOnFault[] | 'NotRead'
+  /** How long a workload that kept crashing may seem to work, by its ID. */
+  readonly relapseMs?: ReadonlyMap<string, number>
   /** The workloads that provide a service. Undefined if unknown, as in a rehearsal. */
   readonly providers?: readonly (AddOn & { readonly service: EssentialService })[] | undefined
   /** When the newest Job of a bundled chart was created, if there is one. */

@@ -7,7 +7,7 @@ import type { ChartChange } from '../../api/releases/bundled-crds.ts'
 import type { InstalledChart } from '../../api/releases/crd-hazard.ts'
 import type { CrdInventory } from '../../api/releases/crd-inventory.ts'
 import type { Pod, PodDisruptionBudget, Secret } from '../../kube/objects/types.ts'
-import type { AddOnReport } from './add-ons.ts'
+import type { AddOnQuery, AddOnReport } from './add-ons.ts'
 import type { Fresh, PodView, Ref } from './cluster-state.ts'
 import type { UnschedulablePod, WorkloadView } from './workload.ts'
 
@@ -55,14 +55,8 @@ export interface Questions {
    * The cluster's etcd snapshots; `unknown` when the API server has no such kind. About: `etcd`.
    */
   readonly snapshots: Asked<readonly SnapshotView[] | 'unknown'>
-  /**
-   * The charts and workloads, or why the API server refuses to list any. About: nothing.
-   * `namespaces` are those that policies add.
-   */
-  readonly addOns: Asked<
-    AddOnReport | { readonly refused: string },
-    { readonly namespaces?: readonly string[] } & Pick<AddOnReport, 'failedCharts'>
-  >
+  /** The charts and workloads, or why the API server refuses to list any. About: nothing. */
+  readonly addOns: Asked<AddOnReport | { readonly refused: string }, AddOnQuery>
   /** The CRDs that a change of a bundled chart could delete. About: a key of the change. */
   readonly crds: Asked<InstalledChart, { readonly change: ChartChange }>
   /** The CRDs of all bundled charts. About: `now`, or the UID and hash of the Plan that records them. */

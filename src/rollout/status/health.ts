@@ -3,10 +3,10 @@ import type { ClusterHealth, ComponentHealth, PlanStatus } from '../../api/plan/
 import type { HealthState, PlanState } from '../../api/state/memory.ts'
 import { formatTime } from '../../base/clock.ts'
 import { clusterHealth, healthFor } from '../guards/health.ts'
-import { beginWatch } from '../health/begin-watch.ts'
+import { beginWatch, readAddOnsToBegin } from '../health/begin-watch.ts'
 import { componentsSummary } from '../health/cluster-health.ts'
 import { isAddOn, isIgnored, NEW_CHARTS } from '../health/ids.ts'
-import { ADD_ON_POLL_MS, type AddOns, isPending, readAddOns } from '../health/read-add-ons.ts'
+import { isPending } from '../health/read-add-ons.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import type { Component } from '../health/states.ts'
 import { advanceWatch, UNREADABLE_TEXT, unreadableVerdict } from '../health/verdict.ts'
@@ -114,9 +114,7 @@ const followsOthers = (rollout: Rollout, reconcile: Reconcile): boolean =>
 
 function begin({ rollout, counts }: Progress, reconcile: Reconcile): Assessment {
   const health = clusterHealth(reconcile)
-  const addOns: AddOns = rollout.kubernetesUpgrade
-    ? readAddOns(ADD_ON_POLL_MS.rollout, reconcile)
-    : { is: 'NotNeeded' }
+  const addOns = readAddOnsToBegin(rollout, health.record, reconcile)
   if (
     addOns.is === 'Awaited' &&
     !reconcile.timers.elapsed('baseline', rollout.key, BASELINE_WAIT_MS)

@@ -5,6 +5,10 @@ import type { WorkloadPod } from '../reconcile/workload.ts'
 export const isCrashingPod = ({ condition }: WorkloadPod): boolean =>
   condition.is === 'Failing' || (condition.is === 'Ready' && condition.recentCrashes > 1)
 
+/** What counts in the baselines of drains and of the cluster's health. Any other was broken before. */
+export const isWorkingPod = (pod: WorkloadPod): boolean =>
+  pod.condition.is === 'Ready' && !isCrashingPod(pod)
+
 /** For a workload that is known to crash, so that a restart is not taken for its recovery. */
 export function failingBetweenCrashes(pod: WorkloadPod): WorkloadPod {
   if (pod.condition.is !== 'Ready' || !isCrashingPod(pod)) return pod
