@@ -1,5 +1,6 @@
 /** A detached pod that cannot simply return. `protected-drains.test.ts` has those that can. */
 import { expect, test } from '@jest/globals'
+import { storyOf } from '../../support/controller/story.ts'
 import { MINUTE } from '../../support/time.ts'
 import { supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
 import { anApp, detachedOfApp, failNewPods, fewestReady, podsOfApp, readyCounts } from './kit.ts'
@@ -48,17 +49,18 @@ test('the only working pod of a changed template stays, and status names it unti
   const workloads = [anApp('web', 1, { strategy })]
   const cluster = await supervisedCluster({ cluster: { version: K3S.from, agents: 1, workloads } })
   const notice = `${podsOfApp(cluster, 'web')[0]?.metadata?.name} of Deployment default/web is still`
-  const status = async () => (await cluster.run('status')).out.replace(/\s+/g, ' ')
+  const status = () => cluster.status().replace(/\s+/g, ' ')
   failNewPods(cluster, () => true)
   await cluster.run(`--to ${K3S.to} --yes --no-wait`)
   await cluster.wait(() => detachedOfApp(cluster, 'web').length > 0)
   await cluster.patch('/apis/apps/v1/namespaces/default/deployments/web', NEW_TEMPLATE)
-  await cluster.run('pause --all --yes')
+  for (const plan of ['server-plan', 'agent-plan'])
+    await storyOf(cluster).annotatePlan(plan, { 'drover.io/paused': 'true' })
   await cluster.wait(() => false, MINUTE)
-  expect(await status()).toContain(notice)
+  expect(status()).toContain(notice)
 
   failNewPods(cluster, () => false)
   await cluster.wait(() => false, 3 * MINUTE)
-  expect(await status()).not.toContain(notice)
+  expect(status()).not.toContain(notice)
   expect([fewestReady(cluster, 'web'), detachedOfApp(cluster, 'web')]).toEqual([1, []])
 })
