@@ -9,6 +9,7 @@ import type { DrainPod } from '../../reconcile/questions.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { WorkloadID } from '../../reconcile/workload.ts'
+import { isWorkingPod } from '../../workloads/crashes.ts'
 import { detachPods, retirePod } from '../../workloads/detach.ts'
 import { grantEviction, MAX_WORKLOAD_AGE_MS } from '../../workloads/grants.ts'
 import { volumeClaimsOf, workloadOfPod, workloadText } from '../../workloads/identity.ts'
@@ -24,9 +25,6 @@ import { keepDetached } from '../../workloads/reattach.ts'
 import { isAcceptedWorkload, replacementBlocker } from '../../workloads/stalls.ts'
 import { isPodServing, type Tally, tallyOf } from '../../workloads/tally.ts'
 import { type EndedWait, endedWaits, type ReplacementWait } from './waits.ts'
-
-/** After this many crashes, a pod counts as broken even while it is Ready. */
-const CRASH_LOOP = 3
 
 export interface ProtectedDrain extends PacedDrain {
   readonly rollout: Rollout
@@ -208,12 +206,7 @@ function isReadyByEitherRead(pod: DrainPod, tally: Tally): boolean {
 
 /** Pods that another drain has taken count, and those that were already broken do not. */
 function baselineOf({ id, pods, unlisted }: Tally, reconcile: Reconcile): number {
-  const working = pods.filter(
-    (pod) =>
-      isPodServing(pod, reconcile) &&
-      pod.condition.is === 'Ready' &&
-      pod.condition.recentCrashes < CRASH_LOOP,
-  )
+  const working = pods.filter((pod) => isPodServing(pod, reconcile) && isWorkingPod(pod))
   return Math.max(readyBefore(id, reconcile), working.length + (unlisted?.ready ?? 0))
 }
 

@@ -80,7 +80,7 @@ describe('before the first eviction', () => {
   })
 
   test('the pods that work are counted in the node record', () => {
-    const crashing = aReplica('b3', { condition: { is: 'Ready', since: 0, recentCrashes: 3 } })
+    const crashing = aReplica('b3', { condition: { is: 'Ready', since: 0, recentCrashes: 2 } })
     const { evicts, written } = drain({
       web: aWorkload([a, b, aReplica('b2', STARTING), crashing, c]),
       nodes: [aNode('a', claimed('a')), aNode('b'), aNode('c', { ready: 'Unknown' })],
