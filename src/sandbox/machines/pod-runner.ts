@@ -17,13 +17,7 @@ import { EVICTED_FOR_DISK, isCriticalPod, REJECTED_FOR_DISK } from './disk-press
 import { backOffMessage, splitImage } from './images.ts'
 import type { MachineFleet, PodHost } from './model.ts'
 import { hasNetworkFault } from './pod-network.ts'
-import {
-  containerFrom,
-  type ContainerView,
-  newContainer,
-  podPhaseOf,
-  podStatus,
-} from './pod-status.ts'
+import { type ContainerView, initialView, podPhaseOf, podStatus } from './pod-status.ts'
 
 /** The kubelet forgets the earlier crashes of a container that has run this long. */
 const BACK_OFF_RESET_MS = 600_000
@@ -480,16 +474,6 @@ class RunningPod implements PodRunner {
     this.kill9.abort()
     this.wake()
   }
-}
-
-function initialView(pod: Pod, spec: Container, reason: string): ContainerView {
-  const known = [
-    ...(pod.status?.initContainerStatuses ?? []),
-    ...(pod.status?.containerStatuses ?? []),
-  ].find((status) => status.name === spec.name)
-  return known === undefined
-    ? newContainer(spec.name, spec.image ?? '', reason)
-    : containerFrom(known)
 }
 
 const notFound = (wallMs: number) => ({

@@ -1,4 +1,5 @@
 import type {
+  Container,
   ContainerState,
   ContainerStatus,
   Pod,
@@ -20,7 +21,7 @@ export interface ContainerView {
   restartCount: number
 }
 
-export function newContainer(name: string, image: string, reason: string): ContainerView {
+function newContainer(name: string, image: string, reason: string): ContainerView {
   return {
     name,
     image,
@@ -144,4 +145,14 @@ function statusOf(container: ContainerView): ContainerStatus {
     restartCount: container.restartCount,
     started: container.state.running !== undefined,
   }
+}
+
+export function initialView(pod: Pod, spec: Container, reason: string): ContainerView {
+  const known = [
+    ...(pod.status?.initContainerStatuses ?? []),
+    ...(pod.status?.containerStatuses ?? []),
+  ].find((status) => status.name === spec.name)
+  return known === undefined
+    ? newContainer(spec.name, spec.image ?? '', reason)
+    : containerFrom(known)
 }

@@ -1,15 +1,23 @@
 /** How the containers of applications behave. No manifest shows what they depend on. */
 import { whenAborted } from '../../../src/base/abort.ts'
 import type { Pod } from '../../../src/kube/objects/types.ts'
+import type { Sandbox } from '../../../src/sandbox/cluster.ts'
 import type { ImageProgram } from '../../../src/sandbox/machines/model.ts'
 import type { ProgramIo } from '../../../src/sandbox/programs/program.ts'
 import { NEW } from '../../support/controller/harness.ts'
 import type { Dependency } from './applications.ts'
-import type { DrainedCluster } from './cluster.ts'
+import type { WorkloadInvariants } from './invariants.ts'
 import { applicationOf, concernsApplications } from './observed.ts'
+import type { WorkloadScenario } from './scenario.ts'
+
+interface Surroundings {
+  readonly sandbox: Sandbox
+  readonly scenario: WorkloadScenario
+  readonly invariants: WorkloadInvariants
+}
 
 /** The image's tag is the application's trait. No container starts after a bad release. */
-export function serviceProgram(cluster: DrainedCluster): ImageProgram {
+export function serviceProgram(cluster: Surroundings): ImageProgram {
   const { release, applications } = cluster.scenario
   const { objects } = cluster.invariants
   const nodesWithBoundPort = new Set<string>()
@@ -47,7 +55,7 @@ export function serviceProgram(cluster: DrainedCluster): ImageProgram {
 
 /** For one run of a container. */
 function dependencyCheck(
-  { invariants }: DrainedCluster,
+  { invariants }: Surroundings,
   needs: Dependency | undefined,
 ): () => boolean {
   let hasStarted = false
@@ -60,7 +68,7 @@ function dependencyCheck(
 
 /** Returns true if the container crashes first. */
 async function runUntilKilled(
-  { sandbox }: DrainedCluster,
+  { sandbox }: Surroundings,
   io: ProgramIo,
   stateNow: () => 'Ready' | Dependency['otherwise'],
 ): Promise<boolean> {
@@ -81,7 +89,7 @@ async function runUntilKilled(
 
 /** Recreates one pod that a custom resource owns, as a database's operator does. */
 export async function runOperator(
-  { sandbox, invariants }: DrainedCluster,
+  { sandbox, invariants }: Surroundings,
   name: string,
   spec: Pod['spec'],
 ): Promise<never> {
