@@ -1,4 +1,5 @@
 /** What a drain would do to pods and workloads, for commands that predict it. */
+export { patchesInPlace } from '../reconcile/service-start.ts'
 export {
   ANNOTATION_MIRROR_POD,
   controllerOf,
@@ -22,7 +23,6 @@ export {
   canRunPodsOf,
   isPatchedInPlace,
   keepsMinorVersion,
-  patchesInPlace,
   runsOrInstallsBadRelease,
   skipsDrain,
 } from '../stages/drain/skip.ts'

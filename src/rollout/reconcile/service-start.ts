@@ -1,5 +1,7 @@
 /** A Plan need not install RKE2 or K3s to start it. Each start applies the configuration and charts. */
+import { classify } from '../../api/plan/classify.ts'
 import type { Version } from '../../api/releases/version.ts'
+import { isInPlaceRequested } from '../../api/state/in-place.ts'
 import { parseRelease } from '../../api/state/rollback-request.ts'
 import type { NodeView } from './cluster-state.ts'
 import type { Rollout } from './rollout.ts'
@@ -23,4 +25,15 @@ export function releaseAtStart(rollout: Rollout, node: NodeView): Version | unde
   const named = parseRelease(rollout.version)
   // A script whose Plan names a release presumably installs it before its reboot.
   return installsRelease(rollout) ? named : (named ?? parseRelease(node.kubeletVersion))
+}
+
+/** The policy or the request says so, and the Plan installs the release without a reboot. */
+export function patchesInPlace(
+  { plan, rules, rollingBack }: Pick<Rollout, 'plan' | 'rules' | 'rollingBack'>,
+  target: string,
+): boolean {
+  if (rules.drain.patches !== 'InPlace' && !isInPlaceRequested(plan, target, rollingBack))
+    return false
+  const classification = classify(plan, target)
+  return classification.kubernetesUpgrade && !isRebootExpected({ ...classification, rules })
 }

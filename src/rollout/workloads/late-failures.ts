@@ -7,7 +7,8 @@ import { newlyShortWorkloads } from '../health/not-returned.ts'
 import { lastAddOnReport } from '../health/read-add-ons.ts'
 import { storedRecord } from '../health/record.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
+import { type Rollout, targetOf } from '../reconcile/rollout.ts'
+import { patchesInPlace } from '../reconcile/service-start.ts'
 import { isUpgradedByRequest } from '../reconcile/steps.ts'
 import type { WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
 import { isCrashingPod } from './crashes.ts'
@@ -61,11 +62,13 @@ function lateFailureOf(
   reconcile: Reconcile,
 ): LateFailure | undefined {
   const { beganAt = 0 } = storedRecord(reconcile)
-  const isNewOnUpgradedNode = ({ node, createdAt }: WorkloadPod): boolean =>
-    createdAt >= beganAt && isUpgradedByRequest(rollout, reconcile.nodeNamed(node))
+  // In place, the release comes to the pods that already run.
+  const exposedSince = patchesInPlace(rollout, targetOf(rollout)) ? 0 : beganAt
+  const isExposedToRelease = ({ node, createdAt }: WorkloadPod): boolean =>
+    createdAt >= exposedSince && isUpgradedByRequest(rollout, reconcile.nodeNamed(node))
   const failing = pods.filter(isCrashingPod)
   const [first] = failing
-  if (first === undefined || !failing.every(isNewOnUpgradedNode)) return undefined
+  if (first === undefined || !failing.every(isExposedToRelease)) return undefined
   if (pods.some(({ replicaSet }) => replicaSet?.uid !== first.replicaSet?.uid)) return undefined
   if (crashingTemplateAt === undefined || crashingTemplateAt >= beganAt) return undefined
   return { id, ready: new Set([...serving, ...failing]).size, node: first.node }

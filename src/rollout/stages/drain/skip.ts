@@ -1,7 +1,5 @@
 /** Skips the drain of a node that is patched in place, or whose pods have no safe way out. */
-import { classify } from '../../../api/plan/classify.ts'
 import { minorsBetween, parseCore } from '../../../api/releases/version.ts'
-import { isInPlaceRequested } from '../../../api/state/in-place.ts'
 import {
   parseRelease,
   releaseUndoneBy,
@@ -14,7 +12,7 @@ import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { isVirtual, recordOf, workOn } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import { type Rollout, targetOf } from '../../reconcile/rollout.ts'
-import { isRebootExpected } from '../../reconcile/service-start.ts'
+import { isRebootExpected, patchesInPlace } from '../../reconcile/service-start.ts'
 import { repairsUnready } from '../../reconcile/unready.ts'
 
 const DRAIN_SKIPPED = 'not drained, because no other node can run its pods'
@@ -42,17 +40,6 @@ export function mayKeepPods(rollout: Rollout, node: NodeView): boolean {
   if (!rollout.operation.changesSoftware) return true
   const to = parseRelease(rollout.version)
   return to !== undefined && keepsMinorVersion(node, { to })
-}
-
-/** The policy or the request says so, and the Plan installs the release without a reboot. */
-export function patchesInPlace(
-  { plan, rules, rollingBack }: Pick<Rollout, 'plan' | 'rules' | 'rollingBack'>,
-  target: string,
-): boolean {
-  if (rules.drain.patches !== 'InPlace' && !isInPlaceRequested(plan, target, rollingBack))
-    return false
-  const classification = classify(plan, target)
-  return classification.kubernetesUpgrade && !isRebootExpected({ ...classification, rules })
 }
 
 export const isPatchedInPlace = (rollout: Rollout, node: NodeView): boolean =>

@@ -1,5 +1,7 @@
 /** `drover upgrade --in-place`, and the policy's `drain.patches`. */
 import { expect, test } from '@jest/globals'
+import { workloadObjects } from '../../../../src/sandbox/standard-cluster.ts'
+import { pause } from '../../../../src/sandbox/timers.ts'
 import { NEW, OLD } from '../../../support/controller/harness.ts'
 import { PROTECT } from '../../../support/controller/supervision-kit.ts'
 import { anApp, podsOfApp } from '../../workloads/kit.ts'
@@ -102,6 +104,22 @@ test('a release that breaks new pods stops at the first node', async () => {
 
   expect([code, installs(cluster)]).toEqual([3, [`server-1 ${NEW}`]])
   expect(flat(out)).toContain('cannot start')
+})
+
+test('a release under which the running pods crash stops the rollout', async () => {
+  const cluster = await supervisedCluster({ cluster: { agents: 5, workloads: [] } })
+  cluster.sandbox.programs.set('registry.example/app', async (_, node, io) => {
+    while (node.running !== NEW && !io.killed.aborted) await pause(io.clock, 5000, io.killed)
+    return 1
+  })
+  for (const object of [anApp('web', 6), anApp('api', 6)].flatMap(workloadObjects))
+    await cluster.apply(object)
+  await idle(cluster, 1)
+
+  const { code, out } = await cluster.run(`${IN_PLACE} --yes --timeout 15m`)
+
+  expect(flat(out)).toMatch(/do not work on upgraded nodes/)
+  expect([code, cluster.versions().toSorted()]).toEqual([3, [OLD, NEW]])
 })
 
 test('writes nothing for a controller that would drain, or in a dry run', async () => {

@@ -218,6 +218,15 @@ test.each([
   expect(inReconcile(reportedWithout(pod), findLateFailures).result).toEqual(failures)
 })
 
+test('after a patch in place, an old pod that fails is blamed on the release', () => {
+  const setup = reportedWithout(aReplica('b1', { ...FAILING, createdAt: 0 }))
+  const { result } = inReconcile(setup, ({ rules, ...rollout }, reconcile) => {
+    const drain = { ...rules.drain, patches: 'InPlace' } as const
+    return findLateFailures({ ...rollout, rules: { ...rules, drain } }, reconcile)
+  })
+  expect(result).toEqual([{ id: WEB, ready: 2, node: 'b' }])
+})
+
 test('a workload that lacks a pod must be read at the end of an observation, or later', () => {
   const isUnread = (end: number) =>
     inReconcile(reportedWithout(aReplica('b1', STARTING)), (rollout, reconcile) =>

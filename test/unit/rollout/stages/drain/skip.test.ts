@@ -3,9 +3,9 @@ import { RESTART_IMAGE } from '../../../../../src/api/state/restart.ts'
 import { createReconcile } from '../../../../../src/rollout/reconcile/reconcile.ts'
 import type { NodeView } from '../../../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../../../src/rollout/plans/read.ts'
+import { patchesInPlace } from '../../../../../src/rollout/reconcile/service-start.ts'
 import {
   mayKeepPods,
-  patchesInPlace,
   skippedDrainText,
   skipsDrain,
 } from '../../../../../src/rollout/stages/drain/skip.ts'
