@@ -171,6 +171,7 @@ export function presentWorkload(
     isAddOn: originOf(metadata) === 'Release',
     selectedLabels: Object.keys(spec?.selector?.matchLabels ?? {}),
     isOrdered: false,
+    usesHostNetwork: spec?.template?.spec?.hostNetwork,
     minReadyMs: minReadySeconds * 1000,
     startMs: (Math.max(progressDeadlineSeconds, ...probed) + minReadySeconds) * 1000,
     surgeObstacle: strategyObstacle(spec?.strategy) ?? optOutOf(spec?.template ?? {}),

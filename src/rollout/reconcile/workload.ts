@@ -21,6 +21,7 @@ export interface PresentWorkload {
   readonly isOrdered: boolean
   /** The keys of its selector's `matchLabels`. */
   readonly selectedLabels: readonly string[]
+  readonly usesHostNetwork?: boolean | undefined
   readonly minReadyMs: number
   /** How long its own settings allow a pod to start. */
   readonly startMs: number

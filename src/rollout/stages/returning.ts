@@ -8,6 +8,7 @@ import { requireNotAborted, requireNotUninstalling } from '../guards/plan-eligib
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
+import { stepAboutPod } from '../workloads/detach.ts'
 import { isLeftCordoned, workloadPollMs } from '../workloads/moves.ts'
 import { awaitWorkload, isAcceptedWorkload } from '../workloads/stalls.ts'
 import { detachedPodOf, type Tally, tallyOf } from '../workloads/tally.ts'
@@ -26,7 +27,23 @@ export const requireWorkloadsReturned: Stage<StartedUpgrade> = (started, reconci
   )
   if (awaited.length === 0) return undefined
   if (work.provenAt === undefined) returnToService(started, reconcile)
+  else for (const id of awaited) rescheduleCrowdedPods(id, Date.parse(work.provenAt), reconcile)
   return inPhase('Verifying', ...awaited.map((id) => awaitWorkload(id, key, rollout, reconcile)))
+}
+
+/**
+ * The scheduler does not know a host port that a pod does not declare. During the cordon, it may
+ * have put a replacement beside a pod that has the port, where it would fail forever.
+ */
+function rescheduleCrowdedPods(id: WorkloadID, uncordonedAt: number, reconcile: Reconcile): void {
+  const tally = tallyOf(id, reconcile)
+  if (tally?.usesHostNetwork !== true || tally.replacements.are !== 'Failing') return
+  for (const pod of tally.replacements.pods) {
+    const isCrowded = tally.serving.some(({ node }) => node === pod.node)
+    const wasTried = reconcile.cluster.observed.evictions.has(pod.uid)
+    if (isCrowded && pod.createdAt < uncordonedAt && !wasTried)
+      reconcile.step(stepAboutPod(pod), [{ do: 'evict', pod }])
+  }
 }
 
 /** Another version may be the repair, so it must get the slot. */

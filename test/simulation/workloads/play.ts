@@ -4,7 +4,7 @@ import { NEW } from '../../support/controller/harness.ts'
 import { MINUTE } from '../../support/time.ts'
 import type { SeenPlan } from '../checkers/seen.ts'
 import type { SeedResult } from '../seed-series.ts'
-import { type Application, hasHiddenDependency } from './applications.ts'
+import { hasHiddenDependency } from './applications.ts'
 import {
   createDrainedCluster,
   type DrainedCluster,
@@ -30,7 +30,7 @@ type Note = (text: string) => void
 
 interface Ending {
   readonly state: 'Finished' | 'Stopped' | 'Removed'
-  /** The applications that no longer serve, or have lost a replica for good. */
+  /** The applications that no longer serve. */
   readonly down: readonly string[]
 }
 
@@ -203,17 +203,10 @@ async function followWithRetries(cluster: DrainedCluster, note: Note): Promise<v
   }
 }
 
-/** Of two pods on one node with the same undeclared port, one stays down. */
-function isDownOrLacksPort({ invariants }: DrainedCluster, { name, trait }: Application): boolean {
-  if (invariants.objects.isDown(name)) return true
-  const nodes = invariants.objects.podsOf(name).flatMap(({ spec }) => spec?.nodeName ?? [])
-  return trait === 'BindsPort' && new Set(nodes).size < nodes.length
-}
-
 async function conclude(cluster: DrainedCluster, note: Note): Promise<Ending> {
   const { scenario, invariants } = cluster
   const downNow = (): string[] =>
-    scenario.applications.filter((each) => isDownOrLacksPort(cluster, each)).map(({ name }) => name)
+    scenario.applications.map(({ name }) => name).filter((name) => invariants.objects.isDown(name))
   await followWithRetries(cluster, note)
   if (isFinished(cluster)) {
     invariants.exercised.push('finished')

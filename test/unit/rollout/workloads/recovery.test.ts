@@ -25,11 +25,13 @@ import {
 } from '../../../support/rollout/build.ts'
 import {
   AFTER_A_STEP,
+  claimed,
   inReconcile,
   justRead,
   PROTECT,
   type Setup,
   startedOn,
+  TIME,
 } from '../one-reconcile.ts'
 import {
   aReplica,
@@ -110,6 +112,22 @@ test.each([
     (rollout, reconcile, node) => requireWorkloadsReturned(startedOn(node, rollout), reconcile),
   )
   expect(result?.phase).toBe(phase)
+})
+
+test.each([
+  ['beside its sibling', 'c2', -1000, true, ['evict']],
+  ['alone on a node', 'b1', -1000, true, []],
+  ['again after the uncordon', 'c2', 0, true, []],
+  ['in the pod network', 'c2', -1000, false, []],
+])('is a replacement rescheduled that fails %s', (_where, name, ms, usesHostNetwork, does) => {
+  const work = { moved: { at: NOW.wall, ready: { [WEB]: 2 } }, provenAt: TIME }
+  const pod = aReplica(name, { ...FAILING, createdAt: NOW.wall + ms })
+  const nodes = [aNode('a', claimed('a', work)), aNode('c')]
+  const effects = inReconcile(
+    { ...moved([ready, pod], { usesHostNetwork }), nodes },
+    (rollout, reconcile, node) => requireWorkloadsReturned(startedOn(node, rollout), reconcile),
+  )
+  expect(effects.does).toEqual(does)
 })
 
 describe('a stall', () => {
