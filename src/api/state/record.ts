@@ -109,7 +109,12 @@ const work = z.looseObject({
    * each of the node's workloads had.
    */
   moved: z
-    .looseObject({ at: z.number(), ready: z.record(workloadID, z.number().int().min(0)) })
+    .looseObject({
+      at: z.number(),
+      ready: z.record(workloadID, z.number().int().min(0)),
+      /** The owners of the other pods, which are evicted without a wait. */
+      unprotected: z.array(z.string()).optional(),
+    })
     .optional(),
   /** When the node was drained and the policy began to wait for its volumes to be detached. */
   drainedAt: time.optional(),

@@ -2,7 +2,7 @@
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import type { Pod } from '../../kube/objects/types.ts'
 import type { UnschedulablePod } from '../../rollout/reconcile/workload.ts'
-import { workloadOfPod } from '../../rollout/workloads/identity.ts'
+import { podOwnerID } from '../../rollout/workloads/identity.ts'
 import type { Reader, Sources } from './reader.ts'
 import { workloadPod } from './workload-pod.ts'
 
@@ -12,7 +12,7 @@ function unschedulablePod(raw: Pod): UnschedulablePod | undefined {
   const pod = workloadPod(raw, 0)
   if (pod?.condition.is !== 'Unschedulable') return undefined
   const { namespace, name, createdAt } = pod
-  return { namespace, name, createdAt, workload: workloadOfPod(raw) }
+  return { namespace, name, createdAt, owner: podOwnerID(raw) }
 }
 
 export function unschedulablePodsReader({ client }: Sources): Reader<'unschedulablePods'> {

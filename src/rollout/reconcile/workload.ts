@@ -60,7 +60,8 @@ export interface WorkloadPod extends Ref {
 }
 
 export interface UnschedulablePod extends Pick<WorkloadPod, 'namespace' | 'name' | 'createdAt'> {
-  readonly workload: WorkloadID | undefined
+  /** See `podOwnerID`. */
+  readonly owner: string
 }
 
 export type PodCondition =

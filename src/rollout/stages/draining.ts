@@ -1,8 +1,8 @@
 /** Draining: evicts the pods of the cordoned node, and waits for their volumes to detach. */
 import { requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { drainNode } from './drain/evict.ts'
-import { giveUpWaiting } from './drain/give-up.ts'
-import { mayKeepPods, skippedDrainText, skipsDrain } from './drain/skip.ts'
+import { giveUpWaiting, mayEndDrain } from './drain/give-up.ts'
+import { skippedDrainText, skipsDrain } from './drain/skip.ts'
 import { requireVolumesDetached } from './drain/volumes.ts'
 import { nodeEvent, warnings } from '../reconcile/events.ts'
 import { claimOf, hasCordonOfClaim, recordOf } from '../reconcile/node.ts'
@@ -33,7 +33,7 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
       ])
     return undefined
   }
-  if (work.drainEnded === true && mayKeepPods(rollout, node)) return undefined
+  if (work.drainEnded === true && mayEndDrain(visit)) return undefined
   // The policy's rules decide which pods stay and which may run to completion.
   const problem = requireUsablePolicy(rollout, reconcile)
   if (problem !== undefined) return inPhase('Draining', problem)

@@ -31,8 +31,7 @@ export function failingOnUpgradedNodes(
     .flatMap((id) => tallyOf(id, reconcile) ?? [])
     .filter((tally) => failsOnUpgradedNode(tally, overdue.includes(tally.id), rollout, reconcile))
   if (failing.length < FAILING_WORKLOADS && !failing.some(({ isAddOn }) => isAddOn)) return []
-  const [stranded] = strandedPods(reconcile) ?? []
-  return stranded === undefined ? failing : []
+  return strandedPods(reconcile).length === 0 ? failing : []
 }
 
 function failsOnUpgradedNode(

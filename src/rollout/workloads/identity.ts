@@ -45,6 +45,17 @@ export function workloadOfPod(pod: Pod): WorkloadID | undefined {
   return WORKLOAD_ID.test(id) ? id : undefined
 }
 
+/** The API server accepts any text in an owner reference. */
+const MAX_OWNER_LENGTH = 200
+
+/** What a pod has in common with its replacement, whoever creates that. */
+export function podOwnerID(pod: Pod): string {
+  const { kind = 'Pod', name = pod.metadata?.name } = originalControllerOf(pod) ?? {}
+  return (
+    workloadOfPod(pod) ?? `${kind}/${pod.metadata?.namespace}/${name}`.slice(0, MAX_OWNER_LENGTH)
+  )
+}
+
 /** Such as `Deployment default/shop`. */
 export const workloadText = (id: WorkloadID): string => id.replace('/', ' ')
 

@@ -25,10 +25,15 @@ export interface Move {
   readonly ready: number
 }
 
-function movesOff(node: NodeView, reconcile: Reconcile): Move[] {
+/** A kubelet can write its node's record, but cannot take a slot. */
+export function trustedWorkOf(node: NodeView, reconcile: Reconcile): Work | undefined {
   const { work } = recordOf(node)
-  // A kubelet can write its node's record, but cannot take a slot.
-  if (work?.moved === undefined || !reconcile.hasSlot(work.plan, node)) return []
+  return work !== undefined && reconcile.hasSlot(work.plan, node) ? work : undefined
+}
+
+function movesOff(node: NodeView, reconcile: Reconcile): Move[] {
+  const work = trustedWorkOf(node, reconcile)
+  if (work?.moved === undefined) return []
   const { at, ready: counts } = work.moved
   return Object.entries(counts).map(([id, ready]) => ({ id, node, work, at, ready }))
 }
@@ -80,8 +85,13 @@ export function recordMoves(
   { node, work }: Pick<Move, 'node' | 'work'>,
   ready: Readonly<Record<WorkloadID, number>>,
   reconcile: Reconcile,
+  unprotected: string[] = [],
 ): void {
-  const before = work.moved ?? { at: stampNow(reconcile), ready: {} }
+  const before = work.moved ?? {
+    at: stampNow(reconcile),
+    ready: {},
+    ...(unprotected.length === 0 ? {} : { unprotected }),
+  }
   const moved = { ...before, ready: { ...before.ready, ...ready } }
   reconcile.timers.keepRunning('recordingMoves', node.name)
   reconcile.step(node.name, [patchWork(node, { ...work, moved })])

@@ -132,7 +132,8 @@ export function noteHeldPod(
   reconcile: Reconcile,
 ): void {
   const stalled = stalledWorkloads(rollout, reconcile)
-  if (stalled.has(id) || stalled.size >= MAX_HELD) return noteStall(id, rollout, reconcile)
+  if (stalled.get(id)?.held !== undefined) return
+  if (stalled.size >= MAX_HELD) return noteStall(id, rollout, reconcile)
   const held = { ...pod, message: shortenLine(pod.message, MAX_MESSAGE_LENGTH) }
   stalled.set(id, { expected: readyBefore(id, reconcile), held })
 }

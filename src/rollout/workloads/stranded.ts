@@ -1,30 +1,40 @@
 /**
- * A pod is stranded while a drain's cordon keeps it Pending. Dependencies between applications are
- * invisible, so any replacement may be waiting for such a pod.
+ * A pod is stranded if a drain has evicted its predecessor, and it fits on no other node. Dependencies
+ * between applications are invisible, so any replacement may be waiting for such a pod.
  */
+import type { Work } from '../../api/state/record.ts'
 import { cordonIsOurs } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { UnschedulablePod } from '../reconcile/workload.ts'
-import { allMoves, CLOCK_MARGIN_MS } from './moves.ts'
+import { CLOCK_MARGIN_MS, trustedWorkOf } from './moves.ts'
 import { isPodServing, tallyOf } from './tally.ts'
 
 /** Each read goes through all pods of the cluster, so it is made only after something went wrong. */
 const POLL_MS = 30_000
 
-/** Undefined until the first read has ended. */
-export function strandedPods(reconcile: Reconcile): readonly UnschedulablePod[] | undefined {
-  const drains = [...allMoves(reconcile).values()].flat().filter(({ node }) => cordonIsOurs(node))
+export function strandedPods(reconcile: Reconcile): readonly UnschedulablePod[] {
+  const drains = reconcile.recorded
+    .filter(cordonIsOurs)
+    .flatMap((node) => trustedWorkOf(node, reconcile)?.moved ?? [])
   if (drains.length === 0) return []
   const answer = reconcile.ask('unschedulablePods', '', POLL_MS)
-  if (answer === undefined) return undefined
-  const since = Math.min(...drains.map(({ at }) => at)) - CLOCK_MARGIN_MS
-  const pods = answer.ok ? answer.value : []
-  return pods.filter((pod) => pod.createdAt >= since && !hasStandIn(pod, reconcile))
+  if (answer?.ok !== true) return []
+  return answer.value.filter(
+    (pod) => drains.some((moved) => wasDisplaced(pod, moved)) && !hasStandIn(pod, reconcile),
+  )
+}
+
+function wasDisplaced(
+  { owner, createdAt }: UnschedulablePod,
+  { at, ready, unprotected = [] }: NonNullable<Work['moved']>,
+): boolean {
+  if (createdAt < at - CLOCK_MARGIN_MS) return false
+  return owner in ready || unprotected.includes(owner)
 }
 
 /** The pods of a Deployment are interchangeable. Those of a database are not. */
-function hasStandIn({ workload }: UnschedulablePod, reconcile: Reconcile): boolean {
-  if (workload?.startsWith('Deployment/') !== true) return false
-  const { ready = 0, pods = [] } = tallyOf(workload, reconcile) ?? {}
+function hasStandIn({ owner }: UnschedulablePod, reconcile: Reconcile): boolean {
+  if (!owner.startsWith('Deployment/')) return false
+  const { ready = 0, pods = [] } = tallyOf(owner, reconcile) ?? {}
   return ready > 0 || pods.some((pod) => isPodServing(pod, reconcile))
 }

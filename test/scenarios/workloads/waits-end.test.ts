@@ -157,12 +157,41 @@ story('replacements that fail on upgraded nodes stop a patch too', from(OLD), as
   await expectLastingStall(s, OLD)
   expect(stall(s)).toMatch(/^True WorkloadsFailing: .*fails on node agent-2/)
   expect([fewestReady(s, 'web'), detachedOfApp(s, 'web')]).toEqual([1, []])
+
+  failNewPods(s, () => false)
+  for (const app of ['web', 'api'])
+    await s.patch(`/apis/apps/v1/namespaces/default/deployments/${app}`, {
+      spec: { template: { metadata: { annotations: { restartedAt: 'now' } } } },
+    })
+  await completes(s)
+  expect(fewestReady(s, 'web')).toBe(1)
 })
 
-story("a user's budget still holds a drain whose own wait has ended", from(OLD), async (s) => {
-  isQuotaFull = () => podsOfApp(s, 'limited').length > 0
-  await deploy(s, anApp('limited', 1), anApp('guarded', 2, { minAvailable: 2 }))
-  await drain(s)
-  expect(stall(s)).toMatch(/^True DrainBlocked: .*default\/guarded/)
-  expect(running(s)).toBe(OLD)
-})
+for (const guarded of [
+  anApp('guarded', 2, { minAvailable: 2 }),
+  anApp('guarded', 1, { minAvailable: 1, kind: 'StatefulSet', localVolume: true }),
+])
+  story(
+    `a budget for ${guarded.replicas} holds a drain whose own wait has ended`,
+    from(OLD),
+    async (s) => {
+      isQuotaFull = () => podsOfApp(s, 'limited').length > 0
+      await deploy(s, anApp('limited', 1), guarded)
+      await drain(s)
+      expect(stall(s)).toMatch(/^True DrainBlocked: .*default\/guarded/)
+      expect(running(s)).toBe(OLD)
+    },
+  )
+
+story(
+  'a policy that proceeds after a timeout ends a minor drain too',
+  from(LAST_MINOR),
+  async (s) => {
+    isQuotaFull = () => podsOfApp(s, 'limited').length > 0
+    await deploy(s, anApp('limited', 1))
+    await s.apply(rolloutPolicy({ drain: { timeout: '30m', onTimeout: 'Proceed' } }))
+    await drain(s)
+    await completes(s)
+    expect(fewestReady(s, 'limited')).toBe(1)
+  },
+)

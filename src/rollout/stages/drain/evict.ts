@@ -22,9 +22,10 @@ import {
   type UnlistedPods,
 } from './list-pods.ts'
 import { type EvictionObstacle, findEvictionObstacles, isLasting } from './obstacles.ts'
+import { isFreedByReplacement } from './precheck.ts'
 import { awaitDetachedPods, type Protection, protectWorkloads } from './protect.ts'
 import type { Completing, RuledVerdict } from './rules.ts'
-import { EVICTION_RETRY_MS, evictPods, lastAnswerFor } from './send-evictions.ts'
+import { EVICTION_RETRY_MS, evictPods, lastAnswerFor, obstacleBlocker } from './send-evictions.ts'
 import { longGracePeriod, stuckPod } from './terminating.ts'
 import { drainLimitMs } from './time-limit.ts'
 import { keepWaitsRunning } from './waits.ts'
@@ -121,16 +122,36 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
   const blockers = evictRound(draining, round, reconcile)
   const waits = round.protection.ended
   if (waits.length === 0) return inProgress(...blockers)
-  return { is: 'fruitless', blockers, waits, awaitsOtherPods: awaitsOtherPods(round) }
+  const limits = userLimits(draining, listing, round, reconcile)
+  const awaitsOtherPods = limits.length > 0 || arePodsLeaving(round)
+  return { is: 'fruitless', blockers: [...limits, ...blockers], waits, awaitsOtherPods }
 }
 
+const arePodsLeaving = ({ left, evictable, obstacles }: Round): boolean =>
+  evictable.length > obstacles.length || left.some(isTerminating)
+
 /**
- * A budget that would pass by itself does not count, because it may be waiting for the held pods:
- * Longhorn's does while their volumes are attached.
+ * What would hold the drain for any remaining pod, also before that pod's turn. A budget that passes
+ * by itself may be waiting for the held pods, as Longhorn's does while their volumes are attached.
  */
-function awaitsOtherPods({ left, evictable, completing, obstacles }: Round): boolean {
-  if (completing.length > 0 || left.some(isTerminating)) return true
-  return evictable.length > obstacles.length || obstacles.some(isLasting)
+function userLimits(
+  { rollout, node }: Draining,
+  listing: ListedPods,
+  { left, protection }: Round,
+  reconcile: Reconcile,
+): Blocker[] {
+  const completing = listing.verdicts.filter((verdict) => verdict.action === 'complete')
+  if (completing[0] !== undefined)
+    return [completionBlocker(completing[0], completing.length, node, reconcile)]
+  if (drainOptionsOf(rollout, node).disableEviction === true) return []
+  const reportedStuck = lastReported(rollout, node)?.endedBy === 'person'
+  const pods = left
+    .filter((pod) => !protection.ended.some((wait) => wait.pods.includes(pod)))
+    .filter((pod) => !isFreedByReplacement(pod, rollout, listing, reconcile))
+  return findEvictionObstacles(pods, listing.budgets, rollout.rules.drain.freedByOperator)
+    .filter(isLasting)
+    .slice(0, 1)
+    .map((obstacle) => obstacleBlocker(obstacle, { node, reportedStuck }, reconcile))
 }
 
 const isTerminating = (pod: DrainPod): boolean => pod.metadata?.deletionTimestamp !== undefined

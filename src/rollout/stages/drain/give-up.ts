@@ -27,7 +27,7 @@ export function giveUpWaiting(
   { waits, awaitsOtherPods }: FruitlessDrain,
   reconcile: Reconcile,
 ): void {
-  const { rollout, node } = visit
+  const { rollout } = visit
   const overdue = waits.map(({ id }) => id)
   const failing = failingOnUpgradedNodes(rollout, overdue, reconcile)
   if (failing.some(({ id }) => overdue.includes(id))) {
@@ -36,12 +36,15 @@ export function giveUpWaiting(
   }
   // What has happened to that node could happen to this one, and to the workload's last pods.
   const followsFailure = overdue.some((id) => lacksPodOfFailedNode(id, reconcile))
-  if (followsFailure || !mayKeepPods(rollout, node)) {
+  if (followsFailure || !mayEndDrain(visit)) {
     for (const wait of waits) stallFor(wait, visit, reconcile)
     return
   }
   if (!awaitsOtherPods) endDrain(visit, waits, reconcile)
 }
+
+export const mayEndDrain = ({ rollout, node }: ClaimedNode): boolean =>
+  mayKeepPods(rollout, node) || rollout.rules.drain.onTimeout === 'Proceed'
 
 function endDrain(
   { rollout, node, work }: ClaimedNode,

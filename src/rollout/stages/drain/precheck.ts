@@ -93,7 +93,7 @@ function evaluatePods(
  * A budget such as `minAvailable: 1` releases a Deployment's only pod once its replacement is Ready.
  * While the Deployment is being read, that is assumed only if the result is a mere warning.
  */
-function isFreedByReplacement(
+export function isFreedByReplacement(
   pod: DrainPod,
   rollout: Rollout,
   { budgets }: PodListing & { ok: true },

@@ -12,7 +12,12 @@ import type { WorkloadID } from '../../reconcile/workload.ts'
 import { isWorkingPod } from '../../workloads/crashes.ts'
 import { detachPods, retirePod } from '../../workloads/detach.ts'
 import { grantEviction, MAX_WORKLOAD_AGE_MS } from '../../workloads/grants.ts'
-import { volumeClaimsOf, workloadOfPod, workloadText } from '../../workloads/identity.ts'
+import {
+  podOwnerID,
+  volumeClaimsOf,
+  workloadOfPod,
+  workloadText,
+} from '../../workloads/identity.ts'
 import { readyBefore, recordMoves, workloadPollMs } from '../../workloads/moves.ts'
 import {
   listedPod,
@@ -24,7 +29,11 @@ import {
 import { keepDetached } from '../../workloads/reattach.ts'
 import { isAcceptedWorkload, replacementBlocker } from '../../workloads/stalls.ts'
 import { isPodServing, type Tally, tallyOf } from '../../workloads/tally.ts'
+import { controllerOf } from './filters.ts'
 import { type EndedWait, endedWaits, type ReplacementWait } from './waits.ts'
+
+/** The node record has a bounded size. */
+const MAX_UNPROTECTED = 100
 
 export interface ProtectedDrain extends PacedDrain {
   readonly rollout: Rollout
@@ -70,7 +79,8 @@ export function protectWorkloads(
   const { groups, unread } = readGroups(drain, due, reconcile)
   const awaitReads = unread.map(({ id }) => replacementBlocker(id, reconcile))
   const unrecorded = groups.filter(({ tally }) => work.moved?.ready[tally.id] === undefined)
-  if (unrecorded.length > 0) {
+  const needsRecord = work.moved === undefined && unprotectedOwners(drain, reconcile).length > 0
+  if (unrecorded.length > 0 || needsRecord) {
     // One write for all workloads of the node.
     if (unread.length === 0) recordBaselines(drain, unrecorded, reconcile)
     const ended = endedWaits(node, unread, reconcile)
@@ -119,7 +129,17 @@ function recordBaselines(
   reconcile: Reconcile,
 ): void {
   const counts = groups.map(({ tally }) => [tally.id, baselineOf(tally, reconcile)] as const)
-  recordMoves(drain, Object.fromEntries(counts), reconcile)
+  recordMoves(drain, Object.fromEntries(counts), reconcile, unprotectedOwners(drain, reconcile))
+}
+
+/** Nothing depends on the pod of a Job. */
+function unprotectedOwners({ remaining, rollout }: ProtectedDrain, reconcile: Reconcile): string[] {
+  const unprotected = remaining.filter((pod) => {
+    const id = workloadOfPod(pod)
+    if (id !== undefined) return isAcceptedWorkload(id, rollout, reconcile)
+    return controllerOf(pod)?.kind !== 'Job'
+  })
+  return [...new Set(unprotected.map(podOwnerID))].slice(0, MAX_UNPROTECTED)
 }
 
 /** Takes the next step for each pod that is replaced before it is removed. */

@@ -91,9 +91,9 @@ function evictionOf(pod: DrainPod, { obstacles }: Evictions, reconcile: Reconcil
   return { is: 'Refused', pod, refusal: answer, obstacle, retryAt: answer.at + delayMs }
 }
 
-function obstacleBlocker(
+export function obstacleBlocker(
   obstacle: EvictionObstacle,
-  { node, reportedStuck }: Evictions,
+  { node, reportedStuck }: Pick<Evictions, 'node' | 'reportedStuck'>,
   reconcile: Reconcile,
 ): Blocker {
   return blocker('DrainBlocked', `on node ${node.name}, ${obstacle.message}`, {

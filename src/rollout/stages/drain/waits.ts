@@ -42,7 +42,7 @@ function endOfWait(
     reconcile.timers.elapsed('replacementAwaited', `${node.uid} ${id} ${pods.length}`, ms)
   if (isFutile || hasLasted(startLimitMs(id, reconcile))) return wait
   if (!hasLasted(DOUBT_MS)) return undefined
-  const stranded = strandedPods(reconcile)?.find(({ workload }) => workload !== id)
+  const stranded = strandedPods(reconcile).find(({ owner }) => owner !== id)
   const { serving = [], steady = [] } = tallyOf(id, reconcile) ?? {}
   const isSettling = serving.length > steady.length
   return stranded === undefined || isSettling ? undefined : { ...wait, stranded }

@@ -147,6 +147,16 @@ describe('a stall', () => {
     expect(result).toEqual({ ...workloads, accepted: [] })
   })
 
+  test('that an earlier release stored learns of its detached pod', () => {
+    const pods = [aReplica('a1', { isDetached: true }), aReplica('b1', FAILING)]
+    const setup = { ...moved(pods, { isAddOn: true }), state: { workloads } }
+    const { result } = inReconcile(setup, (rollout, reconcile) => {
+      requireWorkloadsWorking(rollout, reconcile)
+      return rememberStalls(rollout, reconcile)
+    })
+    expect(result?.held).toMatchObject({ [WEB]: { pod: 'uid-a1', isFailing: true } })
+  })
+
   test('stays until the workload recovers', () => {
     expect(remembered(moved([ready]))).toBeUndefined()
     expect(remembered(recovered)).toEqual({ ...workloads, stalled: {} })

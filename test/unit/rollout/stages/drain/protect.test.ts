@@ -252,8 +252,9 @@ describe('the last Ready pod, whose replacement', () => {
   test.each([
     ["an operator's pod", {}, 120_000],
     ['a pod from before the drain', { createdAt: 0 }, 600_000],
-    ['another pod of its own', { workload: WEB }, 600_000],
-    ['a pod of a Deployment that has another', { workload: DB }, 600_000],
+    ['another pod of its own', { owner: WEB }, 600_000],
+    ['a pod of a Deployment that has another', { owner: DB }, 600_000],
+    ['a pod that no drain has displaced', { owner: 'Pod/default/other' }, 600_000],
   ])('is starting while %s is Pending, ends the drain in time', (_pod, pending, lastedMs) => {
     const given = { web: starting, db: aWorkload([c]), ...besidePendingPod(pending) }
     expect(drain({ ...given, lastedMs: lastedMs - 1 }).does).toEqual([])
@@ -262,8 +263,9 @@ describe('the last Ready pod, whose replacement', () => {
 })
 
 function besidePendingPod(more: object): Setup {
-  const pod = { namespace: 'default', name: 'x', createdAt: NOW.wall, workload: undefined, ...more }
-  const moved = { at: NOW.wall, ready: { [WEB]: 2, [DB]: 1 } }
+  const owner = 'Database/default/main'
+  const pod = { namespace: 'default', name: 'x', createdAt: NOW.wall, owner, ...more }
+  const moved = { at: NOW.wall, ready: { [WEB]: 2, [DB]: 1 }, unprotected: [owner] }
   const record = claimed('a', { moved }, { cordon: { plan: plan.key, at: TIME } })
   const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', ...record })
   return {
