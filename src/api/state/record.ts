@@ -101,7 +101,12 @@ const work = z.looseObject({
   /** The Plan's drain is skipped, because no other node could run the pods at claim time. */
   drainSkipped: z.boolean().optional(),
   /** The drain has waited in vain for replacements, and leaves the remaining pods running. */
-  drainEnded: z.boolean().optional(),
+  drainEnded: z
+    .looseObject({
+      /** Their replacements fail on upgraded nodes, but perhaps only because of the cordon. */
+      suspects: z.array(workloadID),
+    })
+    .optional(),
   /** A rollback has claimed the node although it was not Ready. */
   wasNotReady: z.boolean().optional(),
   /**

@@ -174,6 +174,7 @@ export function presentWorkload(
     usesHostNetwork: spec?.template?.spec?.hostNetwork,
     minReadyMs: minReadySeconds * 1000,
     startMs: (Math.max(progressDeadlineSeconds, ...probed) + minReadySeconds) * 1000,
+    probeMs: Math.max(0, ...probed) * 1000,
     surgeObstacle: strategyObstacle(spec?.strategy) ?? optOutOf(spec?.template ?? {}),
     replicaFailure: failure && bounded(failure.message ?? '', MAX_POD_REASON_LENGTH),
     pods,

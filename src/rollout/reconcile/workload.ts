@@ -25,6 +25,8 @@ export interface PresentWorkload {
   readonly minReadyMs: number
   /** How long its own settings allow a pod to start. */
   readonly startMs: number
+  /** The same by its probes alone. */
+  readonly probeMs?: number
   /** Why it must not have one pod more than desired, apart from its pods and budgets. */
   readonly surgeObstacle: string | undefined
   /** Why the API server refuses its new pods, for example because of a quota. */

@@ -18,6 +18,7 @@ import { adopt, adoptableJobOn, adoptKubectlCordon, adoptSucCordon } from './ado
 import { recordClaim } from './claim.ts'
 import { requireCrdsRead } from './crds-before.ts'
 import { completeForeignJob, handleDeletedPlan } from './deleted-plan.ts'
+import { keepSuspects } from './drain/give-up.ts'
 import { skippedDrainText } from './drain/skip.ts'
 import { reconsiderSkippedDrain, requireDrained } from './draining.ts'
 import { handleFailedNode, shouldReleaseFailedNode } from './failed.ts'
@@ -70,6 +71,7 @@ const BEFORE_START: readonly Stage<ClaimedNode>[] = [
   requireCordoned,
   requireWorkRecorded,
   requireDrained,
+  keepSuspects,
   requireSpareDNS,
   startUpgrade,
 ]
@@ -80,6 +82,7 @@ const BEFORE_START: readonly Stage<ClaimedNode>[] = [
  */
 const AFTER_START: readonly Stage<StartedUpgrade>[] = [
   keepSpareDNS,
+  keepSuspects,
   adoptKubectlCordon,
   revertInterruptedStart,
   adoptSucCordon,

@@ -2,7 +2,7 @@
 import { requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { drainNode } from './drain/evict.ts'
 import { giveUpWaiting, mayEndDrain } from './drain/give-up.ts'
-import { skippedDrainText, skipsDrain } from './drain/skip.ts'
+import { isPatchedInPlace, skippedDrainText, skipsDrain } from './drain/skip.ts'
 import { requireVolumesDetached } from './drain/volumes.ts'
 import { nodeEvent, warnings } from '../reconcile/events.ts'
 import { claimOf, hasCordonOfClaim, recordOf } from '../reconcile/node.ts'
@@ -33,7 +33,9 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
       ])
     return undefined
   }
-  if (work.drainEnded === true && mayEndDrain(visit)) return undefined
+  // An operator can also choose that after the drain has begun.
+  if (isPatchedInPlace(rollout, node)) return undefined
+  if (work.drainEnded !== undefined && mayEndDrain(visit)) return undefined
   // The policy's rules decide which pods stay and which may run to completion.
   const problem = requireUsablePolicy(rollout, reconcile)
   if (problem !== undefined) return inPhase('Draining', problem)

@@ -9,6 +9,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { WorkloadID } from '../reconcile/workload.ts'
 import { stepAboutPod } from '../workloads/detach.ts'
+import { suspectedWorkloads } from '../workloads/failing.ts'
 import { isLeftCordoned, workloadPollMs } from '../workloads/moves.ts'
 import { awaitWorkload, isAcceptedWorkload } from '../workloads/stalls.ts'
 import { detachedPodOf, type Tally, tallyOf } from '../workloads/tally.ts'
@@ -55,10 +56,19 @@ function isWorthWaiting(started: StartedUpgrade, rollout: Rollout, reconcile: Re
 }
 
 /** The drain has left its only pod running. An add-on's new pod belongs to the release. */
-const isServedByOldPod = (tally: Tally): boolean =>
-  !tally.isAddOn && tally.expected === 1 && detachedPodOf(tally) !== undefined
+function isServedByOldPod(
+  tally: Tally,
+  { rollout, work }: StartedUpgrade,
+  reconcile: Reconcile,
+): boolean {
+  if (tally.isAddOn || tally.expected !== 1 || detachedPodOf(tally) === undefined) return false
+  const suspects = work.drainEnded?.suspects ?? []
+  if (rollout === undefined || !suspects.includes(tally.id)) return true
+  return suspectedWorkloads(rollout, suspects, reconcile).length === 0
+}
 
-function hasReturned(id: WorkloadID, { node, key }: StartedUpgrade, reconcile: Reconcile): boolean {
+function hasReturned(id: WorkloadID, started: StartedUpgrade, reconcile: Reconcile): boolean {
+  const { node, key } = started
   const { timers, now } = reconcile
   const since = timers.since('returning', key).mono
   // Once is enough, because other drains may keep taking its pods.
@@ -66,7 +76,7 @@ function hasReturned(id: WorkloadID, { node, key }: StartedUpgrade, reconcile: R
     const answer = reconcile.ask('workload', id, workloadPollMs(now.mono - since), {})
     if (answer?.ok !== true || answer.at < since) return false
     const tally = tallyOf(id, reconcile)
-    const isWhole = tally === undefined || isServedByOldPod(tally)
+    const isWhole = tally === undefined || isServedByOldPod(tally, started, reconcile)
     const replacements = isWhole ? 'NotNeeded' : tally.replacements.are
     const waitsForOtherCordon =
       replacements === 'Unplaced' &&

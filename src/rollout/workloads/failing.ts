@@ -10,11 +10,21 @@ import { isAcceptedWorkload } from './stalls.ts'
 import { strandedPods } from './stranded.ts'
 import { shortageText, type Tally, tallyOf } from './tally.ts'
 
+/** Nothing is evidence while the replacements may be waiting for a stranded pod. */
+export function failingOnUpgradedNodes(
+  rollout: Rollout,
+  overdue: readonly WorkloadID[],
+  reconcile: Reconcile,
+): readonly Tally[] {
+  const suspects = suspectedWorkloads(rollout, overdue, reconcile)
+  return suspects.length > 0 && strandedPods(reconcile).length === 0 ? suspects : []
+}
+
 /**
  * Empty unless they are enough to stop the rollout.
  * @param overdue the workloads whose deadline has passed
  */
-export function failingOnUpgradedNodes(
+export function suspectedWorkloads(
   rollout: Rollout,
   overdue: readonly WorkloadID[],
   reconcile: Reconcile,
@@ -30,8 +40,9 @@ export function failingOnUpgradedNodes(
     .filter((id) => !isAcceptedWorkload(id, rollout, reconcile))
     .flatMap((id) => tallyOf(id, reconcile) ?? [])
     .filter((tally) => failsOnUpgradedNode(tally, overdue.includes(tally.id), rollout, reconcile))
-  if (failing.length < FAILING_WORKLOADS && !failing.some(({ isAddOn }) => isAddOn)) return []
-  return strandedPods(reconcile).length === 0 ? failing : []
+  return failing.length >= FAILING_WORKLOADS || failing.some(({ isAddOn }) => isAddOn)
+    ? failing
+    : []
 }
 
 function failsOnUpgradedNode(

@@ -57,6 +57,16 @@ function startingWhen(s: Story, name: string, mayStart: (pod: Pod) => boolean): 
 const withLock = (s: Story, name: string): WorkloadSpec =>
   startingWhen(s, name, () => podsOfApp(s, name).length === 1)
 
+const isDatabaseUp = (s: Story) => podsOfApp(s, 'db').some(({ spec }) => spec?.nodeName)
+
+/** The database fits only on agent-1, and is evicted first. */
+async function deployWithDatabase(s: Story, ...apps: WorkloadSpec[]): Promise<void> {
+  const db = anApp('db', 1, { kind: 'StatefulSet', template: { nodeSelector: FIRST } })
+  await deploy(s, db, ...apps)
+  const rules = [{ podSelector: { matchLabels: { app: 'db' } }, order: -1 }]
+  await s.apply(rolloutPolicy({ drain: { rules } }))
+}
+
 const CAUSES = [
   {
     name: 'a lock',
@@ -70,13 +80,11 @@ const CAUSES = [
     app: 'web',
     minutes: 2,
     says: /default\/web .*may need pod default\/db-0/,
-    async arrange(s: Story) {
-      const db = anApp('db', 1, { kind: 'StatefulSet', template: { nodeSelector: FIRST } })
-      const isUp = () => podsOfApp(s, 'db').some(({ spec }) => spec?.nodeName)
-      await deploy(s, db, startingWhen(s, 'web', isUp))
-      const rules = [{ podSelector: { matchLabels: { app: 'web' } }, order: 1 }]
-      await s.apply(rolloutPolicy({ drain: { rules } }))
-    },
+    arrange: (s: Story) =>
+      deployWithDatabase(
+        s,
+        startingWhen(s, 'web', () => isDatabaseUp(s)),
+      ),
   },
   {
     name: 'a full quota',
@@ -151,7 +159,8 @@ story('the annotation that a stall names ends it', from(LAST_MINOR), async (s) =
 })
 
 story('replacements that fail on upgraded nodes stop a patch too', from(OLD), async (s) => {
-  await deploy(s, anApp('web', 1), anApp('api', 1))
+  const strategy = { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } }
+  await deploy(s, anApp('web', 1, { strategy }), anApp('api', 1))
   failNewPods(s, (node) => node.running === NEW)
   expect(await drain(s)).toBe(6)
   await expectLastingStall(s, OLD)
@@ -167,6 +176,31 @@ story('replacements that fail on upgraded nodes stop a patch too', from(OLD), as
   expect(fewestReady(s, 'web')).toBe(1)
 })
 
+for (const [cause, ending] of [
+  ['database', /^False/],
+  ['release', /^True WorkloadsFailing/],
+] as const)
+  story(
+    `crashes because of the ${cause} are evaluated after the uncordon`,
+    from(OLD),
+    async (s) => {
+      await deployWithDatabase(s, anApp('web', 1), anApp('api', 1))
+      failNewPods(s, (_node, app) => app !== 'db' && (cause === 'release' || !isDatabaseUp(s)))
+      await drain(s)
+      await s.until('it has ended', () => s.complete('agents') || isStalled(s), 9 * MINUTE)
+      expect(stall(s)).toMatch(ending)
+      expect([s.cordoned('agent-1'), fewestReady(s, 'web')]).toEqual([false, 1])
+    },
+  )
+
+story('a minor step gives a slow pod the time of its probe', from(LAST_MINOR), async (s) => {
+  await deployWithDatabase(s, anApp('slow', 1, { readyAfterMs: 150_000 }))
+  await s.wait(2 * MINUTE)
+  await drain(s)
+  await completes(s)
+  expect(fewestReady(s, 'slow')).toBe(1)
+})
+
 for (const guarded of [
   anApp('guarded', 2, { minAvailable: 2 }),
   anApp('guarded', 1, { minAvailable: 1, kind: 'StatefulSet', localVolume: true }),
@@ -180,6 +214,10 @@ for (const guarded of [
       await drain(s)
       expect(stall(s)).toMatch(/^True DrainBlocked: .*default\/guarded/)
       expect(running(s)).toBe(OLD)
+
+      await s.annotatePlan('agents', { 'upgrade.drover.io/in-place': NEW })
+      await completes(s)
+      expect(fewestReady(s, 'guarded')).toBe(guarded.replicas)
     },
   )
 

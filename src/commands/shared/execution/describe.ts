@@ -245,10 +245,6 @@ function aboutPlan(
       target.inPlace === true && spec.drain !== undefined && !willPatchInPlace(change, target),
       `Plan ${name} drains despite --in-place, because it reboots the nodes or runs a script of its own.`,
     ],
-    [
-      target.inPlace === true && action === 'update' && status.applying.length > failed,
-      `Plan ${name} finishes the drains of the nodes that it has already claimed.`,
-    ],
     [rules.paused, `Plan ${name} is paused by RolloutPolicy ${rules.policy?.name}.`],
     [isRetargeted && wasAborted, `Plan ${name} was aborted. The new version starts it again.`],
     [

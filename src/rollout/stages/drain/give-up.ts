@@ -4,15 +4,17 @@
  * releases the node.
  */
 import { ANNOTATION_REPLACE_FIRST } from '../../../api/policy/workloads.ts'
+import { requireNotPaused } from '../../guards/plan-eligibility.ts'
 import { warnings } from '../../reconcile/events.ts'
 import { patchWork } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
-import { failingOnUpgradedNodes, failingText } from '../../workloads/failing.ts'
+import { failingOnUpgradedNodes, failingText, suspectedWorkloads } from '../../workloads/failing.ts'
 import { lacksPodOfFailedNode } from '../../workloads/moves.ts'
 import { uidOfPod } from '../../workloads/pace.ts'
+import { keepDetached } from '../../workloads/reattach.ts'
 import { noteFailing, noteHeldPod, noteStall, workloadStateText } from '../../workloads/stalls.ts'
 import { detachedPodOf, tallyOf } from '../../workloads/tally.ts'
-import type { ClaimedNode } from '../stage.ts'
+import type { ClaimedNode, StartedUpgrade } from '../stage.ts'
 import { mayKeepPods } from './skip.ts'
 import type { EndedWait } from './waits.ts'
 
@@ -53,10 +55,25 @@ function endDrain(
 ): void {
   const causes = waits.slice(0, 3).map((wait) => endedWaitText(wait, reconcile))
   const message = `the drain ends, and the remaining pods keep running on the node: ${causes.join('; ')}`
+  const overdue = waits.map(({ id }) => id)
+  const suspects = suspectedWorkloads(rollout, overdue, reconcile)
+    .map(({ id }) => id)
+    .filter((id) => overdue.includes(id))
   reconcile.step(node.name, [
-    patchWork(node, { ...work, drainEnded: true }),
+    patchWork(node, { ...work, drainEnded: { suspects } }),
     ...warnings(node, rollout, 'DrainIncomplete', message),
   ])
+}
+
+/** Returning their old pods would delete the replacements, which get another chance after the uncordon. */
+export function keepSuspects(
+  { rollout, work }: ClaimedNode | StartedUpgrade,
+  reconcile: Reconcile,
+): undefined {
+  if (work.drainEnded === undefined || rollout === undefined) return
+  if (requireNotPaused(rollout, reconcile) !== undefined) return
+  for (const id of work.drainEnded.suspects)
+    if (tallyOf(id, reconcile)?.replacements.are !== 'NotNeeded') keepDetached(id, reconcile)
 }
 
 function stallFor(wait: EndedWait, { rollout, node }: ClaimedNode, reconcile: Reconcile): void {

@@ -72,7 +72,7 @@ export function protectWorkloads(
   due: readonly DrainPod[],
   reconcile: Reconcile,
 ): Protection {
-  const { rollout, node, work } = drain
+  const { rollout, work } = drain
   if (rollout.rules.workloads !== 'Protect')
     return { held: new Set(), unreplaced: new Map(), blockers: [], ended: [] }
 
@@ -83,7 +83,7 @@ export function protectWorkloads(
   if (unrecorded.length > 0 || needsRecord) {
     // One write for all workloads of the node.
     if (unread.length === 0) recordBaselines(drain, unrecorded, reconcile)
-    const ended = endedWaits(node, unread, reconcile)
+    const ended = endedWaits(drain, unread, reconcile)
     return { held: new Set(due), unreplaced: new Map(), blockers: awaitReads, ended }
   }
 
@@ -109,7 +109,7 @@ export function protectWorkloads(
     held: new Set(needGrant.filter((pod) => !granted.has(pod))),
     unreplaced: new Map(leaving.flatMap(unreplacedIn)),
     blockers: [...paced.flatMap((group) => blockerOf(group, reconcile) ?? []), ...awaitReads],
-    ended: endedWaits(node, [...paced.flatMap(waitOf), ...unread], reconcile),
+    ended: endedWaits(drain, [...paced.flatMap(waitOf), ...unread], reconcile),
   }
 }
 

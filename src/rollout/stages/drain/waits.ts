@@ -7,6 +7,8 @@ import { DOUBT_MS } from '../../workloads/pace.ts'
 import { startLimitMs } from '../../workloads/stalls.ts'
 import { strandedPods } from '../../workloads/stranded.ts'
 import { tallyOf } from '../../workloads/tally.ts'
+import type { ClaimedNode } from '../stage.ts'
+import { mayKeepPods } from './skip.ts'
 
 export interface ReplacementWait {
   readonly id: WorkloadID
@@ -21,18 +23,20 @@ export interface EndedWait extends ReplacementWait {
   readonly stranded?: UnschedulablePod
 }
 
+type WaitingDrain = Pick<ClaimedNode, 'rollout' | 'node'>
+
 /** Empty while any of the waits continues. */
 export function endedWaits(
-  node: NodeView,
+  drain: WaitingDrain,
   waits: readonly ReplacementWait[],
   reconcile: Reconcile,
 ): readonly EndedWait[] {
-  const ended = waits.flatMap((wait) => endOfWait(node, wait, reconcile) ?? [])
+  const ended = waits.flatMap((wait) => endOfWait(drain, wait, reconcile) ?? [])
   return ended.length === waits.length ? ended : []
 }
 
 function endOfWait(
-  node: NodeView,
+  { rollout, node }: WaitingDrain,
   wait: ReplacementWait,
   reconcile: Reconcile,
 ): EndedWait | undefined {
@@ -41,9 +45,11 @@ function endOfWait(
   const hasLasted = (ms: number): boolean =>
     reconcile.timers.elapsed('replacementAwaited', `${node.uid} ${id} ${pods.length}`, ms)
   if (isFutile || hasLasted(startLimitMs(id, reconcile))) return wait
-  if (!hasLasted(DOUBT_MS)) return undefined
+  const { serving = [], steady = [], probeMs = 0 } = tallyOf(id, reconcile) ?? {}
+  // Where the end of the wait stops the rollout, a pod gets the time that its probes ask for.
+  const shortMs = mayKeepPods(rollout, node) ? DOUBT_MS : Math.max(DOUBT_MS, probeMs)
+  if (!hasLasted(shortMs)) return undefined
   const stranded = strandedPods(reconcile).find(({ owner }) => owner !== id)
-  const { serving = [], steady = [] } = tallyOf(id, reconcile) ?? {}
   const isSettling = serving.length > steady.length
   return stranded === undefined || isSettling ? undefined : { ...wait, stranded }
 }

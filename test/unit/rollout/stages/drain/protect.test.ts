@@ -46,7 +46,11 @@ interface Given extends Setup {
 
 const [a, b, c] = [aReplica('a1'), aReplica('b1'), aReplica('c1')]
 const RECREATE = { surgeObstacle: 'its strategy is Recreate' }
-const ENDS = { evicts: [], events: ['DrainIncomplete'], written: { work: { drainEnded: true } } }
+const ENDS = {
+  evicts: [],
+  events: ['DrainIncomplete'],
+  written: { work: { drainEnded: { suspects: [] } } },
+}
 const plan = aPlan('p', { drain: {} })
 
 function drain({ web, db = aWorkload([]), budgets, ...setup }: Given) {
