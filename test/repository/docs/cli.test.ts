@@ -234,6 +234,7 @@ test.each([
       lastQualified: {},
       rollback: {},
       workloadsNotReturned: [],
+      detachedPods: [],
     },
   ],
 ] as const)('the keys of %s are exactly those of its type', (command, sample) => {
