@@ -457,7 +457,3 @@
   kind: gap
   reason: No unit test checks that a new version does not repeat the event of an unchanged, incomplete Plan.
 
-- file: src/rollout/workloads/stalls.ts
-  name: "stateText: never true: answer?.ok === false"
-  kind: wording
-  reason: The message says that the workload is being checked, instead of why it cannot be read.

@@ -89,6 +89,17 @@ describe('the replacements', () => {
   })
 })
 
+test('a replacement that is only starting on an upgraded node holds nothing', () => {
+  const setup = moved([ready, aReplica('b1', STARTING)], { isAddOn: true })
+  expect(inReconcile(setup, requireWorkloadsWorking).result).toBeUndefined()
+})
+
+test('the record of a node without a slot expects no pod', () => {
+  const work = { plan: aPlan('q').key, moved: { at: NOW.wall, ready: { [WEB]: 2 } } }
+  const setup = { ...moved([ready]), plans: [aPlan('q')], nodes: [aNode('a', claimed('a', work))] }
+  expect(inReconcile(setup, (_, reconcile) => tallyOf(WEB, reconcile)).result?.expected).toBe(0)
+})
+
 test('an add-on that fails on an upgraded node holds only an upgrade of Kubernetes', () => {
   const setup = moved([ready, aReplica('b1', FAILING)], { isAddOn: true })
   expect(inReconcile(setup, requireWorkloadsWorking).result?.reason).toBe('WaitingForWorkload')

@@ -31,6 +31,7 @@ import {
   aWorkload,
   beingDrained,
   DB,
+  FAILING,
   podReads,
   STARTING,
   UNSCHEDULABLE,
@@ -263,6 +264,41 @@ describe('the last Ready pod, whose replacement', () => {
     const given = { web: starting, db: aWorkload([c]), ...besidePendingPod(pending) }
     expect(drain({ ...given, lastedMs: lastedMs - 1 }).does).toEqual([])
     expect(drain({ ...given, lastedMs })).toMatchObject(ENDS)
+  })
+})
+
+describe('the end of a wait', () => {
+  const web = aWorkload([a, aReplica('b1', STARTING)])
+
+  test('does not end the drain before a minor version', () => {
+    const minor = aPlan('p', { drain: {}, version: 'v1.34.1+rke2r1' })
+    expect(drain({ web, plan: minor, lastedMs: 600_000 }).does).toEqual([])
+  })
+
+  test('comes at once when the policy turns to patches in place', () => {
+    const policy = { ...PROTECT, drain: { patches: 'InPlace' } }
+    expect(drain({ web, policy })).toMatchObject({ does: [], waitsFor: undefined })
+  })
+
+  test('is not early for a replacement that is Ready and settling', () => {
+    const condition = { is: 'Ready', since: NOW.wall, recentCrashes: 0 } as const
+    const settling = aWorkload([a, aReplica('b1', { condition })], { minReadyMs: 300_000 })
+    expect(drain({ web: settling, ...besidePendingPod({}), lastedMs: 120_000 }).does).toEqual([])
+  })
+
+  test('is not delayed by a pod that would be interrupted last', () => {
+    const refused = aWorkload([{ ...a, isDetached: true }], { replicaFailure: 'exceeded quota' })
+    expect(drain({ web: refused, db: aWorkload([aReplica('a2')], RECREATE) })).toMatchObject(ENDS)
+  })
+
+  test.each([
+    ['fails', FAILING, ['DrainIncomplete']],
+    ['has been starting for long', { ...STARTING, createdAt: 0 }, ['DrainIncomplete']],
+    ['has just started', STARTING, []],
+  ])("may come at once if a StatefulSet's earlier pod %s", (_what, state, events) => {
+    const ordered = aWorkload([aReplica('b-0', state), aReplica('a-1')], { isOrdered: true })
+    const nodes = [beingDrained('a', { [WEB]: 1 }), aNode('b')]
+    expect(drain({ web: ordered, nodes }).events).toEqual(events)
   })
 })
 

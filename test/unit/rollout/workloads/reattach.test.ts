@@ -1,0 +1,40 @@
+/** Which stages of a node in progress keep a pod detached. */
+import { expect, test } from '@jest/globals'
+import { keepSuspects } from '../../../../src/rollout/stages/drain/give-up.ts'
+import { awaitDetachedPods } from '../../../../src/rollout/stages/drain/protect.ts'
+import { keepSpareDNS } from '../../../../src/rollout/stages/spare-dns.ts'
+import { returnDetachedPods } from '../../../../src/rollout/workloads/reattach.ts'
+import { aNode, NOW } from '../../../support/rollout/build.ts'
+import { claimed, inReconcile, PROTECT, startedOn, TIME } from '../one-reconcile.ts'
+import { aReplica, aWorkload, FAILING, workloadReads } from './build.ts'
+
+const DNS = 'Deployment/kube-system/coredns'
+const SUSPECTED = { drainEnded: { suspects: [DNS] } }
+
+const DEFAULTS = { work: {}, replacement: FAILING, desired: 1, policy: PROTECT }
+
+test.each([
+  ['stays during a drain', awaitDetachedPods, {}, []],
+  ['returns at zero replicas', awaitDetachedPods, { desired: 0 }, ['reattachPod']],
+  ['returns without protection', awaitDetachedPods, { policy: {} }, ['reattachPod']],
+  ['stays as a spare', keepSpareDNS, {}, []],
+  ['is no spare after the uncordon', keepSpareDNS, { work: { provenAt: TIME } }, ['reattachPod']],
+  ['stays beside a suspect', keepSuspects, { work: SUSPECTED }, []],
+  ['returns when that works', keepSuspects, { work: SUSPECTED, replacement: {} }, ['reattachPod']],
+])('a detached pod %s', (_what, stage, given, expected) => {
+  const { work, replacement, desired, policy } = { ...DEFAULTS, ...given }
+  const moved = { at: NOW.wall, ready: { [DNS]: 1 } }
+  const nodes = [aNode('a', claimed('a', { moved, ...work }, { detached: [DNS] })), aNode('b')]
+  const pods = [aReplica('a1', { isDetached: true }), aReplica('b1', replacement)]
+  const answers = workloadReads({ [DNS]: aWorkload(pods, { desired }) })
+
+  const { does } = inReconcile(
+    { policy, nodes, answers, lastedMs: 10_000 },
+    (rollout, reconcile, node) => {
+      stage({ ...startedOn(node, rollout), rollout }, reconcile)
+      returnDetachedPods(reconcile)
+    },
+  )
+
+  expect(does).toEqual(expected)
+})
