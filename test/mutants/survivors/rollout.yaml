@@ -456,4 +456,3 @@
   name: "completionEvents: always true: reason === 'Complete'"
   kind: gap
   reason: No unit test checks that a new version does not repeat the event of an unchanged, incomplete Plan.
-

@@ -206,7 +206,7 @@ const CASES: readonly Case[] = [
   {
     in: ['WorkloadNotReady'],
     command: RETRY,
-    cluster: { ...blocked, workloads: [anApp('web', 1)] },
+    cluster: { ...blocked, workloads: [anApp('web', 2)] },
     async before(s) {
       failNewPods(s, () => true)
       await s.apply(rolloutPolicy({ workloads: 'Protect' }))
