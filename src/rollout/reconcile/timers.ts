@@ -138,7 +138,7 @@ const CONTINUOUS = [
  * subject is read, whatever code is skipped.
  */
 const LASTING = [
-  ['pullBegun', 'pullEnded', 'awaited', 'passedOver'],
+  ['pullBegun', 'pullEnded', 'awaited', 'podsAwaited', 'passedOver'],
   [
     'drainSkipped',
     'drainIncomplete',

@@ -101,7 +101,7 @@ const requireImagePulled: ClaimCheck = (node, selection, reconcile) => {
     return undefined
   }
   const found = requireImageOnNode(rollout, node, pulls, reconcile)
-  if (found?.reason === 'Pulling') awaitNode(node, selection, reconcile)
+  if (found?.reason === 'Pulling') awaitNode('awaited', node, selection, reconcile)
   return found && [found]
 }
 
@@ -127,8 +127,14 @@ const requireNoNodeAhead: ClaimCheck = (node, selection, reconcile) => {
   ]
 }
 
-function awaitNode(node: NodeView, selection: Selection, reconcile: Reconcile): void {
-  if (!reconcile.timers.elapsed('awaited', claimKey(selection.rollout, node), AWAITED_MS))
+/** The wait for the pods has its own timer, because the pull may have been long before. */
+function awaitNode(
+  timer: 'awaited' | 'podsAwaited',
+  node: NodeView,
+  selection: Selection,
+  reconcile: Reconcile,
+): void {
+  if (!reconcile.timers.elapsed(timer, claimKey(selection.rollout, node), AWAITED_MS))
     selection.awaited ??= node.name
 }
 
@@ -169,7 +175,7 @@ function passOver(node: NodeView, { rollout, pulls }: Selection, { timers }: Rec
 const requireDrainable: ClaimCheck = (node, selection, reconcile) => {
   const precheck = precheckDrain(selection.rollout, node, reconcile)
   if (precheck.drains === 'yes') return undefined
-  if (precheck.drains === 'unknown') awaitNode(node, selection, reconcile)
+  if (precheck.drains === 'unknown') awaitNode('podsAwaited', node, selection, reconcile)
   if (precheck.drains === 'no') passOver(node, selection, reconcile)
   return [precheck.blocker]
 }
