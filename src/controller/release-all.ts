@@ -58,10 +58,12 @@ const HELPER_PODS = {
 type HelperRole = keyof typeof HELPER_PODS
 
 export interface ReleaseAllResult {
-  /** One line for each object that was cleaned up, or kept on purpose. */
+  /** One line for each object that was cleaned up. */
   readonly done: readonly string[]
   /** One line for each object that was not, with the reason. */
   readonly left: readonly string[]
+  /** One line for each object that was kept on purpose. Undefined if there is none. */
+  readonly warnings?: readonly string[] | undefined
 }
 
 export interface ReleaseAllOptions extends Pick<Settings, 'namespace' | 'name' | 'kured'> {
@@ -86,6 +88,7 @@ export async function releaseAllNodes(
   const report: Report = {
     done: [],
     left: [],
+    warnings: [],
     keptSlots: new Map(),
     keptNodes: new Set(),
     upgrading: new Set(),
@@ -144,12 +147,14 @@ export async function releaseAllNodes(
   const kured = await releaseKuredLock(client, options, [...report.upgrading], MAX_ATTEMPTS)
   if (kured.done !== undefined) report.done.push(kured.done)
   if (kured.left !== undefined) report.left.push(kured.left)
-  return { done: report.done, left: report.left }
+  const { done, left, warnings } = report
+  return { done, left, warnings: warnings.length > 0 ? warnings : undefined }
 }
 
 interface Report extends ReleaseAllResult {
   readonly done: string[]
   readonly left: string[]
+  readonly warnings: string[]
   /** The Plans of nodes that keep their slot, by hostname. */
   readonly keptSlots: Map<string, string>
   /** Names of nodes that keep their record. */
@@ -235,8 +240,8 @@ async function reattachPods(
           return
         }
         if (await isOnlyWorkingPod(client, now as Pod)) {
-          report.done.push(
-            `warning: ${what} stays detached, because it is the only working pod of its Deployment, and its old ReplicaSet would delete it; repair the Deployment, then delete the pod`,
+          report.warnings.push(
+            `${what} stays detached, because it is the only working pod of its Deployment, and its old ReplicaSet would delete it; repair the Deployment, then delete the pod`,
           )
           return
         }

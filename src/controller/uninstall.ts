@@ -18,7 +18,7 @@ import { formatMs } from '../kube/objects/duration.ts'
 import { noMetrics } from '../observability/metrics.ts'
 import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
 import { createReconcileQueue } from './reconcile-queue.ts'
-import { releaseAllNodes } from './release-all.ts'
+import { releaseAllNodes, type ReleaseAllResult } from './release-all.ts'
 import { NO_LEASE_ANNOTATIONS } from './setup/published-settings.ts'
 import { type LoopOptions, runLoop } from './loop.ts'
 import { newHealth } from './run.ts'
@@ -34,7 +34,7 @@ export interface UninstallOptions {
   /** Prints a line of progress. */
   readonly say: (line: string) => void
   /** Receives what has been cleaned up and what is left, which `say` prints as well. */
-  readonly cleaned?: (result: { done: readonly string[]; left: readonly string[] }) => void
+  readonly cleaned?: (result: ReleaseAllResult) => void
 }
 
 /** The controller's Deployment in the manifests and the Helm chart. */
@@ -156,15 +156,16 @@ async function cleanUpAndReport(
   { timeoutMs, keepFailures, say, cleaned }: UninstallOptions,
 ): Promise<boolean> {
   const now = timeoutMs === 0
-  const { done, left } = await releaseAllNodes(client, {
+  const { done, left, warnings } = await releaseAllNodes(client, {
     namespace,
     name,
     kured,
     keepFailures,
     now,
   })
-  cleaned?.({ done, left })
+  cleaned?.({ done, left, warnings })
   for (const line of done) say(line)
+  for (const line of warnings ?? []) say(`warning: ${line}`)
   for (const line of left) say(`not released: ${line}`)
   return left.length === 0
 }

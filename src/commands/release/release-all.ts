@@ -58,7 +58,11 @@ export async function releaseAll(
       }
     }
     const all = line.flags['all'] === true
-    const { done, left } = await releaseAllNodes(client, {
+    const {
+      done,
+      left,
+      warnings = [],
+    } = await releaseAllNodes(client, {
       ...settings,
       keepFailures: !all,
       now: all,
@@ -66,10 +70,10 @@ export async function releaseAll(
       keepEndedJobs: true,
     })
     writeLines(process.stdout, done)
-    writeLines(
-      process.stderr,
-      left.map((line) => `not released: ${line}`),
-    )
+    writeLines(process.stderr, [
+      ...warnings.map((line) => `warning: ${line}`),
+      ...left.map((line) => `not released: ${line}`),
+    ])
     if (done.length === 0 && left.length === 0) writeLines(process.stdout, ['nothing to release'])
     return left.length === 0 ? 0 : 1
   } finally {

@@ -96,12 +96,12 @@ story(
     await s.wait(MINUTE)
     s.crash()
     const client = createClient(s.sandbox.process('cli', 'admin'))
-    const { done, left } = await s.sandbox.finish(
+    const { warnings, left } = await s.sandbox.finish(
       releaseAllNodes(client, { ...settingsFor(), keepFailures: false, now: false }),
     )
     await s.wait(MINUTE)
     expect(fewestReady(s, 'web')).toBe(1)
-    expect(done).toContainEqual(expect.stringMatching(/^warning: .*the only working pod/))
+    expect(warnings).toEqual([expect.stringMatching(/the only working pod/)])
     expect(left).toEqual([])
   },
 )
