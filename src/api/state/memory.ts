@@ -127,6 +127,7 @@ const heldPod = z.looseObject({
   wasDetached: z.boolean(),
   /** Its replacement was evidence against the release. */
   isFailing: z.boolean(),
+  /** Empty for all but the first few, to save space. */
   message: z.string(),
 })
 

@@ -101,7 +101,7 @@ async function countPods({ client, process }: Sources, path: string): Promise<Co
     if (++pages === MAX_PAGES && !last) throw new Error('there are too many pods')
     if (first) counts.clear()
     for (const raw of items) {
-      const [id, pod] = [workloadOfPod(raw) ?? daemonSetOf(raw), workloadPod(raw, now)]
+      const [id, pod] = [workloadOfPod(raw) ?? daemonSetIDOf(raw), workloadPod(raw, now)]
       if (id === undefined || pod === undefined) continue
       const count = getOrSet(counts, id, (): PodCounts => ({ working: 0 }))
       if (isWorkingPod(pod)) count.working++
@@ -114,7 +114,7 @@ async function countPods({ client, process }: Sources, path: string): Promise<Co
 /** The API server accepts any text in an owner reference, but no object has a longer name. */
 const MAX_NAME = 253
 
-function daemonSetOf(pod: Pod): string | undefined {
+function daemonSetIDOf(pod: Pod): string | undefined {
   const owner = originalControllerOf(pod)
   if (owner?.kind !== 'DaemonSet' || owner.name.length > MAX_NAME) return undefined
   return `DaemonSet/${pod.metadata?.namespace}/${owner.name}`

@@ -5,6 +5,7 @@ import { firstIf } from '../../base/order.ts'
 import { unfinishedOf } from '../reconcile/rollout.ts'
 import { failingOnUpgradedNodes, failingText } from '../workloads/failing.ts'
 import { ACCEPT_ADVICE, noteFailing, stallBlocker, stalledWorkloads } from '../workloads/stalls.ts'
+import { isReadingStrandedPods } from '../workloads/stranded.ts'
 import type { PlanGuard } from './guard.ts'
 
 export const requireWorkloadsWorking: PlanGuard = (rollout, reconcile) => {
@@ -17,11 +18,10 @@ export const requireWorkloadsWorking: PlanGuard = (rollout, reconcile) => {
     return first && stallBlocker(first[0], reconcile, first[1])
   }
   const message = failingText(failing)
-  if (
-    !reconcile.timers.elapsed('workloadsFailing', rollout.key, WORKLOADS_FAILING_MS) &&
-    stalled.size === 0
-  )
-    return blocker('WaitingForWorkload', message)
+  const isDue =
+    reconcile.timers.elapsed('workloadsFailing', rollout.key, WORKLOADS_FAILING_MS) ||
+    stalled.size > 0
+  if (!isDue || isReadingStrandedPods(reconcile)) return blocker('WaitingForWorkload', message)
   noteFailing(failing, message, rollout, reconcile)
   return blocker('WorkloadsFailing', `${message}; ${ACCEPT_ADVICE}`)
 }

@@ -75,6 +75,7 @@ const CONTINUOUS = [
     'evictionsBlocked',
     'turnUnused',
     'replacementAwaited',
+    'strandedUnread',
     'workloadStatus',
     'podRetired',
     'workloadShort',

@@ -1,9 +1,10 @@
 /** Draining: evicts the pods of the cordoned node, and waits for their volumes to detach. */
 import { requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { drainNode } from './drain/evict.ts'
-import { giveUpWaiting, mayEndDrain } from './drain/give-up.ts'
+import { giveUpWaiting } from './drain/give-up.ts'
 import { isPatchedInPlace, skippedDrainText, skipsDrain } from './drain/skip.ts'
 import { requireVolumesDetached } from './drain/volumes.ts'
+import { mayEndDrain } from './drain/waits.ts'
 import { nodeEvent, warnings } from '../reconcile/events.ts'
 import { claimOf, hasCordonOfClaim, recordOf } from '../reconcile/node.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
@@ -33,7 +34,7 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
       ])
     return undefined
   }
-  // An operator can also choose that after the drain has begun.
+  // An operator can ask for a patch in place after the drain has begun.
   if (isPatchedInPlace(rollout, node)) return undefined
   if (work.drainEnded !== undefined && mayEndDrain(visit)) return undefined
   // The policy's rules decide which pods stay and which may run to completion.

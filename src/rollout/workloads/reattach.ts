@@ -5,12 +5,12 @@
 import type { PlanState } from '../../api/state/memory.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { patchNode, recordOf, workOn } from '../reconcile/node.ts'
+import { patchNode, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
 import { isOutOfTraffic, retirePod, stepAboutPod, stopsAbruptly } from './detach.ts'
-import { movesOf, workloadPollMs } from './moves.ts'
+import { movesOf, trustedWorkOf, workloadPollMs } from './moves.ts'
 import { type Tally, tallyOf } from './tally.ts'
 
 /** A new leader reads a few things before it continues a drain. */
@@ -104,9 +104,15 @@ function takesOnlyPlace(
   reconcile: Reconcile,
 ): boolean {
   if (!isAddOn || reconcile.nodeNamed(pod.node)?.unschedulable !== false) return false
-  if (!pods.some(({ condition }) => condition.is === 'Unschedulable')) return false
+  if (!pods.some(isKeptOutByPods)) return false
   return detachedAfter(SETTLED_MS, id, reconcile) !== undefined
 }
+
+/** The words of the scheduler's filters PodTopologySpread, InterPodAffinity and NodePorts. */
+const KEPT_OUT_BY_PODS = /topology spread constraints(?! \(missing)|anti-affinity rules|free ports/
+
+const isKeptOutByPods = ({ condition }: WorkloadPod): boolean =>
+  condition.is === 'Unschedulable' && KEPT_OUT_BY_PODS.test(condition.why)
 
 const areAllBack = (id: WorkloadID, reconcile: Reconcile): boolean =>
   detachedAfter(SETTLED_MS, id, reconcile)?.length === 0
@@ -123,7 +129,9 @@ function forgetOnNode(node: NodeView, reconcile: Reconcile): void {
 export function rememberDetached(rollout: Rollout, reconcile: Reconcile): PlanState['detached'] {
   const stored = rollout.state.detached ?? {}
   const nodes = reconcile.recorded.filter(({ name }) => rollout.selected.has(name))
-  const inProgress = nodes.filter((node) => workOn(node, rollout.key)).flatMap(listedOnNode)
+  const inProgress = nodes
+    .filter((node) => trustedWorkOf(node, reconcile)?.plan === rollout.key)
+    .flatMap(listedOnNode)
   const remainingPod = (id: WorkloadID): string | undefined => {
     const pods = detachedAfter(SETTLED_MS, id, reconcile)
     return pods === undefined ? stored[id]?.pod : pods[0]?.name

@@ -28,7 +28,7 @@ const MAX_WAIT_MS = 3_600_000
 /** The persisted state has a bounded size. */
 const MAX_STALLED = 40
 const MAX_ACCEPTED = 120
-const MAX_HELD = 8
+const MAX_MESSAGES = 4
 const MAX_MESSAGE_LENGTH = 600
 
 export const ACCEPT_ADVICE = 'to continue anyway, set annotation drover.io/retry on the Plan'
@@ -133,9 +133,10 @@ export function noteHeldPod(
 ): void {
   const stalled = stalledWorkloads(rollout, reconcile)
   if (stalled.get(id)?.held !== undefined) return
-  if (stalled.size >= MAX_HELD) return noteStall(id, rollout, reconcile)
-  const held = { ...pod, message: shortenLine(pod.message, MAX_MESSAGE_LENGTH) }
-  stalled.set(id, { expected: readyBefore(id, reconcile), held })
+  if (!stalled.has(id) && stalled.size >= MAX_STALLED) return
+  const messages = [...stalled.values()].filter(({ held }) => held?.message).length
+  const message = messages < MAX_MESSAGES ? shortenLine(pod.message, MAX_MESSAGE_LENGTH) : ''
+  stalled.set(id, { expected: readyBefore(id, reconcile), held: { ...pod, message } })
 }
 
 /** A detached pod's return deletes the failing replacement, so the message is kept. */
@@ -165,8 +166,13 @@ export function workloadStateText(id: WorkloadID, reconcile: Reconcile, expected
     : `checking ${workloadText(id)}`
 }
 
+const heldText = (id: WorkloadID, { message, node }: HeldPod): string =>
+  message || `cannot drain node ${node}, because ${workloadText(id)} got no working replacement`
+
 export function stallBlocker(id: WorkloadID, reconcile: Reconcile, stall?: WorkloadStall): Blocker {
-  const state = stall?.held?.message ?? workloadStateText(id, reconcile, stall?.expected)
+  const state = stall?.held
+    ? heldText(id, stall.held)
+    : workloadStateText(id, reconcile, stall?.expected)
   const reason = stall?.held?.isFailing === true ? 'WorkloadsFailing' : 'WorkloadNotReady'
   return blocker(reason, `${state}; ${ACCEPT_ADVICE}`, { blockedBy: id })
 }

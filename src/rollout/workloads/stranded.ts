@@ -12,10 +12,23 @@ import { isPodServing, tallyOf } from './tally.ts'
 /** Each read goes through all pods of the cluster, so it is made only after something went wrong. */
 const POLL_MS = 30_000
 
-export function strandedPods(reconcile: Reconcile): readonly UnschedulablePod[] {
-  const drains = reconcile.recorded
+/** The cordon is held meanwhile. */
+const UNREAD_LIMIT_MS = 300_000
+
+const cordonedDrains = (reconcile: Reconcile): NonNullable<Work['moved']>[] =>
+  reconcile.recorded
     .filter(cordonIsOurs)
     .flatMap((node) => trustedWorkOf(node, reconcile)?.moved ?? [])
+
+/** While this holds, an empty `strandedPods` is no reason to store a stall. */
+export function isReadingStrandedPods(reconcile: Reconcile): boolean {
+  if (cordonedDrains(reconcile).length === 0) return false
+  if (reconcile.ask('unschedulablePods', '', POLL_MS)?.ok === true) return false
+  return !reconcile.timers.elapsed('strandedUnread', 'cluster', UNREAD_LIMIT_MS)
+}
+
+export function strandedPods(reconcile: Reconcile): readonly UnschedulablePod[] {
+  const drains = cordonedDrains(reconcile)
   if (drains.length === 0) return []
   const answer = reconcile.ask('unschedulablePods', '', POLL_MS)
   if (answer?.ok !== true) return []

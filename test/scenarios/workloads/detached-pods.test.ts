@@ -45,6 +45,21 @@ test.each(['keeps', 'updates'])(
   },
 )
 
+test("CoreDNS's spare stays if the release's pod fits nowhere, with or without it", async () => {
+  const path = '/apis/apps/v1/namespaces/kube-system/deployments/coredns'
+  const workloads = [anApp('coredns', 1, { namespace: 'kube-system', strategy })]
+  const cluster = await supervisedCluster({ cluster: { version: K3S.from, agents: 1, workloads } })
+  await cluster.patch(path, {
+    metadata: { annotations: { 'objectset.rio.cattle.io/owner-name': 'coredns' } },
+  })
+  await cluster.run(`--to ${K3S.to} --yes --no-wait --in-place`)
+  await cluster.wait(() => cluster.versions().includes(K3S.to))
+  await cluster.patch(path, { spec: { template: { spec: { nodeSelector: { no: 'node' } } } } })
+  await cluster.wait(() => false, 5 * MINUTE)
+  expect(detachedOfApp(cluster, 'coredns')).toHaveLength(1)
+  expect(fewestReady(cluster, 'coredns')).toBe(1)
+})
+
 test('the only working pod of a changed template stays, and status names it until it goes', async () => {
   const workloads = [anApp('web', 1, { strategy })]
   const cluster = await supervisedCluster({ cluster: { version: K3S.from, agents: 1, workloads } })

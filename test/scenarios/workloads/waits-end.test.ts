@@ -1,8 +1,10 @@
 /** A drain waits for a replacement that cannot come while the node is cordoned or the old pod runs. */
 import { expect } from '@jest/globals'
+import type { Transport } from '../../../src/base/process.ts'
+import { runController } from '../../../src/controller/run.ts'
 import type { Pod } from '../../../src/kube/objects/types.ts'
 import { workloadObjects, type WorkloadSpec } from '../../../src/sandbox/standard-cluster.ts'
-import { OLD } from '../../support/controller/harness.ts'
+import { CONTROLLER, OLD, settingsFor } from '../../support/controller/harness.ts'
 import { agents, blocked, calm, NEW, type Story, story } from '../../support/controller/story.ts'
 import { PROTECT } from '../../support/controller/supervision-kit.ts'
 import { rolloutPolicy } from '../../support/policy.ts'
@@ -146,6 +148,52 @@ for (const { name, app, minutes, says, arrange } of CAUSES) {
     expect(readyCounts(s, app).at(-1)).toBe(1)
   })
 }
+
+story('one retry accepts all the workloads that a drain held', from(LAST_MINOR), async (s) => {
+  await deploy(s, ...Array.from({ length: 10 }, (_, n) => withLock(s, `leader${n}`)))
+  await drain(s)
+  await expectLastingStall(s, LAST_MINOR)
+  await s.annotatePlan('agents', { 'drover.io/retry': '1' })
+  await completes(s)
+  expect(running(s)).toBe(NEW)
+})
+
+story('a minor step stalls until a broken StatefulSet is accepted', from(LAST_MINOR), async (s) => {
+  await deploy(s, anApp('db', 2, { kind: 'StatefulSet' }))
+  failNewPods(s, () => true)
+  await drain(s)
+  await expectLastingStall(s, LAST_MINOR)
+  expect(stall(s)).toMatch(/^True WorkloadNotReady: .*default\/db/)
+  await s.annotatePlan('agents', { 'drover.io/retry': '1' })
+  await completes(s)
+})
+
+story('a failed list of Pending pods does not blame the release', from(OLD), async (s) => {
+  await deployWithDatabase(s, anApp('web', 1), anApp('api', 1))
+  failNewPods(s, (_node, app) => app !== 'db' && !isDatabaseUp(s))
+  s.crash()
+  const repairedAt = s.sandbox.clock.mono() + 9 * MINUTE
+  const failingList = (transport: Transport): Transport => ({
+    watch: (request, signal) => transport.watch(request, signal),
+    send: (request, signal) =>
+      request.query?.['fieldSelector'] === 'spec.nodeName=' && s.sandbox.clock.mono() < repairedAt
+        ? Promise.reject(new Error('connection reset'))
+        : transport.send(request, signal),
+  })
+  const controller = s.sandbox.spawn(
+    (process, signal) =>
+      runController(
+        { ...process, transport: failingList(process.transport) },
+        settingsFor(PROTECT),
+        signal,
+      ),
+    { name: 'drover-2', user: CONTROLLER },
+  )
+  await drain(s)
+  expect(isStalled(s)).toBe(false)
+  await s.until('the Plan is complete', () => s.complete('agents'), 9 * MINUTE)
+  controller.crash()
+})
 
 story('the annotation that a stall names ends it', from(LAST_MINOR), async (s) => {
   await deploy(s, withLock(s, 'leader'))

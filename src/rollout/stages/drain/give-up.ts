@@ -13,10 +13,10 @@ import { lacksPodOfFailedNode } from '../../workloads/moves.ts'
 import { uidOfPod } from '../../workloads/pace.ts'
 import { keepDetached } from '../../workloads/reattach.ts'
 import { noteFailing, noteHeldPod, noteStall, workloadStateText } from '../../workloads/stalls.ts'
+import { isReadingStrandedPods } from '../../workloads/stranded.ts'
 import { detachedPodOf, tallyOf } from '../../workloads/tally.ts'
 import type { ClaimedNode, StartedUpgrade } from '../stage.ts'
-import { mayKeepPods } from './skip.ts'
-import type { EndedWait } from './waits.ts'
+import { type EndedWait, mayEndDrain } from './waits.ts'
 
 export interface FruitlessDrain {
   readonly waits: readonly EndedWait[]
@@ -33,7 +33,8 @@ export function giveUpWaiting(
   const overdue = waits.map(({ id }) => id)
   const failing = failingOnUpgradedNodes(rollout, overdue, reconcile)
   if (failing.some(({ id }) => overdue.includes(id))) {
-    noteFailing(failing, failingText(failing), rollout, reconcile)
+    if (!isReadingStrandedPods(reconcile))
+      noteFailing(failing, failingText(failing), rollout, reconcile)
     return
   }
   // What has happened to that node could happen to this one, and to the workload's last pods.
@@ -44,9 +45,6 @@ export function giveUpWaiting(
   }
   if (!awaitsOtherPods) endDrain(visit, waits, reconcile)
 }
-
-export const mayEndDrain = ({ rollout, node }: ClaimedNode): boolean =>
-  mayKeepPods(rollout, node) || rollout.rules.drain.onTimeout === 'Proceed'
 
 function endDrain(
   { rollout, node, work }: ClaimedNode,

@@ -25,6 +25,9 @@ export interface EndedWait extends ReplacementWait {
 
 type WaitingDrain = Pick<ClaimedNode, 'rollout' | 'node'>
 
+export const mayEndDrain = ({ rollout, node }: WaitingDrain): boolean =>
+  mayKeepPods(rollout, node) || rollout.rules.drain.onTimeout === 'Proceed'
+
 /** Empty while any of the waits continues. */
 export function endedWaits(
   drain: WaitingDrain,
@@ -47,7 +50,7 @@ function endOfWait(
   if (isFutile || hasLasted(startLimitMs(id, reconcile))) return wait
   const { serving = [], steady = [], probeMs = 0 } = tallyOf(id, reconcile) ?? {}
   // Where the end of the wait stops the rollout, a pod gets the time that its probes ask for.
-  const shortMs = mayKeepPods(rollout, node) ? DOUBT_MS : Math.max(DOUBT_MS, probeMs)
+  const shortMs = mayEndDrain({ rollout, node }) ? DOUBT_MS : Math.max(DOUBT_MS, probeMs)
   if (!hasLasted(shortMs)) return undefined
   const stranded = strandedPods(reconcile).find(({ owner }) => owner !== id)
   const isSettling = serving.length > steady.length
