@@ -3,6 +3,7 @@
  * that a change of one leaves the other worlds as they are.
  */
 import { seededRandom } from '../../src/base/random.ts'
+import { rolloutPolicy } from '../support/policy.ts'
 import { MINUTE } from '../support/time.ts'
 import { dice, type Dice } from './dice.ts'
 import { withNamesakes } from './namesakes.ts'
@@ -37,6 +38,7 @@ const KINDS: readonly Kind[] = [
   { name: 'machine clocks', part: 0.2, salt: 0xc10c4, make: withClocks },
   { name: 'switched off', part: 0.15, salt: 0x0ff, make: withSwitchedOff },
   { name: 'unyielding budget', part: 0.07, salt: 0xbd6e7, make: withUnyielding },
+  { name: 'retried failure', part: 0.35, salt: 0x2e721, make: withRetriedFailure },
   // Last, because it renames what the others have made.
   { name: 'namesakes', part: 0.15, salt: 0x4a3e5, make: withNamesakes },
 ]
@@ -55,6 +57,21 @@ export function makeWorld(seed: number): Scenario {
   }, plain)
   // Releases come only on top of another kind, so that enough worlds stay plain.
   return withSupervisionOfSeed(world.likeness?.join() === 'releases' ? plain : world)
+}
+
+/** By chance alone, hardly any Job fails under a policy that retries it before an operator does. */
+function withRetriedFailure(d: Dice, scenario: Scenario): Scenario {
+  const { policies, likeness = [] } = scenario
+  // Only on top of another kind, so that enough worlds stay plain.
+  if (policies.length > 0 || likeness.length === 0 || likeness.includes('releases')) return scenario
+  const failure = { retries: d.int(1, 2), backoff: { base: '30s', cap: '3m' } }
+  const action = { do: 'failProgram', machine: 0, times: 5 } as const
+  return {
+    ...scenario,
+    policies: [rolloutPolicy({ failure })],
+    happenings: [{ atMs: 0, action }, ...scenario.happenings],
+    eagerOperator: false,
+  }
 }
 
 /** The clocks of some machines are wrong by up to ten minutes. */
