@@ -195,6 +195,20 @@ story('a failed list of Pending pods does not blame the release', from(OLD), asy
   controller.crash()
 })
 
+story('pods that were added during a pause are awaited too', from(OLD), async (s) => {
+  await deploy(s, anApp('web', 1))
+  await s.apply(agents({ drain: {}, nodeSelector: { matchLabels: FIRST } }))
+  await s.until('the pod is detached', () => detachedOfApp(s, 'web').length > 0)
+  await s.annotatePlan('agents', { 'drover.io/paused': 'true' })
+  await s.patch('/apis/apps/v1/namespaces/default/deployments/web', { spec: { replicas: 3 } })
+  await s.wait(MINUTE)
+  failNewPods(s, () => true)
+  await s.annotatePlan('agents', { 'drover.io/paused': 'false' })
+  await s.until('the Plan has resumed', () => !isStalled(s))
+  await s.until('it has ended', () => s.complete('agents') || isStalled(s), 15 * MINUTE)
+  expect(stall(s)).toMatch(/^True WorkloadNotReady: .*web has 2 of 3 pods Ready/)
+})
+
 story('the annotation that a stall names ends it', from(LAST_MINOR), async (s) => {
   await deploy(s, withLock(s, 'leader'))
   await drain(s)

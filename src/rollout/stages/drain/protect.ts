@@ -78,7 +78,9 @@ export function protectWorkloads(
 
   const { groups, unread } = readGroups(drain, due, reconcile)
   const awaitReads = unread.map(({ id }) => replacementBlocker(id, reconcile))
-  const unrecorded = groups.filter(({ tally }) => work.moved?.ready[tally.id] === undefined)
+  const unrecorded = groups.filter(
+    ({ tally }) => work.moved?.ready[tally.id] === undefined || hasGrown(tally),
+  )
   const needsRecord = work.moved === undefined && unprotectedOwners(drain, reconcile).length > 0
   if (unrecorded.length > 0 || needsRecord) {
     // One write for all workloads of the node.
@@ -229,6 +231,10 @@ function baselineOf({ id, pods, unlisted }: Tally, reconcile: Reconcile): number
   const working = pods.filter((pod) => isPodServing(pod, reconcile) && isWorkingPod(pod))
   return Math.max(readyBefore(id, reconcile), working.length + (unlisted?.ready ?? 0))
 }
+
+/** It was scaled up during the drain, whose next evictions rely on the added pods. */
+const hasGrown = ({ steady, desired, expected }: Tally): boolean =>
+  expected > 0 && Math.min(desired, steady.filter(isWorkingPod).length) > expected
 
 /** A turn has no deadline of its own, because the drains that go first have theirs. */
 function waitOf(group: PacedGroup): ReplacementWait[] {
