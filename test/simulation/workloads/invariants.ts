@@ -36,7 +36,7 @@ export class WorkloadInvariants {
   readonly retried = new Set<string>()
   /** By application: the node of each evicted pod that no Ready pod has replaced yet. */
   private readonly away = new Map<string, string[]>()
-  /** By application: when it last lost a Ready pod other than to a drain. */
+  /** By application: when it last lost its budget, or a Ready pod other than to a drain. */
   private readonly shrunkAt = new Map<string, number>()
   /** By application: when a new pod last had nowhere to run. */
   private readonly confinedAt = new Map<string, number>()
@@ -46,6 +46,8 @@ export class WorkloadInvariants {
     for (const [name, workload] of this.objects.workloads)
       if (this.isConfined(workload)) this.confinedAt.set(name, write.mono)
     this.objects.apply(write)
+    if (write.ref.resource === 'poddisruptionbudgets' && write.after === undefined)
+      this.shrunkAt.set(write.ref.name ?? '', write.mono)
     const step = drainWriteOf(write)
     if (step !== undefined) this.exercised.push(step)
     const { before, after } = podChangeOf(write)

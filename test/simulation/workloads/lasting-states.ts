@@ -7,6 +7,9 @@ import type { Invariant } from './invariants.ts'
 import { applicationOf } from './observed.ts'
 
 const SAMPLE_MS = 5000
+const WATCH_FAILURES = new Set(['serverError', 'throttled', 'resetBefore', 'watchCut'])
+/** The longest back-off of a watch, with its jitter. */
+const WATCH_RETRY_MS = 45_000
 const OWN_STALLS = new Set(['WorkloadNotReady', 'WorkloadsFailing'])
 
 interface LastingState {
@@ -21,18 +24,32 @@ const STATES: readonly LastingState[] = [
 ]
 
 export function watchLastingStates(cluster: DrainedCluster): void {
-  for (const state of STATES) void watch(cluster, state)
+  const canDecide = followRecovery(cluster)
+  for (const state of STATES) void watch(cluster, state, canDecide)
+}
+
+/** After an outage, the controller decides nothing until each watch is back, which may fail again. */
+function followRecovery(cluster: DrainedCluster): () => boolean {
+  const { faults, clock } = cluster.sandbox
+  const retriedBy = new Map<string, number>()
+  faults.onFault = (kind, { verb, resource }) => {
+    if (verb !== 'watch' || !WATCH_FAILURES.has(kind)) return
+    const backBy = Math.max(cluster.leaderlessUntil + WATCH_RETRY_MS, retriedBy.get(resource) ?? 0)
+    if (clock.mono() < backBy) retriedBy.set(resource, clock.mono() + WATCH_RETRY_MS)
+  }
+  return () => clock.mono() >= Math.max(cluster.leaderlessUntil, ...retriedBy.values())
 }
 
 async function watch(
   cluster: DrainedCluster,
   { invariant, limitMs, find }: LastingState,
+  canDecide: () => boolean,
 ): Promise<void> {
   const { clock } = cluster.sandbox
   let ages = new Map<string, number>()
   for (;;) {
     await clock.sleep(SAMPLE_MS)
-    const found = clock.mono() < cluster.leaderlessUntil ? [] : find(cluster)
+    const found = canDecide() ? find(cluster) : []
     ages = new Map(found.map((what) => [what, (ages.get(what) ?? 0) + SAMPLE_MS]))
     const overdue = found.find((what) => (ages.get(what) ?? 0) > limitMs)
     if (overdue !== undefined) return cluster.invariants.report(invariant, overdue)
