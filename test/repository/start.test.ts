@@ -36,6 +36,18 @@ test('a controller in a pod loads neither a YAML parser nor the official client'
   expect(packages).not.toContain('@kubernetes/client-node')
 })
 
+test("the controller's own code is ASCII, because V8 would store all of it in twice the space", async () => {
+  const { outputFiles } = await build({
+    entryPoints: ['src/controller/run.ts'],
+    bundle: true,
+    packages: 'external',
+    format: 'esm',
+    write: false,
+  })
+  const lines = outputFiles.flatMap(({ text }) => text.split('\n'))
+  expect(lines.filter((line) => /\P{ASCII}/u.test(line))).toEqual([])
+})
+
 test('the list of commands loads only their definitions', async () => {
   const { metafile } = await build({
     entryPoints: ['src/commands/all-commands.ts'],

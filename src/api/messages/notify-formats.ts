@@ -69,7 +69,7 @@ function teamsBody(paragraphs: readonly Paragraph[]): JsonObject {
     inlines: [
       {
         type: 'TextRun',
-        // A TextRun still evaluates {{DATE(…)}} and {{TIME(…)}}.
+        // A TextRun still evaluates {{DATE()}} and {{TIME()}}.
         text: text.replace(/\{(?=\{)/g, '{ '),
         ...(kind === 'command' ? { fontType: 'Monospace' } : {}),
       },

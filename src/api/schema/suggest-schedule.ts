@@ -75,7 +75,7 @@ export function suggestDays(text: string): readonly string[] | undefined {
     (rest, [group, range]) => rest.replace(group, range),
     text.trim().toLowerCase(),
   )
-    .replaceAll(/\s*(?:-|–|\.\.|\bto\b)\s*/g, '-')
+    .replaceAll(/\s*(?:-|\u2013|\.\.|\bto\b)\s*/g, '-')
     .split(/(?:[\s,;/]|\band\b)+/)
   const days: string[] = []
   for (const item of items) {

@@ -98,7 +98,7 @@ export function suggestVersion(text: string, distribution: Distribution): string
 /** `1.33.4+rke2r1 -> v1.32.9`. At least one side must name the distribution. */
 export function suggestVersionChange(text: string): string | undefined {
   const distribution = /k3s|rke2/i.exec(text)?.[0].toLowerCase() as Distribution | undefined
-  const sides = text.split(/[-=]?>|→| to /)
+  const sides = text.split(/[-=]?>|\u2192| to /)
   if (distribution === undefined || sides.length !== 2) return undefined
   const versions = sides.map((side) => suggestVersion(side, distribution))
   return versions.includes(undefined) ? undefined : versions.join('>')
