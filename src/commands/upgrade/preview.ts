@@ -29,6 +29,7 @@ import { type Rehearsal, rehearse } from '../shared/rehearsal/rehearse.ts'
 import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
 import { rehearsalSummary, rehearsalText } from '../shared/rehearsal/text.ts'
 import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
+import { concurrencySuggestion } from './suggest-concurrency.ts'
 import { inPlaceSuggestion } from './suggest-in-place.ts'
 
 export interface Preview {
@@ -151,8 +152,12 @@ export async function previewUpgrade(
     needsManualAction(rehearsal) && !isUncertain
       ? refuse('The rehearsal leaves nodes blocked')
       : undefined
+  const faster = isRollback
+    ? []
+    : await withDefaultSignals(() => concurrencySuggestion(changes, snapshot, rehearsal))
+  const brief = [...rehearsalSummary(rehearsal), ...bullets(faster)]
   return {
-    ...previewWith(rehearsalText(rehearsal), rehearsalSummary(rehearsal), rehearsal),
+    ...previewWith(rehearsalText(rehearsal), brief, rehearsal),
     refusal: failure ?? blocked,
   }
 }

@@ -108,6 +108,14 @@ export function rehearse(snapshot: Snapshot, only: readonly PlanKey[] = []): Reh
   }
 }
 
+/** When the Plans of that rehearsal would end in another snapshot. Undefined if they leave nodes. */
+export function rehearsedEnd(snapshot: Snapshot, { upgrades }: Rehearsal): number | undefined {
+  const batched = upgrades.length > MANY
+  const all = runDecisions(snapshot, durationsFor(snapshot, 'usual', 1), { batched })
+  const { endMs, left } = restricted(all, [...new Set(upgrades.map(({ plan }) => plan))])
+  return left.size === 0 ? endMs : undefined
+}
+
 function restricted(run: LoopResult, only: readonly PlanKey[]): LoopResult {
   if (only.length === 0) return run
   const upgrades = run.upgrades.filter(({ plan }) => only.includes(plan))

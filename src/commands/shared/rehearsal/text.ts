@@ -63,7 +63,7 @@ function tableText({ upgrades }: Rehearsal): string[] {
   if (upgrades.length === 0) return []
   const lines = ['', `${'START'.padEnd(13)}${'DURATION'.padEnd(9)}${'PLAN'.padEnd(20)} NODE`]
   for (const { plan, node, takenAt, endedAt, failed } of upgrades.slice(0, MAX_ROWS)) {
-    const duration = endedAt === undefined ? 'blocked' : formatDuration(endedAt - takenAt)
+    const duration = endedAt === undefined ? 'blocked' : roughDuration(endedAt - takenAt)
     lines.push(
       `${formatMinute(takenAt).padEnd(13)}${duration.padEnd(9)}${nameOf(plan).padEnd(20)} ${node}${failed === true ? ' (fails)' : ''}`,
     )
@@ -82,7 +82,7 @@ const waitSections = ({ refused, stops }: Rehearsal): string[] => [
     refused.flatMap(({ plan, node, message, fromMs: since, untilMs }) =>
       untilMs === undefined
         ? []
-        : `${formatMinute(since)} ${node ?? nameOf(plan)}, for ${formatDuration(untilMs - since)}: ${message}`,
+        : `${formatMinute(since)} ${node ?? nameOf(plan)}, for ${roughDuration(untilMs - since)}: ${message}`,
     ),
   ),
   ...section(
@@ -130,8 +130,8 @@ function outcomeText(
     end === undefined
       ? []
       : [
-          `${subject} to finish at ${formatMinute(end.atMs)} UTC, in ${formatDuration(end.atMs - fromMs)}`,
-          `(${formatDuration(end.earliestMs - fromMs)} at best, ${formatDuration(end.latestMs - fromMs)} at worst).`,
+          `${subject} to finish at ${formatMinute(end.atMs)} UTC, in ${roughDuration(end.atMs - fromMs)}`,
+          `(${roughDuration(end.earliestMs - fromMs)} at best, ${roughDuration(end.latestMs - fromMs)} at worst).`,
         ]
   if (!isIncomplete(rehearsal))
     return end === undefined ? ['Nothing to do: no node needs an upgrade.'] : estimate('Estimated')
@@ -210,7 +210,7 @@ function listOf(names: readonly string[]): string {
 
 const [server, agent] = [ASSUMED.server, ASSUMED.agent].map(
   ([usual, least, most]) =>
-    `${formatDuration(usual * 1000)} (${formatDuration(least * 1000)} to ${formatDuration(most * 1000)})`,
+    `${roughDuration(usual * 1000)} (${roughDuration(least * 1000)} to ${roughDuration(most * 1000)})`,
 )
 
 const assumedText = (plans: readonly string[]): string =>
@@ -238,7 +238,7 @@ function formatMinute(ms: number): string {
 const withMinutes = (message: string): string => replaceTimes(message, formatMinute)
 
 /** Such as `2 h 5 min`. */
-function formatDuration(ms: number): string {
+export function roughDuration(ms: number): string {
   const minutes = Math.round(ms / 60_000)
   if (minutes === 0) return `${Math.max(0, Math.round(ms / 1000))} s`
   const [days, hours] = [Math.floor(minutes / 1440), Math.floor((minutes % 1440) / 60)]
