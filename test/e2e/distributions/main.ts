@@ -1,4 +1,4 @@
-/** `npm run test:distributions -- [SCENARIO… | --bench[-speed | -install | -applications …]]` */
+/** `npm run test:distributions -- [SCENARIO… | --bench[-speed … | -install | -applications …]]` */
 import { basename } from 'node:path'
 import { messageOf } from '../../../src/base/errors.ts'
 import { runIsolated, runNodeIsolated, say, type Suite } from '../nodes/isolated-jest.ts'
@@ -6,7 +6,7 @@ import { FOLDER_VARIABLE, type Layout } from '../nodes/layout.ts'
 import { compareTraffic, parseTrafficRuns } from './bench/applications.ts'
 import { compareModes } from './bench/compare-modes.ts'
 import { measureInstallation } from './bench/install.ts'
-import { compareSpeed } from './bench/speed.ts'
+import { compareSpeed, parseSpeedRuns } from './bench/speed.ts'
 import { missingSucFiles, SUC_IMAGE_ARCHIVE } from './bench/suc.ts'
 import { bootstrapDebian, RPM_PACKAGES } from './debian.ts'
 import { addSavedImages } from './image-store.ts'
@@ -54,8 +54,10 @@ function run(releases: RealReleases, args: readonly string[]): Promise<number> {
     return bench([rke2.previousMinor, rke2.newest], () =>
       compareModes(rke2.previousMinor, rke2.newest),
     )
-  if (args[0] === '--bench-speed')
-    return bench([rke2.oldestPatch, rke2.previousPatch, rke2.newest], () => compareSpeed(rke2))
+  if (args[0] === '--bench-speed') {
+    const controllers = parseSpeedRuns(args.slice(1))
+    return bench([rke2.previousPatch, rke2.newest], () => compareSpeed(rke2, controllers))
+  }
   if (args[0] === '--bench-install')
     return bench([k3s.newest], () => measureInstallation(k3s.newest))
   if (args[0] === '--bench-applications') {

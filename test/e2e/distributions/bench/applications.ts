@@ -1,6 +1,6 @@
 /** Compares what applications notice of an upgrade. Each run has a new cluster of the same shape. */
 import { parseArgs } from 'node:util'
-import { exceeded, type Figure, line, median } from '../../../../bench/figure.ts'
+import { exceeded, type Figure, line } from '../../../../bench/figure.ts'
 import type { Distribution } from '../../../../src/api/releases/version.ts'
 import type { Node } from '../../../../src/kube/objects/types.ts'
 import { rolloutPolicy } from '../../../support/policy.ts'
@@ -28,7 +28,7 @@ const MODES = {
 const USAGE =
   'Usage: --bench-applications k3s|rke2 [--minor=1.NN] [--one-server] [Protect|InPlace|Report|SUC]...'
 const ONE_SERVER: readonly Part[] = ['founder', 'agent', 'agent']
-const TIME_LIMIT = 1.15
+const TIME_LIMIT = 1.8
 
 type Mode = keyof typeof MODES
 
@@ -86,6 +86,7 @@ const describeRun = (run: Run): string =>
   [
     `${run.mode}, kubelet ${run.kubelets.before} to ${run.kubelets.after}`,
     describeTraffic(run),
+    `until the last uncordon: ${run.secondsToLastUncordon.toFixed(0)} s`,
     `containers restarted or replaced: ${run.restarted.length}`,
     ...run.restarted.map((pod) => `  ${pod}`),
   ].join('\n')
@@ -102,19 +103,18 @@ const inPlaceFigures = (runs: readonly Run[]): readonly Figure[] =>
 
 function drainFigures(runs: readonly Run[]): readonly Figure[] {
   const protecting = runs.filter(({ mode }) => mode === 'Protect')
-  const reporting = runs.filter(({ mode }) => mode === 'Report')
+  const ofSuc = runs.filter(({ mode }) => mode === 'SUC')
   if (protecting.length === 0) return []
   const failed = protecting.flatMap(avoidableFailures).length
   const failures = { name: 'avoidable failures with Protect', measured: failed, unit: '', limit: 0 }
-  if (reporting.length === 0) return [failures]
-  const ratio = medianSeconds(protecting) / medianSeconds(reporting)
-  return [
-    failures,
-    { name: 'time, against Report', measured: ratio, unit: ' times', limit: TIME_LIMIT },
-  ]
+  const times = protecting.flatMap((run, round) => {
+    const suc = ofSuc[round]
+    if (suc === undefined) return []
+    const measured = run.secondsToLastUncordon / suc.secondsToLastUncordon
+    return [{ name: 'time, against SUC', measured, unit: ' times', limit: TIME_LIMIT }]
+  })
+  return [failures, ...times]
 }
-
-const medianSeconds = (runs: readonly Run[]): number => median(runs.map(({ seconds }) => seconds))
 
 function measure(
   { previousPatch, newest }: PatchStep,

@@ -23,6 +23,8 @@ const MEASURES = [
   { key: 'cordoned', name: 'mean time cordoned', combine: mean, limit: 1.2 },
 ] as const
 
+const WRITE_STALL_SECONDS = 1
+
 /** Returns the exit code. */
 export async function compareModes(from: RealRelease, to: RealRelease): Promise<number> {
   const figures = await withRepeatedRatios(async () => {
@@ -39,8 +41,9 @@ function figuresOf(supervised: readonly Restart[], stock: readonly Restart[]): r
   return MEASURES.flatMap(({ key, name, combine, limit }): Figure[] => {
     const of = (restarts: readonly Restart[]) => combine(restarts.map((restart) => restart[key]))
     const ratio = of(supervised) / of(stock)
+    const absolute = key === 'writeStall' ? { limit: WRITE_STALL_SECONDS } : {}
     return [
-      { name: `${name}, supervised`, measured: of(supervised), unit: ' s' },
+      { name: `${name}, supervised`, measured: of(supervised), unit: ' s', ...absolute },
       { name: `${name}, stock`, measured: of(stock), unit: ' s' },
       { name: `${name}, against stock`, measured: ratio, unit: ' times', limit, timing: 'Ratio' },
     ]

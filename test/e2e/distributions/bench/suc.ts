@@ -5,6 +5,7 @@ import type { Node } from '../../../../src/kube/objects/types.ts'
 import type { RealCluster } from '../cluster.ts'
 import { writeDocumentedPlans } from '../plans.ts'
 import { RELEASES_VARIABLE, type RealRelease } from '../releases.ts'
+import { connectToApi } from '../server-api.ts'
 import { untilRolledOut } from '../traffic/applications.ts'
 import { until } from '../until.ts'
 
@@ -26,9 +27,11 @@ export async function upgradeWithRealSuc(cluster: RealCluster, to: RealRelease):
   await writeDocumentedPlans(cluster, to, { drain: { force: true } })
   const isDone = ({ spec, status }: Node): boolean =>
     status?.nodeInfo?.kubeletVersion === to.version && spec?.unschedulable !== true
+  // kubectl would take processor time from the rollout.
+  const api = connectToApi(cluster.machine('server-1'), cluster.signal)
   await until(
     'SUC has upgraded and uncordoned all nodes',
-    async () => (await cluster.list<Node>('nodes')).every(isDone),
+    async () => (await api.nodes())?.every(isDone) === true,
     ROLLOUT_SECONDS,
   )
 }

@@ -13,6 +13,7 @@ const AFTERMATH_MS = 10_000
 export interface MeasuredTraffic extends ClusterTimeline {
   readonly requests: readonly SentRequest[]
   readonly seconds: number
+  readonly secondsToLastUncordon: number
 }
 
 /** Logs the outages between the cluster's events, also if the operation fails. */
@@ -29,7 +30,8 @@ export async function measureTraffic(
   const requests = cluster.machines.flatMap((machine) =>
     requestsFrom(machine, start, end + AFTERMATH_MS),
   )
-  const traffic = { ...timeline, requests, seconds: (end - start) / 1000 }
+  const secondsToLastUncordon = (timeline.lastUncordon - start) / 1000
+  const traffic = { ...timeline, requests, secondsToLastUncordon, seconds: (end - start) / 1000 }
   note(`timeline:\n${traceOf(timeline.entries, requests)}\n${describeTraffic(traffic)}`)
   if (outcome.status === 'rejected') throw outcome.reason
   return traffic

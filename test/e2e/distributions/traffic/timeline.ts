@@ -16,6 +16,8 @@ export interface TimelineEntry {
 export interface ClusterTimeline {
   readonly entries: readonly TimelineEntry[]
   readonly evictions: number
+  /** NaN if no node was uncordoned. */
+  readonly lastUncordon: number
   /** Of pods that Drover neither evicted nor detached. */
   readonly deletions: readonly PodDeletion[]
 }
@@ -29,6 +31,8 @@ export function recordTimeline(cluster: RealCluster): () => Promise<ClusterTimel
   const evicted = new Set<string | undefined>()
   const detached = new Set<string | undefined>()
   const deletions = new Map<string | undefined, PodDeletion>()
+  const cordoned = new Set<string | undefined>()
+  let lastUncordon = Number.NaN
   cluster.signal.addEventListener('abort', () => recording.abort())
 
   function record(subject: string, state: string): void {
@@ -48,6 +52,8 @@ export function recordTimeline(cluster: RealCluster): () => Promise<ClusterTimel
     record(subject, type === 'DELETED' ? 'gone' : stateOf(pod))
   })
   void keepWatching<Node>(cluster, 'nodes', recording.signal, ({ metadata, spec, status }) => {
+    if (spec?.unschedulable) cordoned.add(metadata?.name)
+    else if (cordoned.delete(metadata?.name)) lastUncordon = Date.now()
     const readiness = isReady(status) ? 'Ready' : 'not Ready'
     record(`node ${metadata?.name}`, spec?.unschedulable ? `${readiness}, cordoned` : readiness)
   })
@@ -58,12 +64,13 @@ export function recordTimeline(cluster: RealCluster): () => Promise<ClusterTimel
     return {
       entries: entries.filter(({ at }) => at >= start),
       evictions: evicted.size,
+      lastUncordon,
       deletions: [...deletions.values()],
     }
   }
 }
 
-async function keepWatching<T>(
+export async function keepWatching<T>(
   { servers }: RealCluster,
   resource: string,
   signal: AbortSignal,
