@@ -79,6 +79,8 @@ export interface ControllerOptions {
   readonly flags?: readonly string[]
   /** The folder whose `dist/main.js` runs. Default: this checkout. */
   readonly folder?: string
+  /** Path of another controller that runs in place of Drover. */
+  readonly program?: string
 }
 
 export interface Plan {
@@ -201,9 +203,10 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
       applied.push(...objects)
       await withInput(asText(objects), 'apply', '-f', '-')
     },
-    async controller({ user = DROVER, server, env = {}, flags = [], folder = root } = {}) {
+    async controller({ user = DROVER, server, env = {}, flags = [], folder = root, program } = {}) {
       const config = await plane.kubeconfig(user, NAMESPACE)
-      const controller = startController(folder, flags, {
+      const command = program ? [program] : [process.execPath, ...flags, 'dist/main.js']
+      const controller = startController(folder, command, {
         SYSTEM_UPGRADE_CONTROLLER_KUBE_CONFIG: config,
         SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: NAMESPACE,
         ...(server === undefined ? {} : { SYSTEM_UPGRADE_CONTROLLER_MASTER_URL: server }),
@@ -334,12 +337,12 @@ function summary({ metadata, spec, status }: Node): string {
 
 function startController(
   folder: string,
-  flags: readonly string[],
+  [program = '', ...args]: readonly string[],
   env: Readonly<Record<string, string>>,
 ): Controller {
   const { PATH, HOME } = process.env
   // The environment does not contain the test's own variables, such as jest's Node.js options.
-  const child = spawn(process.execPath, [...flags, 'dist/main.js'], {
+  const child = spawn(program, args, {
     cwd: folder,
     env: { PATH, HOME, ...env },
     stdio: ['ignore', 'pipe', 'pipe'],

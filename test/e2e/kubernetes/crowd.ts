@@ -8,9 +8,12 @@
  * With `--against COMMIT`, that commit and this checkout each run the Plan in a new cluster, for
  * each value in `--min-ready 0s,10s`. A table compares them. `--supervised` runs the model of the
  * payload instead of a script, and has no limit on requests.
+ *
+ * With `--suc PROGRAM`, that build of SUC first runs the Plan in a cluster of the same kind, and
+ * Drover has limits against it.
  */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, readFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { parseCpuMs, parseKilobytes } from '../../../bench/controller-process.ts'
 import { exceeded, type Figure, line } from '../../../bench/figure.ts'
@@ -20,7 +23,14 @@ import type { Lease } from '../../../src/kube/objects/types.ts'
 import { buildRelease } from '../../compatibility/build-release.ts'
 import { auditEntries } from './audit.ts'
 import { agentPlan, type Cluster, DROVER, LEASE, NEW, OLD, startCluster } from './cluster.ts'
-import { MACHINES, type MachineReport, runMachines, startCrowd } from './crowd-machines.ts'
+import {
+  type Crowd,
+  MACHINES,
+  type MachineReport,
+  runMachines,
+  startCrowd,
+} from './crowd-machines.ts'
+import { costsAgainstSuc, type RolloutCost, rollOutWithSuc } from './crowd-suc.ts'
 import { judgeLog } from './judge.ts'
 import { root } from '../../support/root.ts'
 import { between, MOMENTS, type Spread, timelinesOf } from './slots.ts'
@@ -59,16 +69,12 @@ interface Settings {
   readonly folder: string
 }
 
-interface Cost {
+interface Cost extends RolloutCost {
   readonly figures: readonly Figure[]
   /** Seconds from a node's claim until its slot is released. */
   readonly slot: Spread
-  /** Seconds from applying the Plan until it is complete. */
-  readonly seconds: number
   /** For each node, except watches, Leases and Events. */
   readonly requests: number
-  /** Of the controller, during the rollout. */
-  readonly cpuSeconds: number
 }
 
 async function main(): Promise<boolean> {
@@ -78,6 +84,7 @@ async function main(): Promise<boolean> {
       concurrency: { type: 'string', default: '50' },
       'min-ready': { type: 'string', default: '0s' },
       against: { type: 'string' },
+      suc: { type: 'string' },
       supervised: { type: 'boolean', default: false },
     },
   })
@@ -93,13 +100,16 @@ async function main(): Promise<boolean> {
     supervised: values.supervised,
   }
   const release = values.against === undefined ? undefined : await buildRelease(values.against)
+  const suc = values.suc === undefined ? undefined : await measureSuc(resolve(values.suc), size)
   const rows: string[] = []
   let passed = true
   for (const minReady of values['min-ready'].split(',')) {
     const before =
       release === undefined ? undefined : await measure({ ...size, minReady, folder: release })
     const now = await measure({ ...size, minReady, folder: root })
-    passed &&= now.passed
+    const againstSuc = suc === undefined ? [] : costsAgainstSuc(now.cost, suc)
+    for (const figure of againstSuc) say(line(figure))
+    passed &&= now.passed && !againstSuc.some(exceeded)
     if (before !== undefined)
       rows.push(
         `minReady ${minReady}: ${values.against}, then this checkout`,
@@ -123,30 +133,8 @@ function compare(before: Cost, now: Cost): readonly string[] {
 }
 
 /** Runs the Plan in a new cluster, and prints its figures and problems. */
-async function measure(
-  wanted: Settings,
-): Promise<{ readonly cost: Cost; readonly passed: boolean }> {
-  const cluster = await startCluster({
-    audit: 'Request',
-    servers: 1,
-    agents: 0,
-    heartbeatMs: HEARTBEAT_MS,
-    nodeGraceSeconds: NODE_GRACE_SECONDS,
-  })
-  const kubeconfig = await cluster.plane.kubeconfig('machines')
-  const crowd = startCrowd({
-    kubeconfig,
-    count: wanted.nodes,
-    version: OLD,
-    heartbeatMs: HEARTBEAT_MS,
-    upgradeMs: UPGRADE_MS,
-  })
-  try {
-    await cluster.until(
-      'all machines registered and Ready',
-      async () => crowd.ready() === wanted.nodes,
-      REGISTER_SECONDS,
-    )
+function measure(wanted: Settings): Promise<{ readonly cost: Cost; readonly passed: boolean }> {
+  return withCrowd(wanted.nodes, async (cluster, crowd) => {
     say(`${wanted.nodes} nodes are Ready; running the controller in ${wanted.folder}`)
     const cost = await rollOut(cluster, wanted)
     const { machines, cpuSeconds } = await crowd.report()
@@ -164,6 +152,54 @@ async function measure(
     for (const problem of problems.slice(0, TOLD)) say(`BROKEN ${problem}`)
     if (problems.length > TOLD) say(`BROKEN and ${problems.length - TOLD} more`)
     return { cost, passed: problems.length === 0 && !cost.figures.some(exceeded) }
+  })
+}
+
+function measureSuc(
+  program: string,
+  { nodes, concurrency }: Pick<Settings, 'nodes' | 'concurrency'>,
+): Promise<RolloutCost> {
+  if (!existsSync(program)) throw new Error(`--suc is ${program}, which does not exist`)
+  return withCrowd(nodes, async (cluster) => {
+    say(`${nodes} nodes are Ready; running ${program}`)
+    const cost = await rollOutWithSuc(cluster, {
+      program,
+      plan: agentPlan({ concurrency }),
+      restMs: REST_MS,
+      timeoutSeconds: LEAST_SECONDS + nodes * SECONDS_A_NODE,
+    })
+    say(line({ name: 'time of SUC', measured: cost.seconds, unit: ' s' }))
+    say(line({ name: 'CPU of SUC', measured: cost.cpuSeconds, unit: ' s' }))
+    return cost
+  })
+}
+
+async function withCrowd<T>(
+  nodes: number,
+  use: (cluster: Cluster, crowd: Crowd) => Promise<T>,
+): Promise<T> {
+  const cluster = await startCluster({
+    audit: 'Request',
+    servers: 1,
+    agents: 0,
+    heartbeatMs: HEARTBEAT_MS,
+    nodeGraceSeconds: NODE_GRACE_SECONDS,
+  })
+  const kubeconfig = await cluster.plane.kubeconfig('machines')
+  const crowd = startCrowd({
+    kubeconfig,
+    count: nodes,
+    version: OLD,
+    heartbeatMs: HEARTBEAT_MS,
+    upgradeMs: UPGRADE_MS,
+  })
+  try {
+    await cluster.until(
+      'all machines registered and Ready',
+      async () => crowd.ready() === nodes,
+      REGISTER_SECONDS,
+    )
+    return await use(cluster, crowd)
   } finally {
     await crowd.stop()
     await cluster.stop()
