@@ -18,6 +18,8 @@ const WITHOUT_ETCD = 'server-3'
 
 /** From this seed on, the same crashes strike a supervised rollout. */
 const FIRST_SUPERVISED = 10_000
+/** From this one on, it has no gate or hook, which would keep nodes from being prepared ahead. */
+const FIRST_AHEAD = 2 * FIRST_SUPERVISED
 
 /**
  * Four seeds for each write, which is counted from 1, as `crashAroundWrite` does. So with the seeds
@@ -26,13 +28,11 @@ const FIRST_SUPERVISED = 10_000
 const crashOf = (seed: number) => ({
   write: Math.floor((seed % FIRST_SUPERVISED) / 4),
   isSupervised: seed >= FIRST_SUPERVISED,
+  isAhead: seed >= FIRST_AHEAD,
   side: seed % 2 === 0 ? ('crashBefore' as const) : ('crashAfter' as const),
   /** A second controller takes over the lead. Else the killed one comes back. */
   relieved: seed % 4 >= 2,
 })
-
-/** For each rollout, one seed without and one with a second controller. */
-const UNDISTURBED = [0, 2, FIRST_SUPERVISED, FIRST_SUPERVISED + 2] as const
 
 /** What an undisturbed rollout consists of. Without it, there would be nothing to crash at. */
 const ROLLOUT = [
@@ -47,6 +47,17 @@ const ROLLOUT = [
 ]
 
 const SUPERVISED_ROLLOUT = [...ROLLOUT, 'seen own snapshot', 'seen snapshot on a member']
+
+const AHEAD_ROLLOUT = ['hold Complete', 'seen server prepared ahead', 'seen agent prepared ahead']
+
+/** The seeds without a crash. Adding 2 gives a second controller. */
+const UNDISTURBED = [
+  { first: 0, expected: ROLLOUT },
+  { first: 2, expected: ROLLOUT },
+  { first: FIRST_SUPERVISED, expected: SUPERVISED_ROLLOUT },
+  { first: FIRST_SUPERVISED + 2, expected: SUPERVISED_ROLLOUT },
+  { first: FIRST_AHEAD, expected: AHEAD_ROLLOUT },
+]
 
 /** What all crash points together have to exercise. */
 export const CRASHES = [
@@ -64,9 +75,8 @@ export async function crashPoints(
   play: (scenario: Scenario) => Promise<RunResult>,
 ): Promise<{ readonly seeds: readonly number[]; readonly wrong: readonly string[] }> {
   const seeds: number[] = []
-  for (const first of UNDISTURBED) {
+  for (const { first, expected } of UNDISTURBED) {
     const { violations, counters } = await play(crashWorld(first))
-    const expected = crashOf(first).isSupervised ? SUPERVISED_ROLLOUT : ROLLOUT
     const wrong = [
       ...violations.map(({ message }) => message),
       ...missing(counters, expected).map((what) => `never: ${what}`),
@@ -84,18 +94,19 @@ export async function crashPoints(
 }
 
 export function tellCrash(seed: number): string {
-  const { write, side, relieved, isSupervised } = crashOf(seed)
+  const { write, side, relieved, isSupervised, isAhead } = crashOf(seed)
   const killed =
     write === 0
       ? 'nobody is killed'
       : `killed ${side === 'crashBefore' ? 'before' : 'after'} write ${write}`
   const crash = relieved ? `${killed}, with a second controller` : killed
+  if (isAhead) return `prepared ahead, ${crash}`
   return isSupervised ? `supervised, ${crash}` : crash
 }
 
 /** The same rollout for every seed, up to the write that the controller does not survive. */
 export function crashWorld(seed: number): Scenario {
-  const { write, side, relieved, isSupervised } = crashOf(seed)
+  const { write, side, relieved, isSupervised, isAhead } = crashOf(seed)
   return {
     seed: 1,
     // Machines and drains take so long that the next leader often finds them in the middle of it.
@@ -129,10 +140,15 @@ export function crashWorld(seed: number): Scenario {
       plan('agent-plan', {
         concurrency: 2,
         nodeSelector: { matchExpressions: [{ key: CONTROL_PLANE, operator: 'DoesNotExist' }] },
-        prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'server-plan'] },
+        prepare: {
+          image: 'rancher/rke2-upgrade',
+          args: ['prepare', 'server-plan'],
+          // Upstream's plain `prepare` gets no Job.
+          ...(isAhead ? {} : { envs: [{ name: 'TZ', value: 'UTC' }] }),
+        },
       }),
     ],
-    policies: [policy],
+    policies: isAhead ? [] : [policy],
     surroundings: { gateObjects: ['first'], hooks: 'soon' },
     batches: [],
     leftovers: [],

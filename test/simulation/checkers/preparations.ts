@@ -4,6 +4,7 @@ import type { HistoryWrite } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { isServer, recordOf, type SeenNode, type SeenPod } from './seen.ts'
 import { sameVersion } from './versions.ts'
+import type { Witness } from './witness.ts'
 
 /** A pod that has passed ahead stands for an agent's check Job for this long. */
 const AHEAD_LASTS_MS = 300_000
@@ -25,7 +26,7 @@ interface Preparations {
   wasInstalled(node: SeenNode, version: string): boolean
 }
 
-export function preparations(mirror: Mirror): Preparations {
+export function preparations(mirror: Mirror, witness?: Witness): Preparations {
   const byNodeUID = new Map<string, readonly Preparation[]>()
   const seenPods = new Set<string>()
   /** The last pod that has passed ahead, by node UID. */
@@ -57,6 +58,7 @@ export function preparations(mirror: Mirror): Preparations {
     const passed = ahead.get(uid)
     if (passed === undefined || work.supervision === undefined) return
     ahead.delete(uid)
+    witness?.add(isServer(node) ? 'server prepared ahead' : 'agent prepared ahead')
     if (isServer(node) || mono - passed.mono > AHEAD_LASTS_MS) return
     byNodeUID.set(uid, [...(byNodeUID.get(uid) ?? []), { version: passed.version, isCheck: true }])
   }

@@ -18,7 +18,7 @@ export function supervision(
   truth: Truth,
   witness: Witness = witnessing(),
 ): Checker {
-  const prepared = preparations(mirror)
+  const prepared = preparations(mirror, witness)
   let checks = 0
 
   function needsSnapshot(node: SeenNode, version: string): boolean {
