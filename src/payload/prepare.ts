@@ -7,9 +7,6 @@ import type { Version } from '../api/releases/version.ts'
 import { shortenLine } from '../base/log-excerpt.ts'
 import { runningService } from './find/running-service.ts'
 import { droppedFlagsWarning } from './prechecks/dropped-flags.ts'
-import { checkArchitecture, checkTarget } from './prechecks/prechecks.ts'
-import { checkBuildDate } from './prechecks/build-date.ts'
-import { requireSupportedCgroups } from './prechecks/cgroup-v1.ts'
 import { changedFiles, listFiles } from './prechecks/changed-files.ts'
 import { requireRestartable, requireWholeConfiguration } from './prechecks/restartable.ts'
 import { currentJournal } from './journal/current-journal.ts'
@@ -19,23 +16,17 @@ import type { Run, Success } from './options.ts'
 import { downloadPackages } from './packages/sync.ts'
 import { checkPrograms } from './prechecks/file-permissions.ts'
 import { readAttempt } from './machine/pod-info.ts'
+import { planWork } from './plan-work.ts'
+import { stageBinary, unstagedBytes } from './swap/replace.ts'
 import { pullImages } from './images/pull.ts'
 import { stageRuntimeArchive, withRoom } from './images/runtime-archive.ts'
 import { readRelease } from './find/release.ts'
-import { Refusal } from './refusal.ts'
 import { warnAboutPackage } from './prechecks/rpm.ts'
-import { runsInstalledBinary } from './find/running-binary.ts'
 import { backUpBeforeCordon } from './backup/back-up.ts'
 import { requireControlPlaneImages } from './images/control-plane-images.ts'
 import { refuseIfAlreadyTried } from './find/target.ts'
 import { tryReplacement } from './prechecks/trial.ts'
-import {
-  checkPlanVersion,
-  checkVersionChange,
-  programName,
-  printedVersion,
-} from './prechecks/versions.ts'
-import { checkWayBack, isRollback } from './prechecks/way-back.ts'
+import { programName, printedVersion } from './prechecks/versions.ts'
 
 /** The controller accepts 512 characters. */
 const MAX_WARNING = 500
@@ -70,63 +61,20 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
     `found ${service.distribution} ${service.role}, ${service.binary}${service.unit === undefined ? '' : `, ${service.unit.name}`}`,
   )
   await checkProgramsOf(host, run, service)
-  if (service.distribution !== release.distribution) {
-    throw new Refusal(
-      'WrongDistribution',
-      `the machine runs ${service.distribution}, but the upgrade image contains ${release.distribution}`,
-    )
-  }
-  checkArchitecture(host, service, release)
-  const program = programName(service.binary)
-  const to = await printedVersion(host, 'image', release.path, program)
-  if (to === undefined)
-    throw new Refusal(
-      'BadPayload',
-      `cannot read the version of ${release.path} in the upgrade image`,
-    )
-  checkPlanVersion(options.planVersion, to)
-  const running = await printedVersion(host, 'machine', `/proc/${service.main.pid}/exe`, program)
-  const onDisk = await printedVersion(host, 'machine', service.binary, program)
-  const inPlace =
-    machine.stat(service.binary) !== undefined &&
-    (await machine.sha256(service.binary)) === release.sha256
-  for (const from of inPlace ? [running] : [running, onDisk])
-    if (from !== undefined) checkVersionChange(from, to, service.role, options)
-  const current = running ?? onDisk
-  if (current !== undefined) requireSupportedCgroups(machine, service, current, to, say)
-  if (running !== undefined) await checkWayBack(machine, options, service, { from: running, to })
-  if (running !== undefined && !inPlace)
-    await checkBuildDate(host, run, service, release, { from: running, to })
-  const from = current?.text
+  const plan = await planWork(host, run, release, { ...service, service })
+  const { version: to, running: from = to.text } = plan
   const warning = await warnAboutPackage(host, run, service)
-  const versions = { ...(from === undefined ? {} : { from }), to: to.text }
-  if (inPlace && (await runsInstalledBinary(host, service)))
+  const change = { from, to: to.text }
+  if (!plan.stale)
     return {
       result: 'Prepared',
       message: `${to.text} is already installed and running`,
-      ...versions,
+      ...change,
       ...warning,
     }
-  if (inPlace) await requireRestartable(host, service, to, options)
-  else {
-    if (from === undefined)
-      throw new Refusal(
-        'Failed',
-        `cannot read the version of ${service.binary} or of the running process`,
-      )
-    await checkTarget(host, service, release, to, options)
-    await tryReplacement(host, run, service.binary)
-  }
+  if (!plan.inPlace) await tryReplacement(host, run, service.binary)
   const configWarning = configurationWarning(host, service, to)
-  await pullImages(
-    host,
-    service,
-    release,
-    say,
-    isRollback(options, running, to),
-    options.imageCheck,
-  )
-  const change = { from: from ?? '', to: to.text }
+  await pullImages(host, service, release, say, plan.isRollback, options.imageCheck)
   await requireControlPlaneImages(host, run, service, release, change)
   const { dataDir } = service.configuration
   await withRoom(host, dataDir, () =>
@@ -136,13 +84,20 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
   const backup = options.ahead
     ? { needsBackup: service.role === 'server' }
     : await withRoom(host, dataDir, () =>
-        backUpBeforeCordon(host, run, service, change, release.size),
+        backUpBeforeCordon(
+          host,
+          run,
+          service,
+          change,
+          unstagedBytes(machine, service.binary, release.size),
+        ),
       )
+  if (!plan.inPlace) await withRoom(host, dataDir, () => stageBinary(host, service.binary, release))
   return {
     result: 'Prepared',
     message: `ready for ${to.text}`,
     configWarning,
-    ...versions,
+    ...change,
     ...warning,
     ...backup,
   }

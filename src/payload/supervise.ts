@@ -9,7 +9,7 @@ import { handOverLeadership } from './etcd/etcd-leader.ts'
 import { quorumRefusal, quorumRisk } from './etcd/etcd-quorum.ts'
 import { findServiceOf } from './find/find-service.ts'
 import { runsInstalledBinary } from './find/running-binary.ts'
-import { removeRuntimeArchive } from './images/runtime-archive.ts'
+import { removeRuntimeArchive, removeUnpackedArchive } from './images/runtime-archive.ts'
 import { currentJournal } from './journal/current-journal.ts'
 import { type Journal, recordFailure, tryWriteJournal, writeJournal } from './journal/journal.ts'
 import type { Host } from './machine/host.ts'
@@ -90,7 +90,10 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
     await restartService(host, journal, run.signal)
   }
   const apiServer = watchApiServer(host, journal)
-  const verification = await verifyNewRelease(host, run, journal, before, apiServer.observe)
+  const verification = await verifyNewRelease(host, run, journal, before, () => {
+    removeUnpackedArchive(host, journal.dataDir, journal.to.version, run.say)
+    apiServer.observe()
+  })
   removeRuntimeArchive(host, journal.dataDir, run.say)
   if (verification.ok) return { ...journal, updatedAt: formatTime(host.clock.wall()) }
   await requireNoIntervention(host, run, journal)

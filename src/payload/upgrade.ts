@@ -4,10 +4,7 @@
  * on the machine.
  */
 import { formatTime } from '../base/clock.ts'
-import { checkArchitecture, checkTarget } from './prechecks/prechecks.ts'
 import { inheritBaseline, observeBaseline } from './verify/baseline.ts'
-import { checkBuildDate } from './prechecks/build-date.ts'
-import { requireSupportedCgroups } from './prechecks/cgroup-v1.ts'
 import { currentJournal } from './journal/current-journal.ts'
 import { datastoreFingerprint } from './rollback/datastore.ts'
 import { waitForQuorum } from './etcd/etcd-quorum.ts'
@@ -28,13 +25,12 @@ import { preparePackages, syncPackages } from './packages/sync.ts'
 import { checkPrograms } from './prechecks/file-permissions.ts'
 import { describePod, type PodAttempt, readAttempt } from './machine/pod-info.ts'
 import { inspectInit } from './machine/processes.ts'
+import { planWork, type WorkPlan } from './plan-work.ts'
 import { pullImages } from './images/pull.ts'
 import { Refusal, RETRYABLE } from './refusal.ts'
 import { readRelease, type PackagedRelease } from './find/release.ts'
-import { readPrevious, replaceBinary } from './swap/replace.ts'
-import { requireRestartable } from './prechecks/restartable.ts'
+import { replaceBinary, unstagedBytes } from './swap/replace.ts'
 import { warnAboutPackage } from './prechecks/rpm.ts'
-import { runsInstalledBinary } from './find/running-binary.ts'
 import { placeRuntimeArchive, withRoom } from './images/runtime-archive.ts'
 import { serviceLog } from './verify/service-log.ts'
 import { backUpBeforeSwap } from './backup/back-up.ts'
@@ -47,13 +43,6 @@ import { startStandby } from './rollback/standby.ts'
 import { staticPodsOf } from './find/static-pods.ts'
 import { verifyNewRelease, stableRunOf, supervise } from './supervise.ts'
 import { findTarget, refuseIfAlreadyTried, type TargetService } from './find/target.ts'
-import {
-  checkPlanVersion,
-  checkVersionChange,
-  programName,
-  printedVersion,
-} from './prechecks/versions.ts'
-import { checkWayBack, isRollback } from './prechecks/way-back.ts'
 import { writeRollbackInstructions } from './rollback/manual-rollback.ts'
 
 const UNKNOWN = { version: '', sha256: '' }
@@ -203,7 +192,8 @@ async function ensureBackup(
 ): Promise<Backup | undefined> {
   if (service === undefined || running === undefined || running === to)
     return journal?.to.sha256 === release.sha256 ? journal.backup : undefined
-  return await backUpBeforeSwap(host, run, service, { from: running, to }, release.size)
+  const reserved = unstagedBytes(host.machine, service.binary, release.size)
+  return await backUpBeforeSwap(host, run, service, { from: running, to }, reserved)
 }
 
 function journalFieldsOf({
@@ -234,85 +224,6 @@ function journalFieldsOf({
     configFile,
     supervisorPort,
   }
-}
-
-interface WorkPlan {
-  readonly to: string
-  /** Undefined when the new file was already in place and no record says what was there before. */
-  readonly from: { readonly version: string; readonly sha256: string } | undefined
-  /** True when the new file is in place. */
-  readonly inPlace: boolean
-  /** True when the running program is not the new file. */
-  readonly stale: boolean
-  /** The version of that program; undefined when none runs, or the new file does. */
-  readonly running: string | undefined
-  /** That program is the bad release of a requested rollback. */
-  readonly isRollback: boolean
-}
-
-/** Runs all checks and changes nothing. */
-async function planWork(
-  host: Host,
-  { options, say }: Run,
-  release: PackagedRelease,
-  target: TargetService,
-): Promise<WorkPlan> {
-  const { machine } = host
-  const { binary, role, service } = target
-  if (target.distribution !== release.distribution) {
-    throw new Refusal(
-      'WrongDistribution',
-      `the machine runs ${target.distribution}, but the upgrade image contains ${release.distribution}`,
-    )
-  }
-  checkArchitecture(host, target, release)
-  const to = await printedVersion(host, 'image', release.path, programName(binary))
-  if (to === undefined)
-    throw new Refusal(
-      'BadPayload',
-      `cannot read the version of ${release.path} in the upgrade image`,
-    )
-  checkPlanVersion(options.planVersion, to)
-  const fileSum = machine.stat(binary) === undefined ? '' : await machine.sha256(binary)
-  const inPlace = fileSum === release.sha256
-  const stale = service !== undefined && (!inPlace || !(await runsInstalledBinary(host, service)))
-  const onDisk = inPlace
-    ? undefined
-    : await printedVersion(host, 'machine', binary, programName(binary))
-  const running = stale
-    ? await printedVersion(host, 'machine', `/proc/${service.main.pid}/exe`, programName(binary))
-    : undefined
-  for (const from of [onDisk, running])
-    if (from !== undefined) checkVersionChange(from, to, role, options)
-  const current = running ?? onDisk
-  if (service !== undefined && current !== undefined)
-    requireSupportedCgroups(machine, service, current, to, say)
-  if (service !== undefined && running !== undefined)
-    await checkWayBack(machine, options, service, { from: running, to })
-  const found = {
-    to: to.text,
-    inPlace,
-    stale,
-    running: stale ? current?.text : undefined,
-    isRollback: isRollback(options, running, to),
-  }
-  if (inPlace) {
-    if (stale) await requireRestartable(host, service, to, options)
-    const record = readPrevious(machine, binary)
-    const from = record?.installed.sha256 === release.sha256 ? record.previous : undefined
-    return { ...found, from }
-  }
-  const from = onDisk ?? running
-  if (from === undefined) {
-    throw new Refusal(
-      'Failed',
-      `cannot read the version of ${binary} or of the running process, so the upgrade was refused because installing ${to.text} might be a downgrade`,
-    )
-  }
-  if (service !== undefined && running !== undefined)
-    await checkBuildDate(host, { options, say }, service, release, { from: running, to })
-  if (service !== undefined) await checkTarget(host, service, release, to, options)
-  return { ...found, from: { version: from.text, sha256: fileSum } }
 }
 
 /** The new release was installed and running before this attempt, so only its health is checked. */
@@ -352,7 +263,7 @@ async function install(
   await startStandby(host, run, journal)
   await placeImages(host, journal.dataDir, release.images, plan.to)
   if (plan.stale && target.service !== undefined)
-    await placeRuntimeArchive(host, { service: target.service, release, version: plan.to }, say)
+    await placeRuntimeArchive(host, { service: target.service, release }, say)
   if (journal.from.version !== '')
     writeRollbackInstructions(machine, journal, target.service, run.options)
   if (!plan.inPlace) {

@@ -96,6 +96,10 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   // The only files through which the payload accesses its machine.
   'src/payload/machine/linux-detach.ts': ['node:child_process', 'node:events', 'node:fs'],
   'src/payload/machine/linux-exec.ts': ['node:child_process'],
+  'src/payload/machine/linux-fact-store.ts': ['node:fs'],
+  'src/payload/machine/linux-facts.ts': ['node:fs'],
+  'src/payload/machine/linux-fingerprint.ts': ['node:fs'],
+  'src/payload/machine/linux-scan.ts': ['node:fs'],
   'src/payload/machine/linux-files.ts': ['node:fs', 'node:stream/promises'],
   'src/payload/machine/linux-grpc.ts': ['node:http2', 'node:tls'],
   'src/payload/machine/linux-host.ts': ['node:fs', 'node:http', 'node:https', 'node:net'],

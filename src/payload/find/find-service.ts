@@ -70,8 +70,11 @@ const RKE2_CHILD = /^(\/.+)\/data\/[^/]+\/bin\/(?:kubelet|containerd)$/
  * @param strayWords that of current releases by default. `runningService` asks for the release.
  * @throws Refusal `NoPrivilege`
  */
-export function findServices(host: Host, strayWords: StrayWordRule = 'EndsFlags'): FoundServices {
-  const processes = listProcesses(host)
+export function findServices(
+  host: Host,
+  strayWords: StrayWordRule = 'EndsFlags',
+  processes: readonly MachineProcess[] = listProcesses(host),
+): FoundServices {
   const byPid = new Map(processes.map((process) => [process.pid, process]))
   const ignored: string[] = []
   const own = new Map<number, MachineProcess>()
@@ -103,8 +106,9 @@ export const findServiceOf = (
   host: Host,
   binary: string,
   strayWords?: StrayWordRule,
+  processes?: readonly MachineProcess[],
 ): Service | undefined =>
-  findServices(host, strayWords).services.find((service) => service.binary === binary)
+  findServices(host, strayWords, processes).services.find((service) => service.binary === binary)
 
 /** Returns the only service or, when `unit` is given, the service of that unit. */
 export function onlyService(

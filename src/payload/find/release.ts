@@ -2,8 +2,9 @@
  * Reads the release in the upgrade image: the new binary with its recorded checksum, and optionally
  * image tarballs.
  */
+import { ORIGIN_SUFFIX, parseOrigin } from '../../api/pods/release-origin.ts'
 import type { Distribution } from '../../api/releases/version.ts'
-import type { Host } from '../machine/host.ts'
+import type { Host, ReadFiles } from '../machine/host.ts'
 import { Refusal } from '../refusal.ts'
 import { architectureOf } from './elf.ts'
 
@@ -22,6 +23,8 @@ export interface PackagedRelease {
   readonly sha256: string
   readonly architecture: string
   readonly images: readonly ImageTarball[]
+  /** The images that have been looked up in the binary so far, by repository. */
+  readonly linkedImages: Map<string, string | undefined>
 }
 
 const SUMS = 'SHA256SUMS'
@@ -38,7 +41,9 @@ export const IMAGES = /\.(?:tar|tar\.gz|tgz|tar\.zst|tzst|tar\.lz4|tar\.bz2|tbz)
  */
 export async function readRelease(host: Host, folder: string): Promise<PackagedRelease> {
   const { image } = host
-  const sums = readSums(image.text(`${folder}/${SUMS}`), `${folder}/${SUMS}`)
+  const sums =
+    (await sumsOfCopy(image, folder)) ??
+    readSums(image.text(`${folder}/${SUMS}`), `${folder}/${SUMS}`)
   const programs = (['rke2', 'k3s'] as const).flatMap((distribution) =>
     PROGRAMS[distribution]
       .filter((name) => image.stat(`${folder}/${name}`)?.kind === 'file')
@@ -80,7 +85,35 @@ export async function readRelease(host: Host, folder: string): Promise<PackagedR
   for (const name of (image.list(`${folder}/images`) ?? []).filter((entry) => IMAGES.test(entry))) {
     images.push({ ...(await checked(`${folder}/images/${name}`, `images/${name}`)), name })
   }
-  return { distribution: program.distribution, path, size, sha256, architecture, images }
+  return {
+    distribution: program.distribution,
+    path,
+    size,
+    sha256,
+    architecture,
+    images,
+    linkedImages: new Map(),
+  }
+}
+
+/** Upstream's images record no checksum. Undefined unless an init container has copied from one. */
+async function sumsOfCopy(
+  image: ReadFiles,
+  folder: string,
+): Promise<ReadonlyMap<string, string> | undefined> {
+  for (const name of Object.keys(PROGRAMS)) {
+    const path = `${folder}/${name}`
+    const origin = parseOrigin(image.text(`${path}${ORIGIN_SUFFIX}`))
+    if (origin === undefined) continue
+    const size = image.stat(path)?.size
+    if (size !== origin.size)
+      throw new Refusal(
+        'BadPayload',
+        `${path} is an incomplete copy: it has ${size ?? 0} bytes, expected ${origin.size}`,
+      )
+    return new Map([[name, await image.sha256(path)]])
+  }
+  return undefined
 }
 
 function readSums(text: string | undefined, path: string): ReadonlyMap<string, string> {

@@ -140,12 +140,14 @@ function keepsRegistry(
 
 export async function nameInRelease(
   { image }: Host,
-  release: PackagedRelease,
+  { path, linkedImages }: PackagedRelease,
   registry: string,
   repository: string,
 ): Promise<string | undefined> {
   // The linker ends these values with a null byte.
-  const linked = await image.find(release.path, new RegExp(`${repository}:[\\w.-]+(?=\\0)`))
+  const pattern = new RegExp(`${repository}:[\\w.-]+(?=\\0)`)
+  if (!linkedImages.has(repository)) linkedImages.set(repository, await image.find(path, pattern))
+  const linked = linkedImages.get(repository)
   return linked === undefined ? undefined : `${registry}/${linked}`
 }
 

@@ -40,6 +40,8 @@ function stagedPath(dataDir: string, image: string): string {
   return `${folderIn(dataDir)}/${mark}.staged`
 }
 
+const placedPath = (dataDir: string): string => `${folderIn(dataDir)}/rke2-runtime.tar`
+
 /** The pod that prepared the node ahead may still be ending, so each export has its own file. */
 const partialPath = ({ clock }: Host, dataDir: string): string =>
   `${folderIn(dataDir)}/${clock.wall()}.partial`
@@ -53,22 +55,22 @@ export interface RuntimeExport {
 type Say = (text: string) => void
 
 /**
- * Call this after `pullImages`. Returns the image's name if its archive is staged. Removes all other
- * files, such as those of an interrupted export or of another release.
+ * Call this after `pullImages`. Removes all other files, such as those of an interrupted
+ * export or of another release.
  */
 export async function stageRuntimeArchive(
   host: Host,
   { service, release, version }: RuntimeExport,
   say: Say,
-): Promise<string | undefined> {
+): Promise<void> {
   const { machine } = host
   const { dataDir } = service.configuration
   const folder = folderIn(dataDir)
   try {
     const name = await runtimeImage(host, service, release)
-    if (name !== undefined && isComplete(machine, stagedPath(dataDir, name))) return name
+    if (name !== undefined && isComplete(machine, stagedPath(dataDir, name))) return
     removeRuntimeArchive(host, dataDir, say)
-    if (name === undefined) return undefined
+    if (name === undefined) return
     machine.makeDirectory(folder)
     if (machine.freeBytes(folder) < MIN_FREE_BYTES)
       throw new Error(`less than 1 GiB is free in ${folder}`)
@@ -79,24 +81,29 @@ export async function stageRuntimeArchive(
     machine.sync(partial)
     machine.rename(partial, stagedPath(dataDir, name))
     say(`exported ${name} to ${folder}`)
-    return name
   } catch (error) {
-    return giveUp(host, dataDir, error, say)
+    giveUp(host, dataDir, error, say)
   }
 }
 
-/** Call this right before the swap. Stages the archive if `prepare` has not. */
+/** Call this right before the swap. It exports nothing, because the node is cordoned. */
 export async function placeRuntimeArchive(
   host: Host,
-  wanted: RuntimeExport,
+  { service, release }: Omit<RuntimeExport, 'version'>,
   say: Say,
 ): Promise<void> {
   const { machine } = host
-  const { dataDir } = wanted.service.configuration
-  const name = await stageRuntimeArchive(host, wanted, say)
-  if (name === undefined) return
+  const { dataDir } = service.configuration
   try {
-    machine.rename(stagedPath(dataDir, name), `${folderIn(dataDir)}/rke2-runtime.tar`)
+    const name = await runtimeImage(host, service, release)
+    if (name === undefined) return removeRuntimeArchive(host, dataDir, say)
+    if (isComplete(machine, stagedPath(dataDir, name)))
+      machine.rename(stagedPath(dataDir, name), placedPath(dataDir))
+    // An interrupted attempt may have placed it.
+    if (!isComplete(machine, placedPath(dataDir))) {
+      say('the rke2-runtime image was not exported before the upgrade, so RKE2 may download it')
+      return removeRuntimeArchive(host, dataDir, say)
+    }
     machine.sync(folderIn(dataDir))
     // RKE2 updates this list only when it downloads the image. Otherwise the old image would stay
     // pinned in containerd instead of the new.
@@ -112,12 +119,11 @@ export async function placeRuntimeArchive(
   }
 }
 
-function giveUp(host: Host, dataDir: string, error: unknown, say: Say): undefined {
+function giveUp(host: Host, dataDir: string, error: unknown, say: Say): void {
   say(
     `cannot export the rke2-runtime image from containerd, so RKE2 may have to download it after the restart: ${messageOf(error)}`,
   )
   removeRuntimeArchive(host, dataDir, say)
-  return undefined
 }
 
 /**
@@ -132,6 +138,21 @@ export function removeRuntimeArchive(host: Host, dataDir: string, say: Say): voi
   } catch (error) {
     say(`cannot remove the temporary image archive in ${folder}: ${messageOf(error)}`)
   }
+}
+
+/**
+ * RKE2 links `bin` to the release once it has unpacked all of it (`Stage`). Then it starts
+ * containerd, and would import the archive that came from there.
+ */
+export function removeUnpackedArchive(
+  host: Host,
+  dataDir: string,
+  version: string,
+  say: Say,
+): void {
+  const programs = host.machine.link(`${dataDir}/bin`)
+  if (programs?.includes(`/data/${version.replace('+', '-')}-`) === true)
+    removeRuntimeArchive(host, dataDir, say)
 }
 
 /** If the step lacks disk space and an archive is staged, removes that and runs the step again. */

@@ -22,6 +22,8 @@ const PROCESS_FILE = /\/proc\/(?!1\/)\d+\//
 const PROCESS_GONE = [...ABSENT, 'ESRCH', 'EINVAL', 'EACCES', 'EPERM']
 const CHUNK = 1024 * 1024
 const COPY_MS = 30_000
+/** Shared, because each scan of /proc reads hundreds of small files. */
+const scratch = Buffer.alloc(64 * 1024)
 
 /**
  * A node with many pods has a long list of mounts, and all of it counts. Any user can start a
@@ -171,7 +173,9 @@ function resolveIn(root: string, path: string): string {
 
 function readLink(path: string): string | undefined {
   try {
-    return fs.readlinkSync(path)
+    // Most names are not links, and an exception costs more than this call.
+    const isLink = fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true
+    return isLink ? fs.readlinkSync(path) : undefined
   } catch {
     return undefined
   }
@@ -212,10 +216,9 @@ function firstBytes(path: string, limit: number): Uint8Array | undefined {
     try {
       const chunks: Buffer[] = []
       for (let length = 0; length < limit; ) {
-        const chunk = Buffer.alloc(Math.min(limit - length, 64 * 1024))
-        const read = fs.readSync(file, chunk, 0, chunk.length, null)
+        const read = fs.readSync(file, scratch, 0, Math.min(limit - length, scratch.length), null)
         if (read === 0) break
-        chunks.push(chunk.subarray(0, read))
+        chunks.push(Buffer.from(scratch.subarray(0, read)))
         length += read
       }
       return new Uint8Array(Buffer.concat(chunks))

@@ -11,6 +11,7 @@ import { codeOf } from '../../base/errors.ts'
 import { ownCommand } from '../../base/executable.ts'
 import type { Host } from './host.ts'
 import { machineRunner, runProgram } from './linux-exec.ts'
+import { withFileFacts } from './linux-facts.ts'
 import { fileReader, machineFiles } from './linux-files.ts'
 import { callGrpc } from './linux-grpc.ts'
 import { getHttps } from './linux-https.ts'
@@ -35,7 +36,7 @@ export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions)
   const prefix = root === '/' ? '' : root
   const machine = machineFiles(clock, prefix)
   const runOnMachine = machineRunner(clock, prefix)
-  return {
+  const host: Host = {
     clock,
     machine,
     image: fileReader((path) => path),
@@ -87,6 +88,7 @@ export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions)
       }
     },
   }
+  return withFileFacts(host, (path) => machine.path(path))
 }
 
 function connects(address: string, port: number): Promise<boolean> {

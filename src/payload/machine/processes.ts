@@ -73,8 +73,9 @@ function readProcess(
   const folder = `/proc/${pid}`
   try {
     const link = machine.link(`${folder}/exe`)
+    if (link === undefined) return undefined
     const stat = machine.text(`${folder}/stat`)
-    if (link === undefined || stat === undefined) return undefined
+    if (stat === undefined) return undefined
     // The process name in parentheses may itself contain parentheses and spaces.
     const end = stat.lastIndexOf(')')
     const fields = stat.slice(end + 2).split(' ')

@@ -13,6 +13,7 @@ import { crictlOf } from '../images/containerd.ts'
 import { imagesFolder, placedName } from '../images/images.ts'
 import { isUnpacked, nameInRelease, runtimeList } from '../images/pull.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
+import { unstagedBytes } from '../swap/replace.ts'
 import { containerdRoot } from './eviction-thresholds.ts'
 import { isSafeToRun } from './file-permissions.ts'
 
@@ -40,8 +41,10 @@ export function copiedFiles(
   version: string,
 ): readonly SpaceNeed[] {
   const archives = unplacedArchives(machine, service, release, version)
+  // Never 0, so that the reserve on the binary's file system is still checked.
+  const bytes = Math.max(1, unstagedBytes(machine, service.binary, release.size))
   return [
-    { what: 'the new binary', folder: posix.dirname(service.binary), bytes: release.size },
+    { what: 'the new binary', folder: posix.dirname(service.binary), bytes },
     {
       what: 'the image archives',
       folder: imagesFolder(service.configuration.dataDir),

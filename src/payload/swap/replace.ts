@@ -7,6 +7,7 @@ import { posix } from 'node:path'
 import * as z from 'zod'
 import { requireStoredJson } from '../../api/state/stored-json.ts'
 import { codeOf, messageOf } from '../../base/errors.ts'
+import type { PackagedRelease } from '../find/release.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import { writeAtomically } from '../journal/journal.ts'
 import { Refusal } from '../refusal.ts'
@@ -15,6 +16,7 @@ export const previousOf = (binary: string): string => `${binary}.drover-previous
 const recordPath = (binary: string): string => `${previousOf(binary)}.json`
 export const temporaryPath = (binary: string, what: string): string =>
   `${posix.dirname(binary)}/.${posix.basename(binary)}.drover-${what}`
+export const stagedBinaryOf = (binary: string): string => temporaryPath(binary, 'staged')
 
 const release = z.object({ version: z.string(), sha256: z.string() })
 const schema = z.object({
@@ -52,12 +54,10 @@ export async function replaceBinary(
   const [next, kept] = [temporaryPath(binary, 'next'), temporaryPath(binary, 'kept')]
   try {
     machine.remove(next)
-    const written = await machine.copyIn(source, next)
-    if (written !== record.installed.sha256)
-      throw new Refusal(
-        'BadPayload',
-        `${source} changed while it was being copied: its checksum is now ${written}`,
-      )
+    // Checked under its new name, which no preparation writes to.
+    if (machine.stat(stagedBinaryOf(binary)) !== undefined)
+      machine.rename(stagedBinaryOf(binary), next)
+    await ensureCopy(machine, { path: source, sha256: record.installed.sha256 }, next)
     await machine.keepAttributes(binary, next)
     machine.sync(next)
     machine.remove(kept)
@@ -72,6 +72,45 @@ export async function replaceBinary(
     throw asRefusal(error, binary)
   }
   machine.sync(posix.dirname(binary))
+}
+
+type Source = Pick<PackagedRelease, 'path' | 'sha256'>
+
+/**
+ * Copies the new binary beside the old one, for `replaceBinary`. Nobody can run it there.
+ * @throws Refusal `BadPayload`, `NoSpace`, `ReadOnly`, `Failed`
+ */
+export async function stageBinary(
+  { machine }: Host,
+  binary: string,
+  source: Source,
+): Promise<void> {
+  const staged = stagedBinaryOf(binary)
+  try {
+    await ensureCopy(machine, source, staged)
+    machine.sync(staged)
+  } catch (error) {
+    // Another payload has taken the file, or is writing it.
+    if (['ENOENT', 'EEXIST'].includes(codeOf(error))) return
+    discard(machine, staged)
+    throw asRefusal(error, binary)
+  }
+}
+
+/** The space that the new binary still needs. A staged file is either used or removed first. */
+export const unstagedBytes = (machine: MachineFiles, binary: string, size: number): number =>
+  Math.max(0, size - (machine.stat(stagedBinaryOf(binary))?.size ?? 0))
+
+async function ensureCopy(machine: MachineFiles, source: Source, path: string): Promise<void> {
+  const isFile = machine.link(path) === undefined && machine.stat(path)?.kind === 'file'
+  if (isFile && (await machine.sha256(path)) === source.sha256) return
+  machine.remove(path)
+  const written = await machine.copyIn(source.path, path)
+  if (written !== source.sha256)
+    throw new Refusal(
+      'BadPayload',
+      `${source.path} changed while it was being copied: its checksum is now ${written}`,
+    )
 }
 
 /** Puts the old binary back under its name. Can be repeated. */

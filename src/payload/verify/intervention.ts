@@ -24,7 +24,7 @@ export function replacementDetector(
   return async () => {
     const stat = machine.stat(path)
     if (stat === undefined) return false
-    const state = `${stat.identity} ${stat.size} ${stat.modifiedAt}`
+    const state = `${stat.identity} ${stat.size} ${stat.modifiedAt} ${stat.changedAt}`
     if (state !== checked && (await machine.sha256(path)) !== sha256) return true
     checked = state
     return false

@@ -84,7 +84,8 @@ export async function observe(
   known: Map<string, boolean>,
 ): Promise<Observation> {
   const { binary, before } = expected
-  const service = findServiceOf(host, binary)
+  const processes = listProcesses(host)
+  const service = findServiceOf(host, binary, undefined, processes)
   if (service === undefined)
     return {
       old: false,
@@ -114,7 +115,6 @@ export async function observe(
       `process ${pid} is not running the binary that is now installed at ${binary}`,
     )
   // K3s runs the kubelet in its own process.
-  const processes = listProcesses(host)
   const kubelet = childrenOf(processes, service).find(({ comm }) => comm === 'kubelet')
   if (service.distribution === 'rke2' && kubelet === undefined)
     return incomplete(2, `process ${pid} has not started the kubelet yet`)

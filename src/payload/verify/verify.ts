@@ -71,7 +71,7 @@ export async function verifyService(
   const hasProgressed = progressDetector(host, options.dataDir)
   const findCrashLoop = crashLoopsFor(host, options)
   const known = new Map<string, boolean>()
-  const verdictOn = healthTracker(host, options, known)
+  const { verdictOn, stableInMs } = healthTracker(host, options, known)
   const withLastAnswer = lastAnswerTracker(options.version)
   const logged = new Set([''])
   let progressAt = startedAt
@@ -118,7 +118,7 @@ export async function verifyService(
       }
     }
     const isKubeletUp = seen !== undefined && seen.checksPassed >= SERVICE_CHECKS
-    await clock.sleep(isKubeletUp ? SLOW_POLL_MS : POLL_MS, signal)
+    await clock.sleep(Math.min(isKubeletUp ? SLOW_POLL_MS : POLL_MS, stableInMs(seen)), signal)
   }
 }
 
@@ -170,27 +170,34 @@ function overdueBy(
   return waitedMs >= limitMs ? `${limitMs / 1000} s after the restart (--max-wait)` : undefined
 }
 
-/**
- * Returns a function that is given each observation, and returns a verdict once the service is
- * stable, keeps exiting or stays down.
- */
+interface HealthTracker {
+  /** Returns a verdict once the service is stable, keeps exiting or stays down. */
+  readonly verdictOn: (seen: Observation) => Omit<Verification, 'goneAt'> | undefined
+  /** What is left of the stable time; infinite unless the service was seen to be healthy. */
+  readonly stableInMs: (seen: Observation | undefined) => number
+}
+
 function healthTracker(
   { clock }: Host,
   { stableMs, maxCrashes, downMs }: VerifyOptions,
   known: ReadonlyMap<string, boolean>,
-): (seen: Observation) => Omit<Verification, 'goneAt'> | undefined {
+): HealthTracker {
   let downSince: number | undefined
   let firstAt: number | undefined
   let crashes = 0
   let stable: { readonly identities: string; readonly since: number } | undefined
-  return (seen) => {
+  const stableInMs: HealthTracker['stableInMs'] = (seen) => {
+    if (stable === undefined || seen === undefined) return Number.POSITIVE_INFINITY
+    const endsAt = stable.since + Math.max(stableMs, settleMsOf(seen))
+    return Math.max(0, Math.ceil(endsAt - clock.mono()))
+  }
+  const verdictOn: HealthTracker['verdictOn'] = (seen) => {
     const { identities, problem } = seen
     const now = clock.mono()
     // Service and kubelet together: a service that keeps restarting its kubelet is not stable.
     if (problem !== '') stable = undefined
     else if (stable?.identities !== identities) stable = { identities, since: now }
-    if (stable !== undefined && now - stable.since >= Math.max(stableMs, settleMsOf(seen)))
-      return { ok: true, problem: '' }
+    if (stableInMs(seen) === 0) return { ok: true, problem: '' }
     const ended = known.size - (known.has(identities.split(' ')[0] ?? '') ? 1 : 0)
     if (known.size > 0) firstAt ??= now
     // Count only when a process has ended, because the current one may still become stable.
@@ -207,4 +214,5 @@ function healthTracker(
     if (downSince === undefined || now - downSince < downMs) return undefined
     return { ok: false, problem: `the service has been down for ${downMs / 1000} s` }
   }
+  return { verdictOn, stableInMs }
 }

@@ -41,17 +41,12 @@
   kind: equivalent
   reason: OWN_IMAGE matches both groups or neither.
 
-- file: src/payload/prepare.ts
-  name: "prepare: never true: inPlace"
-  kind: equivalent
-  reason: The binary in place is the release itself, and a step to the same version is never refused.
-
 - file: src/payload/rollback/datastore.ts
   name: "k3sEtcdChange: always true: goneAt !== undefined"
   kind: equivalent
   reason: A comparison with undefined is false too. The check narrows the type.
 
-- file: src/payload/upgrade.ts
-  name: "planWork: always true: stale (2)"
+- file: src/payload/plan-work.ts
+  name: "checkAndPlan: always true: stale (2)"
   kind: equivalent
   reason: The value differs only while no service runs, and nothing uses it then.

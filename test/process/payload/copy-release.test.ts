@@ -5,7 +5,10 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os'
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals'
 import { parsePayloadResult } from '../../../src/api/pods/payload-result.ts'
-import { podOf } from '../../support/rollout/supervised-pod.ts'
+import { parseOrigin } from '../../../src/api/pods/release-origin.ts'
+import { applyJob } from '../../../src/rollout/stages/jobs/apply-job.ts'
+import { supervised } from '../../../src/rollout/stages/jobs/supervised-pod.ts'
+import { inputOf } from '../../support/rollout/supervised-pod.ts'
 
 describe('the script that copies the release', () => {
   const BINARY = '#!/bin/sh\necho k3s version\n'
@@ -19,22 +22,38 @@ describe('the script that copies the release', () => {
 
   afterEach(() => rmSync(root, { recursive: true }))
 
-  function copy(): number | null {
-    const [, , script = ''] =
-      podOf({ upgrade: { image: 'mirror.example/rancher/k3s-upgrade' } }).initContainers?.[0]
-        ?.command ?? []
+  function copy(prelude = '', command: 'upgrade' | 'prepare' = 'upgrade'): number | null {
+    const { supervisor, ...stock } = inputOf({
+      upgrade: { image: 'mirror.example/rancher/k3s-upgrade' },
+    })
+    const pod = supervised(applyJob(stock), command, supervisor).spec?.template.spec
+    const [, , script = ''] = pod?.initContainers?.[0]?.command ?? []
     const moved = script
       .replaceAll('/opt', `${root}/opt`)
       .replace('/run/drover/release', `${root}/release`)
       .replace('/dev/termination-log', `${root}/message`)
-    return spawnSync('sh', ['-c', moved], { cwd: root }).status
+    return spawnSync('sh', ['-c', prelude + moved], { cwd: root }).status
   }
 
-  test('copies the binary with its checksum, also a second time', () => {
-    expect([copy(), copy()]).toEqual([0, 0])
+  test('copies the binary and describes the original, the same a second time', () => {
+    expect(copy()).toBe(0)
+    const origin = readFileSync(`${root}/release/k3s.origin`, 'utf8')
+    expect(parseOrigin(origin)?.size).toBe(BINARY.length)
+    expect(origin).toMatch(/\nk3s version\n$/)
+    expect(copy()).toBe(0)
+    expect(readFileSync(`${root}/release/k3s.origin`, 'utf8')).toBe(origin)
+  })
+
+  test('records the checksum in an image without stat', () => {
+    expect(copy('stat() { return 127; }\n')).toBe(0)
     const sum = createHash('sha256').update(BINARY).digest('hex')
     expect(readFileSync(`${root}/release/SHA256SUMS`, 'utf8')).toBe(`${sum}  k3s\n`)
     expect(readFileSync(`${root}/release/k3s`, 'utf8')).toBe(BINARY)
+  })
+
+  test('compares the copy with the original before the cordon', () => {
+    expect(copy('', 'prepare')).toBe(0)
+    expect(copy('cp() { tr k x <"$2" >k3s; }\n', 'prepare')).toBe(1)
   })
 
   test('tells a missing binary from a copy that cannot run', () => {

@@ -145,10 +145,11 @@ export async function runAndKill(
   machine.revive()
 }
 
-/** The steps that changed the machine, without those of the trial, which undoes its own. */
+/** The steps that changed the machine, without the trial and the staged binary, which nothing uses. */
 export const lastingSteps = ({ state }: Machine): readonly string[] =>
   state.steps.filter(
-    (step) => !/^sync |^folder \/var\/lib\/drover$|[/-]trial(?:-link|\.next)?$/.test(step),
+    (step) =>
+      !/^sync |^folder \/var\/lib\/drover$|\.drover-staged$|[/-]trial(?:-link|\.next)?$/.test(step),
   )
 
 export const versionIn = (file = ''): string | undefined => /"version":"(.+?)"/.exec(file)?.[1]

@@ -5,6 +5,7 @@
 import { ANNOTATION_SUPERVISED, COPY_CONTAINER } from '../../../api/names.ts'
 import { UNPRIVILEGED, withBundle } from '../../../api/pods/bundle.ts'
 import type { PayloadCommand, PayloadResult } from '../../../api/pods/payload-result.ts'
+import { ORIGIN_FORMAT, ORIGIN_SUFFIX } from '../../../api/pods/release-origin.ts'
 import type { RpmMode } from '../../../api/policy/supervision.ts'
 import { imageBasename } from '../../../kube/objects/image.ts'
 import type { Container, EnvVar, Job, PodSpec, VolumeMount } from '../../../kube/objects/types.ts'
@@ -44,15 +45,20 @@ const COPY_FAILED: PayloadResult = {
   final: false,
 }
 
-/** Can be repeated. A binary that runs nowhere is left to the payload, which refuses it. */
-const copyScript = (program: string): string =>
+/**
+ * Can be repeated. A binary that runs nowhere is left to the payload, which refuses it. BusyBox
+ * needs seconds for a checksum, so that is only for an image without `stat` or `cmp`. The upgrade
+ * installs what the preparation has compared.
+ */
+const copyScript = (program: string, command: PayloadCommand): string =>
   [
     `[ -f /opt/${program} ] || exit ${NOT_FOUND}`,
     `cd ${RELEASE.mountPath} &&`,
-    `  (cd /opt && sha256sum ${program}) >SHA256SUMS &&`,
-    `  cp -f /opt/${program} . ||`,
+    `  { command -v cmp >/dev/null && stat -L -c '${ORIGIN_FORMAT}' /opt/${program} >${program}${ORIGIN_SUFFIX} ||`,
+    `    (cd /opt && sha256sum ${program}) >SHA256SUMS; } &&`,
+    `  cp -f /opt/${program} .${command === 'prepare' ? ` && cmp /opt/${program} ${program}` : ''} ||`,
     `  { echo '${JSON.stringify(COPY_FAILED).replaceAll("'", "'\\''")}' >/dev/termination-log; exit 1; }`,
-    `./${program} --version || ! /opt/${program} --version || exit ${NOT_EXECUTABLE}`,
+    `./${program} --version >>${program}${ORIGIN_SUFFIX} || ! /opt/${program} --version || exit ${NOT_EXECUTABLE}`,
   ].join('\n')
 
 /** @param job a Job whose only container is the Plan's `upgrade` container */
@@ -72,7 +78,9 @@ export function supervised(
   const podSpec: PodSpec = {
     ...pod,
     ...pullSecretsOf(pod, supervisor),
-    ...(isRestart ? { containers: [payload] } : withRelease(pod, stock, payload, supervisor)),
+    ...(isRestart
+      ? { containers: [payload] }
+      : withRelease(pod, copyContainer(stock, command), payload, supervisor)),
   }
   const { bundle } = supervisor
   const template = {
@@ -92,13 +100,16 @@ function pullSecretsOf(
 }
 
 /** Mounts nothing of the host, and has no privileges. */
-function copyContainer({ image = '', imagePullPolicy }: Container): Container {
+function copyContainer(
+  { image = '', imagePullPolicy }: Container,
+  command: PayloadCommand,
+): Container {
   const program = imageBasename(image) === 'k3s-upgrade' ? 'k3s' : 'rke2'
   return {
     name: COPY_CONTAINER,
     image,
     ...(imagePullPolicy === undefined ? {} : { imagePullPolicy }),
-    command: ['sh', '-c', copyScript(program)],
+    command: ['sh', '-c', copyScript(program, command)],
     resources: RESOURCES,
     securityContext: UNPRIVILEGED,
     volumeMounts: [RELEASE],
@@ -127,7 +138,7 @@ function payloadContainer(
 /** Gives the payload the binary of the Plan's image. */
 function withRelease(
   { volumes = [] }: PodSpec,
-  stock: Container,
+  copy: Container,
   payload: Container,
   { isExemptStep, rpm = 'replace' }: SupervisedPodOptions,
 ): PodSpec {
@@ -141,7 +152,7 @@ function withRelease(
   }
   return {
     volumes: [...volumes, { name: RELEASE.name, emptyDir: {} }],
-    initContainers: [copyContainer(stock)],
+    initContainers: [copy],
     containers: [installer],
   }
 }

@@ -55,6 +55,12 @@ async function upgrade(machine: Machine, options: Parameters<typeof run>[2] = {}
   return { result: result.result, said, atRestarts }
 }
 
+async function prepareAndUpgrade(machine: Machine, options: Parameters<typeof run>[2] = {}) {
+  const { said } = await run(machine, 'prepare')
+  const upgraded = await upgrade(machine, options)
+  return { ...upgraded, said: [...said, ...upgraded.said] }
+}
+
 const exportCommands = (machine: Machine) =>
   machine.state.ran.filter((command) => command.startsWith(EXPORT))
 const PLACED = { 'rke2-runtime.tar': COMPLETE }
@@ -67,7 +73,10 @@ test.each([
   async (registry, stored) => {
     const machine = prepared(rke2Machine('server', OLD, undefined, registry))
 
-    expect(await upgrade(machine)).toMatchObject({ result: 'Upgraded', atRestarts: [PLACED] })
+    expect(await prepareAndUpgrade(machine)).toMatchObject({
+      result: 'Upgraded',
+      atRestarts: [PLACED],
+    })
 
     expect(
       exportCommands(machine).map((line) => line.replace(/\d+\.partial/, 'N.partial')),
@@ -81,7 +90,10 @@ test('an agent gets the archive too, and its pull list names the new image', asy
   const machine = prepared(rke2Machine())
   machine.file(LIST, `index.docker.io/${imagesOf({ version: OLD }).runtime}\n`)
 
-  expect(await upgrade(machine)).toMatchObject({ result: 'Upgraded', atRestarts: [PLACED] })
+  expect(await prepareAndUpgrade(machine)).toMatchObject({
+    result: 'Upgraded',
+    atRestarts: [PLACED],
+  })
   expect(machine.inodeAt(LIST)?.data).toBe(`index.docker.io/${RUNTIME}\n`)
 })
 
@@ -115,12 +127,13 @@ describe('prepare', () => {
     expect(machine.names(FOLDER)).not.toContain(other)
   })
 
-  test('leaves an archive that is exported again if it has been cut short', async () => {
+  test('leaves an archive that is dropped, and not exported after the cordon, if it has been cut short', async () => {
     const machine = prepared()
     await run(machine, 'prepare')
     machine.file(`${FOLDER}/${machine.names(FOLDER)[0]}`, 'lay')
 
-    expect((await upgrade(machine)).atRestarts).toEqual([PLACED])
+    expect((await upgrade(machine)).atRestarts).toEqual([{}])
+    expect(exportCommands(machine)).toHaveLength(1)
   })
 
   test('leaves an archive that gives way if the upgrade needs its space', async () => {
@@ -164,6 +177,21 @@ describe('prepare', () => {
   )
 })
 
+test.each([
+  [OLD, ['rke2-runtime.tar']],
+  [NEW, []],
+])('once RKE2 has unpacked %s, it finds %j to import', async (version, expected) => {
+  const machine = prepared()
+  const data = '/var/lib/rancher/rke2'
+  const seen: (readonly string[])[] = []
+  machine.state.onStart = () => {
+    machine.symlink(`${data}/bin`, `${data}/data/${version.replace('+', '-')}-0a1b/bin`)
+    machine.state.onTime = () => void seen.push(machine.names(FOLDER))
+  }
+  await prepareAndUpgrade(machine)
+  expect(seen.slice(0, 2)).toEqual([['rke2-runtime.tar'], expected])
+})
+
 test('ctr 1.6 is run again without --local', async () => {
   const machine = rke2Machine('server')
   setCtr(machine, {
@@ -172,7 +200,7 @@ test('ctr 1.6 is run again without --local', async () => {
     stderr: 'ctr: flag provided but not defined: -local\n',
     data: '',
   })
-  expect(await upgrade(prepared(machine))).toMatchObject({
+  expect(await prepareAndUpgrade(prepared(machine))).toMatchObject({
     result: 'Upgraded',
     atRestarts: [PLACED],
   })
@@ -180,12 +208,15 @@ test('ctr 1.6 is run again without --local', async () => {
 
 test('the archive is removed before the old release is started again', async () => {
   const machine = prepared(undefined, { version: NEW, behaviour: 'crash' })
-  expect(await upgrade(machine)).toMatchObject({ result: 'RolledBack', atRestarts: [PLACED, {}] })
+  expect(await prepareAndUpgrade(machine)).toMatchObject({
+    result: 'RolledBack',
+    atRestarts: [PLACED, {}],
+  })
 })
 
 test('the archive is removed when a failed release is left in place', async () => {
   const machine = prepared(undefined, { version: NEW, behaviour: 'crash' })
-  expect(await upgrade(machine, { rollback: false })).toMatchObject({
+  expect(await prepareAndUpgrade(machine, { rollback: false })).toMatchObject({
     result: 'NotProven',
     atRestarts: [PLACED],
   })
@@ -244,12 +275,12 @@ test.each<[string, (machine: Machine) => unknown, string]>([
     'can be changed by user 1000',
   ],
 ])(
-  '%s: the upgrade logs the reason and continues without an archive',
+  '%s: the preparation logs the reason, and the upgrade continues without an archive',
   async (_, arrange, reason) => {
     const machine = prepared()
     arrange(machine)
 
-    const { result, said, atRestarts } = await upgrade(machine)
+    const { result, said, atRestarts } = await prepareAndUpgrade(machine)
 
     expect({ result, atRestarts }).toEqual({ result: 'Upgraded', atRestarts: [{}] })
     expect(
@@ -259,7 +290,7 @@ test.each<[string, (machine: Machine) => unknown, string]>([
 )
 
 const undisturbed = prepared()
-await run(undisturbed)
+await prepareAndUpgrade(undisturbed)
 const steps = undisturbed.state.steps
   .map((step, index) => [index + 1, step] as const)
   .filter(([, step]) => step.includes(FOLDER))
@@ -269,7 +300,7 @@ describe.each(steps)('at step %i, %s', (faultAt) => {
     const machine = prepared()
     Object.assign(machine.state, { faultAt, fault: 'EIO' })
 
-    const { result, said } = await upgrade(machine)
+    const { result, said } = await prepareAndUpgrade(machine)
 
     expect(result).toBe('Upgraded')
     expect(said).toContainEqual(expect.stringContaining('EIO'))
@@ -278,7 +309,7 @@ describe.each(steps)('at step %i, %s', (faultAt) => {
   test('a power loss leaves no incomplete archive, and a retry leaves no file', async () => {
     const machine = prepared()
     machine.state.faultAt = faultAt
-    await expect(run(machine)).rejects.toThrow(Crash)
+    await expect(prepareAndUpgrade(machine)).rejects.toThrow(Crash)
     machine.powerLoss('kept')
 
     expect([COMPLETE, undefined]).toContain(machine.inodeAt(ARCHIVE)?.data)

@@ -12,7 +12,9 @@ function agent(): Machine {
 }
 
 function expectNothingLeft(machine: Machine): void {
-  expect(machine.names('/usr/local/bin')).toEqual(['rke2'])
+  expect(machine.names('/usr/local/bin').filter((name) => name !== '.rke2.drover-staged')).toEqual([
+    'rke2',
+  ])
   expect(machine.host.machine.stat('/var/lib/drover')).toBeUndefined()
   expect(machine.state.lockedBy).toBeUndefined()
 }
@@ -79,7 +81,7 @@ test("a killed trial's files are removed, and other files stay", async () => {
   machine.file('/usr/local/bin/.rke2.drover-trial-link', '')
   machine.file('/var/lib/drover/rollback.txt', '')
   expect((await run(machine, 'prepare')).code).toBe(0)
-  expect(machine.names('/usr/local/bin')).toEqual(['rke2'])
+  expect(machine.names('/usr/local/bin')).toEqual(['.rke2.drover-staged', 'rke2'])
   expect(machine.names('/var/lib/drover')).toEqual(['rollback.txt'])
 })
 

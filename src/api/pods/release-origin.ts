@@ -1,0 +1,22 @@
+/**
+ * Beside its copy of a release's binary, the init container describes the original: one line from
+ * `stat`, then the version that the binary prints. So the payload recognises a binary that it has
+ * read in an earlier pod.
+ */
+export const ORIGIN_SUFFIX = '.origin'
+
+/** Size, modification time, change time, inode, and the change time with its fraction. */
+export const ORIGIN_FORMAT = '%s %Y %Z %i %z'
+
+export interface ReleaseOrigin {
+  readonly size: number
+  /** Seconds since the epoch. */
+  readonly modifiedAt: number
+  readonly changedAt: number
+}
+
+export function parseOrigin(text = ''): ReleaseOrigin | undefined {
+  const [, size, modifiedAt, changedAt] = /^(\d+) (-?\d+) (-?\d+) \d+ /.exec(text) ?? []
+  if (size === undefined) return undefined
+  return { size: Number(size), modifiedAt: Number(modifiedAt), changedAt: Number(changedAt) }
+}
