@@ -9,6 +9,12 @@ import { handOverLeadership } from './etcd/etcd-leader.ts'
 import { quorumRefusal, quorumRisk } from './etcd/etcd-quorum.ts'
 import { findServiceOf } from './find/find-service.ts'
 import { runsInstalledBinary } from './find/running-binary.ts'
+import {
+  FIRST_STATIC_PODS,
+  hasManifest,
+  lagsBehindApiServer,
+  LATE_PODS,
+} from './find/static-pods.ts'
 import { removeRuntimeArchive, removeUnpackedArchive } from './images/runtime-archive.ts'
 import { currentJournal } from './journal/current-journal.ts'
 import { type Journal, recordFailure, tryWriteJournal, writeJournal } from './journal/journal.ts'
@@ -108,11 +114,20 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
 }
 
 /** @param verified what `supervise` has returned */
-export function stableRunOf(verified: Journal, { options }: Run): StableRun | undefined {
+export function stableRunOf(
+  { machine }: Host,
+  verified: Journal,
+  { options }: Run,
+): StableRun | undefined {
   const required = requiredOfNewRelease(verified)
   if (required?.unitActive !== true || required.nodeReady !== true) return undefined
   const since = formatTime(Date.parse(verified.updatedAt) - options.stableMs)
-  return { seconds: options.stableMs / 1000, since, pods: required.pods }
+  const { dataDir } = verified
+  const running = [
+    ...FIRST_STATIC_PODS,
+    ...LATE_PODS.filter((pod) => !lagsBehindApiServer(machine, dataDir, pod)),
+  ].filter((pod) => required.pods.includes(pod) && hasManifest(machine, dataDir, pod))
+  return { seconds: options.stableMs / 1000, since, pods: required.pods, running }
 }
 
 export async function verifyNewRelease(

@@ -284,7 +284,7 @@ async function install(
       : undefined
   if (file !== undefined) say(`added HOME=/root to ${file}`)
   journal = await supervise(host, run, journal)
-  const stable = stableRunOf(journal, run)
+  const stable = stableRunOf(host, journal, run)
   const step = { from: journal.from.version, to: plan.to }
   const images = removeSuperseded(host, journal.dataDir, release.images, step, planned.images)
   journal = { ...journal, images }

@@ -13,6 +13,8 @@ const stableRun = z.object({
   seconds: z.number(),
   since: z.string().max(64),
   pods: z.array(z.string().max(64)).max(16),
+  /** Those of `pods` that ran from a current manifest. The others count as disabled or pinned. */
+  running: z.array(z.string().max(64)).max(16).optional(),
 })
 
 export type StableRun = Readonly<z.infer<typeof stableRun>>
