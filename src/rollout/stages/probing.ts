@@ -1,9 +1,15 @@
 /** The probes before and after a node's upgrade. Each starts during a wait that exists anyway. */
 import { ANNOTATION_SKIP_PROBE } from '../../api/names.ts'
-import { knownProbeChecks, type NodeProbe, PROBE_CHECKS } from '../../api/pods/probe.ts'
+import {
+  knownProbeChecks,
+  type NodeProbe,
+  PROBE_CHECKS,
+  type ProbeCheck,
+} from '../../api/pods/probe.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
 import { isMachineIntact } from '../../api/state/record.ts'
+import { runEarlyProbe } from '../probe/early.ts'
 import {
   isProbeEnabled,
   probeBaselineOf,
@@ -15,6 +21,7 @@ import { probeNode } from '../probe/probe-node.ts'
 import { claimOf, isLinuxMachine, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { recordWork } from './claim.ts'
+import { upgradedResultIn } from './jobs/payload-result.ts'
 import { fail } from './outcomes.ts'
 import {
   type ClaimedNode,
@@ -66,16 +73,40 @@ export const requireProbeBaseline: Stage<ClaimedNode> = (visit, reconcile) => {
   return inPhase('Preflight', blocker('Preparing', 'checking the pod network before the upgrade'))
 }
 
+function checksToRepeat(
+  { rollout, node, work }: StartedUpgrade,
+  reconcile: Reconcile,
+): readonly ProbeCheck[] {
+  if (work.provenAt !== undefined) return []
+  // A kubelet can write the record, so that alone must not create pods.
+  if (rollout === undefined || !reconcile.hasSlot(work.plan, node)) return []
+  return isProbeEnabled(rollout, work.target) ? knownProbeChecks(work.probe?.passed) : []
+}
+
+/** Starts or continues the early probe, and returns whether it has passed. */
+export function probeDuringPayload(started: StartedUpgrade, reconcile: Reconcile): boolean {
+  const { node, work, pods, key } = started
+  const checks = checksToRepeat(started, reconcile)
+  if (checks.length === 0) return false
+  const isPayloadRunning = pods.some(
+    ({ phase, payloadImage }) => phase === 'Running' && payloadImage !== undefined,
+  )
+  return reconcile.once(`early probe ${key}`, () =>
+    runEarlyProbe({ node, work, checks, isPayloadRunning }, reconcile),
+  )
+}
+
 /** Starts or continues the probe. Returns undefined if there is nothing to verify. */
 export function probeUpgradedNode(
-  { rollout, node, work, key }: StartedUpgrade,
+  started: StartedUpgrade,
   reconcile: Reconcile,
 ): ProbeVerdict | undefined {
-  const checks = knownProbeChecks(work.probe?.passed)
-  if (checks.length === 0 || work.provenAt !== undefined) return undefined
-  // A kubelet can write the record, so that alone must not create pods.
-  if (rollout === undefined || !reconcile.hasSlot(work.plan, node)) return undefined
-  if (!isProbeEnabled(rollout, work.target)) return undefined
+  const { node, pods, key } = started
+  const checks = checksToRepeat(started, reconcile)
+  if (checks.length === 0) return undefined
+  const wasStable = upgradedResultIn(pods)?.stable !== undefined
+  if (wasStable && probeDuringPayload(started, reconcile))
+    return { is: 'Done', unchecked: undefined }
   return reconcile.once(`probe ${key}`, () =>
     verifyNetwork(node, `after ${key}`, checks, reconcile),
   )

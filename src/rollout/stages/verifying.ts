@@ -15,7 +15,7 @@ import { finalRefusal } from './jobs/payload-result.ts'
 import { isUnschedulable, unscheduledBlocker } from './jobs/unscheduled-pods.ts'
 import { observedByPayloadMs, watchReadiness } from './observed-time.ts'
 import { fail, failUnavailable, releaseStillNotReady, requiredReadyMs } from './outcomes.ts'
-import { probeUpgradedNode } from './probing.ts'
+import { probeDuringPayload, probeUpgradedNode } from './probing.ts'
 import { pendingRebootMs } from './reboot.ts'
 import { hasTimeLeft, inPhase, isRolledBackWork, type Stage, type StartedUpgrade } from './stage.ts'
 import { pendingStandbyMs } from './standby.ts'
@@ -60,6 +60,7 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   if (started.work.provenAt !== undefined) return undefined
   const boot = bootOf(started, reconcile)
   watchReadiness(started, boot, reconcile)
+  probeDuringPayload(started, reconcile)
   const away = awaitAvailability(started, reconcile) ?? awaitFirstHeartbeat(started, reconcile)
   if (away !== undefined) return away
   reconcile.timers.keepRunning('readyAtTarget', boot)
