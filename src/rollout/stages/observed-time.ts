@@ -19,8 +19,8 @@ export function watchReadiness(
 
 /**
  * How long the node had been healthy when its pods had ended. Zero unless the payload has verified
- * it: a script may restart the service until it ends. A Job that is not complete yet would be
- * removed with its log.
+ * it: a script may restart the service until it ends. The Job need not be complete yet, which takes
+ * a second, or a new controller manager's election. But a pod that is being deleted may be replaced.
  */
 export function observedByPayloadMs(
   started: StartedUpgrade,
@@ -29,7 +29,8 @@ export function observedByPayloadMs(
 ): number {
   const { work, job, pods } = started
   const verdict = upgradedResultIn(pods)
-  if (verdict === undefined || job?.complete !== true || !changedVersion(work)) return 0
+  if (verdict === undefined || !changedVersion(work)) return 0
+  if (job?.complete !== true && pods.some(({ deleting }) => deleting)) return 0
   const { timers } = reconcile
   const podsEndedAt = timers.since('verified', subject).mono
   const inApiMs = podsEndedAt - timers.since('readyAtTarget', subject).mono

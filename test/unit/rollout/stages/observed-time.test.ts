@@ -69,3 +69,17 @@ test('an etcd that looks unchanged is accepted only if the payload has verified 
   expect(problemWith({ ...STABLE, pods: ['kube-apiserver'] })).toBe(waits)
   expect(problemWith(undefined)).toBe(waits)
 })
+
+test.each([
+  [false, false, 10_000],
+  [false, true, 0],
+  [true, true, 10_000],
+])(
+  'with Job complete: %s, and its pod being deleted: %s, %d ms count',
+  (complete, deleting, ms) => {
+    const { started, pass } = upgraded({ stable: STABLE })
+    const job = { ...started.job!, complete }
+    const pods = started.pods.map((pod) => ({ ...pod, deleting }))
+    expect(observedByPayloadMs({ ...started, job, pods }, 'k', pass)).toBe(ms)
+  },
+)

@@ -461,9 +461,9 @@ describe('a node at the target', () => {
       expect(verified({ pods: [{ ...ended('Upgraded'), phase: 'Failed' }], facts })).toEqual(waits)
     })
 
-    test('has not until its Job is complete', () => {
+    test('has that time counted before its Job is complete', () => {
       const job = { complete: false, active: 1 }
-      expect(verified({ job, pods: [ended('Upgraded')], facts })).toEqual(waits)
+      expect(verified({ job, pods: [ended('Upgraded')], facts })).toEqual([undefined])
     })
 
     test('still waits for a reboot that the Plan announces', () => {
