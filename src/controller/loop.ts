@@ -13,6 +13,7 @@ import type { Metrics } from '../observability/metrics.ts'
 import { decide } from '../rollout/decide.ts'
 import { type ReadRefusal, STALE_MS } from '../rollout/reconcile/cluster-state.ts'
 import type { Decision } from '../rollout/reconcile/decision.ts'
+import { type Question, questionKey } from '../rollout/reconcile/questions.ts'
 import { reportRefusal } from '../rollout/status/stopped.ts'
 import { createAct } from './act/act.ts'
 import { createConfirm } from './act/confirm-claims.ts'
@@ -74,8 +75,12 @@ export async function runLoop({
   const { clock, log } = process
   const leaderCache = createLeaderCache()
   const wake = () => queue.add()
+  function expire(question: Question): void {
+    leaderCache.expired.add(questionKey(question))
+    wake()
+  }
   const gather = createGather(
-    { process, client, settings, caches, metrics, uninstalling },
+    { process, client, settings, caches, metrics, uninstalling, expire },
     leaderCache,
     wake,
   )

@@ -255,7 +255,7 @@ metadata:
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    verbs: [get]
+    verbs: [get, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -289,7 +289,11 @@ rules:
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list]
-  # Used only before a step that changes bundled CRDs. Any bundled chart can have some.
+  # They show that an upgraded server has applied its manifests.
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list]
+  # Used before a step that changes bundled CRDs, and to see that a release has changed no chart.
   - apiGroups: [helm.cattle.io]
     resources: [helmcharts, helmchartconfigs]
     verbs: [get]

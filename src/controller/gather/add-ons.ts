@@ -5,6 +5,7 @@ import { isInScope } from '../../rollout/health/add-on-faults.ts'
 import { MAX_LISTED } from '../../rollout/health/record.ts'
 import type { AddOnFault, AddOnKind, AddOnReport, Unread } from '../../rollout/reconcile/add-ons.ts'
 import type { Question } from '../../rollout/reconcile/questions.ts'
+import { areChartsKept } from './applied-charts.ts'
 import { isBundledChart, serviceOf } from './bundled.ts'
 import {
   CHART_JOB_WORDS,
@@ -122,7 +123,7 @@ async function reportAddOns(
   question: Question<'addOns'>,
   known: readonly Unread[],
 ): Promise<AddOnReport & { readonly unread: readonly Unread[] }> {
-  const { namespaces = [], failedCharts } = question
+  const { namespaces = [], failedCharts, appliedSince } = question
   const unread: Unread[] = []
   function noteRefusal(kind: AddOnKind, error: unknown): never[] {
     if (!isRefusal(error)) throw error
@@ -143,6 +144,7 @@ async function reportAddOns(
     }),
   ])
   const charts = allCharts.filter(({ job }) => isBundledChart(job.chart))
+  const jobs = charts.map(({ job }) => job)
   const workloads = lists.flat()
   const areJobsRefused = unread.some(({ kind }) => kind === 'Job')
   return {
@@ -150,8 +152,9 @@ async function reportAddOns(
     ...(await readCrashLoops(workloads, question)),
     providers: workloads.flatMap(asProvider),
     failedCharts: areJobsRefused ? failedCharts : failedChartsOf(charts, failedCharts),
-    chartsCreatedAt:
-      charts.length === 0 ? undefined : Math.max(...charts.map(({ job }) => job.createdAt)),
+    chartsCreatedAt: jobs.length === 0 ? undefined : Math.max(...jobs.map((job) => job.createdAt)),
+    areChartsKept:
+      appliedSince === undefined ? undefined : await areChartsKept(client, jobs, appliedSince),
     // In a fixed order, so that the same refusal is reported each time.
     unread: unread.toSorted((a, b) => a.kind.localeCompare(b.kind, 'en')),
   }

@@ -16,6 +16,8 @@ export interface Sources {
   readonly settings: Settings
   readonly caches: Caches
   readonly metrics: Metrics
+  /** Marks an answer as outdated, and requests a decision. Only a running controller has it. */
+  readonly expire?: (question: Question) => void
   /** See ClusterState. */
   readonly uninstalling?: boolean | undefined
 }

@@ -102,6 +102,13 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       namespace: ADD_ON_NAMESPACE,
       why: 'needed to report charts that an upgrade breaks',
     },
+    {
+      group: '',
+      resource: 'events',
+      verbs: ['list'],
+      namespace: ADD_ON_NAMESPACE,
+      why: 'needed to see that a release changes no chart, instead of waiting for five minutes',
+    },
     ...WORKLOAD_KINDS.map(
       (kind): Permission => ({
         group: 'apps',
@@ -198,6 +205,13 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       verbs: ['get'],
       namespace: NODE_LEASES,
       why: 'needed to read node Leases to check that nodes are responding',
+    },
+    {
+      group: 'coordination.k8s.io',
+      resource: 'leases',
+      verbs: ['watch'],
+      namespace: NODE_LEASES,
+      why: "needed to see a node's heartbeat at once, instead of within five seconds",
     },
     {
       group: 'k3s.cattle.io',

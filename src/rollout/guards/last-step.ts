@@ -52,7 +52,9 @@ function isObserved(rollout: Rollout, reconcile: Reconcile): boolean {
   if (last?.ok === true && last.at >= end)
     return rules.workloads !== 'Protect' || !hasUnreadSuspects(rollout, end, reconcile)
   // A pod that keeps crashing is Ready in between, so a single read could miss it.
-  const addOns = readAddOns(ADD_ON_POLL_MS.awaited, storedRecord(reconcile), reconcile, end)
+  const addOns = readAddOns(ADD_ON_POLL_MS.awaited, storedRecord(reconcile), reconcile, {
+    neededAt: end,
+  })
   // As after a single upgrade, the status says so if the workloads cannot be read.
   return addOns.is !== 'Read' && !isPending(addOns)
 }

@@ -6,13 +6,14 @@
  */
 import { compareVersionTexts, parseVersion } from '../../api/releases/version.ts'
 import type { HealthRecord } from '../../api/state/memory.ts'
+import type { AddOnReport } from '../reconcile/add-ons.ts'
 import type { Moment } from '../reconcile/cluster-state.ts'
 import { isTrustedApiServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { stampNow, stampOf } from '../reconcile/stamps.ts'
 import { NEW_CHARTS } from './ids.ts'
 import { isBeingUpgraded } from './node-faults.ts'
-import { type AddOns, isPending, lastAddOnReport } from './read-add-ons.ts'
+import { type AddOns, type ChartReadNeeds, isPending, lastAddOnReport } from './read-add-ons.ts'
 import type { Component } from './states.ts'
 import { isProtectedRolloutPending } from './watch.ts'
 
@@ -20,7 +21,7 @@ import { isProtectedRolloutPending } from './watch.ts'
 const SCAN_MS = 15_000
 const APPEAR_MS = 3 * SCAN_MS
 
-/** The same if the Jobs are certain to be replaced, and none has been. */
+/** The deadline for a new Job that is expected, or for the evidence that none will come. */
 const REPLACE_MS = 300_000
 
 /** Oldest first. A server that is off answers no Job. */
@@ -43,6 +44,8 @@ export type ChartWait =
   | {
       readonly is: 'Jobs'
       readonly version: string
+      /** When the last server reported the version. */
+      readonly running: Moment
       readonly since: Moment
       readonly appearMs: number
     }
@@ -60,10 +63,10 @@ export function chartWaitOf({ charts }: HealthRecord, reconcile: Reconcile): Cha
   if (isUpgrading) return { is: 'LastServer', version }
   const since = reconcile.timers.since('serversDone', version)
   if (!isProtectedRolloutPending(reconcile))
-    return { is: 'Jobs', version, since, appearMs: APPEAR_MS }
+    return { is: 'Jobs', version, running, since, appearMs: APPEAR_MS }
   // A server applies its manifests when it starts, so the Jobs appear while it is being verified.
   const remainingMs = appearanceMs(version, running, reconcile) - (since.mono - running.mono)
-  return { is: 'Jobs', version, since, appearMs: Math.max(0, Math.ceil(remainingMs)) }
+  return { is: 'Jobs', version, running, since, appearMs: Math.max(0, Math.ceil(remainingMs)) }
 }
 
 /**
@@ -79,9 +82,27 @@ function appearanceMs(version: string, running: Moment, reconcile: Reconcile): n
   return isNew ? Math.min(APPEAR_MS, createdMs + SCAN_MS) : APPEAR_MS
 }
 
-/** The monotonic time of the first read that can end the wait. */
-export const firstUsefulRead = (wait: ChartWait): number | undefined =>
-  wait.is === 'Jobs' ? wait.since.mono + wait.appearMs : undefined
+export function chartReadNeeds(
+  wait: ChartWait,
+  { charts }: HealthRecord,
+  reconcile: Reconcile,
+): ChartReadNeeds {
+  if (wait.is !== 'Jobs') return {}
+  const neededAt = wait.since.mono + wait.appearMs
+  if (charts === undefined || !lacksNewJobs(lastAddOnReport(reconcile), charts, wait.version))
+    return { neededAt }
+  // A server may apply its manifests shortly before its new version is seen.
+  return { neededAt, appliedSince: Math.max(charts.at, stampOf(wait.running) - APPEAR_MS) }
+}
+
+function lacksNewJobs(
+  report: AddOnReport | undefined,
+  checked: NonNullable<HealthRecord['charts']>,
+  version: string,
+): boolean {
+  const createdAt = report?.chartsCreatedAt ?? Number.POSITIVE_INFINITY
+  return createdAt < checked.at && changesCharts(checked.version, version)
+}
 
 /** Returns the record's `charts`, and a component while the wait lasts. */
 export function awaitCharts(
@@ -95,10 +116,10 @@ export function awaitCharts(
   const message = `the charts of ${wait.version} have not been checked yet`
   const common = { id: NEW_CHARTS, state: 'Settling', message } as const
   if (wait.is === 'LastServer') return { charts, awaited: { ...common, reason: 'NodeInProgress' } }
-  const { at = Number.NEGATIVE_INFINITY, chartsCreatedAt = Number.POSITIVE_INFINITY } =
-    addOns.is === 'Read' ? addOns : {}
-  const areJobsOld = chartsCreatedAt < charts.at && changesCharts(charts.version, wait.version)
-  const waitMs = areJobsOld ? REPLACE_MS : wait.appearMs
+  const report = addOns.is === 'Read' ? addOns : undefined
+  const at = report?.at ?? Number.NEGATIVE_INFINITY
+  const expectsJobs = lacksNewJobs(report, charts, wait.version) && report?.areChartsKept !== true
+  const waitMs = expectsJobs ? REPLACE_MS : wait.appearMs
   if (
     reconcile.timers.elapsed('serversDone', wait.version, waitMs) &&
     at >= wait.since.mono + waitMs

@@ -5,7 +5,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { addOnFaults, trackProviders } from './add-on-faults.ts'
 import { withBaseline, withCompletedBaseline } from './baseline.ts'
-import { awaitCharts, chartWaitOf, firstUsefulRead } from './charts.ts'
+import { awaitCharts, chartReadNeeds, chartWaitOf } from './charts.ts'
 import { type ComponentFault, evidenceOf, keepEvidence, recentFailures } from './evidence.ts'
 import { isAddOn, isGate, isIgnored, nodeNameOf } from './ids.ts'
 import { lostAgentFaults } from './lost-agents.ts'
@@ -103,7 +103,7 @@ function observeAddOns(stored: HealthRecord, reconcile: Reconcile): ObservedAddO
   const pollMs = isNextNodeWaiting(reconcile)
     ? ADD_ON_POLL_MS.awaited
     : pollMsOf(watchers, reconcile)
-  const addOns = readAddOns(pollMs, stored, reconcile, firstUsefulRead(wait))
+  const addOns = readAddOns(pollMs, stored, reconcile, chartReadNeeds(wait, stored, reconcile))
   const { charts, awaited } = awaitCharts(wait, stored, addOns, reconcile)
   if (addOns.is !== 'Read') {
     keepEvidence(isAddOn, reconcile)

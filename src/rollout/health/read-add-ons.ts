@@ -1,6 +1,6 @@
 /** Requests the charts and workloads, once for all Plans. */
 import type { HealthRecord } from '../../api/state/memory.ts'
-import type { AddOnReport } from '../reconcile/add-ons.ts'
+import type { AddOnQuery, AddOnReport } from '../reconcile/add-ons.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { parseID } from './ids.ts'
 import { addedNamespaces } from './watch.ts'
@@ -32,12 +32,17 @@ export type AddOns =
   /** `Failing` becomes `Unreadable` when it lasts. */
   | { readonly is: 'NotNeeded' | 'Awaited' | 'Failing' | 'Unreadable' }
 
-/** @param neededAt a monotonic time at which a read should begin */
+/** What the wait for a release's charts needs from the reads. */
+export interface ChartReadNeeds extends Pick<AddOnQuery, 'appliedSince'> {
+  /** A monotonic time at which a read should begin. */
+  readonly neededAt?: number
+}
+
 export function readAddOns(
   pollMs: number,
   { phase, baseline = {}, failedCharts }: HealthRecord,
   reconcile: Reconcile,
-  neededAt?: number,
+  { neededAt, appliedSince }: ChartReadNeeds = {},
 ): AddOns {
   const isForBaseline = phase === 'Starting'
   const lacksPods = isForBaseline && lastAddOnReport(reconcile)?.crashLoops === 'NotRead'
@@ -47,6 +52,7 @@ export function readAddOns(
     isForBaseline,
     alreadyDown: Object.keys(baseline),
     failedCharts,
+    appliedSince,
   })
   if (lacksPods) return { is: 'Awaited' }
   if (answer?.ok === true && reconcile.now.mono - answer.at <= maxAgeMs + LATE_MS) {
@@ -70,9 +76,9 @@ function intervalOf(pollMs: number, neededAt: number | undefined, reconcile: Rec
   if ('refused' in last.value) return ADD_ON_POLL_MS.idle
   const polls = Math.ceil((last.value.requests ?? 0) / REQUESTS_PER_POLL)
   const intervalMs = Math.max(pollMs, polls * Math.min(pollMs, ADD_ON_POLL_MS.rollout))
-  // A read just before that time would delay the one that matters.
+  // A read just before that time would be wasted.
   const gapMs = Math.ceil((neededAt ?? last.at) - last.at)
-  return gapMs < 2 * intervalMs ? Math.max(intervalMs, gapMs) : intervalMs
+  return gapMs > 0 && gapMs < 2 * intervalMs ? gapMs : intervalMs
 }
 
 export const isPending = ({ is }: AddOns): boolean => is === 'Awaited' || is === 'Failing'

@@ -51,6 +51,8 @@ export interface AddOnQuery extends Pick<AddOnReport, 'failedCharts'> {
   readonly isForBaseline?: boolean
   /** The IDs in the stored baseline. */
   readonly alreadyDown?: readonly string[]
+  /** Asks for `areChartsKept`, by the manifests that were applied since this stamp. */
+  readonly appliedSince?: number | undefined
 }
 
 export interface AddOnReport {
@@ -64,6 +66,8 @@ export interface AddOnReport {
   readonly providers?: readonly (AddOn & { readonly service: EssentialService })[] | undefined
   /** When the newest Job of a bundled chart was created, if there is one. */
   readonly chartsCreatedAt?: number | undefined
+  /** A server has applied the manifests of all bundled charts, and none needs a new Job. */
+  readonly areChartsKept?: boolean | undefined
   /** As in the health record. */
   readonly failedCharts?: Readonly<Record<string, string>> | undefined
   readonly unread?: readonly Unread[]

@@ -82,7 +82,7 @@ export function isStarted(work: Work): work is StartedUpgrade['work'] {
   return work.startedAt !== undefined && work.jobUID !== undefined
 }
 
-/** How often a node's heartbeat is polled while something waits for it. */
+/** How often a node's heartbeat is read while something waits for it, unless a watch is sooner. */
 export const HEARTBEAT_POLL_MS = 5000
 
 /** Reports a missing permission to read the node's heartbeat. */

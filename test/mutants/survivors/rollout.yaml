@@ -99,7 +99,7 @@
 - file: src/rollout/health/charts.ts
   name: "awaitCharts: always true: addOns.is === 'Read'"
   kind: equivalent
-  reason: Other results have neither member, so the defaults apply.
+  reason: Other results have none of the report's members, so the defaults apply.
 
 - file: src/rollout/health/cluster-health.ts
   name: "pollMsOf: never true: isUnsettled"

@@ -33,6 +33,9 @@ const PERMISSIONS = [...neededPermissions(NAMESPACE, LEASE), ...OPTIONAL]
 /** A rollout continues without these; see test/scenarios/workloads/limits.test.ts. */
 const ONLY_PROTECT = ['list replicasets', 'patch pods', 'list services']
 
+/** These only shorten a wait. */
+const ONLY_FASTER = ['list events in kube-system', 'watch leases in kube-node-lease']
+
 /** Each verb of each row, with a name for the test. */
 const EACH = PERMISSIONS.flatMap((row) =>
   row.verbs.map(
@@ -43,7 +46,7 @@ const EACH = PERMISSIONS.flatMap((row) =>
         verb,
       ] as const,
   ),
-).filter(([name]) => !ONLY_PROTECT.includes(name))
+).filter(([name]) => !ONLY_PROTECT.includes(name) && !ONLY_FASTER.includes(name))
 
 /**
  * Without these permissions the controller cannot write to a Plan's status, or no Plan is affected.
@@ -247,6 +250,20 @@ test('no request is refused with the granted permissions', async () => {
     for (const plan of ['server-plan', 'agents', 'deleting'])
       expect([plan, scene.world.complete(plan)]).toEqual([plan, true])
     expect([...scene.refusals.lines]).toEqual([])
+  } finally {
+    await scene.world.stop()
+  }
+})
+
+test('a rollout ends without the permission to watch Leases', async () => {
+  const row = PERMISSIONS.find(
+    ({ resource, verbs }) => resource === 'leases' && verbs.includes('watch'),
+  )
+  const scene = await stage(without(row!, 'watch'), true)
+  try {
+    await play(scene, () => scene.world.complete('deleting'))
+    expect(scene.world.complete('deleting')).toBe(true)
+    expect([...scene.refusals.lines]).toEqual(['watch leases'])
   } finally {
     await scene.world.stop()
   }

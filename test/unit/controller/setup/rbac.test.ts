@@ -203,8 +203,9 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
       ),
     ).toBe(true)
     expect([...denied]).toEqual([])
-    // No event occurs twice in this test, so none is patched.
-    expect(unused(CONTROLLER)).toEqual(['patch /events'])
+    // No event occurs twice in this test, so none is patched. Events are listed only if the release
+    // changes no chart, as in test/scenarios/health/health-charts.test.ts.
+    expect(unused(CONTROLLER)).toEqual(['list /events @kube-system', 'patch /events'])
   } finally {
     await world.stop()
   }

@@ -1,7 +1,20 @@
 import { describe, expect, test } from '@jest/globals'
+import { chartReadNeeds } from '../../../../src/rollout/health/charts.ts'
+import { readAddOns } from '../../../../src/rollout/health/read-add-ons.ts'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
-import { aNode, aPlan, aRecord, aServer, aWork, NOW, OLD } from '../../../support/rollout/build.ts'
+import {
+  aNode,
+  answers,
+  aPlan,
+  aRecord,
+  aServer,
+  aWork,
+  NEW,
+  NOW,
+  OLD,
+} from '../../../support/rollout/build.ts'
 import { MINUTE } from '../../../support/time.ts'
+import { inReconcile, justRead } from '../one-reconcile.ts'
 import { componentsOf, done, fault, play, WATCH } from './play.ts'
 
 const STOP = { health: { onDegraded: 'Stop' } }
@@ -107,3 +120,38 @@ test.each([
   })
   expect(memory.health?.baseline).toEqual(baseline)
 })
+
+test.each([
+  [0, true, true],
+  [1, true, false],
+  [1, false, true],
+])(
+  '%d minutes after the last server, with evidence that the Jobs stay: %s',
+  (minutes, areChartsKept, waits) => {
+    const charts = { version: OLD, at: NOW.wall - MINUTE }
+    const found = componentsOf({
+      minutes,
+      health: { ...WATCH, round: 1, phase: 'Active', baseline: {}, charts },
+      nodes: () => [upgraded()],
+      report: () => ({ chartsCreatedAt: 0, areChartsKept }),
+    })
+    expect(found).toEqual(waits ? ['Charts Settling AwaitingCharts'] : [])
+  },
+)
+
+test.each([
+  ['old Jobs', 0, MINUTE, NOW.wall - 45_000],
+  ['old Jobs soon after the last step', 0, 1000, NOW.wall - 1000],
+  ['new Jobs', NOW.wall, MINUTE, undefined],
+])(
+  'the read after the last server is due at once, with %s',
+  (_name, chartsCreatedAt, checkedMs, appliedSince) => {
+    const record = { charts: { version: OLD, at: NOW.wall - checkedMs } }
+    const wait = { is: 'Jobs', version: NEW, running: NOW, since: NOW, appearMs: 0 } as const
+    const last = answers('addOns', [['', justRead({ faults: [], chartsCreatedAt }, 200)]])
+    const { decision } = inReconcile({ answers: last }, (_, reconcile) =>
+      readAddOns(5000, record, reconcile, chartReadNeeds(wait, record, reconcile)),
+    )
+    expect(decision.questions.at(-1)).toMatchObject({ kind: 'addOns', maxAgeMs: 200, appliedSince })
+  },
+)
