@@ -1,8 +1,10 @@
 /** RKE2's order: servers, then charts, then agents. */
 import { expect } from '@jest/globals'
+import { formatTime } from '../../../src/base/clock.ts'
 import { releaseStory, v } from '../../support/controller/release-kit.ts'
 import { NEW, OLD } from '../../support/controller/story.ts'
 import { MINUTE } from '../../support/time.ts'
+import { definition } from '../commands/upgrade/crds-kit.ts'
 import { STOP, unfinishedChart, untilQualified, upgradeWith } from './health-kit.ts'
 
 const JOB = 'helm-install-rke2-flannel'
@@ -72,3 +74,38 @@ releaseStory(
     await r.reach(v('36.1'))
   },
 )
+
+releaseStory('if no chart changes, the agents start once it is applied', single, async (s, r) => {
+  const metadata = { name: 'rke2-coredns', namespace: 'kube-system' }
+  const pod = { restartPolicy: 'OnFailure', containers: [{ name: 'helm', image: 'busybox' }] }
+  const crd = definition('HelmChart', 'helm.cattle.io', ['v1'], '')
+  const schema = {
+    openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
+  }
+  await s.apply({ ...crd, spec: { ...crd.spec, versions: [{ ...crd.spec.versions[0], schema }] } })
+  await s.apply({
+    apiVersion: 'helm.cattle.io/v1',
+    kind: 'HelmChart',
+    metadata,
+    spec: { bootstrap: true },
+  })
+  await s.apply({ ...unfinishedChart(metadata.name), spec: { template: { spec: pod } } })
+  await s.wait(MINUTE)
+  await upgradeWith(s, r, STOP)
+  await s.until('the server is done', () => s.complete('server-plan'))
+  // The sandbox's own chart changes with every release.
+  await s.remove(`/apis/batch/v1/namespaces/kube-system/jobs/${JOB}`)
+  await s.wait(2 * MINUTE)
+  expect(s.cordons('agent-1')).toBe(0)
+
+  await s.apply({
+    apiVersion: 'v1',
+    kind: 'Event',
+    metadata,
+    involvedObject: { kind: 'Addon', ...metadata },
+    reason: 'AppliedManifest',
+    lastTimestamp: formatTime(s.sandbox.clock.wall()),
+  })
+  await s.wait(2 * MINUTE)
+  expect(s.cordons('agent-1')).toBe(1)
+})
