@@ -4,7 +4,6 @@
  * their nodes are left as they are and reported.
  */
 import {
-  AHEAD_ROLE,
   ANNOTATION_HISTORY,
   ANNOTATION_HOOK,
   ANNOTATION_MEMORY,
@@ -20,9 +19,8 @@ import {
 import { ADDED_CONDITIONS } from '../api/plan/plan.ts'
 import { QUEUED } from '../api/plan/queued.ts'
 import { ADDED_STATUS_FIELDS } from '../api/plan/status.ts'
-import { PROBE_ROLE } from '../api/pods/probe.ts'
+import { HELPER_PODS, type HelperRole } from '../api/pods/helpers.ts'
 import { LABEL_DETACHED } from '../api/policy/workloads.ts'
-import { IMAGE_CHECK_ROLE } from '../api/state/image-list.ts'
 import { formatPlanState } from '../api/state/memory.ts'
 import { formatRecord } from '../api/state/record.ts'
 import { messageOf } from '../base/errors.ts'
@@ -46,16 +44,6 @@ import { jobView, nodeView, planView } from './watch/views.ts'
  * the write.
  */
 const MAX_ATTEMPTS = 4
-
-/** The pods that the controller creates itself, by their role. */
-const HELPER_PODS = {
-  pull: { kind: 'image pull', purpose: 'pre-pull an image' },
-  [AHEAD_ROLE]: { kind: 'preparation', purpose: 'prepare a node ahead' },
-  [PROBE_ROLE]: { kind: 'probe', purpose: 'probe the network' },
-  [IMAGE_CHECK_ROLE]: { kind: 'image check', purpose: "check for a release's images" },
-} as const
-
-type HelperRole = keyof typeof HELPER_PODS
 
 export interface ReleaseAllResult {
   /** One line for each object that was cleaned up. */

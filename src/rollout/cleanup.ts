@@ -1,19 +1,10 @@
 /**
  * Cleans up what is no longer needed: cordons and records without work, Jobs without a record, and
- * unused pods that pull, prepare, probe or check images.
+ * unused helper pods.
  */
-import {
-  AHEAD_ROLE,
-  LABEL_NODE,
-  LABEL_OUR_NODE,
-  LABEL_PLAN,
-  LABEL_ROLE,
-  planLabel,
-} from '../api/names.ts'
-import { PROBE_ROLE } from '../api/pods/probe.ts'
+import { LABEL_NODE, LABEL_OUR_NODE, LABEL_PLAN, LABEL_ROLE, planLabel } from '../api/names.ts'
 import { blocker } from '../api/reasons/reasons.ts'
 import { parseAttemptMark } from '../api/state/attempt.ts'
-import { IMAGE_CHECK_ROLE } from '../api/state/image-list.ts'
 import type { DrainTimeoutRecord, PlanKey } from '../api/state/record.ts'
 import { messageOf } from '../base/errors.ts'
 import {
@@ -30,7 +21,8 @@ import { isNodeRetryRequested } from './guards/failures.ts'
 import { everyBlocker } from './guards/guard.ts'
 import { requireNotAborted, requireUsablePolicy } from './guards/plan-eligibility.ts'
 import { reasonToRelease } from './guards/queue.ts'
-import { wantedImagePods } from './images/keep.ts'
+import { deleteUnwantedPods } from './helper-pods/runner.ts'
+import { keepImagePods } from './images/keep.ts'
 import { awaitsNetworkRepair } from './probe/failed-node.ts'
 import type { JobView, NodeView } from './reconcile/cluster-state.ts'
 import { isOver, jobRef } from './reconcile/job.ts'
@@ -44,7 +36,8 @@ import { uncordonIf } from './stages/cordon.ts'
 export function cleanUp(reconcile: Reconcile): void {
   for (const node of reconcile.cluster.nodes) cleanUpNodeOrOrphan(node, reconcile)
   cleanUpJobs(reconcile)
-  cleanUpPods(reconcile)
+  keepImagePods(reconcile)
+  deleteUnwantedPods(reconcile)
 }
 
 /** Handles what no Plan's reconcile covers: work whose Plan is deleted, and leftovers. */
@@ -228,27 +221,4 @@ function cleanUpJob(job: JobView, reconcile: Reconcile): void {
 function hasUpgraded(job: JobView, node: NodeView): boolean {
   const label = planLabel(job.labels[LABEL_PLAN] ?? '')
   return job.labels[label] !== undefined && job.labels[label] === node.labels[label]
-}
-
-function cleanUpPods(reconcile: Reconcile): void {
-  const { settings } = reconcile.cluster
-  const wantedByRole = new Map<string | undefined, ReadonlySet<string>>([
-    ['pull', reconcile.wantedPulls],
-    [AHEAD_ROLE, reconcile.wantedAheadPods],
-    [PROBE_ROLE, reconcile.wantedProbes],
-    [IMAGE_CHECK_ROLE, wantedImagePods(reconcile)],
-  ])
-  for (const pod of reconcile.cluster.pods) {
-    const role = pod.labels[LABEL_ROLE]
-    const wanted = wantedByRole.get(role)
-    if (wanted === undefined) continue
-    if (pod.namespace !== settings.namespace || pod.deleting || wanted.has(pod.name)) continue
-    reconcile.step(`${role} ${pod.name}`, [
-      {
-        do: 'deletePod',
-        pod: { namespace: pod.namespace, name: pod.name, uid: pod.uid },
-        graceSeconds: 0,
-      },
-    ])
-  }
 }

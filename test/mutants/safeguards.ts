@@ -20,6 +20,7 @@ export const SAFEGUARD_PATHS: readonly string[] = [
   // Supervision and image checks. The payload also takes backups and rolls back.
   'src/payload/',
   'src/rollout/guards/supervision.ts',
+  'src/rollout/helper-pods/',
   'src/rollout/images/',
   'src/rollout/stages/ahead/',
   'src/rollout/stages/jobs/check-verdict.ts',

@@ -90,10 +90,12 @@ function serverPlan(d: Dice, shared: Readonly<Record<string, unknown>>): PlanObj
 }
 
 function agentPlan(d: Dice, shared: Readonly<Record<string, unknown>>, image: string): PlanObject {
+  // With a variable, `prepare` gets a Job even if it has nothing to wait for.
+  const envs = shared['drain'] === undefined ? {} : { envs: [{ name: 'TZ', value: 'UTC' }] }
   return plan(d, 'agent-plan', {
     ...shared,
     nodeSelector: AGENTS,
-    ...(d.chance(0.8) ? { prepare: { image, args: ['prepare', 'server-plan'] } } : {}),
+    ...(d.chance(0.8) ? { prepare: { image, args: ['prepare', 'server-plan'], ...envs } } : {}),
   })
 }
 

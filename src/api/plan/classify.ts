@@ -3,7 +3,7 @@
  * command.
  */
 import { durationToMs, parseDuration } from '../../kube/objects/duration.ts'
-import { imageBasename } from '../../kube/objects/image.ts'
+import { imageBasename, withDefaultTag } from '../../kube/objects/image.ts'
 import { ANNOTATION_REBOOTS } from '../names.ts'
 import { isKubernetesVersion } from '../releases/version.ts'
 import { RESTART_IMAGE } from '../state/restart.ts'
@@ -127,6 +127,20 @@ export function entrypointArgs({
   return entrypoint.every((word, index) => words[index] === word)
     ? words.slice(entrypoint.length)
     : undefined
+}
+
+/**
+ * Returns true if `prepare` is the upstream script's wait for another Plan, from the Plan's upgrade
+ * image. A variable or a mount could make that script do something else.
+ */
+export function prepareOnlyWaits({ spec }: Plan, version: string): boolean {
+  const { prepare, upgrade, secrets = [] } = spec
+  if (prepare === undefined || isOwnImage(prepare.image)) return false
+  const { image, envs = [], envFrom = [], volumes = [] } = prepare
+  if (withDefaultTag(image, version) !== withDefaultTag(upgrade.image, version)) return false
+  if ([envs, envFrom, volumes, secrets].some((list) => list.length > 0)) return false
+  const args = entrypointArgs(prepare)
+  return args?.length === 2 && args[0] === 'prepare'
 }
 
 /** Time for a machine to stop its kubelet once its reboot has begun. */

@@ -1,7 +1,12 @@
 /** Blocks a Plan until the Plans that it waits for are complete. */
-import { entrypointArgs, isOwnImage } from '../../api/plan/classify.ts'
+import { entrypointArgs, isOwnImage, prepareOnlyWaits } from '../../api/plan/classify.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
-import { compareToTarget, compareVersionTexts, parseCore } from '../../api/releases/version.ts'
+import {
+  compareToTarget,
+  compareVersionTexts,
+  parseCore,
+  runsExactly,
+} from '../../api/releases/version.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isTrustedApiServer } from '../reconcile/node.ts'
 import { isLongOffline } from '../reconcile/offline.ts'
@@ -39,6 +44,24 @@ export function planOfPrepare(
     rollouts.get(`${plan.metadata.namespace}/${name}`)?.version === version
     ? name
     : undefined
+}
+
+/**
+ * Returns true when the upstream images' `prepare <plan>` has nothing left to wait for: that Plan
+ * exists, its `applying` is empty, and all servers run this Plan's version (scripts/upgrade.sh of
+ * rke2-upgrade and k3s-upgrade).
+ */
+export function prepareEndsAtOnce(rollout: Rollout, reconcile: Reconcile): boolean {
+  const { plan, ref, version } = rollout
+  if (!prepareOnlyWaits(plan, version)) return false
+  const other = reconcile.rollouts.get(`${ref.namespace}/${planOfPrepare(rollout, reconcile)}`)
+  if (other === undefined || other.plan.status.applying.length > 0) return false
+  const servers = reconcile.servers.filter(isTrustedApiServer)
+  return (
+    servers.length > 0 &&
+    servers.every(({ kubeletVersion }) => runsExactly(kubeletVersion, version)) &&
+    requireEarlierPlansDone(rollout, reconcile) === undefined
+  )
 }
 
 /**

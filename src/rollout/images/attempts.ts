@@ -1,8 +1,10 @@
 /** Reads the pods that have checked a node for images. They hold the results. */
-import { LABEL_IMAGE_ATTEMPT, LABEL_IMAGE_LIST, LABEL_ROLE } from '../../api/names.ts'
+import { LABEL_IMAGE_ATTEMPT, LABEL_IMAGE_LIST } from '../../api/names.ts'
 import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { bounded } from '../../base/plain-text.ts'
+import { podsOfRole } from '../helper-pods/runner.ts'
+import { helperPodState } from '../helper-pods/state.ts'
 import type { NodeView, PodView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { ImageCheck } from './wanted.ts'
@@ -23,14 +25,7 @@ export type ImageAttempt = { readonly pod: PodView; readonly number: number } & 
 )
 
 export const imagePods = (reconcile: Reconcile): readonly PodView[] =>
-  reconcile.once('image pods', () =>
-    reconcile.cluster.pods.filter(
-      ({ labels, namespace, deleting }) =>
-        labels[LABEL_ROLE] === IMAGE_CHECK_ROLE &&
-        namespace === reconcile.cluster.settings.namespace &&
-        !deleting,
-    ),
-  )
+  podsOfRole(IMAGE_CHECK_ROLE, reconcile)
 
 /** The newest first. A pod that is older than the Node has checked another machine. */
 export function attemptsOn(
@@ -62,19 +57,19 @@ function attemptOf(pod: PodView, reconcile: Reconcile): ImageAttempt {
 }
 
 function problemOf(pod: PodView, { timers }: Reconcile): string | undefined {
-  const { payloadResult, exit, phase, waiting, removal } = pod
+  const { payloadResult, phase, waiting } = pod
   const unchecked = (why: string): string => `cannot be checked for images: ${why}`
   if (payloadResult?.result === 'ImageMissing') return payloadResult.message
   if (payloadResult !== undefined) return unchecked(payloadResult.message)
-  if (removal !== undefined)
-    return unchecked(`the kubelet rejected or evicted pod ${pod.name}: ${removal.message}`)
-  if (exit !== undefined)
-    return unchecked(`pod ${pod.name} ended with exit code ${exit.code} ${exit.message}`.trim())
-  if (phase === 'Failed' || phase === 'Succeeded')
-    return unchecked(`pod ${pod.name} has ended without a result`)
+  const state = helperPodState(pod)
+  if (state.is === 'Removed')
+    return unchecked(`the kubelet rejected or evicted pod ${pod.name}: ${state.message}`)
+  if (state.is === 'Crashed')
+    return unchecked(`pod ${pod.name} ended with exit code ${state.code} ${state.message}`.trim())
+  if (state.is === 'Ended') return unchecked(`pod ${pod.name} has ended without a result`)
   const isOverdue = timers.elapsed('checkingImages', pod.uid, LIMIT_MINUTES * 60_000)
-  if (pod.cannotPull === true && timers.elapsed('pullErrors', pod.uid, PULL_ERRORS_MS))
-    return `lacks an image that Drover needs: ${waiting?.message}`
+  if (state.is === 'CannotPull' && timers.elapsed('pullErrors', pod.uid, PULL_ERRORS_MS))
+    return `lacks an image that Drover needs: ${state.message}`
   if (!isOverdue) return undefined
   return unchecked(
     `pod ${pod.name} is still ${waiting?.reason ?? phase} after ${LIMIT_MINUTES} minutes`,

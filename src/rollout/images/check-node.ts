@@ -1,11 +1,11 @@
 /** Checks one node for the images of a release, and repeats that until it has them. */
-import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
+import { createHelperPod } from '../helper-pods/runner.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { planObstacle } from '../supervision/obstacles.ts'
 import { payloadImageOf } from '../supervision/payload-image.ts'
 import { attemptsOn, type ImageAttempt, resultOf } from './attempts.ts'
-import { imageCheckPod, imagePodName } from './pod.ts'
+import { imageCheckPod } from './pod.ts'
 import { type CheckedNode, type ImageCheck, nodesToCheck } from './wanted.ts'
 
 /** Each pod may pull a whole release from the registry. */
@@ -67,8 +67,7 @@ function start(
   const { settings } = reconcile.cluster
   const waitingPlan = waiting.ref.name
   const pod = imageCheckPod({ ...subject, check, attempt, waitingPlan, runtime, settings })
-  const about = `${IMAGE_CHECK_ROLE} ${imagePodName(check, node, attempt)}`
-  reconcile.step(about, [{ do: 'createPod', pod }])
+  createHelperPod(pod, reconcile)
 }
 
 /** The names of the nodes that are being checked. One that has gone offline takes no room. */

@@ -22,10 +22,9 @@ export function rememberImages(
   return check?.is === 'Valid' && check.id === id ? undefined : { id: '' }
 }
 
-/** The names of the pods to keep. They also outlast a closed window or a pause. */
-export function wantedImagePods(reconcile: Reconcile): ReadonlySet<string> {
-  const wanted = new Set<string>()
-  if (imagePods(reconcile).length === 0 || reconcile.cluster.uninstalling === true) return wanted
+/** The pods also outlast a closed window or a pause. */
+export function keepImagePods(reconcile: Reconcile): void {
+  if (imagePods(reconcile).length === 0 || reconcile.cluster.uninstalling === true) return
   for (const check of openChecks(reconcile)) {
     const passed = passedCheck(check, reconcile)
     const needsResult = (node: NodeView): boolean =>
@@ -34,10 +33,10 @@ export function wantedImagePods(reconcile: Reconcile): ReadonlySet<string> {
     for (const { node } of nodesToCheck(reconcile)) {
       if (!needsResult(node)) continue
       const attempts = attemptsOn(node, check, reconcile)
-      for (const kept of [attempts[0], resultOf(attempts)]) if (kept) wanted.add(kept.pod.name)
+      for (const kept of [attempts[0], resultOf(attempts)])
+        if (kept) reconcile.wantedPods.add(kept.pod.name)
     }
   }
-  return wanted
 }
 
 function openChecks({ rollouts }: Reconcile): Iterable<ImageCheck> {

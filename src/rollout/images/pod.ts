@@ -1,12 +1,5 @@
 /** The pod that asks a node's containerd for the images of a release. */
-import { createHash } from 'node:crypto'
-import {
-  LABEL_CONTROLLER,
-  LABEL_IMAGE_ATTEMPT,
-  LABEL_IMAGE_LIST,
-  LABEL_OUR_PLAN,
-  LABEL_ROLE,
-} from '../../api/names.ts'
+import { LABEL_IMAGE_ATTEMPT, LABEL_IMAGE_LIST, LABEL_OUR_PLAN } from '../../api/names.ts'
 import { UNPRIVILEGED, withBundle } from '../../api/pods/bundle.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { IMAGE_CHECK_ROLE } from '../../api/state/image-list.ts'
@@ -14,7 +7,8 @@ import type { Settings } from '../../base/settings.ts'
 import { imageBasename, withDefaultTag } from '../../kube/objects/image.ts'
 import type { Container, Pod, PodSpec } from '../../kube/objects/types.ts'
 import { safeName } from '../../suc/names.ts'
-import type { NodeView, PayloadImage } from '../reconcile/cluster-state.ts'
+import { helperPod, helperPodName } from '../helper-pods/runner.ts'
+import type { PayloadImage } from '../reconcile/cluster-state.ts'
 import { isServer } from '../reconcile/node.ts'
 import type { CheckedNode, ImageCheck } from './wanted.ts'
 
@@ -33,30 +27,17 @@ export interface ImagePodInput extends CheckedNode {
   readonly settings: Settings
 }
 
-export function imagePodName({ id }: ImageCheck, node: NodeView, attempt: number): string {
-  const mark = createHash('sha256').update(`${id} ${node.uid} ${attempt}`).digest('hex')
-  return safeName('images', mark.slice(0, 10), 'on', node.name.replaceAll('.', '-'))
-}
-
 export function imageCheckPod(input: ImagePodInput): Pod {
   const { check, node, attempt, waitingPlan, runtime, settings } = input
-  const spec = podSpec(input)
-  return {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: {
-      name: imagePodName(check, node, attempt),
-      namespace: settings.namespace,
-      labels: {
-        [LABEL_ROLE]: IMAGE_CHECK_ROLE,
-        [LABEL_CONTROLLER]: settings.name,
-        [LABEL_OUR_PLAN]: safeName(waitingPlan),
-        [LABEL_IMAGE_LIST]: check.id,
-        [LABEL_IMAGE_ATTEMPT]: String(attempt),
-      },
-    },
-    spec: runtime.bundle === undefined ? spec : withBundle(spec, runtime.bundle, RESOURCES),
+  const name = helperPodName('images', node, `${check.id} ${node.uid} ${attempt}`)
+  const labels = {
+    [LABEL_OUR_PLAN]: safeName(waitingPlan),
+    [LABEL_IMAGE_LIST]: check.id,
+    [LABEL_IMAGE_ATTEMPT]: String(attempt),
   }
+  const plain = podSpec(input)
+  const spec = runtime.bundle === undefined ? plain : withBundle(plain, runtime.bundle, RESOURCES)
+  return helperPod(IMAGE_CHECK_ROLE, { name, labels }, settings, spec)
 }
 
 /**

@@ -1,9 +1,9 @@
 /** The probe pod and its program. */
-import { LABEL_CONTROLLER, LABEL_ROLE } from '../../api/names.ts'
 import { UNPRIVILEGED } from '../../api/pods/bundle.ts'
 import { PROBE_ROLE, type ProbeRequest } from '../../api/pods/probe.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Pod } from '../../kube/objects/types.ts'
+import { helperPod } from '../helper-pods/runner.ts'
 import type { PayloadImage } from '../reconcile/cluster-state.ts'
 
 /**
@@ -76,39 +76,27 @@ interface ProbePodInput {
   readonly settings: Pick<Settings, 'name' | 'namespace'>
 }
 
-/**
- * `nodeName` bypasses the scheduler, and so the cordon. The labels name no Plan or node, so that a
- * rejection of the pod is not reported as their blocker.
- */
+/** `nodeName` bypasses the scheduler, and so the cordon. A rejection blocks no Plan or node. */
 export function probePod({ name, node, request, runtime, settings }: ProbePodInput): Pod {
   const { image, bundle, pullPolicy, pullSecrets } = runtime
-  return {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: {
-      name,
-      namespace: settings.namespace,
-      labels: { [LABEL_ROLE]: PROBE_ROLE, [LABEL_CONTROLLER]: settings.name },
-    },
-    spec: {
-      nodeName: node,
-      restartPolicy: 'Never',
-      automountServiceAccountToken: false,
-      enableServiceLinks: false,
-      terminationGracePeriodSeconds: 1,
-      tolerations: [{ operator: 'Exists' }],
-      imagePullSecrets: pullSecrets.map((secret) => ({ name: secret })),
-      containers: [
-        {
-          name: PROBE_ROLE,
-          image,
-          imagePullPolicy: pullPolicy === 'Never' ? 'Never' : 'IfNotPresent',
-          command: [bundle === undefined ? '/nodejs/bin/node' : 'node', '--eval', PROGRAM, '--'],
-          args: [JSON.stringify(request), '/etc/resolv.conf', '/dev/termination-log'],
-          resources: RESOURCES,
-          securityContext: UNPRIVILEGED,
-        },
-      ],
-    },
-  }
+  return helperPod(PROBE_ROLE, { name }, settings, {
+    nodeName: node,
+    restartPolicy: 'Never',
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    terminationGracePeriodSeconds: 1,
+    tolerations: [{ operator: 'Exists' }],
+    imagePullSecrets: pullSecrets.map((secret) => ({ name: secret })),
+    containers: [
+      {
+        name: PROBE_ROLE,
+        image,
+        imagePullPolicy: pullPolicy === 'Never' ? 'Never' : 'IfNotPresent',
+        command: [bundle === undefined ? '/nodejs/bin/node' : 'node', '--eval', PROGRAM, '--'],
+        args: [JSON.stringify(request), '/etc/resolv.conf', '/dev/termination-log'],
+        resources: RESOURCES,
+        securityContext: UNPRIVILEGED,
+      },
+    ],
+  })
 }

@@ -1,7 +1,12 @@
 /** Runs one probe pod. The pod holds the result, and is deleted once no reconcile asks for it. */
-import { createHash } from 'node:crypto'
 import { PROBE_ROLE, type ProbeResult } from '../../api/pods/probe.ts'
-import { safeName } from '../../suc/names.ts'
+import {
+  createHelperPod,
+  creationErrorOf,
+  helperPodName,
+  helperPods,
+} from '../helper-pods/runner.ts'
+import { helperPodState } from '../helper-pods/state.ts'
 import type { PodView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { payloadImageOf } from '../supervision/payload-image.ts'
@@ -29,13 +34,9 @@ const PENDING: ProbePodState = { is: 'Pending' }
 const CREATE_MS = 60_000
 
 export function runProbePod(run: ProbeRun, reconcile: Reconcile): ProbePodState {
-  const name = nameOf(run)
-  reconcile.wantedProbes.add(name)
-  const pods = reconcile.once(
-    'pods by name',
-    () => new Map(reconcile.cluster.pods.map((pod) => [pod.name, pod])),
-  )
-  const pod = pods.get(name)
+  const name = probePodName(run)
+  reconcile.wantedPods.add(name)
+  const pod = helperPods(reconcile).get(name)
   const state =
     pod?.node === run.node.name ? observe(pod, run, reconcile) : create(name, run, reconcile)
   const limitMs = probeLimitMs(run)
@@ -49,24 +50,20 @@ export function runProbePod(run: ProbeRun, reconcile: Reconcile): ProbePodState 
 export const probeLimitMs = ({ startMs, tryMs }: ProbeRun): number | undefined =>
   startMs === undefined ? undefined : CREATE_MS + 2 * startMs + tryMs
 
-function nameOf({ node, occasion }: ProbeRun): string {
-  const id = createHash('sha256').update(`${node.uid} ${node.bootID} ${occasion}`).digest('hex')
-  return safeName('probe', id.slice(0, 10), 'on', node.name.replaceAll('.', '-'))
-}
+export const probePodName = ({ node, occasion }: Pick<ProbeRun, 'node' | 'occasion'>): string =>
+  helperPodName('probe', node, `${node.uid} ${node.bootID} ${occasion}`)
 
 function create(name: string, run: ProbeRun, reconcile: Reconcile): ProbePodState {
-  const { settings, observed } = reconcile.cluster
+  const { settings } = reconcile.cluster
   const runtime = payloadImageOf(reconcile)
   if (runtime === undefined)
     return { is: 'Impossible', why: "Drover's image is unknown; set DROVER_SUPERVISE_IMAGE" }
-  const about = `${PROBE_ROLE} ${name}`
   const targets = probeTargets(run, reconcile)
-  if (targets !== undefined && !reconcile.hasStep(about)) {
+  if (targets !== undefined) {
     const request = { ...targets, tryMs: run.tryMs }
-    const pod = probePod({ name, node: run.node.name, request, runtime, settings })
-    reconcile.step(about, [{ do: 'createPod', pod }])
+    createHelperPod(probePod({ name, node: run.node.name, request, runtime, settings }), reconcile)
   }
-  const refusal = observed.writeErrors.get(about)?.blocker
+  const refusal = creationErrorOf(PROBE_ROLE, name, reconcile)?.blocker
   if (
     refusal?.endedBy === 'person' &&
     reconcile.timers.elapsed('probeMissing', name, run.rejectedMs)
@@ -78,20 +75,17 @@ function create(name: string, run: ProbeRun, reconcile: Reconcile): ProbePodStat
 }
 
 function observe(pod: PodView, { startMs }: ProbeRun, { timers }: Reconcile): ProbePodState {
-  const { probeResult, waiting, exit, phase } = pod
+  const { probeResult, waiting, phase } = pod
   if (probeResult !== undefined) return { is: 'Finished', result: probeResult }
   if (pod.deleting) return PENDING
-  if (pod.cannotPull === true)
-    return { is: 'Impossible', why: `the probe's image cannot be pulled: ${waiting?.message}` }
-  if (pod.removal !== undefined)
-    return {
-      is: 'Impossible',
-      why: `the kubelet rejected or evicted the probe pod: ${pod.removal.message}`,
-    }
-  if (exit !== undefined && exit.reason !== 'ContainerStatusUnknown')
-    return { is: 'Crashed', why: `${exit.reason}, exit code ${exit.code}` }
-  if (phase === 'Failed' || phase === 'Succeeded')
-    return { is: 'Impossible', why: 'the kubelet rejected or evicted the probe pod' }
+  const state = helperPodState(pod)
+  const removed = 'the kubelet rejected or evicted the probe pod'
+  if (state.is === 'CannotPull')
+    return { is: 'Impossible', why: `the probe's image cannot be pulled: ${state.message}` }
+  if (state.is === 'Removed') return { is: 'Impossible', why: `${removed}: ${state.message}` }
+  if (state.is === 'Ended') return { is: 'Impossible', why: removed }
+  if (state.is === 'Crashed')
+    return { is: 'Crashed', why: `${state.reason}, exit code ${state.code}` }
   if (pod.ranContainer || startMs === undefined) return PENDING
   return timers.elapsed('probeStarting', pod.uid, startMs)
     ? { is: 'Stuck', why: `${waiting?.reason ?? phase} for ${startMs / 1000} s` }

@@ -49,12 +49,8 @@ export interface Reconcile extends SlotLedger {
   readonly timers: Timers
   /** Readable Plans of the controller's namespace, by key. Filled by `readPlans`. */
   readonly rollouts: Map<PlanKey, Rollout>
-  /** Names of the pull pods to keep. */
-  readonly wantedPulls: Set<string>
-  /** Names of the probe pods to keep. */
-  readonly wantedProbes: Set<string>
-  /** The same for pods that prepare a node ahead. */
-  readonly wantedAheadPods: Set<string>
+  /** Names of the helper pods to keep. */
+  readonly wantedPods: Set<string>
   /**
    * UIDs of Jobs that are removed as soon as they have ended, because another node needs their
    * name.
@@ -166,9 +162,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
     now: cluster.now,
     timers,
     rollouts: new Map(),
-    wantedPulls: new Set(),
-    wantedProbes: new Set(),
-    wantedAheadPods: new Set(),
+    wantedPods: new Set(),
     unwantedJobs: new Set(),
     blockedClaims: new Set(),
     servers: cluster.nodes.filter(isServer),

@@ -15,6 +15,7 @@ import { claimKey, claimOf, isLeftBySuc, recordOf, slotName, workOn } from '../r
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { isDone, type Rollout } from '../reconcile/rollout.ts'
 import { adopt, adoptableJobOn, adoptKubectlCordon, adoptSucCordon } from './adopt.ts'
+import { useBaselineFromAhead } from './ahead/baseline.ts'
 import { recordClaim } from './claim.ts'
 import { requireCrdsRead } from './crds-before.ts'
 import { completeForeignJob, handleDeletedPlan } from './deleted-plan.ts'
@@ -60,6 +61,7 @@ const BEFORE_START: readonly Stage<ClaimedNode>[] = [
   requireClaimNotPaused,
   requireClaimNotRestored,
   requireBeforeHooks,
+  useBaselineFromAhead,
   startBaselineProbe,
   requirePrepared,
   requireSupervisionDecided,

@@ -2,13 +2,15 @@
  * Checks before the claim: the upgrade image is on the node, and the API server accepts the upgrade
  * pod.
  */
-import { LABEL_OUR_NODE, LABEL_PULLS, LABEL_ROLE } from '../../api/names.ts'
+import { LABEL_OUR_NODE, LABEL_PULLS } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
 import { firstAttempt } from '../../api/state/attempt.ts'
 import { withDefaultTag } from '../../kube/objects/image.ts'
 import { safeName } from '../../suc/names.ts'
 import { isWindowsNode } from '../../suc/pod.ts'
 import { notReadyBlocker, sharedJobName } from '../guards/node-eligibility.ts'
+import { createHelperPod, helperPods } from '../helper-pods/runner.ts'
+import { helperPodState } from '../helper-pods/state.ts'
 import type { NodeView, PodView } from '../reconcile/cluster-state.ts'
 import { diskPressureNote } from '../reconcile/disk-pressure.ts'
 import { recordOf } from '../reconcile/node.ts'
@@ -16,7 +18,6 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { repairsUnready } from '../reconcile/unready.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
-import { isPullError } from './jobs/check-verdict.ts'
 import { dryRunOf } from './jobs/dry-run.ts'
 import { removalText } from './jobs/failing-pods.ts'
 import { pullMark, pullPod, pullPodName } from './jobs/pull-pod.ts'
@@ -51,7 +52,6 @@ const MAX_SLOW_PULLS = 20
 
 /** The pulls of a Plan in one reconcile. */
 export interface Pulls {
-  readonly pods: ReadonlyMap<string, PodView>
   /** How many more nodes may pull. */
   left: number
   slow: number
@@ -61,12 +61,18 @@ export interface Pulls {
 const podNameOf = ({ plan, hash }: Rollout, node: NodeView): string =>
   pullPodName(plan.metadata.name, node.name, hash)
 
-export const hasPullPod = (rollout: Rollout, node: NodeView, { pods }: Pulls): boolean =>
-  pods.has(podNameOf(rollout, node))
+export function findPullPod(
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+): PodView | undefined {
+  const pod = helperPods(reconcile).get(podNameOf(rollout, node))
+  return pod?.deleting === false ? pod : undefined
+}
 
 /** Keeps the node's pull pod, which would otherwise be deleted. */
 export const keepPull = (rollout: Rollout, node: NodeView, reconcile: Reconcile): unknown =>
-  reconcile.wantedPulls.add(podNameOf(rollout, node))
+  reconcile.wantedPods.add(podNameOf(rollout, node))
 
 /** Blocks until the upgrade image is on the node, and creates a pod that pulls it. */
 export function requireImageOnNode(
@@ -76,7 +82,7 @@ export function requireImageOnNode(
   reconcile: Reconcile,
 ): Blocker | undefined {
   const pull: Pull = { rollout, node, pulls, podName: podNameOf(rollout, node) }
-  const pod = pulls.pods.get(pull.podName)
+  const pod = findPullPod(rollout, node, reconcile)
   if (pod === undefined) return reasonNotToPull(pull, reconcile) ?? beginPull(pull, reconcile)
   return (
     rejectUnfitPod(pull, pod, reconcile) ??
@@ -131,11 +137,10 @@ function reasonNotToPull(
 }
 
 function beginPull(pull: Pull, reconcile: Reconcile): Blocker {
-  const { rollout, node, pulls, podName } = pull
-  reconcile.wantedPulls.add(podName)
+  const { rollout, node, pulls } = pull
   pulls.left--
   const pod = pullPod(jobInputOf(rollout, node, reconcile), expectedMark(pull, reconcile))
-  reconcile.step(`pull ${podName}`, [{ do: 'createPod', pod }])
+  createHelperPod(pod, reconcile)
   reconcile.timers.keepRunning('pullBegun', runOf(rollout))
   return waitingForPull(pull)
 }
@@ -164,7 +169,7 @@ function countFailedPull(
   const problem = pullProblem(pod, reconcile)
   if (problem === undefined) return undefined
   pulls.failed++
-  if (!problem.recreate) reconcile.wantedPulls.add(podName)
+  if (!problem.recreate) reconcile.wantedPods.add(podName)
   return blocker(
     'ImageUnavailable',
     `node ${node.name} cannot pull ${imageOf(rollout)}: ${problem.message}${diskPressureNote(node)}`,
@@ -174,7 +179,7 @@ function countFailedPull(
 function followPull(pull: Pull, pod: PodView, reconcile: Reconcile): Blocker | undefined {
   const { rollout, node, pulls } = pull
   const { timers } = reconcile
-  reconcile.wantedPulls.add(pull.podName)
+  reconcile.wantedPods.add(pull.podName)
   if (!isPullStuck(pod, node, pulls, reconcile)) pulls.left--
   const run = runOf(rollout)
   if (pod.pulled) {
@@ -203,11 +208,7 @@ function whyPullPodWaits(
  * The pull pods of the nodes that have tried are kept, so that they continue when the image
  * appears.
  */
-function hasTooManyFailedPulls(
-  rollout: Rollout,
-  { pods, failed }: Pulls,
-  reconcile: Reconcile,
-): boolean {
+function hasTooManyFailedPulls(rollout: Rollout, { failed }: Pulls, reconcile: Reconcile): boolean {
   if (failed < MAX_FAILED_PULLS || failed >= MAX_FAILED_AFTER_PULL)
     return failed >= MAX_FAILED_PULLS
   const { selected, label, hash, key } = rollout
@@ -215,7 +216,7 @@ function hasTooManyFailedPulls(
     const { work, past } = recordOf(node)
     return (
       [node.labels[label], work?.hash, past?.[key]?.hash].includes(hash) ||
-      pods.get(podNameOf(rollout, node))?.pulled === true
+      findPullPod(rollout, node, reconcile)?.pulled === true
     )
   }
   return !reconcile.once(`pulled ${key}`, () => [...selected.values()].some(hasPulled))
@@ -226,7 +227,7 @@ function isPullStuck(pod: PodView, node: NodeView, pulls: Pulls, reconcile: Reco
   if (pod.pulled) return false
   const isSlow = reconcile.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS)
   return (
-    pod.waiting?.reason === 'Unschedulable' ||
+    helperPodState(pod).is === 'Unschedulable' ||
     node.ready !== 'True' ||
     (isSlow && ++pulls.slow <= MAX_SLOW_PULLS)
   )
@@ -238,12 +239,12 @@ function pullProblem(
   reconcile: Reconcile,
 ): { readonly message: string; readonly recreate: boolean } | undefined {
   if (pod.pulled) return undefined
-  const { waiting } = pod
-  if (waiting !== undefined && isPullError(waiting))
-    return { message: `${waiting.reason}: ${waiting.message}`, recreate: false }
-  if (pod.phase !== 'Failed' && pod.phase !== 'Succeeded') return undefined
+  const state = helperPodState(pod)
+  if (state.is === 'Working' || state.is === 'Unschedulable') return undefined
+  if (state.is === 'CannotPull')
+    return { message: `${state.reason}: ${state.message}`, recreate: false }
   const recreate = reconcile.timers.elapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
-  if (pod.removal !== undefined) return { message: removalText(pod), recreate }
+  if (state.is === 'Removed') return { message: removalText(pod), recreate }
   return {
     message: `the image pull pod ended (${pod.phase}) before the image was pulled`,
     recreate,
@@ -267,16 +268,4 @@ export function isPodAccepted(rollout: Rollout, node: NodeView, reconcile: Recon
   if (!reconcile.report(rollout.key).blockers.some(({ reason }) => reason === found.reason))
     reconcile.blockPlan(rollout.key, found)
   return false
-}
-
-export function pullPods(
-  { ref: { namespace } }: Rollout,
-  reconcile: Reconcile,
-): ReadonlyMap<string, PodView> {
-  const isPull = (pod: PodView): boolean =>
-    pod.labels[LABEL_ROLE] === 'pull' && pod.namespace === namespace && !pod.deleting
-  return reconcile.once(
-    `pull pods ${namespace}`,
-    () => new Map(reconcile.cluster.pods.filter(isPull).map((pod) => [pod.name, pod])),
-  )
 }

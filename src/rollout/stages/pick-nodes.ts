@@ -17,14 +17,14 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import { isLeftCordoned } from '../workloads/moves.ts'
 import { MAX_AHEAD, willBePreparedAhead } from './ahead/next-nodes.ts'
 import { findAheadPod } from './ahead/pod.ts'
+import { aheadResultOf } from './ahead/result.ts'
 import { skipAlreadyDone } from './already-done.ts'
 import { precheckDrain } from './drain/precheck.ts'
 import { requireRoomForPods } from './drain/room.ts'
 import {
-  hasPullPod,
+  findPullPod,
   isPodAccepted,
   keepPull,
-  pullPods,
   type Pulls,
   requireImageOnNode,
 } from './image-pull.ts'
@@ -65,6 +65,8 @@ interface Selection {
   awaited: string | undefined
   /** Number of nodes whose pods were requested while waiting for that node. */
   readAhead: number
+  /** Number of nodes that are about to be claimed. No node behind them can be claimed first. */
+  imminent: number
 }
 
 /**
@@ -100,22 +102,39 @@ const requireImagePulled: ClaimCheck = (node, selection, reconcile) => {
     pulls.left--
     return undefined
   }
-  const found = requireImageOnNode(rollout, node, pulls, reconcile)
+  const found =
+    awaitAheadPull(node, selection, reconcile) ??
+    requireImageOnNode(rollout, node, pulls, reconcile)
   if (found?.reason === 'Pulling') awaitNode('awaited', node, selection, reconcile)
   return found && [found]
 }
 
 /** A node that cannot be claimed yet gets no second pod only to pull the same image. */
 function isPulledByAheadPod(node: NodeView, selection: Selection, reconcile: Reconcile): boolean {
-  const { rollout, pulls } = selection
+  const { rollout } = selection
   if (findAheadPod(rollout, node, reconcile)?.pulled === true) return true
-  if (hasFreeSlot(node, selection) || hasPullPod(rollout, node, pulls)) return false
+  const isNext = freeSlotsFor(node, selection) > selection.imminent
+  if (isNext || findPullPod(rollout, node, reconcile) !== undefined) return false
   return willBePreparedAhead(rollout, node, reconcile)
+}
+
+/** If that pod fails or takes too long, a pull pod takes over and reports the cause. */
+function awaitAheadPull(
+  node: NodeView,
+  { rollout, pulls }: Selection,
+  reconcile: Reconcile,
+): Blocker | undefined {
+  if (findPullPod(rollout, node, reconcile) !== undefined) return undefined
+  const ahead = aheadResultOf(rollout, node, reconcile)
+  if (ahead.is !== 'Running') return undefined
+  pulls.left--
+  return blocker('Pulling', `waiting for pod ${ahead.pod.name} to pull the upgrade image`)
 }
 
 const requireNoNodeAhead: ClaimCheck = (node, selection, reconcile) => {
   const { rollout, awaited, free } = selection
   if (awaited === undefined) return undefined
+  selection.imminent++
   // Read its pods in the meantime, for as many nodes as can be claimed at once.
   if (selection.readAhead++ < free.others) precheckDrain(rollout, node, reconcile)
   return [
@@ -134,19 +153,25 @@ function awaitNode(
   selection: Selection,
   reconcile: Reconcile,
 ): void {
-  if (!reconcile.timers.elapsed(timer, claimKey(selection.rollout, node), AWAITED_MS))
-    selection.awaited ??= node.name
+  if (reconcile.timers.elapsed(timer, claimKey(selection.rollout, node), AWAITED_MS)) return
+  selection.awaited ??= node.name
+  selection.imminent++
 }
 
 /** A restart has only supervised pods, which get their dry run after the claim. */
-const requirePodAccepted: ClaimCheck = (node, { rollout }, reconcile) =>
-  !rollout.operation.changesSoftware || isPodAccepted(rollout, node, reconcile) ? undefined : []
+const requirePodAccepted: ClaimCheck = (node, selection, reconcile) => {
+  const { rollout } = selection
+  if (!rollout.operation.changesSoftware || isPodAccepted(rollout, node, reconcile))
+    return undefined
+  selection.imminent++
+  return []
+}
 
-const hasFreeSlot = (node: NodeView, { again, free }: Selection): boolean =>
-  (again.has(node) ? free.again : free.others) > 0
+const freeSlotsFor = (node: NodeView, { again, free }: Selection): number =>
+  again.has(node) ? free.again : free.others
 
 const requireFreeSlot: ClaimCheck = (node, selection) => {
-  if (hasFreeSlot(node, selection)) return undefined
+  if (freeSlotsFor(node, selection) > 0) return undefined
   const limit = selection.rollout.plan.spec.concurrency ?? 0
   return [
     blocker('ConcurrencyReached', `the Plan's concurrency limit of ${limit} has been reached`),
@@ -301,8 +326,17 @@ function beginSelection(rollout: Rollout, slots: Slots, reconcile: Reconcile): S
   for (const found of failureLimitBlockers(rollout, reconcile))
     if (found !== undefined) reconcile.blockPlan(rollout.key, found)
   const left = Math.max(0, room.others) + Math.min(MAX_AHEAD, limit) + again.size
-  const pulls = { pods: pullPods(rollout, reconcile), left, slow: 0, failed: 0 }
-  return { rollout, again, free: room, pulls, passedOver: 0, awaited: undefined, readAhead: 0 }
+  const pulls = { left, slow: 0, failed: 0 }
+  return {
+    rollout,
+    again,
+    free: room,
+    pulls,
+    passedOver: 0,
+    awaited: undefined,
+    readAhead: 0,
+    imminent: 0,
+  }
 }
 
 function firstBlockers(

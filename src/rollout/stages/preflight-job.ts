@@ -9,6 +9,7 @@ import type { JobView, PodView } from '../reconcile/cluster-state.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
 import { hasEnded, jobRef, livePod, resultText } from '../reconcile/job.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
+import { hasPassed } from './ahead/result.ts'
 import { obstacleIn, pullErrorIn } from './jobs/check-verdict.ts'
 import { AFTER_DEADLINE_MS, causeOfFailedJob, withPodFailures } from './jobs/failing-pods.ts'
 import { finalRefusal, refusalText } from './jobs/payload-result.ts'
@@ -133,6 +134,9 @@ function progressOf(
       : waiting(blocker('WaitingForPods', message))
   }
   if (result?.complete === true) return { ...run, is: 'complete' }
+  // The kubelet and the Job controller take about two more seconds to report the same.
+  if (kind === 'check' && result === undefined && pods.some(hasPassed))
+    return { ...run, is: 'complete' }
   const refusal = finalRefusal(pods)
   const subject = `Job ${job.namespace}/${job.name} failed`
   if (refusal !== undefined)

@@ -10,6 +10,7 @@ import { prepareJobName } from '../../suc/names.ts'
 import { KEEP_PLAN_GUARDS } from '../guards/all-guards.ts'
 import {
   planOfPrepare,
+  prepareEndsAtOnce,
   prepareNeverEnds,
   requireEarlierPlansDone,
 } from '../guards/earlier-plans.ts'
@@ -140,6 +141,11 @@ export const requirePrepared: Stage<ClaimedNode> = (visit, reconcile) => {
   )
     return undefined
   if (prepareNeverEnds(rollout, reconcile)) return undefined
+  const preparedAt = formatTime(reconcile.now.wall)
+  if (prepareEndsAtOnce(rollout, reconcile)) {
+    visit.work = { ...work, preparedAt }
+    return undefined
+  }
   const progress = runPreflightJob(
     visit,
     {
@@ -158,11 +164,7 @@ export const requirePrepared: Stage<ClaimedNode> = (visit, reconcile) => {
     return fail({ ...visit, job: progress.job }, progress.failure, reconcile)
   if (progress.is !== 'complete') return progress.report
   const snapshot = snapshotOf(progress.pods)
-  visit.work = {
-    ...work,
-    preparedAt: formatTime(reconcile.now.wall),
-    ...(snapshot === undefined ? {} : { snapshot }),
-  }
+  visit.work = { ...work, preparedAt, ...(snapshot === undefined ? {} : { snapshot }) }
   addPayloadWarnings(visit, progress.pods, reconcile)
   return undefined
 }

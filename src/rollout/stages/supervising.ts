@@ -22,6 +22,7 @@ import {
 import { payloadImageOf } from '../supervision/payload-image.ts'
 import { aheadResultOf } from './ahead/result.ts'
 import { recordWork } from './claim.ts'
+import { reconsiderSkippedDrain } from './draining.ts'
 import { applyJob, jobInputOf, supervisorOf } from './jobs/apply-job.ts'
 import { dryRunOf } from './jobs/dry-run.ts'
 import { finalRefusal, snapshotOf } from './jobs/payload-result.ts'
@@ -39,8 +40,11 @@ export const requireSupervisionDecided: Stage<ClaimedNode> = (visit, reconcile) 
   // Without its policy the mode is unknown, and the guards keep the upgrade from starting.
   if (rollout.rules.problem !== undefined || hasJobOfClaim(visit)) return undefined
   if (work.supervision !== undefined) {
-    if (isStillValid(work.supervision, visit, reconcile)) return undefined
-    const { supervision: _outdated, ...undecided } = work
+    // The checks may have run ahead, which is too early for a drain that an edit has brought back.
+    reconsiderSkippedDrain(visit, reconcile)
+    const isDrainBack = visit.work.drainSkipped !== work.drainSkipped
+    if (!isDrainBack && isStillValid(work.supervision, visit, reconcile)) return undefined
+    const { supervision: _outdated, ...undecided } = visit.work
     visit.work = undecided
     recordWork(visit, reconcile)
     return inPhase('Preflight')

@@ -12,8 +12,7 @@ import { planEvent } from '../reconcile/events.ts'
 import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import { pullPods } from '../stages/image-pull.ts'
-import { pullPodName } from '../stages/jobs/pull-pod.ts'
+import { findPullPod } from '../stages/image-pull.ts'
 
 /** Several of the kubelet's attempts, because a registry that is a cache can miss the first. */
 const NOT_FOUND_MS = 60_000
@@ -73,9 +72,9 @@ function findMissing(rollout: Rollout, reconcile: Reconcile): string | undefined
 
 /** Only servers count, because a worker writes the status of its own pods. */
 function isImageMissing(rollout: Rollout, reconcile: Reconcile): boolean {
-  const pods = reconcile.servers.filter(isLabeledServer).flatMap(({ name }) => {
-    const pod = pullPods(rollout, reconcile).get(pullPodName(rollout.ref.name, name, rollout.hash))
-    return pod?.node === name ? pod : []
+  const pods = reconcile.servers.filter(isLabeledServer).flatMap((node) => {
+    const pod = findPullPod(rollout, node, reconcile)
+    return pod?.node === node.name ? pod : []
   })
   if (pods.some(({ pulled }) => pulled)) return false
   // containerd also says "not found" if a mirror lacks the image and the registry is down. A lower

@@ -258,7 +258,7 @@
   test: a node on hold is left alone
 
 - file: src/rollout/stages/ahead/next-nodes.ts
-  name: "create: left out: reconcile.step(stepOf(rollout, node, reconcile), [{ do: 'createPod', pod }])"
+  name: "create: left out: createHelperPod(pod, reconcile)"
   kind: scenario
   scenario: test/scenarios/supervision/prepare-ahead.test.ts
   test: a lasting refusal still stops the node before its cordon

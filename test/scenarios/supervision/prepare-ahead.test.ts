@@ -1,5 +1,6 @@
 /** The next nodes run their checks while others are upgraded. */
 import { expect } from '@jest/globals'
+import { PROBE_CHECKS } from '../../../src/api/pods/probe.ts'
 import type { Pod } from '../../../src/kube/objects/types.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
@@ -56,7 +57,7 @@ story('only the first agent needs a check Job, and no pod is left', {}, async (s
     [AHEAD, UPGRADE],
     [CHECK, UPGRADE],
   ])
-  expect(created(s, 'pull')).toHaveLength(2)
+  expect(created(s, 'pull')).toHaveLength(1)
   expect(aheadPods(s)).toEqual([])
 })
 
@@ -91,13 +92,35 @@ story(
       [AHEAD, CHECK, UPGRADE],
       [CHECK, UPGRADE],
     ])
-    expect(programsOn(s, 'agent-1')).toEqual([
-      AHEAD,
-      'rancher/rke2-upgrade prepare server-plan',
-      UPGRADE,
-    ])
+    expect(programsOn(s, 'agent-1')).toEqual([AHEAD, UPGRADE])
   },
 )
+
+story('an agent that is patched in place waits for no pod at its turn', {}, async (s) => {
+  await s.begin(undefined, AUTO)
+  const labels = { 'k8s-app': 'kube-dns' }
+  await s.apply({
+    apiVersion: 'apps/v1',
+    kind: 'DaemonSet',
+    metadata: { name: 'dns', namespace: 'kube-system' },
+    spec: {
+      selector: { matchLabels: labels },
+      template: { metadata: { labels }, spec: { containers: [{ name: 'dns', image: 'dns:1' }] } },
+    },
+  })
+  await s.wait(15 * SECOND)
+  slowDown(s, 'upgrade', MINUTE)
+  await s.apply(rolloutPolicy({ workloads: 'Protect', drain: { patches: 'InPlace' } }))
+  await s.apply(agents({ drain: { force: true } }))
+  const next = await untilAhead(s)
+  const probes = () => created(s, 'network-probe').filter(({ spec }) => spec?.nodeName === next)
+  await s.wait(10 * SECOND)
+  expect([probes().length, s.slots().includes(next)]).toEqual([1, false])
+
+  await s.until('it is cordoned', () => s.cordoned(next))
+  expect([payloadsOn(s, next).includes(CHECK), probes().length]).toEqual([false, 1])
+  expect(s.record(next).work).toMatchObject({ probe: { passed: [...PROBE_CHECKS] } })
+})
 
 story('a result older than five minutes is neither used nor renewed', {}, async (s) => {
   await s.begin(undefined, AUTO)

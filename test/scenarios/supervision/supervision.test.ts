@@ -92,7 +92,15 @@ story(
   async (s) => {
     await s.begin(undefined, AUTO)
     await s.apply(serverPlan())
-    await s.apply(agentPlan())
+    await s.apply(
+      agentPlan({
+        prepare: {
+          image: 'rancher/rke2-upgrade',
+          args: ['prepare', 'server-plan'],
+          envs: [{ name: 'TZ', value: 'UTC' }],
+        },
+      }),
+    )
     await s.until('complete', () => s.complete('agent-plan'))
     expect(programsOn(s, 'server-2')).toEqual(SUPERVISED)
     expect(programsOn(s, 'agent-1')).toEqual([

@@ -34,10 +34,10 @@ const HASH = hashOf(plan)
 const DONE = { 'plan.upgrade.cattle.io/p': HASH }
 const a = aNode('a')
 
-function tidied(more: Parameters<typeof aWorld>[0], wantedPulls: readonly string[] = []) {
+function tidied(more: Parameters<typeof aWorld>[0], wantedPods: readonly string[] = []) {
   const pass = createReconcile(aWorld({ plans: [plan], nodes: [a], ...more }))
   readPlans(pass)
-  for (const name of wantedPulls) pass.wantedPulls.add(name)
+  for (const name of wantedPods) pass.wantedPods.add(name)
   cleanUp(pass)
   return pass.decision()
 }

@@ -29,7 +29,7 @@ import { createBatcher } from './batching.ts'
 import type { Durations } from './durations.ts'
 import {
   type JobContext,
-  pullImage,
+  runHelperPod,
   resumeRunningWork,
   runJob,
   startUpgradeJob,
@@ -172,7 +172,7 @@ export class ClusterModel {
         const pod = podView(objects.asCreated(action.pod, now.wall))
         if (pod === undefined) return false
         objects.pods.set(pod.uid, pod)
-        pullImage(pod, jobContext)
+        runHelperPod(pod, jobContext)
         return true
       }
       case 'deletePod':

@@ -1,4 +1,5 @@
 /** How long each step takes: as measured in this cluster, or else as assumed here. */
+import { prepareOnlyWaits } from '../../../api/plan/classify.ts'
 import type { PlanKey } from '../../../api/state/record.ts'
 import type { ClusterState, NodeView, PlanView } from '../../../rollout/public/state.ts'
 import type { Snapshot } from './snapshot.ts'
@@ -78,12 +79,16 @@ export function durationsFor(
   const beforeStart = (part: 'prepare' | 'drain', assumed: Range): number => {
     const sorted = plans
       .flatMap((view) => {
-        const { prepare, drain } = view.plan?.spec ?? {}
+        const { plan } = view
+        if (plan === undefined) return []
+        const onlyWaits = prepareOnlyWaits(plan, plan.status.latestVersion ?? '')
+        const has = {
+          prepare: plan.spec.prepare !== undefined && !onlyWaits,
+          drain: plan.spec.drain !== undefined,
+        }
         // Prepare and drain are measured together, so a Plan with both splits the time evenly.
-        const parts = prepare === undefined || drain === undefined ? 1 : 2
-        return view.plan?.spec[part] === undefined
-          ? []
-          : measurementsOf([view]).map(([before]) => before / parts)
+        const parts = has.prepare && has.drain ? 2 : 1
+        return has[part] ? measurementsOf([view]).map(([before]) => before / parts) : []
       })
       .toSorted((a, b) => a - b)
     // The rehearsal adds the waits for PodDisruptionBudgets itself, so use the faster samples.

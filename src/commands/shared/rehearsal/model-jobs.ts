@@ -1,5 +1,6 @@
 /** Runs the Jobs and image pulls of the cluster model, and applies their effects to the nodes. */
-import { AHEAD_ROLE, LABEL_NODE, LABEL_ROLE } from '../../../api/names.ts'
+import { AHEAD_ROLE, LABEL_NODE } from '../../../api/names.ts'
+import { type HelperRole, helperRoleOf } from '../../../api/pods/helpers.ts'
 import { PROBE_CHECKS, PROBE_ROLE } from '../../../api/pods/probe.ts'
 import { IMAGE_CHECK_ROLE } from '../../../api/state/image-list.ts'
 import type { Work } from '../../../api/state/record.ts'
@@ -29,14 +30,7 @@ export interface JobContext {
 export function resumeRunningWork(context: JobContext): void {
   const { objects, clock, durations } = context
   for (const node of objects.nodes.values()) addAwaitedStaticPods(node, objects)
-  for (const pod of objects.pods.values())
-    if (
-      isProbe(pod) ||
-      isImageCheck(pod) ||
-      isAhead(pod) ||
-      (!pod.pulled && pod.labels[LABEL_ROLE] === 'pull')
-    )
-      pullImage(pod, context)
+  for (const pod of objects.pods.values()) runHelperPod(pod, context)
   for (const job of objects.jobs.values()) {
     if (job.failed !== undefined || job.suspend || job.parallelism === 0) continue
     const node = objects.nodes.get(job.labels[LABEL_NODE] ?? '')
@@ -68,27 +62,29 @@ function addAwaitedStaticPods(node: NodeView, objects: ModelObjects): void {
 
 const PROBE_MS = 2_000
 
-const isProbe = ({ labels }: PodView): boolean => labels[LABEL_ROLE] === PROBE_ROLE
+const PREPARED = { drover: 1, result: 'Prepared', message: 'rehearsed', final: true } as const
 
-const isImageCheck = ({ labels }: PodView): boolean => labels[LABEL_ROLE] === IMAGE_CHECK_ROLE
-
-const isAhead = ({ labels }: PodView): boolean => labels[LABEL_ROLE] === AHEAD_ROLE
-
-/** Probes pass, unless they have already failed. Missing images are assumed to arrive. */
-function outcomeOf(pod: PodView): Partial<PodView> {
-  if (isProbe(pod))
-    return { probeResult: pod.probeResult ?? { passed: [...PROBE_CHECKS], failed: [] } }
-  if (!isImageCheck(pod)) return {}
-  return { payloadResult: { drover: 1, result: 'Prepared', message: 'rehearsed', final: true } }
+/** Checks and probes pass, unless they have already failed. Missing images are assumed to arrive. */
+const HELPER_RESULTS: Readonly<Record<HelperRole, (pod: PodView) => Partial<PodView>>> = {
+  pull: () => ({}),
+  [AHEAD_ROLE]: (pod) => ({
+    payloadResult: pod.payloadResult ?? { ...PREPARED, needsBackup: false },
+  }),
+  [PROBE_ROLE]: (pod) => ({
+    probeResult: pod.probeResult ?? { passed: [...PROBE_CHECKS], failed: [] },
+  }),
+  [IMAGE_CHECK_ROLE]: () => ({ payloadResult: PREPARED }),
 }
 
-/** Ends a pod that pulls, prepares, probes or checks images. */
-export function pullImage(pod: PodView, { objects, clock, durations }: JobContext): void {
-  clock.after(isProbe(pod) ? PROBE_MS : durations.pullMs, () => {
+/** Schedules the end of a helper pod, and ignores any other pod. */
+export function runHelperPod(pod: PodView, { objects, clock, durations }: JobContext): void {
+  const role = helperRoleOf(pod.labels)
+  if (role === undefined || (role === 'pull' && pod.pulled)) return
+  clock.after(role === PROBE_ROLE ? PROBE_MS : durations.pullMs, () => {
     if (!objects.pods.has(pod.uid)) return
     objects.pods.set(pod.uid, {
       ...pod,
-      ...outcomeOf(pod),
+      ...HELPER_RESULTS[role](pod),
       phase: 'Succeeded',
       pulled: true,
       waiting: undefined,

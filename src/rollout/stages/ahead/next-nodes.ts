@@ -11,19 +11,24 @@ import { AHEAD_GUARDS } from '../../guards/all-guards.ts'
 import { earlierPlans } from '../../guards/earlier-plans.ts'
 import { hasGates } from '../../guards/gates.ts'
 import { everyBlocker } from '../../guards/guard.ts'
+import { createHelperPod, creationErrorOf } from '../../helper-pods/runner.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { recordOf, workOn } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import { type Rollout, unfinishedOf } from '../../reconcile/rollout.ts'
 import { expectsSupervision, wantsSupervision } from '../../supervision/obstacles.ts'
+import { aheadProbeName, probeAhead } from './baseline.ts'
 import { aheadPod, aheadPodName, findAheadPod } from './pod.ts'
-import { hasPassed, isRecent, RESULT_LASTS_MS } from './result.ts'
+import { hasPassed, isRecent, replacesCheckJob, RESULT_LASTS_MS } from './result.ts'
 
 /** As many nodes are prepared ahead as can finish at once, up to this limit. */
 export const MAX_AHEAD = 50
 
 /** Limits the work of a reconcile when guards block most of the queue. */
 const MAX_CANDIDATES = 200
+
+/** These are part of every rollout, so they end no pod that is running. */
+const ROUTINE_WAITS: ReadonlySet<Blocker['reason']> = new Set(['WaitingForPlan', 'ClusterSettling'])
 
 /** Gates, hooks and the user's own `prepare` may have to come before anything else on the node. */
 function allowsAhead(rollout: Rollout): boolean {
@@ -58,8 +63,10 @@ const supervisionOf = ({ key }: Rollout, reconcile: Reconcile) =>
     .filter((node) => !reconcile.isFailed(node, key))
     .map((node) => workOn(node, key)?.supervision?.state)
 
-const stepOf = (rollout: Rollout, node: NodeView, reconcile: Reconcile): string =>
-  `${AHEAD_ROLE} ${aheadPodName(rollout, node, reconcile)}`
+function haveAllFallenBack(rollout: Rollout, reconcile: Reconcile): boolean {
+  const states = supervisionOf(rollout, reconcile)
+  return states.length > 0 && states.every((state) => state === 'Unsupervised')
+}
 
 /** Then the node needs no pull pod while it waits for a slot. */
 export const willBePreparedAhead = (
@@ -68,9 +75,9 @@ export const willBePreparedAhead = (
   reconcile: Reconcile,
 ): boolean =>
   allowsAhead(rollout) &&
-  supervisionOf(rollout, reconcile).some((state) => state !== 'Unsupervised') &&
+  !haveAllFallenBack(rollout, reconcile) &&
   isCandidate(rollout, node, reconcile) &&
-  !reconcile.cluster.observed.writeErrors.has(stepOf(rollout, node, reconcile))
+  creationErrorOf(AHEAD_ROLE, aheadPodName(rollout, node, reconcile), reconcile) === undefined
 
 /**
  * Call it after `admit`, which may block the Plan too.
@@ -82,12 +89,15 @@ export function prepareAhead(
   reconcile: Reconcile,
 ): void {
   if (!allowsAhead(rollout)) return
-  const keep = (node: NodeView): unknown =>
-    reconcile.wantedAheadPods.add(aheadPodName(rollout, node, reconcile))
+  const keep = (node: NodeView): void => {
+    reconcile.wantedPods.add(aheadPodName(rollout, node, reconcile))
+    reconcile.wantedPods.add(aheadProbeName(rollout, node, reconcile))
+  }
   for (const node of reconcile.nodesInSlots(rollout.key))
     if (awaitsChecks(rollout, node, reconcile)) keep(node)
   const { blockers } = reconcile.report(rollout.key)
   const isOpen = blockers.every(({ reason }) => reason === 'WaitingForPlan')
+  const mayFinish = blockers.every(({ reason }) => ROUTINE_WAITS.has(reason))
   const isDue = isOpen && isTurnNear(rollout, blockers, reconcile)
   for (const node of nextNodes(rollout, line, reconcile)) {
     const pod = findAheadPod(rollout, node, reconcile)
@@ -95,7 +105,8 @@ export function prepareAhead(
       // An outdated pod is kept too, or a long upgrade would cause a new one every few minutes.
       keep(node)
       if (pod === undefined) create(rollout, node, reconcile)
-    } else if (pod !== undefined && isRecent(pod, reconcile) && (isOpen || hasPassed(pod))) {
+      else if (replacesCheckJob(pod, rollout, node, reconcile)) probeAhead(rollout, node, reconcile)
+    } else if (pod !== undefined && isRecent(pod, reconcile) && (mayFinish || hasPassed(pod))) {
       // The wait may be short, such as that for the charts after the last server.
       keep(node)
       reconcile.wakeAtWall(pod.createdAt + RESULT_LASTS_MS)
@@ -149,6 +160,5 @@ function isTurnNear(
 
 function create(rollout: Rollout, node: NodeView, reconcile: Reconcile): void {
   const pod = aheadPod(rollout, node, reconcile)
-  if (pod !== undefined)
-    reconcile.step(stepOf(rollout, node, reconcile), [{ do: 'createPod', pod }])
+  if (pod !== undefined) createHelperPod(pod, reconcile)
 }

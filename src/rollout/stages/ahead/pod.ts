@@ -1,9 +1,9 @@
 /** The pod that runs the payload's `prepare` on a node whose turn has not come. */
 import { createHash } from 'node:crypto'
-import { AHEAD_ROLE, LABEL_CONTROLLER, LABEL_ROLE } from '../../../api/names.ts'
+import { AHEAD_ROLE } from '../../../api/names.ts'
 import type { Pod } from '../../../kube/objects/types.ts'
-import { safeName } from '../../../suc/names.ts'
 import { isAllowedStep } from '../../guards/versions.ts'
+import { helperPod, helperPodName, helperPods } from '../../helper-pods/runner.ts'
 import type { NodeView, PodView } from '../../reconcile/cluster-state.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import { retryOf, type Rollout } from '../../reconcile/rollout.ts'
@@ -17,7 +17,6 @@ const DEADLINE_SECONDS = 900
 const sha256 = (value: unknown): string =>
   createHash('sha256').update(JSON.stringify(value)).digest('hex')
 
-/** The name changes with everything that the result depends on, so no outdated pod is found. */
 export function aheadPodName(rollout: Rollout, node: NodeView, reconcile: Reconcile): string {
   const { key, ref, plan, hash } = rollout
   const { job, superviseRpm } = reconcile.cluster.settings
@@ -33,8 +32,7 @@ export function aheadPodName(rollout: Rollout, node: NodeView, reconcile: Reconc
     ]),
   )
   const ofNode = [node.uid, node.bootID, node.kubeletVersion, isAllowedStep(rollout, node)]
-  const id = sha256([ofPlan, ofNode]).slice(0, 10)
-  return safeName('ahead', id, 'on', node.name.replaceAll('.', '-'))
+  return helperPodName('ahead', node, JSON.stringify([ofPlan, ofNode]))
 }
 
 export function findAheadPod(
@@ -42,12 +40,7 @@ export function findAheadPod(
   node: NodeView,
   reconcile: Reconcile,
 ): PodView | undefined {
-  const isAhead = ({ labels, namespace }: PodView): boolean =>
-    labels[LABEL_ROLE] === AHEAD_ROLE && namespace === reconcile.cluster.settings.namespace
-  const pods = reconcile.once(
-    'ahead pods',
-    () => new Map(reconcile.cluster.pods.filter(isAhead).map((pod) => [pod.name, pod])),
-  )
+  const pods = helperPods(reconcile)
   return pods.size === 0 ? undefined : pods.get(aheadPodName(rollout, node, reconcile))
 }
 
@@ -63,24 +56,15 @@ export function aheadPod(rollout: Rollout, node: NodeView, reconcile: Reconcile)
   const job = checkJob({ ...jobInputOf(rollout, node, reconcile), attempt, supervisor })
   const { metadata, spec } = job.spec?.template ?? {}
   if (spec === undefined) return undefined
-  return {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: {
-      ...metadata,
-      name: aheadPodName(rollout, node, reconcile),
-      namespace: rollout.ref.namespace,
-      labels: { [LABEL_ROLE]: AHEAD_ROLE, [LABEL_CONTROLLER]: reconcile.cluster.settings.name },
-    },
-    spec: {
-      ...spec,
-      priorityClassName: '',
-      automountServiceAccountToken: false,
-      activeDeadlineSeconds: DEADLINE_SECONDS,
-      containers: spec.containers.map((own) => ({
-        ...own,
-        args: [...(own.args ?? []), '--ahead'],
-      })),
-    },
-  }
+  const name = aheadPodName(rollout, node, reconcile)
+  return helperPod(AHEAD_ROLE, { ...metadata, name, labels: {} }, reconcile.cluster.settings, {
+    ...spec,
+    priorityClassName: '',
+    automountServiceAccountToken: false,
+    activeDeadlineSeconds: DEADLINE_SECONDS,
+    containers: spec.containers.map((own) => ({
+      ...own,
+      args: [...(own.args ?? []), '--ahead'],
+    })),
+  })
 }

@@ -1,9 +1,10 @@
 /** What the pod that has prepared a node ahead means for the node's check Job. */
+import { helperPodState } from '../../helper-pods/state.ts'
 import type { NodeView, PodView } from '../../reconcile/cluster-state.ts'
 import { isServer } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
-import { isUnschedulable } from '../jobs/unscheduled-pods.ts'
+import { skipsDrain } from '../drain/skip.ts'
 import { findAheadPod } from './pod.ts'
 
 /** From the pod's creation. The upgrade pod repeats all checks, but only after the cordon. */
@@ -27,14 +28,23 @@ export function aheadResultOf(rollout: Rollout, node: NodeView, reconcile: Recon
   if (pod === undefined || pod.deleting) return { is: 'Unusable' }
   if (isWorking(pod) && !reconcile.timers.elapsed('preparingAhead', pod.uid, AWAITED_MS))
     return { is: 'Running', pod }
-  // A server's backup is taken right before its upgrade. Labels may not show that it is a server.
-  const needsBackup = isServer(node) || pod.payloadResult?.needsBackup !== false
-  // A fault that has appeared since must not cost the applications a drain.
-  if (needsBackup || rollout.plan.spec.drain !== undefined) return { is: 'Unusable' }
-  return hasPassed(pod) && isRecent(pod, reconcile) ? { is: 'Passed', pod } : { is: 'Unusable' }
+  return replacesCheckJob(pod, rollout, node, reconcile)
+    ? { is: 'Passed', pod }
+    : { is: 'Unusable' }
 }
 
-function isWorking(pod: PodView): boolean {
-  if (pod.payloadResult !== undefined || pod.cannotPull === true) return false
-  return pod.phase === 'Running' || (pod.phase === 'Pending' && !isUnschedulable(pod))
+export function replacesCheckJob(
+  pod: PodView,
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+): boolean {
+  if (!hasPassed(pod) || !isRecent(pod, reconcile)) return false
+  // A server's backup is taken right before its upgrade. Labels may not show that it is a server.
+  if (isServer(node) || pod.payloadResult?.needsBackup !== false) return false
+  // A fault that has appeared since must not cost the applications a drain.
+  return rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, reconcile)
 }
+
+const isWorking = (pod: PodView): boolean =>
+  pod.payloadResult === undefined && helperPodState(pod).is === 'Working'

@@ -1,10 +1,11 @@
 /** The pod that pulls the upgrade image onto a node before the node is claimed. */
 import { createHash } from 'node:crypto'
-import { LABEL_CONTROLLER, LABEL_PULLS } from '../../../api/names.ts'
+import { LABEL_PULLS } from '../../../api/names.ts'
 import { withDefaultTag } from '../../../kube/objects/image.ts'
 import type { Pod, PodSpec } from '../../../kube/objects/types.ts'
 import { safeName } from '../../../suc/names.ts'
 import { isWindowsNode, type JobInput, onNode, tolerationsOf } from '../../../suc/pod.ts'
+import { helperPod } from '../../helper-pods/runner.ts'
 import { roleLabels } from './labels.ts'
 
 /**
@@ -28,20 +29,10 @@ export function pullPodName(planName: string, nodeName: string, latestHash: stri
  */
 export function pullPod(input: JobInput, mark = pullMark(input)): Pod {
   const { plan, node, settings, latestHash } = input
-  return {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: {
-      name: pullPodName(plan.metadata.name, node.name, latestHash),
-      namespace: plan.metadata.namespace,
-      labels: {
-        ...roleLabels('pull', input),
-        [LABEL_CONTROLLER]: settings.name,
-        [LABEL_PULLS]: mark,
-      },
-    },
-    spec: pullSpec(input),
-  }
+  const name = pullPodName(plan.metadata.name, node.name, latestHash)
+  const labels = { ...roleLabels('pull', input), [LABEL_PULLS]: mark }
+  const { namespace } = plan.metadata
+  return helperPod('pull', { name, labels }, { name: settings.name, namespace }, pullSpec(input))
 }
 
 /**

@@ -19,7 +19,8 @@ const OTHERS = {
     matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' }],
   },
 }
-const prepare = { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] }
+/** Not the upgrade image, so that batches have to include a prepare Job. */
+const prepare = { image: 'mirror/rke2-upgrade', args: ['prepare', 'servers'] }
 const waves = [
   { name: 'canary', size: 1, soak: '1h' },
   { name: 'third', size: '33%', soak: '30m' },

@@ -183,7 +183,7 @@ describe('the release rule', () => {
     const agents = remembering(
       aPlan(
         'p',
-        { prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] } },
+        { prepare: { image: 'mirror/rke2-upgrade', args: ['prepare', 'servers'] } },
         taken,
       ),
     )

@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals'
 import { formatImageList, imageListId } from '../../../../src/api/state/image-list.ts'
 import { checkImagesInCluster } from '../../../../src/rollout/images/check-cluster.ts'
-import { rememberImages, wantedImagePods } from '../../../../src/rollout/images/keep.ts'
+import { rememberImages, keepImagePods } from '../../../../src/rollout/images/keep.ts'
 import { imageCheckPod } from '../../../../src/rollout/images/pod.ts'
 import type { NodeView, PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { actions, aNode, aPlan, aPulled, NEW, settings } from '../../../support/rollout/build.ts'
@@ -71,9 +71,10 @@ const state = { images: { id: check.id } }
 
 test('the pods are kept until the Plan has stored the result', () => {
   const kept = (setup: Setup) =>
-    inReconcile({ plan, pods: [podOn('a', PASSED)], ...setup }, (_, reconcile) => [
-      ...wantedImagePods(reconcile),
-    ]).result
+    inReconcile({ plan, pods: [podOn('a', PASSED)], ...setup }, (_, reconcile) => {
+      keepImagePods(reconcile)
+      return [...reconcile.wantedPods]
+    }).result
   expect(kept({})).toEqual(['images-a'])
   expect(kept({ state })).toEqual([])
 })

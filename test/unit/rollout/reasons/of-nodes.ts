@@ -363,7 +363,10 @@ export const OF_NODES: Cases = {
   },
   ImageUnavailable: {
     node: 'a',
-    world: pulling({ waiting: { reason: 'ImagePullBackOff', message: 'not found' } }),
+    world: pulling({
+      cannotPull: true,
+      waiting: { reason: 'ImagePullBackOff', message: 'not found' },
+    }),
     says: /rancher\/rke2-upgrade.*ImagePullBackOff: not found/,
   },
   ClaimWithdrawn: {

@@ -4,11 +4,7 @@ import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type { Fresh, NodeView, PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
 import { pullPodName } from '../../../../src/rollout/stages/jobs/pull-pod.ts'
-import {
-  requireImageOnNode,
-  isPodAccepted,
-  pullPods,
-} from '../../../../src/rollout/stages/image-pull.ts'
+import { requireImageOnNode, isPodAccepted } from '../../../../src/rollout/stages/image-pull.ts'
 import {
   aNode,
   answers,
@@ -46,11 +42,11 @@ function pull({ pod, node: more = {}, others = [], facts = {}, slow = 0, failed 
   readPlans(pass)
   const rollout = pass.rollouts.get(plan.key)
   if (rollout === undefined) throw new Error('no rollout')
-  const pulls = { pods: pullPods(rollout, pass), left: 1, slow, failed }
+  const pulls = { left: 1, slow, failed }
   const found = requireImageOnNode(rollout, node, pulls, pass)
   return {
     says: found?.message,
-    kept: pass.wantedPulls.has(NAME),
+    kept: pass.wantedPods.has(NAME),
     made: pass.decision().steps.length === 1,
     left: pulls.left,
     failed: pulls.failed,
@@ -111,7 +107,9 @@ describe('the pod that pulls the image', () => {
   })
 
   test('stays while the image is missing, and is made anew half a minute after it ended without it', () => {
-    const failing = pull({ pod: { waiting: { reason: 'ImagePullBackOff', message: 'not found' } } })
+    const failing = pull({
+      pod: { cannotPull: true, waiting: { reason: 'ImagePullBackOff', message: 'not found' } },
+    })
     expect(failing).toMatchObject({
       says: 'node a cannot pull rancher/rke2-upgrade:v1.33.4-rke2r1: ImagePullBackOff: not found',
       kept: true,

@@ -9,7 +9,10 @@ export const SUPERVISE = { supervise: 'Auto' }
 export const WITH_SUPERVISION = {
   supervision: { state: 'Supervised', at: TIME, image: DROVER_IMAGE },
 } as const
-export const CANNOT_PULL = { waiting: { reason: 'ErrImagePull', message: 'not found' } }
+export const CANNOT_PULL = {
+  waiting: { reason: 'ErrImagePull', message: 'not found' },
+  cannotPull: true,
+} as const
 
 export const prepared = (more: Partial<PayloadResult> = {}): Partial<PodView> => ({
   phase: 'Succeeded',

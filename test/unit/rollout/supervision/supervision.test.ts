@@ -233,7 +233,7 @@ describe('the pod that has begun to prepare the node ahead', () => {
   ])('is kept: %s after %s', (kept, _when, setup) => {
     const { result } = inReconcile({ ...withWork(), ...setup }, (rollout, reconcile) => {
       prepareAhead(rollout, [], reconcile)
-      return reconcile.wantedAheadPods.has(name)
+      return reconcile.wantedPods.has(name)
     })
     expect(result).toBe(kept)
   })
