@@ -27,7 +27,7 @@ test('docs/development/architecture.md names every package of src, and the order
     .flatMap((entry) => (entry.isDirectory() ? [entry.name] : []))
   expect(folders.filter((name) => !text.includes(`| \`${name}/`))).toEqual([])
   expect(text).toContain(
-    'policy < reconcile < supervision < probe < images < health < workloads < verdict < plans < history < guards < stages < status < files at the root',
+    'policy < reconcile < helper-pods < supervision < probe < images < health < workloads < verdict < plans < history < guards < stages < status < files at the root',
   )
 })
 
@@ -83,7 +83,7 @@ describe('circles', () => {
 
 describe('import order inside src/rollout', () => {
   const order =
-    'the order is policy < reconcile < supervision < probe < images < health < workloads < verdict < plans < history < guards < stages < status < root'
+    'the order is policy < reconcile < helper-pods < supervision < probe < images < health < workloads < verdict < plans < history < guards < stages < status < root'
 
   test.each([
     ['policy', '../reconcile/reconcile.ts', 'policy comes before reconcile'],

@@ -126,6 +126,7 @@ export const rulesOf = (name: string): Rules => PACKAGES[name] ?? command()
 export const ROLLOUT = [
   'policy',
   'reconcile',
+  'helper-pods',
   'supervision',
   'probe',
   'images',
