@@ -87,14 +87,16 @@ const hasKubernetesOf = ({ kubeletVersion }: NodeView, pod: StaticPodView): bool
  *
  * @param before undefined if SUC or an older release started the upgrade; then the pods that exist
  *   now are verified
+ * @param verifiedOnMachine the components that the payload has seen run as their manifests describe
  */
 export function staticPodProblem(
   node: NodeView,
   before: StaticPodsBefore | undefined,
   reconcile: Reconcile,
+  verifiedOnMachine: readonly string[] = [],
 ): StaticPodProblem | undefined {
   const problems = expectedComponents(node, before, reconcile).flatMap(
-    (component) => problemOf(component, node, before, reconcile) ?? [],
+    (component) => problemOf(component, node, before, reconcile, verifiedOnMachine) ?? [],
   )
   return problems.find(({ state }) => state === 'Down') ?? problems[0]
 }
@@ -144,15 +146,24 @@ function problemOf(
   node: NodeView,
   before: StaticPodsBefore | undefined,
   reconcile: Reconcile,
+  verifiedOnMachine: readonly string[],
 ): StaticPodProblem | undefined {
   const name = `${component}-${node.name}`
   const pod = reconcile.staticPod(node.name, component)
   const old = before?.pods[component] ?? UNKNOWN_POD
   const hasBooted = before !== undefined && before.bootID !== node.bootID
+  const isVerified =
+    !hasBooted &&
+    verifiedOnMachine.includes(component) &&
+    isManifestRecognizable(component, node, before)
+  // The kubelet may publish a mirror pod half a minute late. A fault that it shows may be newer
+  // than the payload's verdict, and so still counts.
+  if (isVerified && pod === undefined) return undefined
   const down =
     podDown(name, pod) ??
     (pod && (notReplaced(pod, old, node, hasBooted) ?? notSteady(pod, old, reconcile)))
   if (down !== undefined) return { state: 'Down', message: down }
+  if (isVerified) return undefined
   // The image is pinned, or may be the same in both releases. Nothing announces a new manifest.
   const waitMs = REPLACED_WITHIN_MS[component]
   if (
@@ -166,6 +177,21 @@ function problemOf(
       message: `RKE2 may still replace pod ${name}; waiting up to ${waitMs / 1000} s`,
     }
   return undefined
+}
+
+/**
+ * The payload cannot have taken the old manifest for the new one. RKE2 removes that of kube-proxy
+ * when it starts. The others are recognized by having the API server's new image.
+ */
+function isManifestRecognizable(
+  component: LateComponent,
+  node: NodeView,
+  before: StaticPodsBefore | undefined,
+): boolean {
+  if (component === 'kube-proxy') return true
+  if (before?.pods[component]?.followsKubelet !== true) return false
+  const { pinned = [] } = node.staticPodConfig ?? {}
+  return pinned.length === 0 && before.version.split('+')[0] !== node.kubeletVersion.split('+')[0]
 }
 
 function notReplaced(

@@ -336,10 +336,10 @@ export function controlPlaneProblem(
   reconcile: Reconcile,
 ): StaticPodProblem | undefined {
   if (!work.disruptive) return undefined
-  const verifiedOnMachine = upgradedResultIn(pods)?.stable?.pods
-  const message = componentNotRecovered(node, work.server, reconcile, verifiedOnMachine)
+  const stable = upgradedResultIn(pods)?.stable
+  const message = componentNotRecovered(node, work.server, reconcile, stable?.pods)
   if (message !== undefined) return { state: 'Down', message }
-  return staticPodProblem(node, work.staticPods, reconcile)
+  return staticPodProblem(node, work.staticPods, reconcile, stable?.running)
 }
 
 /**

@@ -290,3 +290,35 @@ describe('a mirror pod', () => {
     expect(view('kube-proxy-x7k2p', 1)).toBeUndefined()
   })
 })
+
+test.each<[ControlPlaneComponent, Partial<StaticPodView> | 'missing', string, string | undefined]>([
+  ['kube-proxy', 'missing', 'boot', undefined],
+  ['kube-scheduler', 'missing', 'boot', undefined],
+  ['kube-proxy', 'missing', 'next boot', 'Down'],
+  ['kube-proxy', { manifest: 'old' }, 'boot', undefined],
+  ['kube-proxy', { ready: false }, 'boot', 'Down'],
+  ['kube-proxy', { lastFailure: crash }, 'boot', 'Down'],
+  ['kube-proxy', { image: OLD_IMAGE }, 'boot', 'Down'],
+])(
+  'the payload has verified %s, whose mirror is %j in %s: %s',
+  (component, mirror, bootID, state) => {
+    const reconcile = seeing(mirror === 'missing' ? [] : [aPod(mirror, component)])
+    const before = recorded({ [component]: OLD_POD })
+    expect(staticPodProblem({ ...node, bootID }, before, reconcile, [component])?.state).toBe(state)
+  },
+)
+
+test.each<[string, Partial<NodeView>, boolean]>([
+  ['has an image of its own', {}, false],
+  ['is pinned', { staticPodConfig: { pinned: ['kube-scheduler'], disabled: [] } }, true],
+  ['keeps its Kubernetes version', { kubeletVersion: 'v1.33.3+rke2r2' }, true],
+])(
+  'the payload may have seen an old scheduler that %s, but no old kube-proxy',
+  (_name, more, followsKubelet) => {
+    const stateOf = (component: string) => {
+      const before = recorded({ [component]: { ...OLD_POD, followsKubelet } })
+      return staticPodProblem({ ...node, ...more }, before, seeing([]), [component])?.state
+    }
+    expect([stateOf('kube-scheduler'), stateOf('kube-proxy')]).toEqual(['Down', undefined])
+  },
+)

@@ -83,3 +83,16 @@ test.each([
     expect(observedByPayloadMs({ ...started, job, pods }, 'k', pass)).toBe(ms)
   },
 )
+
+test.each([
+  [['kube-proxy'], undefined],
+  [[], 'pod kube-proxy-s1 is missing'],
+  [undefined, 'pod kube-proxy-s1 is missing'],
+])('without a mirror pod, if the payload has seen %j running: %s', (running, message) => {
+  const { started, pass } = upgraded({
+    stable: { ...STABLE, pods: [...STABLE.pods, 'kube-proxy'], running },
+  })
+  const pods = { 'kube-proxy': { manifest: 'old', startedAt: '', followsKubelet: true } }
+  const work = { ...started.work, staticPods: { version: OLD, bootID: node.bootID, pods } }
+  expect(controlPlaneProblem({ ...started, work }, pass)?.message).toBe(message)
+})
