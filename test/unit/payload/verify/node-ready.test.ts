@@ -74,7 +74,7 @@ test('the result says since when the node has been healthy', async () => {
   const { stable } = (await run(machine)).result
 
   const since = formatTime(machine.host.clock.wall() - 10_000)
-  expect(stable).toEqual({ seconds: 10, since, pods: [] })
+  expect(stable).toEqual({ seconds: 10, since, pods: [], running: [] })
 })
 
 test('a node may need minutes to become Ready, and must then stay so', async () => {
@@ -181,4 +181,24 @@ test('after a release that was left in place, the next one must repair the node'
   carry(machine, { version: 'v1.33.6+rke2r1' })
 
   expect((await run(machine)).result.result).toBe('RolledBack')
+})
+
+test('a pod that is disabled or pinned is not reported as running', async () => {
+  const machine = rke2Machine('server', OLD, [
+    'etcd',
+    'kube-apiserver',
+    'kube-scheduler',
+    'kube-controller-manager',
+    'kube-proxy',
+  ])
+  machine.advance(30_000)
+  carry(machine, { version: NEW })
+  serveOwnNode(machine, () => 'True')
+  machine.state.disabled = ['kube-proxy']
+  machine.state.pinned = { 'kube-scheduler': 'rancher/hardened-kubernetes:v1.33.1-rke2r1' }
+
+  const { stable } = (await run(machine)).result
+
+  expect(stable?.pods).toHaveLength(5)
+  expect(stable?.running).toEqual(['etcd', 'kube-apiserver', 'kube-controller-manager'])
 })
