@@ -91,6 +91,8 @@ export function chartReadNeeds(
   const neededAt = wait.since.mono + wait.appearMs
   if (charts === undefined || !lacksNewJobs(lastAddOnReport(reconcile), charts, wait.version))
     return { neededAt }
+  // From v1.36, RKE2 writes the manifests after its start, so it may apply the old ones first.
+  if (compareVersionTexts(wait.version, 'v1.36.0+rke2r1') !== -1) return { neededAt }
   // A server may apply its manifests shortly before its new version is seen.
   return { neededAt, appliedSince: Math.max(charts.at, stampOf(wait.running) - APPEAR_MS) }
 }

@@ -33,8 +33,7 @@ export function runEarlyProbe(probe: EarlyProbe, reconcile: Reconcile): boolean 
 }
 
 /**
- * Undefined until the new kube-proxy runs. RKE2 replaces its manifest at each start, and a new
- * kubelet gives the pod another revision.
+ * Undefined until the new kube-proxy runs. A new kubelet gives the pod another revision.
  */
 function occasionOf({ node, work }: EarlyProbe, reconcile: Reconcile): string | undefined {
   if (node.ready !== 'True' || componentDown(node, reconcile) !== undefined) return undefined

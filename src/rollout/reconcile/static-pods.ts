@@ -180,15 +180,14 @@ function problemOf(
 }
 
 /**
- * The payload cannot have taken the old manifest for the new one. RKE2 removes that of kube-proxy
- * when it starts. The others are recognized by having the API server's new image.
+ * The payload cannot have taken the old manifest for the new one, because the image changes. Only
+ * some releases of RKE2 remove kube-proxy's manifest when they start.
  */
 function isManifestRecognizable(
   component: LateComponent,
   node: NodeView,
   before: StaticPodsBefore | undefined,
 ): boolean {
-  if (component === 'kube-proxy') return true
   if (before?.pods[component]?.followsKubelet !== true) return false
   const { pinned = [] } = node.staticPodConfig ?? {}
   return pinned.length === 0 && before.version.split('+')[0] !== node.kubeletVersion.split('+')[0]

@@ -312,13 +312,10 @@ test.each<[string, Partial<NodeView>, boolean]>([
   ['has an image of its own', {}, false],
   ['is pinned', { staticPodConfig: { pinned: ['kube-scheduler'], disabled: [] } }, true],
   ['keeps its Kubernetes version', { kubeletVersion: 'v1.33.3+rke2r2' }, true],
-])(
-  'the payload may have seen an old scheduler that %s, but no old kube-proxy',
-  (_name, more, followsKubelet) => {
-    const stateOf = (component: string) => {
-      const before = recorded({ [component]: { ...OLD_POD, followsKubelet } })
-      return staticPodProblem({ ...node, ...more }, before, seeing([]), [component])?.state
-    }
-    expect([stateOf('kube-scheduler'), stateOf('kube-proxy')]).toEqual(['Down', undefined])
-  },
-)
+])('the payload may have seen an old pod that %s', (_name, more, followsKubelet) => {
+  const stateOf = (component: string) => {
+    const before = recorded({ [component]: { ...OLD_POD, followsKubelet } })
+    return staticPodProblem({ ...node, ...more }, before, seeing([]), [component])?.state
+  }
+  expect([stateOf('kube-scheduler'), stateOf('kube-proxy')]).toEqual(['Down', 'Down'])
+})
