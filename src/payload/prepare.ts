@@ -17,6 +17,7 @@ import { downloadPackages } from './packages/sync.ts'
 import { checkPrograms } from './prechecks/file-permissions.ts'
 import { readAttempt } from './machine/pod-info.ts'
 import { planWork } from './plan-work.ts'
+import { recordPreparedRelease } from './swap/prepared-release.ts'
 import { stageBinary, unstagedBytes } from './swap/replace.ts'
 import { pullImages } from './images/pull.ts'
 import { stageRuntimeArchive, withRoom } from './images/runtime-archive.ts'
@@ -92,7 +93,10 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
           unstagedBytes(machine, service.binary, release.size),
         ),
       )
-  if (!plan.inPlace) await withRoom(host, dataDir, () => stageBinary(host, service.binary, release))
+  if (!plan.inPlace) {
+    await withRoom(host, dataDir, () => stageBinary(host, service.binary, release))
+    recordPreparedRelease(machine, release)
+  }
   return {
     result: 'Prepared',
     message: `ready for ${to.text}`,

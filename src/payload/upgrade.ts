@@ -4,6 +4,7 @@
  * on the machine.
  */
 import { formatTime } from '../base/clock.ts'
+import { requireSameAsPrepared } from './swap/prepared-release.ts'
 import { inheritBaseline, observeBaseline } from './verify/baseline.ts'
 import { currentJournal } from './journal/current-journal.ts'
 import { datastoreFingerprint } from './rollback/datastore.ts'
@@ -29,9 +30,9 @@ import { planWork, type WorkPlan } from './plan-work.ts'
 import { pullImages } from './images/pull.ts'
 import { Refusal, RETRYABLE } from './refusal.ts'
 import { readRelease, type PackagedRelease } from './find/release.ts'
-import { replaceBinary, unstagedBytes } from './swap/replace.ts'
+import { replaceBinary, restageBinary, unstagedBytes } from './swap/replace.ts'
 import { warnAboutPackage } from './prechecks/rpm.ts'
-import { placeRuntimeArchive, withRoom } from './images/runtime-archive.ts'
+import { placeRuntimeArchive, removePlacedArchive, withRoom } from './images/runtime-archive.ts'
 import { serviceLog } from './verify/service-log.ts'
 import { backUpBeforeSwap } from './backup/back-up.ts'
 import { etcdClusterVersion } from './etcd/etcd-cluster-version.ts'
@@ -68,6 +69,7 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   const attempt = readAttempt(host.image, options.podInfo)
   const journal = await finishRollBack(host, run, attempt)
   const release = await readRelease(host, options.folder)
+  requireSameAsPrepared(host.machine, release)
   if (!options.force) refuseIfAlreadyTried(journal, release, attempt)
   const resuming =
     journal !== undefined &&
@@ -79,6 +81,8 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
     `found ${target.distribution} ${target.role}, ${target.binary}${target.unit === undefined ? '' : `, ${target.unit}`}`,
   )
   if (target.service !== undefined) checkPrograms(host.machine, target.service)
+  if (resuming) restageBinary(host.machine, target.binary)
+  else removePlacedArchive(host.machine, target.dataDir)
   const plan = await planWork(host, run, release, target)
   if (resuming && restoredAtBoot === true && !plan.inPlace)
     await awaitOldRelease(host, run, journal)

@@ -23,6 +23,8 @@ export interface PackagedRelease {
   readonly sha256: string
   readonly architecture: string
   readonly images: readonly ImageTarball[]
+  /** Set for a copy: what the init container has recorded about the original. */
+  readonly origin?: string | undefined
   /** The images that have been looked up in the binary so far, by repository. */
   readonly linkedImages: Map<string, string | undefined>
 }
@@ -92,6 +94,7 @@ export async function readRelease(host: Host, folder: string): Promise<PackagedR
     sha256,
     architecture,
     images,
+    origin: image.text(`${path}${ORIGIN_SUFFIX}`),
     linkedImages: new Map(),
   }
 }
@@ -101,6 +104,7 @@ async function sumsOfCopy(
   image: ReadFiles,
   folder: string,
 ): Promise<ReadonlyMap<string, string> | undefined> {
+  if (image.stat(`${folder}/${SUMS}`) !== undefined) return undefined
   for (const name of Object.keys(PROGRAMS)) {
     const path = `${folder}/${name}`
     const origin = parseOrigin(image.text(`${path}${ORIGIN_SUFFIX}`))

@@ -14,7 +14,7 @@ export async function embeddedArchiveOf(
   machine: MachineFiles,
   binary: string,
 ): Promise<string | undefined> {
-  return (await machine.find(binary, EMBEDDED_ARCHIVE))?.slice(0, 64)
+  return (await machine.find(binary, EMBEDDED_ARCHIVE, 'Names'))?.slice(0, 64)
 }
 
 /** Returns true when the running program is the one in the file. */

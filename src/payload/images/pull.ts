@@ -146,7 +146,8 @@ export async function nameInRelease(
 ): Promise<string | undefined> {
   // The linker ends these values with a null byte.
   const pattern = new RegExp(`${repository}:[\\w.-]+(?=\\0)`)
-  if (!linkedImages.has(repository)) linkedImages.set(repository, await image.find(path, pattern))
+  if (!linkedImages.has(repository))
+    linkedImages.set(repository, await image.find(path, pattern, 'Names'))
   const linked = linkedImages.get(repository)
   return linked === undefined ? undefined : `${registry}/${linked}`
 }

@@ -119,6 +119,11 @@ export async function placeRuntimeArchive(
   }
 }
 
+/** An interrupted upgrade to another release may have left it. */
+export function removePlacedArchive(machine: MachineFiles, dataDir: string): void {
+  if (machine.stat(placedPath(dataDir)) !== undefined) machine.remove(placedPath(dataDir))
+}
+
 function giveUp(host: Host, dataDir: string, error: unknown, say: Say): void {
   say(
     `cannot export the rke2-runtime image from containerd, so RKE2 may have to download it after the restart: ${messageOf(error)}`,

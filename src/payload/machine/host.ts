@@ -35,9 +35,10 @@ export interface ReadFiles {
   sha256(path: string): Promise<string>
   /**
    * The first match in the file's bytes, read as Latin-1. Matches may be at most 200 bytes long.
-   * In a program, only the names of images and archives can be found (linux-scan.ts).
+   * @param scope `Names` may search only the names of images and archives in a program, which are
+   *   collected with its checksum
    */
-  find(path: string, pattern: RegExp): Promise<string | undefined>
+  find(path: string, pattern: RegExp, scope?: 'Names'): Promise<string | undefined>
 }
 
 /**

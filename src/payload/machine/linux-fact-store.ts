@@ -14,6 +14,8 @@ const OTHERS_ACCESS = 0o077
 const factsSchema = z.object({
   /** `names` are those of the images and archives in a program. */
   content: z.object({ sha256: z.string(), names: z.string() }).optional(),
+  /** The results of other searches in a program, by pattern. */
+  matches: z.record(z.string(), z.string().nullable()).optional(),
   /** What a program has printed, by its command line. */
   outputs: z.record(z.string(), z.string()).optional(),
 })

@@ -80,9 +80,15 @@ function readers(memory: Memory, where: Place): Pick<ReadFiles, 'sha256' | 'find
       if (where === 'machine' && !isProgram(files, path)) return await files.sha256(path)
       return (await contentOf(path)).sha256
     },
-    async find(path, pattern) {
+    async find(path, pattern, scope) {
       if (!isProgram(files, path)) return await files.find(path, pattern)
-      return pattern.exec((await contentOf(path)).names)?.[0]
+      if (scope === 'Names') return pattern.exec((await contentOf(path)).names)?.[0]
+      const { known, remember } = recall(memory, where, path)
+      const earlier = known?.matches?.[String(pattern)]
+      if (earlier !== undefined) return earlier ?? undefined
+      const match = await files.find(path, pattern)
+      remember({ matches: { ...known?.matches, [String(pattern)]: match ?? null } })
+      return match
     },
   }
 }

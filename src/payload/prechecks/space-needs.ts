@@ -100,7 +100,7 @@ async function runtimeToUnpack(
     const name = await nameInRelease(host, release, '', RUNTIME)
     if (name !== undefined && isUnpacked(host, dataDir, name)) return 0
   } else {
-    const hash = (await image.find(release.path, EMBEDDED_ARCHIVE))?.slice(0, 64)
+    const hash = (await image.find(release.path, EMBEDDED_ARCHIVE, 'Names'))?.slice(0, 64)
     if (hash !== undefined && machine.stat(`${dataDir}/data/${hash}`) !== undefined) return 0
   }
   return runningRuntimeBytes(machine, service)
@@ -159,7 +159,7 @@ async function runningRuntimeImage(
 ): Promise<string> {
   const names = [...podImages, machine.text(runtimeList(configuration.dataDir))?.trim() ?? '']
   const registry = names.map((name) => OWN_IMAGE.exec(name)?.[1]).find(Boolean) ?? 'index.docker.io'
-  const linked = await machine.find(binary, new RegExp(`${RUNTIME}:[\\w.-]+(?=\\0)`))
+  const linked = await machine.find(binary, new RegExp(`${RUNTIME}:[\\w.-]+(?=\\0)`), 'Names')
   return linked === undefined ? '' : `${registry}/${linked}`
 }
 

@@ -97,6 +97,12 @@ export async function stageBinary(
   }
 }
 
+/** An interrupted swap has left the copy under its next name. Call this with the lock. */
+export function restageBinary(machine: MachineFiles, binary: string): void {
+  const next = temporaryPath(binary, 'next')
+  if (machine.stat(next) !== undefined) machine.rename(next, stagedBinaryOf(binary))
+}
+
 /** The space that the new binary still needs. A staged file is either used or removed first. */
 export const unstagedBytes = (machine: MachineFiles, binary: string, size: number): number =>
   Math.max(0, size - (machine.stat(stagedBinaryOf(binary))?.size ?? 0))

@@ -22,11 +22,16 @@ describe('the script that copies the release', () => {
 
   afterEach(() => rmSync(root, { recursive: true }))
 
-  function copy(prelude = '', command: 'upgrade' | 'prepare' = 'upgrade'): number | null {
+  function copy(
+    prelude = '',
+    command: 'upgrade' | 'prepare' = 'upgrade',
+    mayBeOlder = false,
+  ): number | null {
     const { supervisor, ...stock } = inputOf({
       upgrade: { image: 'mirror.example/rancher/k3s-upgrade' },
     })
-    const pod = supervised(applyJob(stock), command, supervisor).spec?.template.spec
+    const pod = supervised(applyJob(stock), command, { ...supervisor, mayBeOlder }).spec?.template
+      .spec
     const [, , script = ''] = pod?.initContainers?.[0]?.command ?? []
     const moved = script
       .replaceAll('/opt', `${root}/opt`)
@@ -44,8 +49,12 @@ describe('the script that copies the release', () => {
     expect(readFileSync(`${root}/release/k3s.origin`, 'utf8')).toBe(origin)
   })
 
-  test('records the checksum in an image without stat', () => {
-    expect(copy('stat() { return 127; }\n')).toBe(0)
+  test.each([
+    ['in an image without stat', 'stat() { return 127; }\n', false],
+    ['in an image without cmp', 'command() { return 1; }; cmp() { return 127; }\n', false],
+    ['for the payload of an earlier release', '', true],
+  ])('records the checksum %s', (_, prelude, mayBeOlder) => {
+    expect(copy(prelude, 'prepare', mayBeOlder)).toBe(0)
     const sum = createHash('sha256').update(BINARY).digest('hex')
     expect(readFileSync(`${root}/release/SHA256SUMS`, 'utf8')).toBe(`${sum}  k3s\n`)
     expect(readFileSync(`${root}/release/k3s`, 'utf8')).toBe(BINARY)

@@ -140,8 +140,8 @@ test('one pass finds the checksum and all names, also across chunks', async () =
   put(BINARY, text)
   const { machine } = await pod()
   expect(await machine.sha256(BINARY)).toBe(sum(text))
-  expect(await machine.find(BINARY, /rke2-runtime:[\w.]+/)).toBe('rke2-runtime:v1.2.3')
-  expect(await machine.find(BINARY, EMBEDDED_ARCHIVE)).toBe(archive)
+  expect(await machine.find(BINARY, /rke2-runtime:[\w.]+/, 'Names')).toBe('rke2-runtime:v1.2.3')
+  expect(await machine.find(BINARY, EMBEDDED_ARCHIVE, 'Names')).toBe(archive)
   expect(scans).toHaveBeenCalledTimes(1)
 })
 
@@ -153,4 +153,16 @@ test('a program is asked again only when it has changed', async () => {
   expect(await ask()).toBe(first)
   fs.appendFileSync(at('/bin/sh'), '\0')
   expect(await ask()).not.toBe(first)
+})
+
+test('a feature gate is found anywhere in a program, until that changes', async () => {
+  const gates = async () => {
+    const { machine } = await pod()
+    return [await machine.find(BINARY, /NodeSwap/), await machine.find(BINARY, /NodeSwop/)]
+  }
+  put(BINARY, `${OLD}AllAlphaNodeSwap`)
+  expect(await gates()).toEqual(['NodeSwap', undefined])
+  expect(await gates()).toEqual(['NodeSwap', undefined])
+  put(BINARY, `${OLD}AllAlphaNodeSwop`)
+  expect(await gates()).toEqual([undefined, 'NodeSwop'])
 })

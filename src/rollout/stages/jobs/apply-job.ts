@@ -68,8 +68,9 @@ export function supervisorOf(
   reconcile: Reconcile,
 ): SupervisedPodOptions | undefined {
   const image = payloadImageOf(reconcile)
-  const { superviseRpm: rpm } = reconcile.cluster.settings
-  return image && { ...image, rpm, isExemptStep: isAllowedStep(rollout, node) }
+  const { superviseRpm: rpm, superviseImage } = reconcile.cluster.settings
+  const mayBeOlder = superviseImage !== undefined
+  return image && { ...image, rpm, mayBeOlder, isExemptStep: isAllowedStep(rollout, node) }
 }
 
 export interface AttemptInput extends JobInput {

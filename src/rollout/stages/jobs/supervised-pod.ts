@@ -16,6 +16,8 @@ export interface SupervisedPodOptions extends PayloadImage {
   readonly isExemptStep: boolean
   /** Unless the Plan sets it. Default `replace`, which is what the stock script does. */
   readonly rpm?: RpmMode
+  /** A setting names the image. The payload of an earlier release needs the file SHA256SUMS. */
+  readonly mayBeOlder?: boolean
 }
 
 const RELEASE: VolumeMount = { name: 'drover-release', mountPath: '/run/drover/release' }
@@ -46,17 +48,28 @@ const COPY_FAILED: PayloadResult = {
 }
 
 /**
- * Can be repeated. A binary that runs nowhere is left to the payload, which refuses it. BusyBox
- * needs seconds for a checksum, so that is only for an image without `stat` or `cmp`. The upgrade
- * installs what the preparation has compared.
+ * How the copy is verified. BusyBox needs seconds for a checksum, so a preparation compares the
+ * files instead, and the upgrade installs what was compared.
  */
-const copyScript = (program: string, command: PayloadCommand): string =>
+function verification(
+  program: string,
+  command: PayloadCommand,
+  { mayBeOlder }: SupervisedPodOptions,
+): string {
+  const checksum = `(cd /opt && sha256sum ${program}) >SHA256SUMS`
+  if (mayBeOlder === true) return checksum
+  const describe = `stat -L -c '${ORIGIN_FORMAT}' /opt/${program} >${program}${ORIGIN_SUFFIX}`
+  const compare = command === 'prepare' ? `cmp /opt/${program} ${program}` : 'true'
+  return `if command -v cmp >/dev/null && ${describe}; then ${compare}; else ${checksum}; fi`
+}
+
+/** Can be repeated. A binary that runs nowhere is left to the payload, which refuses it. */
+const copyScript = (program: string, verify: string): string =>
   [
     `[ -f /opt/${program} ] || exit ${NOT_FOUND}`,
     `cd ${RELEASE.mountPath} &&`,
-    `  { command -v cmp >/dev/null && stat -L -c '${ORIGIN_FORMAT}' /opt/${program} >${program}${ORIGIN_SUFFIX} ||`,
-    `    (cd /opt && sha256sum ${program}) >SHA256SUMS; } &&`,
-    `  cp -f /opt/${program} .${command === 'prepare' ? ` && cmp /opt/${program} ${program}` : ''} ||`,
+    `  cp -f /opt/${program} . &&`,
+    `  ${verify} ||`,
     `  { echo '${JSON.stringify(COPY_FAILED).replaceAll("'", "'\\''")}' >/dev/termination-log; exit 1; }`,
     `./${program} --version >>${program}${ORIGIN_SUFFIX} || ! /opt/${program} --version || exit ${NOT_EXECUTABLE}`,
   ].join('\n')
@@ -80,7 +93,7 @@ export function supervised(
     ...pullSecretsOf(pod, supervisor),
     ...(isRestart
       ? { containers: [payload] }
-      : withRelease(pod, copyContainer(stock, command), payload, supervisor)),
+      : withRelease(pod, copyContainer(stock, command, supervisor), payload, supervisor)),
   }
   const { bundle } = supervisor
   const template = {
@@ -103,13 +116,14 @@ function pullSecretsOf(
 function copyContainer(
   { image = '', imagePullPolicy }: Container,
   command: PayloadCommand,
+  supervisor: SupervisedPodOptions,
 ): Container {
   const program = imageBasename(image) === 'k3s-upgrade' ? 'k3s' : 'rke2'
   return {
     name: COPY_CONTAINER,
     image,
     ...(imagePullPolicy === undefined ? {} : { imagePullPolicy }),
-    command: ['sh', '-c', copyScript(program, command)],
+    command: ['sh', '-c', copyScript(program, verification(program, command, supervisor))],
     resources: RESOURCES,
     securityContext: UNPRIVILEGED,
     volumeMounts: [RELEASE],

@@ -108,3 +108,36 @@ test('the verification ends with the stable time, not at the next poll', async (
   await run(longer, 'upgrade', { stableMs: 10_300 })
   expect(longer.host.clock.mono() - shorter.host.clock.mono()).toBe(300)
 })
+
+test("the upgrade pod's damaged copy does not displace the staged binary", async () => {
+  const machine = rke2Machine()
+  machine.carried('/opt/rke2', `${RELEASE} `)
+  machine.carried('/opt/rke2.origin', `${RELEASE.length + 1} 1000 2000 77 .1`)
+  expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
+  machine.carried('/opt/rke2', `${RELEASE}\t`)
+  expect((await run(machine)).result.message).toContain('is a damaged copy')
+  expect(machine.inodeAt(STAGED)?.onDisk).toBe(`${RELEASE} `)
+})
+
+test('after a kill in the swap, the next pod copies nothing', async () => {
+  const undisturbed = await prepared()
+  await run(undisturbed)
+  const machine = await prepared()
+  machine.state.faultAt =
+    1 + undisturbed.state.steps.findIndex((step) => /^sync .*drover-next/.test(step))
+  await expect(run(machine)).rejects.toThrow()
+  machine.revive()
+  const copyIn = jest.spyOn(machine.host.machine, 'copyIn')
+  expect((await run(machine)).result.result).toBe('Upgraded')
+  expect(copyIn).not.toHaveBeenCalled()
+})
+
+test("another release's runtime archive is gone before the restart", async () => {
+  const archive = '/var/lib/rancher/rke2/agent/images/runtime.drover-export/rke2-runtime.tar'
+  const machine = await prepared()
+  machine.file(archive, `old ${'{"imageLayoutVersion":"1.0.0"}'.padEnd(1536, '\0')}`)
+  const found: boolean[] = []
+  machine.state.onStart = () => void found.push(machine.inodeAt(archive) !== undefined)
+  await run(machine)
+  expect(found).toEqual([false])
+})
