@@ -11,8 +11,9 @@ import { Refusal } from '../refusal.ts'
 const FILE = `${STATE_FOLDER}/prepared-release`
 
 export function recordPreparedRelease(machine: MachineFiles, release: PackagedRelease): void {
-  if (release.origin !== undefined)
-    writeAtomically(machine, FILE, `${release.sha256}\n${release.origin}`)
+  if (release.origin === undefined) return
+  machine.makeDirectory(STATE_FOLDER)
+  writeAtomically(machine, FILE, `${release.sha256}\n${release.origin}`)
 }
 
 /** @throws Refusal `BadPayload` */

@@ -110,7 +110,7 @@ test('the verification ends with the stable time, not at the next poll', async (
 })
 
 test("the upgrade pod's damaged copy does not displace the staged binary", async () => {
-  const machine = rke2Machine()
+  const machine = rke2Machine('agent')
   machine.carried('/opt/rke2', `${RELEASE} `)
   machine.carried('/opt/rke2.origin', `${RELEASE.length + 1} 1000 2000 77 .1`)
   expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
