@@ -202,7 +202,9 @@ export function memoryMachineFiles(machine: MemoryMachine, image: ImageContent):
       disk.makeFolders(disk.real(path))
     },
     removeIfEmpty(folder) {
-      if (disk.list(folder)?.length === 0) disk.folders.delete(folder)
+      if (disk.list(folder)?.length !== 0) return
+      disk.folders.delete(folder)
+      lockFolders.delete(folder)
     },
   }
 }
