@@ -32,7 +32,7 @@ const temporaryFiles = (machine: Machine) =>
     (name) => name.startsWith('.') || name.endsWith('.next'),
   )
 const replacedBinary = (machine: Machine) =>
-  machine.state.steps.includes('create /usr/local/bin/.rke2.drover-next')
+  machine.state.steps.includes('attributes /usr/local/bin/.rke2.drover-next')
 const phaseOf = ({ files }: KilledPayload) =>
   (JSON.parse(files.find(({ path }) => path === JOURNAL)?.data ?? '{}') as { phase?: string }).phase
 
