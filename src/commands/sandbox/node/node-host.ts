@@ -78,11 +78,9 @@ function ownNodeOf({ service, controlPlaneUp, reportedStatus }: Machine): HttpsR
 function withSwap(files: MachineFiles, mirror: MirroredMachine, machine: Machine): MachineFiles {
   return {
     ...files,
-    async copyIn(imagePath, path) {
-      if (!machine.trouble.payloadCopyFails) return files.copyIn(imagePath, path)
-      throw fileError('ENOSPC', 'no space left on device')
-    },
     rename(from, to) {
+      if (machine.trouble.payloadCopyFails && to === mirror.paths.binary)
+        throw fileError('ENOSPC', 'no space left on device')
       files.rename(from, to)
       const installed = to === mirror.paths.binary ? mirror.installedVersion : undefined
       if (installed === undefined) return
