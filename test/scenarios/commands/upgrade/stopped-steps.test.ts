@@ -214,7 +214,8 @@ describe.each(['a path', 'a policy'])('with the steps of %s', (source) => {
     await untilInstalls(cluster, 2)
 
     await patchPlans(cluster, { spec: { version: 'v1.35.10+rke2r1' } })
-    await idle(cluster, 0.05)
+    // Less than an image's pull, so that the server has not started.
+    await idle(cluster, 0.01)
     await abort(cluster)
     await idle(cluster, 4)
 
