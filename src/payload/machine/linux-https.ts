@@ -12,7 +12,9 @@ export async function getHttps(
   clock: Clock,
   { url, tls, timeoutMs }: HttpsRequest,
 ): Promise<HttpsResponse> {
-  const request = get(url, { ...tls, agent: false })
+  // Like Go, trust each certificate of `ca`. By default, OpenSSL requires a self-signed root.
+  const options = { ...tls, allowPartialTrustChain: true, agent: false }
+  const request = get(url, options)
   const finished = new AbortController()
   const timeout = async (): Promise<never> => {
     await clock.sleep(timeoutMs, finished.signal)

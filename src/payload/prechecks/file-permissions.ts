@@ -33,6 +33,7 @@ export function checkPrograms(
   if (!isSafeToRun(machine, binary)) requireWritableBinary(machine, { distribution, binary })
   checkOwners(machine, binary)
   if (distribution !== 'rke2' || role !== 'server') return
+  // The payload does not run kubectl, but operators run it as root.
   for (const tool of ['crictl', 'kubectl'])
     checkOwners(machine, `${configuration.dataDir}/bin/${tool}`)
 }

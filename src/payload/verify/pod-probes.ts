@@ -1,12 +1,11 @@
 /** Asks a static pod of RKE2 whether it is healthy. */
-import type { Host, MachineFiles } from '../machine/host.ts'
+import type { Host, HttpsRequest, MachineFiles } from '../machine/host.ts'
 import { staticPodManifestPath, type StaticPod } from '../find/static-pods.ts'
 
-const ETCD_HEALTH = [
-  'http://127.0.0.1:2381/health?serializable=true',
-  'http://[::1]:2381/health?serializable=true',
-]
-const KUBECTL_MS = 5000
+/** The pod may be unable to resolve `localhost`. */
+const LOOPBACK = ['127.0.0.1', '[::1]']
+const ETCD_HEALTH = LOOPBACK.map((address) => `http://${address}:2381/health?serializable=true`)
+const READYZ_MS = 5000
 /** The key and the lines that are indented further. Parsing YAML at each poll would cost more. */
 const LIVENESS_PROBE = /^( +)livenessProbe:\n(?:\1 .*\n)+/m
 
@@ -26,19 +25,32 @@ function livenessUrls(machine: MachineFiles, dataDir: string, pod: StaticPod): r
   const path = / path: (\/\S*)/.exec(probe)?.[1]
   if (port === undefined || path === undefined) return []
   const protocol = probe.includes('scheme: HTTPS') ? 'https' : 'http'
-  return ['127.0.0.1', '[::1]'].map((address) => `${protocol}://${address}:${port}${path}`)
+  return LOOPBACK.map((address) => `${protocol}://${address}:${port}${path}`)
 }
 
 async function apiServerResponds(host: Host, dataDir: string): Promise<boolean> {
-  const tls = `${dataDir}/server/tls`
-  const command = [
-    `${dataDir}/bin/kubectl`,
-    'get',
-    '--raw=/readyz',
-    '--server=https://localhost:6443',
-    `--certificate-authority=${tls}/server-ca.crt`,
-    `--client-certificate=${tls}/client-kube-apiserver.crt`,
-    `--client-key=${tls}/client-kube-apiserver.key`,
-  ]
-  return (await host.runOnMachine(command, KUBECTL_MS)).code === 0
+  for (const address of LOOPBACK) {
+    try {
+      const { status } = await host.getHttps(readyzRequest(host.machine, dataDir, address))
+      return status === 200
+    } catch {
+      // The API server may listen on the other address only.
+    }
+  }
+  return false
+}
+
+/** Reads the files each time, because the service may renew them when it starts. */
+function readyzRequest(machine: MachineFiles, dataDir: string, address: string): HttpsRequest {
+  const read = (name: string): string => machine.text(`${dataDir}/server/tls/${name}`) ?? ''
+  const tls = {
+    ca: read('server-ca.crt'),
+    cert: read('client-kube-apiserver.crt'),
+    key: read('client-kube-apiserver.key'),
+    servername: 'localhost',
+    // A custom chain may have an old authority with SHA-1 or a short key. RKE2 works with it, but
+    // OpenSSL would not even load it. This request never leaves the machine.
+    ciphers: 'DEFAULT:@SECLEVEL=0',
+  }
+  return { url: `https://${address}:6443/readyz`, tls, timeoutMs: READYZ_MS }
 }

@@ -4,7 +4,6 @@ import type { StaticPod } from '../../../payload/find/static-pods.ts'
 import type { RunResult } from '../../../payload/machine/host.ts'
 import { checksumOfData } from './memory-files.ts'
 import type { MemoryMachine } from './memory-machine.ts'
-import { RKE2_DATA } from './static-pod-files.ts'
 
 /** How the machine's RKE2 or K3s behaves: as in a simulated cluster, or as a test scripts it. */
 export interface HostedService {
@@ -51,10 +50,6 @@ export function runMachineCommand(
   if (command[0] === 'systemctl') return systemctl(service, line)
   if (command[1] === 'etcd-snapshot') return etcdSnapshot(context, command)
   if (CRICTL.test(line)) return crictl(context, command, timeoutMs)
-  if (line.startsWith(`${RKE2_DATA}/bin/kubectl get --raw=/readyz `))
-    return service.answers('kube-apiserver')
-      ? succeed('ok')
-      : fail('The connection to the server localhost:6443 was refused')
   return NO_SUCH_PROGRAM
 }
 

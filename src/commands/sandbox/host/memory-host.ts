@@ -13,6 +13,7 @@ type Surroundings = Pick<
 >
 
 const ETCD_HEALTH = 'http://127.0.0.1:2381/health?serializable=true'
+const API_SERVER_READY = /^https:\/\/(?:127\.0\.0\.1|\[::1\]):6443\/readyz$/
 
 export function memoryHost(
   context: HostContext,
@@ -36,6 +37,11 @@ export function memoryHost(
     runBinary: async (where, path, name, args) =>
       runSimulatedBinary(files[where].text(path), name, args),
     httpStatus: async (url) => statusAt(service, url),
+    async getHttps(request) {
+      if (!API_SERVER_READY.test(request.url)) return await surroundings.getHttps(request)
+      if (!service.answers('kube-apiserver')) throw new Error('connect ECONNREFUSED')
+      return { status: 200, body: 'ok' }
+    },
     accepts: async () => false,
   }
 }
