@@ -12,11 +12,11 @@ export interface Balancer {
   close(): void
 }
 
-/** All servers listen on the balancer's own port. */
 export async function startBalancer(
   address: string,
   port: number,
   servers: readonly string[],
+  serverPort: number,
 ): Promise<Balancer> {
   const agent = new Agent({ keepAlive: true, rejectUnauthorized: false })
   const ready = new Set<string>()
@@ -26,7 +26,7 @@ export async function startBalancer(
   const isReady = (host: string): Promise<boolean> =>
     new Promise((resolve) => {
       const request = get(
-        { host, port, path: '/readyz', agent, timeout: PROBE_TIMEOUT_MS },
+        { host, port: serverPort, path: '/readyz', agent, timeout: PROBE_TIMEOUT_MS },
         (response) => {
           response.resume()
           resolve(response.statusCode === 200)
@@ -49,7 +49,7 @@ export async function startBalancer(
     const server = ready.has(own) ? own : all[(turn += 1) % all.length]
     if (server === undefined) return void client.destroy()
     clients.set(client, server)
-    const upstream = connect(port, server)
+    const upstream = connect(serverPort, server)
     client.pipe(upstream).pipe(client)
     const end = (): void => {
       clients.delete(client)

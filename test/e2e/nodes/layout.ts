@@ -81,6 +81,8 @@ export function layout(folder: string) {
     skeleton: at('skeleton'),
     /** What a machine with systemd has in addition. */
     systemd: at('systemd'),
+    /** The certificates that all servers share. */
+    serverTls: at('server-tls'),
     boot: at('boot'),
     release: ({ version }: Release): string => at(`releases/rke2-${version}`),
     /** Archives of images. */

@@ -6,7 +6,7 @@ import { root } from '../../support/root.ts'
 const BUILD_MS = 300_000
 
 export function buildMachineProgram(
-  program: 'application' | 'boot' | 'client' | 'idle' | 'leader' | 'rke2',
+  program: 'application' | 'boot' | 'client' | 'idle' | 'leader' | 'readyz' | 'rke2',
   file: string,
   values: Readonly<Record<string, string>> = {},
   env: Readonly<Record<string, string>> = {},

@@ -17,6 +17,7 @@ import { root as project } from '../../support/root.ts'
 import { boot, type BootedMachine } from './boot.ts'
 import { BRIDGE_ADDRESS, type Layout, REGISTRY_PORT, type Release } from './layout.ts'
 import { addressOf, writePodNetwork } from './network.ts'
+import { SERVER_TLS } from './server-tls.ts'
 import { STAND_INS, type StaticPod } from './static-pods.ts'
 import { sha256 } from './sum.ts'
 import { installSystemd } from './systemd.ts'
@@ -131,6 +132,7 @@ function furnish(
   ]
   for (const archive of archives)
     linkSync(join(paths.images, `${archive}.tar`), join(data, 'agent/images', `${archive}.tar`))
+  if (role === 'server') cpSync(paths.serverTls, join(root, SERVER_TLS), { recursive: true })
   for (const [to, from] of Object.entries(folders))
     cpSync(from, join(root, to), { recursive: true })
   const config = join(root, 'etc/rancher/rke2')

@@ -34,6 +34,7 @@ import {
 } from './layout.ts'
 import { buildMachineProgram } from './machine-programs.ts'
 import { packaged, place, placeLibraries, unpackPackages } from './programs.ts'
+import { writeServerTls } from './server-tls.ts'
 import { POD_NAMES } from './static-pods.ts'
 import { sha256 } from './sum.ts'
 import { prepareSystemd } from './systemd.ts'
@@ -73,6 +74,8 @@ export async function prepare(
     packages,
   )
   prepareSystemd(paths.systemd, packages)
+  writeServerTls(paths.serverTls)
+  buildMachineProgram('readyz', join(paths.programs, 'readyz'))
   buildMachineProgram('boot', paths.boot)
   for (const release of RELEASES) buildRelease(release, paths.release(release))
   images(paths, packages, dockerfiles)
@@ -99,7 +102,7 @@ function images(paths: Layout, packages: string, dockerfiles: boolean): void {
     copyFileSync(join(root, 'test/e2e/nodes/static-pod.sh'), join(pods, 'bin', name))
     chmodSync(join(pods, 'bin', name), 0o755)
   }
-  for (const page of ['health', 'readyz']) writeFileSync(join(pods, 'www', page), 'ok')
+  writeFileSync(join(pods, 'www/health'), 'ok')
   writeImages(join(paths.images, 'base.tar'), [
     { name: PAUSE_IMAGE, layers: [base], entrypoint: ['/bin/busybox', 'sleep', '2147483647'] },
     { name: TOOLS_IMAGE, layers: [base], entrypoint: ['/bin/sh'] },

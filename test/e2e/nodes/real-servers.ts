@@ -4,7 +4,7 @@
  * clients use a balancer, which gives a kubelet the API server of its machine while that is ready.
  */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
+import { copyFileSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { systemClock } from '../../../src/base/clock.ts'
 import { ADMIN, type ControlPlane } from '../kubernetes/control-plane.ts'
@@ -13,10 +13,11 @@ import { API_ADDRESS, API_PORT, APISERVER_IMAGE, ETCD_IMAGE, type Layout, OLD } 
 import { type Machine, type MachineSpec, startMachine } from './machine.ts'
 import { addressOf } from './network.ts'
 import { type Registry, startRegistry } from './registry.ts'
-import { type StaticPod, staticPod } from './static-pods.ts'
+import { SERVER_TLS } from './server-tls.ts'
+import { PROGRAMS, type StaticPod, staticPod } from './static-pods.ts'
 
 const START_MS = 90_000
-const PROGRAMS = '/var/lib/rancher/rke2/bin'
+const SECURE_PORT = 6443
 const DATASTORE = '/var/lib/rancher/rke2/server/db/etcd'
 const CREDENTIALS = '/etc/rancher/rke2/control-plane'
 /** Where each member of etcd tells its health. */
@@ -48,12 +49,12 @@ export function realServers(
   return {
     machines,
     async start(plane, flags) {
-      certify(plane.folder)
+      shareCertificate(paths, plane.folder)
       const images = join(paths.folder, 'static-pods')
       mkdirSync(images, { recursive: true })
       execFileSync('tar', ['-C', images, '-xf', join(paths.images, 'static-pods.tar')])
       registry = await startRegistry(images)
-      balancer = await startBalancer(API_ADDRESS, API_PORT, numbers.map(addressOf))
+      balancer = await startBalancer(API_ADDRESS, API_PORT, numbers.map(addressOf), SECURE_PORT)
       const started = numbers.map(async (number) => {
         const name = `node-${number}`
         const config = await plane.kubeconfig(`system:node:${name}`)
@@ -95,24 +96,13 @@ const answers = (plane: ControlPlane): Promise<boolean> =>
     .then(({ status }) => status === 200)
     .catch(() => false)
 
-/** Creates one certificate for all API servers. Without it each would create its own. */
-function certify(folder: string): void {
-  const file = (kind: string): string => join(folder, 'certificates', `apiserver.${kind}`)
-  const names = `subjectAltName=IP:${API_ADDRESS},IP:127.0.0.1`
-  const request = [
-    'req',
-    '-x509',
-    '-newkey',
-    'rsa:2048',
-    '-nodes',
-    '-subj',
-    '/CN=kube-apiserver',
-    '-addext',
-    names,
-  ]
-  execFileSync('openssl', [...request, '-keyout', file('key'), '-out', file('crt')], {
-    stdio: 'pipe',
-  })
+/** Gives all API servers one certificate. Without it each would create its own. */
+function shareCertificate(paths: Layout, folder: string): void {
+  for (const kind of ['crt', 'key'])
+    copyFileSync(
+      join(paths.serverTls, `serving-kube-apiserver.${kind}`),
+      join(folder, 'certificates', `apiserver.${kind}`),
+    )
 }
 
 function etcd(number: number, numbers: readonly number[], image: string): StaticPod {
@@ -157,14 +147,16 @@ function apiServer(number: number, folder: string, flags: readonly string[]): St
           .map((flag) => flag.replace(folder, CREDENTIALS)),
         '--etcd-servers=http://127.0.0.1:2379',
         '--bind-address=0.0.0.0',
+        `--secure-port=${SECURE_PORT}`,
+        `--client-ca-file=${SERVER_TLS}/client-ca.crt`,
         `--advertise-address=${addressOf(number)}`,
       ],
       readinessProbe: {
-        httpGet: { port: API_PORT, path: '/readyz', scheme: 'HTTPS' },
+        httpGet: { port: SECURE_PORT, path: '/readyz', scheme: 'HTTPS' },
         periodSeconds: 5,
         timeoutSeconds: 5,
       },
     },
-    [PROGRAMS, CREDENTIALS],
+    [PROGRAMS, CREDENTIALS, SERVER_TLS],
   )
 }

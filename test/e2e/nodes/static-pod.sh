@@ -1,11 +1,13 @@
 #!/bin/sh
 # Stands in for the program of a static pod: a process of that name, and answers to its health requests.
-case ${0##*/} in
-  etcd) port=2381 ;;
-  kube-controller-manager) port=10257 ;;
-  kube-proxy) port=10256 ;;
-  *) port=6443 ;;
-esac
+serve() {
+  case ${0##*/} in
+    etcd) httpd -f -p 127.0.0.1:2381 -h /www ;;
+    kube-controller-manager) httpd -f -p 127.0.0.1:10257 -h /www ;;
+    kube-proxy) httpd -f -p 127.0.0.1:10256 -h /www ;;
+    kube-apiserver) /var/lib/rancher/rke2/bin/readyz serve ;;
+  esac
+}
 if [ "$1" = --no-such-flag ]; then
   echo "Error: unknown flag: $1"
   yes '      --some-flag string   A line of the usage text.' | head -n 500
@@ -14,7 +16,7 @@ fi
 trap 'exit 0' TERM
 # The port may still be in use by the pod that this one replaces.
 while :; do
-  httpd -f -p "127.0.0.1:$port" -h /www
+  serve
   sleep 0.2
 done &
 wait

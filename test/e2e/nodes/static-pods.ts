@@ -1,5 +1,8 @@
 /** Static pods, with the names and labels that RKE2 gives them. */
 import { APISERVER_IMAGE, ETCD_IMAGE } from './layout.ts'
+import { SERVER_TLS } from './server-tls.ts'
+
+export const PROGRAMS = '/var/lib/rancher/rke2/bin'
 
 export const POD_NAMES = [
   'etcd',
@@ -43,7 +46,10 @@ export function staticPod(
 /** For a machine whose control plane is outside: they only answer health requests. */
 export const STAND_INS: readonly StaticPod[] = [
   staticPod('etcd', ETCD_IMAGE, { command: ['etcd'] }),
-  staticPod('kube-apiserver', APISERVER_IMAGE, { command: ['kube-apiserver'] }),
+  staticPod('kube-apiserver', APISERVER_IMAGE, { command: ['kube-apiserver'] }, [
+    PROGRAMS,
+    SERVER_TLS,
+  ]),
 ]
 
 const latePod = (name: (typeof POD_NAMES)[number], port: number): StaticPod =>
