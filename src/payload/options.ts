@@ -1,4 +1,5 @@
 import type { StableRun } from '../api/pods/payload-result.ts'
+import type { ComparedBinary } from '../api/pods/release-origin.ts'
 import { DEFAULT_MAX_WAIT_MS, DEFAULT_TIMEOUT_MS, type RpmMode } from '../api/policy/supervision.ts'
 
 /** Options of the payload. Durations are in milliseconds. */
@@ -122,6 +123,7 @@ export interface Success {
   readonly snapshot?: string
   /** With `ahead`: whether `prepare` has to run again for a backup. */
   readonly needsBackup?: boolean
+  readonly compared?: ComparedBinary | undefined
   readonly stable?: StableRun | undefined
   /** What the backup lacks. At most 512 characters. */
   readonly backupWarning?: string | undefined

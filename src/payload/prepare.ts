@@ -17,11 +17,10 @@ import { downloadPackages } from './packages/sync.ts'
 import { checkPrograms } from './prechecks/file-permissions.ts'
 import { readAttempt } from './machine/pod-info.ts'
 import { planWork } from './plan-work.ts'
-import { recordPreparedRelease } from './swap/prepared-release.ts'
 import { stageBinary, unstagedBytes } from './swap/replace.ts'
 import { pullImages } from './images/pull.ts'
 import { stageRuntimeArchive, withRoom } from './images/runtime-archive.ts'
-import { readRelease } from './find/release.ts'
+import { comparedBinaryOf, readRelease } from './find/release.ts'
 import { warnAboutPackage } from './prechecks/rpm.ts'
 import { backUpBeforeCordon } from './backup/back-up.ts'
 import { requireControlPlaneImages } from './images/control-plane-images.ts'
@@ -93,13 +92,11 @@ export async function prepare(host: Host, run: Run): Promise<Success> {
           unstagedBytes(machine, service.binary, release.size),
         ),
       )
-  if (!plan.inPlace) {
-    await withRoom(host, dataDir, () => stageBinary(host, service.binary, release))
-    recordPreparedRelease(machine, release)
-  }
+  if (!plan.inPlace) await withRoom(host, dataDir, () => stageBinary(host, service.binary, release))
   return {
     result: 'Prepared',
     message: `ready for ${to.text}`,
+    compared: comparedBinaryOf(host, release),
     configWarning,
     ...change,
     ...warning,

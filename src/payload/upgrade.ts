@@ -4,7 +4,6 @@
  * on the machine.
  */
 import { formatTime } from '../base/clock.ts'
-import { requireSameAsPrepared } from './swap/prepared-release.ts'
 import { inheritBaseline, observeBaseline } from './verify/baseline.ts'
 import { currentJournal } from './journal/current-journal.ts'
 import { datastoreFingerprint } from './rollback/datastore.ts'
@@ -69,7 +68,6 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   const attempt = readAttempt(host.image, options.podInfo)
   const journal = await finishRollBack(host, run, attempt)
   const release = await readRelease(host, options.folder)
-  requireSameAsPrepared(host.machine, release)
   if (!options.force) refuseIfAlreadyTried(journal, release, attempt)
   const resuming =
     journal !== undefined &&

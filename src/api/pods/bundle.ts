@@ -1,11 +1,12 @@
 /**
- * Runs Drover without an image of its own. Its code is a bundle in ConfigMaps, which an init
- * container verifies and unpacks for a plain Node.js image.
+ * Runs Drover without an image of its own. Its code is a bundle in ConfigMaps, which each pod
+ * verifies and unpacks for a plain Node.js image.
  */
 import type {
   Container,
   PodSpec,
   ResourceRequirements,
+  Volume,
   VolumeMount,
 } from '../../kube/objects/types.ts'
 
@@ -15,7 +16,7 @@ export interface Bundle {
   readonly configMaps: readonly string[]
 }
 
-/** Later releases find the bundle of a pod by these two names and the first argument. */
+/** Later releases find the bundle of a pod by these two names and the script's first argument. */
 export const UNPACK_CONTAINER = 'unpack-bundle'
 const PACKED: VolumeMount = { name: 'drover-bundle', mountPath: '/run/drover/bundle' }
 
@@ -36,6 +37,13 @@ if (require('node:crypto').createHash('sha256').update(bundle).digest('hex') !==
 const files = JSON.parse(require('node:zlib').brotliDecompressSync(bundle))
 fs.mkdirSync(to + '/dist', { recursive: true })
 for (const [name, text] of Object.entries(files)) fs.writeFileSync(to + '/' + name, text)
+`
+
+/** The block frees the files' text. Drover gets the remaining arguments. */
+const UNPACK_AND_RUN_SCRIPT = `{
+${UNPACK_SCRIPT}process.argv.splice(1, 3, to + '/dist/main.js')
+}
+import(process.argv[1])
 `
 
 /** For a container that needs nothing of its node. */
@@ -65,24 +73,56 @@ export function withBundle(pod: PodSpec, bundle: Bundle, resources: ResourceRequ
     terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [{ ...PACKED, readOnly: true }, UNPACKED],
   }
-  // If a required ConfigMap were missing, the pod would wait without a reason in its status.
-  const sources = bundle.configMaps.map((name) => ({ configMap: { name, optional: true } }))
   const volumeMounts = [...(main.volumeMounts ?? []), { ...UNPACKED, readOnly: true }]
   return {
     ...pod,
     initContainers: [...(pod.initContainers ?? []), unpack],
     containers: [{ ...main, volumeMounts }, ...others],
-    volumes: [
-      ...(pod.volumes ?? []),
-      { name: PACKED.name, projected: { sources } },
-      { name: UNPACKED.name, emptyDir: {} },
-    ],
+    volumes: [...(pod.volumes ?? []), ...volumesOf(bundle)],
   }
 }
 
+/**
+ * Makes the pod's first container unpack the bundle itself and then run a command of Drover. The
+ * kubelet needs a second for each init container, which a cordoned node should not wait for.
+ */
+export function runningBundle(pod: PodSpec, bundle: Bundle, command: string): PodSpec {
+  const [main, ...others] = pod.containers
+  if (main === undefined) return pod
+  const scriptArgs = [bundle.checksum, PACKED.mountPath, UNPACKED.mountPath]
+  const unpacking: Container = {
+    ...main,
+    command: ['node', '--eval', UNPACK_AND_RUN_SCRIPT, '--', ...scriptArgs, command],
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+    volumeMounts: [...(main.volumeMounts ?? []), { ...PACKED, readOnly: true }, UNPACKED],
+  }
+  return {
+    ...pod,
+    containers: [unpacking, ...others],
+    volumes: [...(pod.volumes ?? []), ...volumesOf(bundle)],
+  }
+}
+
+function volumesOf({ configMaps }: Bundle): readonly Volume[] {
+  // If a required ConfigMap were missing, the pod would wait without a reason in its status.
+  const sources = configMaps.map((name) => ({ configMap: { name, optional: true } }))
+  return [
+    { name: PACKED.name, projected: { sources } },
+    { name: UNPACKED.name, emptyDir: {} },
+  ]
+}
+
+function checksumIn({ initContainers, containers }: PodSpec): string | undefined {
+  const unpack = initContainers?.find(({ name }) => name === UNPACK_CONTAINER)
+  if (unpack !== undefined) return unpack.args?.[0]
+  const command = containers.find((own) => own.command?.includes(PACKED.mountPath))?.command
+  return command?.[command.indexOf('--') + 1]
+}
+
 export function bundleIn(pod: PodSpec | undefined): Bundle | undefined {
-  const checksum = pod?.initContainers?.find(({ name }) => name === UNPACK_CONTAINER)?.args?.[0]
   const sources = pod?.volumes?.find(({ name }) => name === PACKED.name)?.projected?.sources
-  if (checksum === undefined || sources === undefined) return undefined
+  if (pod === undefined || sources === undefined) return undefined
+  const checksum = checksumIn(pod)
+  if (checksum === undefined) return undefined
   return { checksum, configMaps: sources.flatMap(({ configMap }) => configMap?.name ?? []) }
 }

@@ -4,6 +4,7 @@
  */
 import * as z from 'zod'
 import { parseStoredJson } from '../state/stored-json.ts'
+import { comparedBinarySchema } from './release-origin.ts'
 
 /** The commands of the payload that a node's Jobs run. */
 export type PayloadCommand = 'prepare' | 'upgrade' | 'prepare-restart' | 'restart'
@@ -32,6 +33,8 @@ const schema = z.object({
   snapshot: z.string().max(256).optional(),
   /** From `prepare --ahead`: whether `prepare` has to run again for a backup. */
   needsBackup: z.boolean().optional(),
+  /** From `prepare` in a supervised pod. */
+  compared: comparedBinarySchema.optional(),
   /** With `Upgraded`, unless the unit or the node was unhealthy before and so was not verified. */
   stable: stableRun.optional(),
   /** What the backup lacks, such as its copy in S3. */

@@ -5,6 +5,7 @@
  */
 import * as z from 'zod'
 import { nodeProbeSchema } from '../pods/probe.ts'
+import { comparedBinarySchema } from '../pods/release-origin.ts'
 import { WORKLOAD_ID } from '../policy/workloads.ts'
 import { parseStoredJson } from './stored-json.ts'
 
@@ -49,6 +50,7 @@ const supervision = z.discriminatedUnion('state', [
     state: z.literal('Supervised'),
     at: time,
     image: z.string(),
+    compared: comparedBinarySchema.optional(),
     warning: z.string().max(512).optional(),
   }),
   z.looseObject({

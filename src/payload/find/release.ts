@@ -2,7 +2,8 @@
  * Reads the release in the upgrade image: the new binary with its recorded checksum, and optionally
  * image tarballs.
  */
-import { ORIGIN_SUFFIX, parseOrigin } from '../../api/pods/release-origin.ts'
+import { createHash } from 'node:crypto'
+import { type ComparedBinary, ORIGIN_SUFFIX, parseOrigin } from '../../api/pods/release-origin.ts'
 import type { Distribution } from '../../api/releases/version.ts'
 import type { Host, ReadFiles } from '../machine/host.ts'
 import { Refusal } from '../refusal.ts'
@@ -23,8 +24,6 @@ export interface PackagedRelease {
   readonly sha256: string
   readonly architecture: string
   readonly images: readonly ImageTarball[]
-  /** Set for a copy: what the init container has recorded about the original. */
-  readonly origin?: string | undefined
   /** The images that have been looked up in the binary so far, by repository. */
   readonly linkedImages: Map<string, string | undefined>
 }
@@ -94,12 +93,21 @@ export async function readRelease(host: Host, folder: string): Promise<PackagedR
     sha256,
     architecture,
     images,
-    origin: image.text(`${path}${ORIGIN_SUFFIX}`),
     linkedImages: new Map(),
   }
 }
 
-/** Upstream's images record no checksum. Undefined unless an init container has copied from one. */
+/** Undefined unless an init container has copied the binary, and described the original. */
+export function comparedBinaryOf(
+  { image }: Host,
+  { path, sha256 }: PackagedRelease,
+): ComparedBinary | undefined {
+  const [statLine] = image.text(`${path}${ORIGIN_SUFFIX}`)?.split('\n') ?? []
+  if (parseOrigin(statLine) === undefined) return undefined
+  return { origin: createHash('sha256').update(`${statLine}\n`).digest('hex'), sha256 }
+}
+
+/** Undefined unless an init container has compared its copy instead of recording a checksum. */
 async function sumsOfCopy(
   image: ReadFiles,
   folder: string,

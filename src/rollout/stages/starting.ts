@@ -195,7 +195,9 @@ function createUpgradeJob(
       inPhase('Preflight', ...blockers)
     )
   const supervisor =
-    work.supervision?.state === 'Supervised' ? supervisorOf(rollout, node, reconcile) : undefined
+    work.supervision?.state === 'Supervised'
+      ? supervisorOf(rollout, node, reconcile, work.supervision.compared)
+      : undefined
   const job = applyJob({ ...jobInputOf(rollout, node, reconcile, work), attempt: work, supervisor })
   reconcile.step(node.name, [{ do: 'createJob', job }])
   return inPhase('Preflight', ...refused)

@@ -148,10 +148,11 @@ function recordSupervised(
   const warning = pods.flatMap(({ payloadResult }) => payloadResult?.warning ?? []).at(-1)
   if (warning !== undefined)
     warnOnce(visit, warnings(visit.node, visit.rollout, 'PackageInstalled', warning), reconcile)
+  const compared = pods.flatMap(({ payloadResult }) => payloadResult?.compared ?? []).at(-1)
   const at = formatTime(reconcile.now.wall)
   visit.work = {
     ...visit.work,
-    supervision: { state: 'Supervised', at, image, warning },
+    supervision: { state: 'Supervised', at, image, compared, warning },
     snapshot: snapshotOf(pods) ?? visit.work.snapshot,
   }
   addPayloadWarnings(visit, pods, reconcile)

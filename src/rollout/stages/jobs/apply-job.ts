@@ -2,6 +2,7 @@
 import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, LABEL_CONTROLLER } from '../../../api/names.ts'
 import { usualOperationOf } from '../../../api/plan/operations.ts'
 import type { ContainerSpec, Plan } from '../../../api/plan/plan.ts'
+import type { ComparedBinary } from '../../../api/pods/release-origin.ts'
 import { runsOwnPayload } from '../../../api/policy/supervision.ts'
 import { type Attempt, attemptMark } from '../../../api/state/attempt.ts'
 import type { Work } from '../../../api/state/record.ts'
@@ -66,11 +67,14 @@ export function supervisorOf(
   rollout: Rollout,
   node: NodeView,
   reconcile: Reconcile,
+  compared?: ComparedBinary,
 ): SupervisedPodOptions | undefined {
   const image = payloadImageOf(reconcile)
   const { superviseRpm: rpm, superviseImage } = reconcile.cluster.settings
   const mayBeOlder = superviseImage !== undefined
-  return image && { ...image, rpm, mayBeOlder, isExemptStep: isAllowedStep(rollout, node) }
+  return (
+    image && { ...image, rpm, mayBeOlder, compared, isExemptStep: isAllowedStep(rollout, node) }
+  )
 }
 
 export interface AttemptInput extends JobInput {

@@ -3,9 +3,13 @@
  * the Plan's image, and the payload installs it from Drover's image.
  */
 import { ANNOTATION_SUPERVISED, COPY_CONTAINER } from '../../../api/names.ts'
-import { UNPRIVILEGED, withBundle } from '../../../api/pods/bundle.ts'
+import { runningBundle, UNPRIVILEGED } from '../../../api/pods/bundle.ts'
 import type { PayloadCommand, PayloadResult } from '../../../api/pods/payload-result.ts'
-import { ORIGIN_FORMAT, ORIGIN_SUFFIX } from '../../../api/pods/release-origin.ts'
+import {
+  type ComparedBinary,
+  ORIGIN_FORMAT,
+  ORIGIN_SUFFIX,
+} from '../../../api/pods/release-origin.ts'
 import type { RpmMode } from '../../../api/policy/supervision.ts'
 import { imageBasename } from '../../../kube/objects/image.ts'
 import type { Container, EnvVar, Job, PodSpec, VolumeMount } from '../../../kube/objects/types.ts'
@@ -18,16 +22,14 @@ export interface SupervisedPodOptions extends PayloadImage {
   readonly rpm?: RpmMode
   /** A setting names the image. The payload of an earlier release needs the file SHA256SUMS. */
   readonly mayBeOlder?: boolean
+  /** From the node's preparation. */
+  readonly compared?: ComparedBinary | undefined
 }
 
 const RELEASE: VolumeMount = { name: 'drover-release', mountPath: '/run/drover/release' }
 
 /** The image's entrypoint limits the heap for the controller. */
-const payloadCommand = ({ bundle }: SupervisedPodOptions): string[] => [
-  bundle === undefined ? '/nodejs/bin/node' : 'node',
-  '/drover/dist/main.js',
-  'payload',
-]
+const PAYLOAD_COMMAND = ['/nodejs/bin/node', '/drover/dist/main.js', 'payload']
 
 /**
  * A limit moves the pod out of the BestEffort class, whose pods share the lowest CPU weight. A
@@ -48,19 +50,26 @@ const COPY_FAILED: PayloadResult = {
 }
 
 /**
- * How the copy is verified. BusyBox needs seconds for a checksum, so a preparation compares the
- * files instead, and the upgrade installs what was compared.
+ * How the copy is verified. BusyBox needs seconds for a checksum, so the files are compared instead.
+ * If the original is the one that was compared before, its checksum is known.
  */
-function verification(
-  program: string,
-  command: PayloadCommand,
-  { mayBeOlder }: SupervisedPodOptions,
-): string {
+function verification(program: string, { mayBeOlder, compared }: SupervisedPodOptions): string {
   const checksum = `(cd /opt && sha256sum ${program}) >SHA256SUMS`
   if (mayBeOlder === true) return checksum
-  const describe = `stat -L -c '${ORIGIN_FORMAT}' /opt/${program} >${program}${ORIGIN_SUFFIX}`
-  const compare = command === 'prepare' ? `cmp /opt/${program} ${program}` : 'true'
-  return `if command -v cmp >/dev/null && ${describe}; then ${compare}; else ${checksum}; fi`
+  const origin = `${program}${ORIGIN_SUFFIX}`
+  const describe = `stat -L -c '${ORIGIN_FORMAT}' /opt/${program} >${origin}`
+  const reuse =
+    compared === undefined
+      ? []
+      : [
+          `elif echo '${compared.origin}  ${origin}' | sha256sum -c >/dev/null 2>&1;`,
+          `then echo '${compared.sha256}  ${program}' >SHA256SUMS;`,
+        ]
+  return [
+    `if ! command -v cmp >/dev/null || ! ${describe}; then ${checksum};`,
+    ...reuse,
+    `else cmp /opt/${program} ${program}; fi`,
+  ].join(' ')
 }
 
 /** Can be repeated. A binary that runs nowhere is left to the payload, which refuses it. */
@@ -93,12 +102,12 @@ export function supervised(
     ...pullSecretsOf(pod, supervisor),
     ...(isRestart
       ? { containers: [payload] }
-      : withRelease(pod, copyContainer(stock, command, supervisor), payload, supervisor)),
+      : withRelease(pod, copyContainer(stock, supervisor), payload, supervisor)),
   }
   const { bundle } = supervisor
   const template = {
     metadata: { ...metadata, annotations },
-    spec: bundle === undefined ? podSpec : withBundle(podSpec, bundle, RESOURCES),
+    spec: bundle === undefined ? podSpec : runningBundle(podSpec, bundle, 'payload'),
   }
   return { ...job, spec: { ...spec, template } }
 }
@@ -115,7 +124,6 @@ function pullSecretsOf(
 /** Mounts nothing of the host, and has no privileges. */
 function copyContainer(
   { image = '', imagePullPolicy }: Container,
-  command: PayloadCommand,
   supervisor: SupervisedPodOptions,
 ): Container {
   const program = imageBasename(image) === 'k3s-upgrade' ? 'k3s' : 'rke2'
@@ -123,7 +131,7 @@ function copyContainer(
     name: COPY_CONTAINER,
     image,
     ...(imagePullPolicy === undefined ? {} : { imagePullPolicy }),
-    command: ['sh', '-c', copyScript(program, verification(program, command, supervisor))],
+    command: ['sh', '-c', copyScript(program, verification(program, supervisor))],
     resources: RESOURCES,
     securityContext: UNPRIVILEGED,
     volumeMounts: [RELEASE],
@@ -141,7 +149,7 @@ function payloadContainer(
     ...rest,
     image,
     ...(pullPolicy === undefined ? {} : { imagePullPolicy: pullPolicy }),
-    command: payloadCommand(supervisor),
+    command: PAYLOAD_COMMAND,
     args: [command],
     resources: RESOURCES,
     // Drover's image runs as an unprivileged user by default, and the stock images as root.

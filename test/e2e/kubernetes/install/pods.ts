@@ -36,7 +36,9 @@ export function runPodsForReal(cluster: Cluster, folder: string): Pods {
       for (const [key, value] of Object.entries(binaryData))
         writeFileSync(join(from, key), value, 'base64')
     }
-    const args = [...io.args.slice(1, -2), from, folderOf(pod, 'code')]
+    const script = io.args.slice(1, io.args.indexOf('--') + 2)
+    // The script of a supervised pod goes on to run a command, here one that changes nothing.
+    const args = [...script, from, folderOf(pod, 'code'), 'payload', 'help']
     const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })
     io.leaveMessage(stderr)
     return status ?? 1
@@ -55,6 +57,7 @@ export function runPodsForReal(cluster: Cluster, folder: string): Pods {
   const program: ImageProgram = async (pod, machine, io) => {
     if (io.container.name === UNPACK_CONTAINER) return unpack(pod, io)
     if (!io.args.includes('payload')) return control(pod, io)
+    if (io.args.includes('--eval') && (await unpack(pod, io)) !== 0) return 1
     if (io.args.includes('upgrade')) await pods.upgrades
     return payloadProgram(pod, machine, io)
   }

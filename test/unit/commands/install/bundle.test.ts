@@ -1,8 +1,10 @@
 /** Drover's code in ConfigMaps, and the script that unpacks it. */
 import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { afterEach, beforeEach, expect, test } from '@jest/globals'
+import { brotliCompressSync } from 'node:zlib'
 import { firstAttempt } from '../../../../src/api/state/attempt.ts'
 import { bundleIn } from '../../../../src/api/pods/bundle.ts'
 import { controllerImageIn } from '../../../../src/controller/watch/pod-images.ts'
@@ -65,10 +67,10 @@ test('the controller starts on the base image of the Dockerfile, with its flags 
   expect(dockerfile).toContain(`ENV ${variables.join(' ')}\n`)
 })
 
-test("a supervised Job unpacks the controller's bundle, which the Plan's image cannot change", () => {
+function supervisedPod() {
   const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'drover', uid: '1' }]
   const own = controllerImageIn({ metadata: { ownerReferences }, spec: pod })!
-  const job = applyJob({
+  return applyJob({
     plan: aPlan('p').plan,
     latestVersion: 'v1.33.4-k3s1',
     latestHash: 'abc',
@@ -77,14 +79,30 @@ test("a supervised Job unpacks the controller's bundle, which the Plan's image c
     attempt: firstAttempt('uid'),
     supervisor: { ...own, isExemptStep: false },
   }).spec!.template.spec!
+}
+
+test("a supervised Job unpacks the controller's bundle, which the Plan's image cannot change", () => {
+  const job = supervisedPod()
 
   expect(bundleIn(job)).toEqual(bundleIn(pod))
   expect(job.initContainers?.[0]?.volumeMounts?.map(({ name }) => name)).toEqual(['drover-release'])
-  expect(job.containers[0]).toMatchObject({
-    image: shipped.baseImage,
-    command: ['node', '/drover/dist/main.js', 'payload'],
-    volumeMounts: expect.arrayContaining([
-      { name: 'drover-code', mountPath: '/drover', readOnly: true },
-    ]),
+  expect(job.initContainers).toHaveLength(1)
+  expect(job.containers[0]?.image).toBe(shipped.baseImage)
+})
+
+test("a supervised Job's container runs the payload, but only from the right bundle", () => {
+  const files = { 'dist/main.js': 'console.log(process.argv.slice(1).join(" "))' }
+  const bundle = brotliCompressSync(JSON.stringify(files))
+  writeFileSync(`${folder}/part-01`, bundle)
+  const { command = [], args = [] } = supervisedPod().containers[0]!
+  const start = (checksum: string) => {
+    const line = command.toSpliced(command.indexOf('--') + 1, 3, checksum, folder, `${folder}/to`)
+    return spawnSync(process.execPath, [...line.slice(1), ...args], { encoding: 'utf8' })
+  }
+
+  expect(start(createHash('sha256').update(bundle).digest('hex'))).toMatchObject({
+    status: 0,
+    stdout: `${folder}/to/dist/main.js payload upgrade --folder=/run/drover/release\n`,
   })
+  expect(start('0'.repeat(64))).toMatchObject({ status: 1, stdout: '' })
 })

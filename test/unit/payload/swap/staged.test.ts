@@ -113,9 +113,10 @@ test("the upgrade pod's damaged copy does not displace the staged binary", async
   const machine = rke2Machine('agent')
   machine.carried('/opt/rke2', `${RELEASE} `)
   machine.carried('/opt/rke2.origin', `${RELEASE.length + 1} 1000 2000 77 .1`)
-  expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
+  const { compared } = (await run(machine, 'prepare')).result
+  machine.carried('/opt/SHA256SUMS', `${compared?.sha256}  rke2\n`)
   machine.carried('/opt/rke2', `${RELEASE}\t`)
-  expect((await run(machine)).result.message).toContain('is a damaged copy')
+  expect((await run(machine)).result.message).toContain('has been modified')
   expect(machine.inodeAt(STAGED)?.onDisk).toBe(`${RELEASE} `)
 })
 
