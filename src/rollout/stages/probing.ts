@@ -21,7 +21,7 @@ import { probeNode } from '../probe/probe-node.ts'
 import { claimOf, isLinuxMachine, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { recordWork } from './claim.ts'
-import { upgradedResultIn } from './jobs/payload-result.ts'
+import { hasPodSucceeded, upgradedResultIn } from './jobs/payload-result.ts'
 import { fail } from './outcomes.ts'
 import {
   type ClaimedNode,
@@ -32,7 +32,7 @@ import {
 } from './stage.ts'
 
 /** Short, because a cluster in which a check never passes waits this long for each node. */
-const BASELINE_TRY_MS = 5_000
+export const BASELINE_TRY_MS = 5_000
 const BASELINE_START_MS = 60_000
 
 const needsBaseline = (visit: ClaimedNode): boolean =>
@@ -89,7 +89,7 @@ export function probeDuringPayload(started: StartedUpgrade, reconcile: Reconcile
   const checks = checksToRepeat(started, reconcile)
   if (checks.length === 0) return false
   const isPayloadRunning = pods.some(
-    ({ phase, payloadImage }) => phase === 'Running' && payloadImage !== undefined,
+    (pod) => pod.phase === 'Running' && pod.payloadImage !== undefined && !hasPodSucceeded(pod),
   )
   return reconcile.once(`early probe ${key}`, () =>
     runEarlyProbe({ node, work, checks, isPayloadRunning }, reconcile),

@@ -11,7 +11,7 @@ import { hasEnded, isActive, jobRef } from '../reconcile/job.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hookBlockers, hookToken, requestHooks } from './hooks.ts'
 import { withPodFailures } from './jobs/failing-pods.ts'
-import { finalRefusal } from './jobs/payload-result.ts'
+import { finalRefusal, hasPodSucceeded } from './jobs/payload-result.ts'
 import { isUnschedulable, unscheduledBlocker } from './jobs/unscheduled-pods.ts'
 import { observedByPayloadMs, watchReadiness } from './observed-time.ts'
 import { fail, failUnavailable, releaseStillNotReady, requiredReadyMs } from './outcomes.ts'
@@ -30,19 +30,18 @@ import {
 
 const waiting = (message: string): NodeReport => inPhase('Verifying', blocker('Verifying', message))
 
-/**
- * A pod that is deleted before a container has started runs nothing. For a running pod, only the
- * phase shows that it has ended.
- */
-const mayRun = ({ phase, deleting, ranContainer }: PodView): boolean =>
-  phase === 'Running' || (phase === 'Pending' && (ranContainer || !deleting))
+/** A pod that is deleted before a container has started runs nothing. */
+function mayRun(pod: PodView): boolean {
+  if (pod.phase === 'Running') return !hasPodSucceeded(pod)
+  return pod.phase === 'Pending' && (pod.ranContainer || !pod.deleting)
+}
 
 /**
  * The Job creates no further pod: one has succeeded (a terminating one may be replaced), or it is
  * being deleted and all its pods are known.
  */
 const hasAllItsPods = (job: JobView, pods: readonly PodView[]): boolean =>
-  pods.some((pod) => pod.phase === 'Succeeded' && !pod.deleting) ||
+  pods.some((pod) => hasPodSucceeded(pod) && !pod.deleting) ||
   (job.deleting && pods.length >= Math.max(1, job.active + job.failedPods))
 
 /** An unschedulable pod does not count once the kubelet shows that an earlier one did the work. */

@@ -22,11 +22,20 @@ export function finalRefusal(pods: readonly PodView[]): PayloadResult | undefine
   return refusals.find(({ result }) => result !== 'AlreadyTried') ?? refusals[0]
 }
 
+/**
+ * The kubelet reports the phase about a second after the container's end. Only the payload's verdict
+ * counts that early, and not in a pod that is being deleted, which its Job may count as failed.
+ */
+export function hasPodSucceeded(pod: PodView): boolean {
+  if (pod.phase !== 'Running') return pod.phase === 'Succeeded'
+  if (pod.deleting || pod.exit !== undefined) return false
+  return pod.payloadImage !== undefined && pod.payloadResult?.result === 'Upgraded'
+}
+
 /** The result of a pod whose payload has restarted the service and verified it. */
 export const upgradedResultIn = (pods: readonly PodView[]): PayloadResult | undefined =>
-  pods.find(
-    ({ phase, payloadResult }) => phase === 'Succeeded' && payloadResult?.result === 'Upgraded',
-  )?.payloadResult
+  pods.find((pod) => hasPodSucceeded(pod) && pod.payloadResult?.result === 'Upgraded')
+    ?.payloadResult
 
 export const refusalText = ({ result, message }: PayloadResult): string =>
   `the upgrade image reported ${result}: ${message}`

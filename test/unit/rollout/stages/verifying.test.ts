@@ -1,5 +1,6 @@
 /** What a Ready node at its target still waits for, and how that wait is reported. */
 import { describe, expect, test } from '@jest/globals'
+import type { PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { requireVerified } from '../../../../src/rollout/stages/verifying.ts'
 import { actions, aPlan, answers, NEW, NOW, settings } from '../../../support/rollout/build.ts'
 import { ago, aRollout, decisionOf, type Given } from './started-upgrade.ts'
@@ -80,4 +81,33 @@ test.each([
   const { timers } = decided({ node: { ready }, pods: [{ ranContainer: true }] })
   expect(timers.has('nodeReady k boot-1')).toBe(runs)
   expect(timers.has('readyAtTarget k boot-1')).toBe(runs)
+})
+
+describe('a pod that has reported a result, while its phase is Running', () => {
+  const payloadResult = { drover: 1, final: true, result: 'Upgraded', message: '' } as const
+  const withPod = (more: Partial<PodView>, readyMs = 10_000) =>
+    decided({
+      pods: [
+        { phase: 'Running', ranContainer: true, payloadImage: 'drover', payloadResult, ...more },
+      ],
+      facts: { 'readyAtTarget k boot-1': readyMs },
+    })
+
+  test('verifies the node, and its Job is left to complete', () => {
+    const { message, steps } = withPod({})
+    expect([message, steps]).toEqual([undefined, []])
+  })
+
+  test('does not shorten the time to stay Ready', () => {
+    expect(withPod({}, 9000).message).toBe(STAY_READY)
+  })
+
+  test.each<[string, Partial<PodView>]>([
+    ['is being deleted', { deleting: true }],
+    ['was killed afterward', { exit: { code: 137, reason: 'Error', message: '' } }],
+    ['runs another image', { payloadImage: undefined }],
+    ['has only prepared the node', { payloadResult: { ...payloadResult, result: 'Prepared' } }],
+  ])('is awaited if it %s', (_name, more) => {
+    expect(withPod(more).message).toBe('pod pod-0 of the upgrade Job is still running')
+  })
 })
