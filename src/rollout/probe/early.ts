@@ -6,7 +6,7 @@
 import type { ProbeCheck } from '../../api/pods/probe.ts'
 import type { Work } from '../../api/state/record.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { componentDown } from '../reconcile/control-plane.ts'
+import { componentDown, outdatedImage } from '../reconcile/control-plane.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { probeNode } from './probe-node.ts'
 
@@ -40,5 +40,7 @@ function occasionOf({ node, work }: EarlyProbe, reconcile: Reconcile): string | 
   const proxy = reconcile.staticPod(node.name, 'kube-proxy')
   const before = work.staticPods?.pods['kube-proxy']
   if (proxy?.ready !== true || proxy.startedAt === before?.startedAt) return undefined
+  // The pod that replaces this one would need another probe.
+  if (before?.followsKubelet === true && outdatedImage(proxy, node) !== undefined) return undefined
   return `early ${work.jobUID} ${node.bootID} ${proxy.revision} ${proxy.startedAt}`
 }

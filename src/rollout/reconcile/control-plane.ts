@@ -47,18 +47,14 @@ export function componentNotRecovered(
   for (const [name, pod] of componentsOf(node, reconcile)) {
     if (pod === undefined) continue
     const revision = before?.[pod.component]
-    const release = releaseOfImage(pod)
     if (revision !== undefined) {
       const looksOld = revision === pod.revision && isRestarted(node, before)
       if (looksOld && !verifiedOnMachine.includes(pod.component) && !isKept(pod, node, reconcile))
         return `pod ${name} has not been restarted by the new kubelet yet`
-    } else if (
-      pod.component === 'kube-apiserver' &&
-      release !== undefined &&
-      !isPinned(pod, node) &&
-      !hasKubeletRelease(pod, node)
-    )
-      return `pod ${name} still runs ${release}`
+    } else if (pod.component === 'kube-apiserver') {
+      const outdated = outdatedImage(pod, node)
+      if (outdated !== undefined) return outdated
+    }
   }
   return componentDown(node, reconcile)
 }
@@ -111,14 +107,29 @@ export function componentsOf(
 }
 
 /** RKE2's images have tags such as `v1.33.4-rke2r1-build20250819`. */
-export const releaseOfImage = ({ image }: StaticPodView): string | undefined =>
+const releaseOfImage = ({ image }: StaticPodView): string | undefined =>
   /^v\d+\.\d+\.\d+-rke2r\d+/.exec(parseImage(image)?.tag ?? '')?.[0]
 
-export const isPinned = ({ component }: StaticPodView, { staticPodConfig }: NodeView): boolean =>
+const isPinned = ({ component }: StaticPodView, { staticPodConfig }: NodeView): boolean =>
   staticPodConfig?.pinned.includes(component) === true
 
-const hasKubeletRelease = (pod: StaticPodView, { kubeletVersion }: NodeView): boolean =>
-  compareVersionTexts(releaseOfImage(pod) ?? '', kubeletVersion) === 0
+/**
+ * The revision counts only for the API server. For the others, two releases of one Kubernetes
+ * version may share an image.
+ */
+export function hasKubeletRelease(pod: StaticPodView, { kubeletVersion }: NodeView): boolean {
+  const release = releaseOfImage(pod) ?? ''
+  return pod.component === 'kube-apiserver'
+    ? compareVersionTexts(release, kubeletVersion) === 0
+    : release.split('-')[0] === kubeletVersion.split(/[+-]/)[0]
+}
+
+/** For a pod whose image follows the kubelet: names its release, if RKE2 has yet to replace it. */
+export function outdatedImage(pod: StaticPodView, node: NodeView): string | undefined {
+  const release = releaseOfImage(pod)
+  if (release === undefined || isPinned(pod, node) || hasKubeletRelease(pod, node)) return undefined
+  return `pod ${pod.name} still runs ${release}`
+}
 
 const waitingText = ({ waiting }: StaticPodView): string =>
   waiting === undefined

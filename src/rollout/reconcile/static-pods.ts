@@ -7,7 +7,7 @@
 import { parseVersion } from '../../api/releases/version.ts'
 import type { StaticPodsBefore, Work } from '../../api/state/record.ts'
 import type { NodeView, StaticPodView } from './cluster-state.ts'
-import { isPinned, podDown, releaseOfImage } from './control-plane.ts'
+import { hasKubeletRelease, outdatedImage, podDown } from './control-plane.ts'
 import { isLabeledServer, recordOf } from './node.ts'
 import type { Reconcile } from './reconcile.ts'
 
@@ -62,7 +62,7 @@ export function staticPodsBeforeUpgrade(
       pods[component] = {
         manifest: pod.manifest,
         startedAt: pod.startedAt,
-        followsKubelet: hasKubernetesOf(node, pod) || known?.followsKubelet === true,
+        followsKubelet: hasKubeletRelease(pod, node) || known?.followsKubelet === true,
       }
     else if (known !== undefined) pods[component] = known
   }
@@ -76,10 +76,6 @@ const isWorking = (pod: StaticPodView, { now }: Reconcile): boolean =>
 
 const hasCrashed = ({ lastFailure }: StaticPodView): boolean =>
   lastFailure !== undefined && lastFailure.ranMs < STEADY_MS
-
-/** Ignores the revision, because two releases of one Kubernetes version may share an image. */
-const hasKubernetesOf = ({ kubeletVersion }: NodeView, pod: StaticPodView): boolean =>
-  releaseOfImage(pod)?.split('-')[0] === kubeletVersion.split(/[+-]/)[0]
 
 /**
  * Why the pods are not verified yet. Call it only while the Node, etcd and the API server are
@@ -199,9 +195,8 @@ function notReplaced(
   node: NodeView,
   hasBooted: boolean,
 ): string | undefined {
-  const release = old.followsKubelet && !isPinned(pod, node) ? releaseOfImage(pod) : undefined
-  if (release !== undefined && !hasKubernetesOf(node, pod))
-    return `pod ${pod.name} still runs ${release}`
+  const outdated = old.followsKubelet ? outdatedImage(pod, node) : undefined
+  if (outdated !== undefined) return outdated
   if (hasBooted && pod.startedAt === old.startedAt)
     return `pod ${pod.name} has not started since the reboot`
   return undefined

@@ -23,6 +23,7 @@ const PROXY = {
   name: 'kube-proxy-a',
   component: 'kube-proxy',
   ready: true,
+  image: 'kubernetes',
   revision: '1',
   startedAt: 'new',
 }
@@ -56,6 +57,8 @@ test.each<[string, Given]>([
   ['its API server is missing', { node: aServer('a') }],
   ['kube-proxy is not Ready', { proxy: { ready: false } }],
   ['kube-proxy is the old one', { proxy: { startedAt: 'old' } }],
+  ['kube-proxy has yet to be replaced', { proxy: { image: 'kubernetes:v1.30.1-rke2r1' } }],
+  ['only the phase is late', { payload: { ...VERIFIED, ...RUNNING } }],
   ['a script runs', { payload: { phase: 'Running' } }],
   ['the payload has ended', { payload: { ...RUNNING, ...VERIFIED } }],
 ])('no early probe starts if %s', (_name, given) => {
