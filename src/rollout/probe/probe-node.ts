@@ -2,13 +2,13 @@
  * Tries the checks of one node once. If all DNS pods are on that node, its own pod has no peer.
  * Pods on other nodes, the witnesses, then send the query in the other direction.
  */
-import type { ProbeResult } from '../../api/pods/probe.ts'
+import { PROBE_CHECKS, type ProbeCheck, type ProbeResult } from '../../api/pods/probe.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, isLinuxMachine, isNodeOnHold } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { probeLimitMs, type ProbePodState, type ProbeRun, runProbePod } from './run-pod.ts'
-import { isReliablePeer } from './targets.ts'
+import { isReliablePeer, probeTargets } from './targets.ts'
 
 /** One answer is enough, so a witness that is broken itself neither fails nor excuses the node. */
 const MAX_WITNESSES = 3
@@ -32,6 +32,16 @@ export function probeNode(run: ProbeRun, reconcile: Reconcile): ProbePodState {
   if (results.some((result) => result.failed.includes('Peer')))
     return { is: 'Finished', result: { passed, failed: [...failed, 'Peer'] } }
   return own
+}
+
+/** What a new probe of the node would try, with witnesses. Undefined until the DNS pods are read. */
+export function possibleChecks(
+  node: NodeView,
+  reconcile: Reconcile,
+): readonly ProbeCheck[] | undefined {
+  const own = probeTargets({ node, checks: PROBE_CHECKS }, reconcile)?.checks
+  if (own === undefined) return undefined
+  return own.includes('DNS') && witnessesOf(node, reconcile).length > 0 ? PROBE_CHECKS : own
 }
 
 function isOverdue(run: ProbeRun, occasion: string, { timers }: Reconcile): boolean {

@@ -122,6 +122,19 @@ story('an agent that is patched in place waits for no pod at its turn', {}, asyn
   expect(s.record(next).work).toMatchObject({ probe: { passed: [...PROBE_CHECKS] } })
 })
 
+story('without DNS pods, the probe ahead is not repeated either', {}, async (s) => {
+  await s.begin(undefined, AUTO)
+  slowDown(s, 'upgrade', MINUTE)
+  await s.apply(rolloutPolicy({ workloads: 'Protect' }))
+  await s.apply(agents())
+  const next = await untilAhead(s)
+  await s.until('it is cordoned', () => s.cordoned(next))
+  expect(created(s, 'network-probe').filter(({ spec }) => spec?.nodeName === next)).toHaveLength(1)
+  expect(s.record(next).work).toMatchObject({
+    probe: { passed: ['Start', 'Service'], unchecked: expect.stringContaining('no DNS pod') },
+  })
+})
+
 story('a result older than five minutes is neither used nor renewed', {}, async (s) => {
   await s.begin(undefined, AUTO)
   slowDown(s, 'upgrade', 12 * MINUTE)

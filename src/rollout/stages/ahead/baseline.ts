@@ -4,12 +4,14 @@
  */
 import { PROBE_CHECKS } from '../../../api/pods/probe.ts'
 import { helperPods } from '../../helper-pods/runner.ts'
-import { wantsProbe } from '../../probe/evaluate.ts'
+import { probeBaselineOf, wantsProbe } from '../../probe/evaluate.ts'
+import { possibleChecks } from '../../probe/probe-node.ts'
 import { probePodName, type ProbeRun, runProbePod } from '../../probe/run-pod.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { isServer } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
+import { BASELINE_TRY_MS } from '../probing.ts'
 import type { ClaimedNode, Stage } from '../stage.ts'
 import { aheadPodName } from './pod.ts'
 import { isRecent } from './result.ts'
@@ -18,7 +20,7 @@ const runOf = (rollout: Rollout, node: NodeView, reconcile: Reconcile): ProbeRun
   node,
   occasion: aheadPodName(rollout, node, reconcile),
   checks: PROBE_CHECKS,
-  tryMs: 5_000,
+  tryMs: BASELINE_TRY_MS,
   startMs: undefined,
   rejectedMs: 0,
 })
@@ -33,14 +35,28 @@ export function probeAhead(rollout: Rollout, node: NodeView, reconcile: Reconcil
     runProbePod(runOf(rollout, node, reconcile), reconcile)
 }
 
-/** A check that has not passed may have depended on the node in progress, so it is tried again. */
+/**
+ * A check that has not passed may have depended on the node in progress, so the probe is repeated
+ * if it could try that check now.
+ */
 export const useBaselineFromAhead: Stage<ClaimedNode> = (visit, reconcile) => {
   const { rollout, node, work } = visit
   if (work.probe !== undefined || !wantsProbe(rollout)) return undefined
   const pod = helperPods(reconcile).get(aheadProbeName(rollout, node, reconcile))
   if (pod?.node !== node.name || !isRecent(pod, reconcile)) return undefined
-  const passed = pod.probeResult?.passed ?? []
-  if (PROBE_CHECKS.every((check) => passed.includes(check)))
-    visit.work = { ...work, probe: { passed } }
+  if (pod.probeResult === undefined) return undefined
+  const { passed } = pod.probeResult
+  const missing = PROBE_CHECKS.filter((check) => !passed.includes(check))
+  if (missing.length > 0) {
+    const possible = possibleChecks(node, reconcile)
+    if (possible === undefined) {
+      // No new probe starts before the DNS pods are read either.
+      reconcile.wantedPods.add(pod.name)
+      return undefined
+    }
+    if (missing.some((check) => possible.includes(check))) return undefined
+  }
+  const probe = probeBaselineOf({ is: 'Finished', result: { passed, failed: [] } }, PROBE_CHECKS)
+  visit.work = { ...work, probe }
   return undefined
 }
