@@ -140,8 +140,9 @@ export async function runLoop({
     }
     queue.done()
     queue.addAfter(RESYNC_MS)
+    const delayMs = delayAfterReconcile(clock.mono() - began, caches.nodes.size)
     try {
-      await clock.sleep(delayAfterReconcile(clock.mono() - began), signal)
+      await clock.sleep(delayMs, signal)
     } catch {
       break
     }

@@ -9,6 +9,13 @@ const MAX_DELAY_MS = 200
  */
 const DELAY_FACTOR = 9
 
-export function delayAfterReconcile(reconcileMs: number): number {
-  return Math.min(MAX_DELAY_MS, Math.max(MIN_DELAY_MS, reconcileMs * DELAY_FACTOR))
+/**
+ * A small cluster changes seldom, so a longer delay saves little there. It would be paid for each of
+ * the writes between one node's uncordon and the next one's Job.
+ */
+const SMALL_CLUSTER = { nodes: 10, factor: 1 }
+
+export function delayAfterReconcile(reconcileMs: number, nodes: number): number {
+  const factor = nodes <= SMALL_CLUSTER.nodes ? SMALL_CLUSTER.factor : DELAY_FACTOR
+  return Math.min(MAX_DELAY_MS, Math.max(MIN_DELAY_MS, reconcileMs * factor))
 }
