@@ -1,6 +1,6 @@
 /** The rows of the known risks that concern how upstream publishes its releases. */
 import { parseImage } from '../../kube/objects/image.ts'
-import { releaseWith, type Version } from './version.ts'
+import { parseVersion, releaseWith, type Version } from './version.ts'
 
 interface LastPublicRelease {
   readonly minor: number
@@ -111,3 +111,12 @@ function byMonth(version: Version): Version {
 /** The step to the next minor version leads to an earlier round of patches. */
 export const goesBackInTime = (from: Version, to: Version): boolean =>
   to.minor === from.minor + 1 && byMonth(from).patch > concurrentPatch(byMonth(to)).highest
+
+/** From this minor version, RKE2 writes the manifests of its charts after the server has started. */
+const LATE_MANIFESTS_MINOR = 36
+
+/** An upgraded server may first apply the charts of the release before. */
+export function mayApplyOldCharts(release: string): boolean {
+  const version = parseVersion(release)
+  return version?.distribution === 'rke2' && version.minor >= LATE_MANIFESTS_MINOR
+}

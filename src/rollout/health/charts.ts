@@ -4,6 +4,7 @@
  * release's own Kubernetes version (rke2, charts/build-chart.sh), and K3s's are served by the API
  * server (k3s, manifests/traefik.yaml).
  */
+import { mayApplyOldCharts } from '../../api/releases/known-releases.ts'
 import { compareVersionTexts, parseVersion } from '../../api/releases/version.ts'
 import type { HealthRecord } from '../../api/state/memory.ts'
 import type { AddOnReport } from '../reconcile/add-ons.ts'
@@ -91,8 +92,7 @@ export function chartReadNeeds(
   const neededAt = wait.since.mono + wait.appearMs
   if (charts === undefined || !lacksNewJobs(lastAddOnReport(reconcile), charts, wait.version))
     return { neededAt }
-  // From v1.36, RKE2 writes the manifests after its start, so it may apply the old ones first.
-  if (compareVersionTexts(wait.version, 'v1.36.0+rke2r1') !== -1) return { neededAt }
+  if (mayApplyOldCharts(wait.version)) return { neededAt }
   // A server may apply its manifests shortly before its new version is seen.
   return { neededAt, appliedSince: Math.max(charts.at, stampOf(wait.running) - APPEAR_MS) }
 }

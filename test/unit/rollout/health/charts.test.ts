@@ -155,3 +155,21 @@ test.each([
     expect(decision.questions.at(-1)).toMatchObject({ kind: 'addOns', maxAgeMs: 200, appliedSince })
   },
 )
+
+test.each([
+  ['v1.35.9+rke2r2', true],
+  ['v1.36.0-rc1+rke2r1', false],
+  ['v1.36.0+rke2r1', false],
+  ['v1.37.1+rke2r1', false],
+])('manifests that %s has applied show that its Jobs stay: %s', (version, isEvidence) => {
+  const record = { charts: { version: OLD, at: NOW.wall - MINUTE } }
+  const wait = { is: 'Jobs', version, running: NOW, since: NOW, appearMs: 0 } as const
+  const last = answers('addOns', [['', justRead({ faults: [], chartsCreatedAt: 0 })]])
+  const { result } = inReconcile({ answers: last }, (_, reconcile) =>
+    chartReadNeeds(wait, record, reconcile),
+  )
+  expect(result).toEqual({
+    neededAt: NOW.mono,
+    appliedSince: isEvidence ? NOW.wall - 45_000 : undefined,
+  })
+})
