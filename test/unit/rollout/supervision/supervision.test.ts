@@ -6,6 +6,7 @@ import type { PodView } from '../../../../src/rollout/reconcile/cluster-state.ts
 import { prepareAhead } from '../../../../src/rollout/stages/ahead/next-nodes.ts'
 import { aheadPodName } from '../../../../src/rollout/stages/ahead/pod.ts'
 import { aheadResultOf } from '../../../../src/rollout/stages/ahead/result.ts'
+import { supervisorOf } from '../../../../src/rollout/stages/jobs/apply-job.ts'
 import { pullPodName } from '../../../../src/rollout/stages/jobs/pull-pod.ts'
 import { admit } from '../../../../src/rollout/stages/pick-nodes.ts'
 import { pendingStandbyMs } from '../../../../src/rollout/stages/standby.ts'
@@ -257,4 +258,16 @@ test.each([
     admit(rollout, slots, [], reconcile),
   )
   expect(holdsOn(decision, plan.key, 'b')).toEqual([reason])
+})
+
+test.each([
+  [undefined, { image: 'own:2', mayBeOlder: false }],
+  [DROVER_IMAGE, { image: DROVER_IMAGE, mayBeOlder: true }],
+])('with DROVER_SUPERVISE_IMAGE=%s, the supervisor is %j', (superviseImage, supervisor) => {
+  const pods = [aPulled('drover-0', 'a', { controller: { image: 'own:2', pullSecrets: [] } })]
+  const { result } = inReconcile(
+    { pods, settings: { ...settings, hostname: 'drover-0', superviseImage } },
+    (rollout, reconcile, node) => supervisorOf(rollout, node, reconcile),
+  )
+  expect(result).toMatchObject(supervisor)
 })
