@@ -56,3 +56,9 @@ test('the pod is kept until the DNS pods are read', () => {
   }, setup)
   expect(wanted).toEqual([setup.pods![0]!.name])
 })
+
+test('a probe that is still running gives no baseline', () => {
+  const setup = probedAhead(LOCAL, [])
+  const pods = setup.pods!.map((pod) => ({ ...pod, probeResult: undefined }))
+  expect(runStage(useBaselineFromAhead, { ...setup, pods }).work.probe).toBeUndefined()
+})

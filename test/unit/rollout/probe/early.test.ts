@@ -5,6 +5,7 @@ import type {
   StaticPodView,
 } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { probeDuringPayload, probeUpgradedNode } from '../../../../src/rollout/stages/probing.ts'
+import { requireVerified } from '../../../../src/rollout/stages/verifying.ts'
 import {
   actions,
   aNode,
@@ -89,4 +90,11 @@ test.each<[string, string, Given]>([
       probeUpgradedNode({ ...startedOn(node, rollout), pods }, reconcile),
   )
   expect([result?.is, does]).toEqual([state, state === 'Done' ? [] : ['createPod']])
+})
+
+test('verification starts the probe while the payload runs', () => {
+  const { does } = inReconcile(setupOf({}), (rollout, reconcile, node) =>
+    requireVerified({ ...startedOn(node, rollout), pods: [RUNNING as PodView] }, reconcile),
+  )
+  expect(does).toEqual(['createPod'])
 })
