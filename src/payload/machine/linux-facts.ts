@@ -96,7 +96,7 @@ function readers(memory: Memory, where: Place): Pick<ReadFiles, 'sha256' | 'find
 /** These give a file a new change time, although its content is known. */
 function writers(
   memory: Memory,
-): Pick<MachineFiles, 'copyIn' | 'rename' | 'hardLink' | 'remove' | 'keepAttributes'> {
+): Pick<MachineFiles, 'copyIn' | 'rename' | 'hardLink' | 'remove' | 'setMode' | 'keepAttributes'> {
   const { host, store, locate } = memory
   const { machine } = host
   const keepingFacts = (paths: readonly string[], change: () => void): void => {
@@ -111,6 +111,7 @@ function writers(
     rename: (from, to) => keepingFacts([from, to], () => machine.rename(from, to)),
     hardLink: (from, to) => keepingFacts([from], () => machine.hardLink(from, to)),
     remove: (path) => keepingFacts([path], () => machine.remove(path)),
+    setMode: (path, mode) => keepingFacts([path], () => machine.setMode(path, mode)),
     async keepAttributes(from, to) {
       const renew = holdFacts(memory, to)
       await machine.keepAttributes(from, to).finally(renew)

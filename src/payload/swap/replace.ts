@@ -100,16 +100,21 @@ export async function stageBinary(
 /** An interrupted swap has left the copy under its next name. Call this with the lock. */
 export function restageBinary(machine: MachineFiles, binary: string): void {
   const next = temporaryPath(binary, 'next')
-  if (machine.stat(next) !== undefined) machine.rename(next, stagedBinaryOf(binary))
+  if (!isRegularFile(machine, next)) return
+  // The swap may have made it executable.
+  machine.setMode(next, 0o600)
+  machine.rename(next, stagedBinaryOf(binary))
 }
 
 /** The space that the new binary still needs. A staged file is either used or removed first. */
 export const unstagedBytes = (machine: MachineFiles, binary: string, size: number): number =>
   Math.max(0, size - (machine.stat(stagedBinaryOf(binary))?.size ?? 0))
 
+const isRegularFile = (machine: MachineFiles, path: string): boolean =>
+  machine.link(path) === undefined && machine.stat(path)?.kind === 'file'
+
 async function ensureCopy(machine: MachineFiles, source: Source, path: string): Promise<void> {
-  const isFile = machine.link(path) === undefined && machine.stat(path)?.kind === 'file'
-  if (isFile && (await machine.sha256(path)) === source.sha256) return
+  if (isRegularFile(machine, path) && (await machine.sha256(path)) === source.sha256) return
   machine.remove(path)
   const written = await machine.copyIn(source.path, path)
   if (written !== source.sha256)

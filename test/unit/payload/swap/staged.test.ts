@@ -1,5 +1,6 @@
 /** What happens between the preparation and the swap. */
 import { expect, jest, test } from '@jest/globals'
+import { restageBinary } from '../../../../src/payload/swap/replace.ts'
 import {
   BINARY,
   carry,
@@ -120,7 +121,7 @@ test("the upgrade pod's damaged copy does not displace the staged binary", async
   expect(machine.inodeAt(STAGED)?.onDisk).toBe(`${RELEASE} `)
 })
 
-test('after a kill in the swap, the next pod copies nothing', async () => {
+async function killedInSwap(): Promise<Machine> {
   const undisturbed = await prepared()
   await run(undisturbed)
   const machine = await prepared()
@@ -128,6 +129,25 @@ test('after a kill in the swap, the next pod copies nothing', async () => {
     1 + undisturbed.state.steps.findIndex((step) => /^sync .*drover-next/.test(step))
   await expect(run(machine)).rejects.toThrow()
   machine.revive()
+  return machine
+}
+
+test('after a kill in the swap, the copy is staged again and is not executable', async () => {
+  const machine = await killedInSwap()
+  restageBinary(machine.host.machine, BINARY)
+  expect(machine.inodeAt(STAGED)).toMatchObject({ data: RELEASE, attributes: 'root 0600' })
+})
+
+test("restaging keeps the mode of a link's target", () => {
+  const machine = rke2Machine()
+  const before = machine.inodeAt(BINARY)?.attributes
+  machine.symlink('/usr/local/bin/.rke2.drover-next', BINARY)
+  restageBinary(machine.host.machine, BINARY)
+  expect(machine.inodeAt(BINARY)?.attributes).toBe(before)
+})
+
+test('after a kill in the swap, the next pod copies nothing', async () => {
+  const machine = await killedInSwap()
   const copyIn = jest.spyOn(machine.host.machine, 'copyIn')
   expect((await run(machine)).result.result).toBe('Upgraded')
   expect(copyIn).not.toHaveBeenCalled()
