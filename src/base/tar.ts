@@ -1,13 +1,24 @@
-/** Reads a few small files from a tar archive of any size. */
+/** Reads a few small files from a tar archive of any size, and writes such archives. */
 import { Readable, type Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import * as zlib from 'node:zlib'
 
 const MAX_TEXT_BYTES = 4 * 1024 * 1024
 const BLOCK = 512
+const REGULAR_FILE = '0'
+
 /** Offsets in the header of an entry. */
-const NAME = [0, 100] as const
-const SIZE = [124, 136] as const
+type Field = readonly [start: number, end: number]
+const NAME: Field = [0, 100]
+const MODE: Field = [100, 108]
+const USER: Field = [108, 116]
+const GROUP: Field = [116, 124]
+const SIZE: Field = [124, 136]
+const MODIFIED: Field = [136, 148]
+const CHECKSUM: Field = [148, 156]
+const TYPE: Field = [156, 157]
+const MAGIC: Field = [257, 263]
+const VERSION: Field = [263, 265]
 
 /** Node.js has it from version 22.15 on. */
 const { createZstdDecompress } = zlib as { readonly createZstdDecompress?: () => Transform }
@@ -66,4 +77,49 @@ function entryOf(header: Buffer, names: readonly string[]): Entry {
   const bytesLeft = Number.parseInt(header.toString('latin1', ...SIZE), 8)
   if (Number.isNaN(bytesLeft)) throw new Error('it is not a tar archive')
   return { kind: names.includes(name.replace(/^\.\//, '')) ? 'Wanted' : 'Other', bytesLeft }
+}
+
+export interface TarFile {
+  readonly name: string
+  readonly size: number
+  readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>
+}
+
+/** Yields a ustar archive of read-only files. */
+export async function* tarChunks(files: readonly TarFile[]): AsyncGenerator<Uint8Array> {
+  for (const file of files) {
+    yield headerOf(file)
+    let written = 0
+    for await (const chunk of file.content) {
+      written += chunk.length
+      yield chunk
+    }
+    if (written !== file.size)
+      throw new Error(`${file.name} has ${written} bytes instead of ${file.size}`)
+    yield Buffer.alloc((BLOCK - (written % BLOCK)) % BLOCK)
+  }
+  yield Buffer.alloc(2 * BLOCK)
+}
+
+function headerOf({ name, size }: TarFile): Buffer {
+  const header = Buffer.alloc(BLOCK)
+  const setText = ([start, end]: Field, text: string): void => {
+    if (Buffer.byteLength(text) > end - start)
+      throw new Error(`the name or size of ${name} does not fit in a tar header`)
+    header.write(text, start)
+  }
+  const setNumber = ([start, end]: Field, value: number): void =>
+    setText([start, end], `${value.toString(8)}\0`.padStart(end - start, '0'))
+  setText(NAME, name)
+  setNumber(MODE, 0o444)
+  setNumber(SIZE, size)
+  for (const field of [USER, GROUP, MODIFIED]) setNumber(field, 0)
+  setText(TYPE, REGULAR_FILE)
+  setText(MAGIC, 'ustar')
+  setText(VERSION, '00')
+  // The checksum counts its own field as spaces.
+  header.fill(' ', ...CHECKSUM)
+  const checksum = header.reduce((sum, byte) => sum + byte, 0)
+  setNumber(CHECKSUM, checksum)
+  return header
 }

@@ -4,6 +4,9 @@ import type { Host, RunResult } from '../machine/host.ts'
 
 const INSPECT_MS = 10_000
 
+export const contentStoreIn = (dataDir: string): string =>
+  `${dataDir}/agent/containerd/io.containerd.content.v1.content`
+
 export interface Crictl {
   readonly program: string
   readonly args: readonly string[]

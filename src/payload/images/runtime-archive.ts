@@ -11,19 +11,14 @@ import type { Service } from '../find/find-service.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import { imagesFolder, removeImages } from './images.ts'
 import { missingSpaceForExport } from '../prechecks/disk-space.ts'
-import { checkOwners } from '../prechecks/file-permissions.ts'
+import { exportImage } from './export-image.ts'
 import { runtimeImage, runtimeList } from './pull.ts'
 import { Refusal } from '../refusal.ts'
 import type { PackagedRelease } from '../find/release.ts'
 
-const EXPORT_MS = 60_000
-const CONTAINERD_SOCKET = '/run/k3s/containerd/containerd.sock'
 /** Leaves room for the archive, the files that RKE2 unpacks from it, and the new binary. */
 const MIN_FREE_BYTES = 1024 ** 3
-/**
- * containerd sorts an archive's files by name, so the last one is `oci-layout`, which contains this
- * word.
- */
+/** An archive's last file is `oci-layout`, which contains this word. */
 const LAST_FILE_CONTENT = 'imageLayoutVersion'
 const TAIL_BYTES = 2048
 
@@ -77,7 +72,7 @@ export async function stageRuntimeArchive(
     const shortage = await missingSpaceForExport(host, service, release, { name, version })
     if (shortage !== undefined) throw new Error(shortage)
     const partial = partialPath(host, dataDir)
-    await exportImage(host, `${dataDir}/bin/ctr`, name, partial)
+    await exportImage(host, { dataDir, name, architecture: release.architecture }, partial)
     machine.sync(partial)
     machine.rename(partial, stagedPath(dataDir, name))
     say(`exported ${name} to ${folder}`)
@@ -180,24 +175,3 @@ export async function withRoom<T>(
 
 const isComplete = (machine: MachineFiles, path: string): boolean =>
   machine.tail(path, TAIL_BYTES)?.includes(LAST_FILE_CONTENT) === true
-
-/**
- * Exports the image for this machine's platform, which is the default. Fails if containerd has
- * discarded a layer.
- */
-async function exportImage(host: Host, ctr: string, name: string, path: string): Promise<void> {
-  checkOwners(host.machine, ctr)
-  // crictl normalizes Docker Hub's name, and ctr does not.
-  const stored = name.replace(/^index\.docker\.io\//, 'docker.io/')
-  const command = [ctr, '--address', CONTAINERD_SOCKET, '--namespace', 'k8s.io', 'images', 'export']
-  // Without --local, ctr 2 can exit before it has written the whole archive (containerd's
-  // core/transfer/archive). ctr 1.6 lacks the flag.
-  let result = await host.runOnMachine([...command, '--local', path, stored], EXPORT_MS)
-  if (result.stderr.includes('flag provided but not defined'))
-    result = await host.runOnMachine([...command, path, stored], EXPORT_MS)
-  if (result.code === 124)
-    throw new Error(`"ctr images export" took longer than ${EXPORT_MS / 1000} s`)
-  if (result.code !== 0) throw new Error(result.stderr.trim().split('\n').at(-1))
-  if (!isComplete(host.machine, path))
-    throw new Error('"ctr images export" wrote an incomplete archive')
-}

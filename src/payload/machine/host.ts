@@ -73,6 +73,8 @@ export interface MachineFiles extends ReadFiles {
    * syncing it.
    */
   copy(from: string, to: string): Promise<void>
+  /** Writes a new file of any size with mode 0600, without syncing it. */
+  writeChunks(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void>
   /** Creates a symbolic link. Fails when the path exists. */
   symlink(target: string, path: string): void
   /** Creates or overwrites a file, mode 0600, and syncs it. Throws unless all was written. */

@@ -107,6 +107,8 @@ export function machineFiles(
         fs.createReadStream(locate(from), { highWaterMark: CHUNK }),
         fs.createWriteStream(entry(to), { flags: 'wx', mode: 0o600 }),
       ),
+    writeChunks: (path, chunks) =>
+      fs.promises.writeFile(entry(path), chunks, { flag: 'wx', mode: 0o600 }),
     symlink: (target, path) => fs.symlinkSync(target, entry(path)),
     write(path, text) {
       const file = fs.openSync(entry(path), 'w', 0o600)

@@ -2,6 +2,7 @@
  * Distinguishes a slow start from a stuck one, so that a good release is not rolled back because a
  * registry or the machine is slow.
  */
+import { contentStoreIn } from '../images/containerd.ts'
 import type { Host, MachineFiles } from '../machine/host.ts'
 import type { Observation } from './observe.ts'
 import { wasStarted } from '../find/static-pods.ts'
@@ -62,7 +63,7 @@ function downloadFingerprint(machine: MachineFiles, dataDir: string): string {
     (machine.list(folder) ?? []).map((name) => `${folder}/${name}`)
   const bytes = (files: readonly string[]): number =>
     files.reduce((sum, file) => sum + (machine.stat(file)?.size ?? 0), 0)
-  const content = `${dataDir}/agent/containerd/io.containerd.content.v1.content`
+  const content = contentStoreIn(dataDir)
   const programs = entries(`${dataDir}/data`).flatMap((release) => entries(`${release}/bin`))
   const layers = entries(`${content}/ingest`).map((folder) => `${folder}/data`)
   return [bytes(programs), bytes(layers), entries(`${content}/blobs/sha256`).length].join(' ')

@@ -22,6 +22,12 @@ export const fileError = (code: string, text = 'simulated'): Error =>
 
 const bytes = (data: string): Uint8Array => new Uint8Array(Buffer.from(data, 'latin1'))
 
+async function dataOfChunks(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  let data = ''
+  for await (const chunk of chunks) data += Buffer.from(chunk).toString('latin1')
+  return data
+}
+
 function contentReader(
   dataOf: (path: string) => string | undefined,
 ): Omit<ReadFiles, 'list' | 'stat'> {
@@ -139,6 +145,7 @@ export function memoryMachineFiles(machine: MemoryMachine, image: ImageContent):
     unwritable: (folder) => (isReadOnly(folder) ? 'EROFS' : undefined),
     copyIn: async (imagePath, path) => copyData(image.get(imagePath), path),
     copy: async (from, to) => void copyData(inodeOn(machine, from)?.data, to),
+    writeChunks: async (path, chunks) => void copyData(await dataOfChunks(chunks), path),
     symlink(target, path) {
       step(`symlink ${path}`)
       if (disk.entries.has(path)) throw fileError('EEXIST')

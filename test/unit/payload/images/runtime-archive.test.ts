@@ -3,6 +3,7 @@
  * image.
  */
 import { describe, expect, test } from '@jest/globals'
+import { blobOf, CONTENT, CTR_LIST, storeImage } from '../../../support/payload/content-store.ts'
 import { carry, NEW, OLD, rke2Machine, run } from '../../../support/payload/kit.ts'
 import { Crash, imagesOf, type Machine, type Program } from '../../../support/payload/machine.ts'
 
@@ -11,25 +12,14 @@ const FOLDER = `${IMAGES}/runtime.drover-export`
 const ARCHIVE = `${FOLDER}/rke2-runtime.tar`
 const PARTIAL = `${FOLDER}/rke2-runtime.partial`
 const LIST = `${IMAGES}/runtime-image.txt`
-const EXPORT =
-  '/var/lib/rancher/rke2/bin/ctr --address /run/k3s/containerd/containerd.sock --namespace k8s.io images export'
+const LAYER = `${CONTENT}/${blobOf('layer')}`
 const RUNTIME = imagesOf({ version: NEW }).runtime
 /** A tar file pads its last entry to 512 bytes and ends with 1024 null bytes. */
-const COMPLETE = `layers${'{"imageLayoutVersion":"1.0.0"}'.padEnd(512 + 1024, '\0')}`
-
-/** Makes `ctr` write the data without syncing it. */
-function setCtr(
-  machine: Machine,
-  { command = EXPORT, code = 0, stderr = '', data = COMPLETE } = {},
-): void {
-  const effect = (words: readonly string[]): void => {
-    machine.file(words.at(-2) ?? '', data).onDisk = ''
-  }
-  machine.state.programs.set(command, { code, stdout: '', stderr, effect })
-}
+const COMPLETE = '{"imageLayoutVersion":"1.0.0"}'.padEnd(512 + 1024, '\0')
+const EXPORTED: unknown = expect.stringContaining(COMPLETE)
 
 function prepared(machine = rke2Machine('server'), release: Program = { version: NEW }): Machine {
-  setCtr(machine)
+  storeImage(machine, `docker.io/${imagesOf(release).runtime}`)
   carry(machine, release)
   return machine
 }
@@ -62,8 +52,8 @@ async function prepareAndUpgrade(machine: Machine, options: Parameters<typeof ru
 }
 
 const exportCommands = (machine: Machine) =>
-  machine.state.ran.filter((command) => command.startsWith(EXPORT))
-const PLACED = { 'rke2-runtime.tar': COMPLETE }
+  machine.state.ran.filter((command) => command.startsWith(CTR_LIST))
+const PLACED = { 'rke2-runtime.tar': EXPORTED }
 
 test.each([
   ['index.docker.io/', 'docker.io/'],
@@ -72,15 +62,14 @@ test.each([
   'the image from %s is in an archive at the restart, and the archive is removed afterwards',
   async (registry, stored) => {
     const machine = prepared(rke2Machine('server', OLD, undefined, registry))
+    storeImage(machine, `${stored}${RUNTIME}`)
 
     expect(await prepareAndUpgrade(machine)).toMatchObject({
       result: 'Upgraded',
       atRestarts: [PLACED],
     })
 
-    expect(
-      exportCommands(machine).map((line) => line.replace(/\d+\.partial/, 'N.partial')),
-    ).toEqual([`${EXPORT} --local ${FOLDER}/N.partial ${stored}${RUNTIME}`])
+    expect(exportCommands(machine)).toEqual([`${CTR_LIST} name=="${stored}${RUNTIME}"`])
     expect(machine.names(FOLDER)).toEqual([])
     expect(machine.names(IMAGES)).toEqual(['runtime.drover-export'])
   },
@@ -192,20 +181,6 @@ test.each([
   expect(seen.slice(0, 2)).toEqual([['rke2-runtime.tar'], expected])
 })
 
-test('ctr 1.6 is run again without --local', async () => {
-  const machine = rke2Machine('server')
-  setCtr(machine, {
-    command: `${EXPORT} --local`,
-    code: 1,
-    stderr: 'ctr: flag provided but not defined: -local\n',
-    data: '',
-  })
-  expect(await prepareAndUpgrade(prepared(machine))).toMatchObject({
-    result: 'Upgraded',
-    atRestarts: [PLACED],
-  })
-})
-
 test('the archive is removed before the old release is started again', async () => {
   const machine = prepared(undefined, { version: NEW, behaviour: 'crash' })
   expect(await prepareAndUpgrade(machine)).toMatchObject({
@@ -240,22 +215,13 @@ test('a leftover archive does not hide that the registry lacks an image', async 
 })
 
 test.each<[string, (machine: Machine) => unknown, string]>([
-  ['there is no ctr', (machine) => machine.state.programs.delete(EXPORT), 'not found'],
+  ['there is no ctr', (machine) => machine.state.programs.delete(CTR_LIST), 'not found'],
+  ['containerd has discarded a layer', ({ host }) => host.machine.remove(LAYER), 'is missing'],
+  ['a layer is damaged', (machine) => machine.file(LAYER, 'later'), 'does not match its digest'],
   [
-    'containerd has discarded a layer',
-    (machine) =>
-      setCtr(machine, {
-        code: 1,
-        stderr: 'ctr: failed to get reader: content digest sha256:1a: not found\n',
-        data: 'lay',
-      }),
-    'content digest sha256:1a: not found',
-  ],
-  ['ctr is too slow', (machine) => setCtr(machine, { code: 124, data: 'lay' }), 'longer than 60 s'],
-  [
-    'ctr reports success too early',
-    (machine) => setCtr(machine, { data: 'lay' }),
-    'incomplete archive',
+    'ctr is too slow',
+    ({ state }) => state.programs.set(CTR_LIST, { code: 124, stdout: '' }),
+    'longer than 60 s',
   ],
   [
     'space is short',
@@ -290,7 +256,7 @@ test.each<[string, (machine: Machine) => unknown, string]>([
 )
 
 const undisturbed = prepared()
-await prepareAndUpgrade(undisturbed)
+const wholeArchive = (await prepareAndUpgrade(undisturbed)).atRestarts[0]?.['rke2-runtime.tar']
 const steps = undisturbed.state.steps
   .map((step, index) => [index + 1, step] as const)
   .filter(([, step]) => step.includes(FOLDER))
@@ -312,7 +278,7 @@ describe.each(steps)('at step %i, %s', (faultAt) => {
     await expect(prepareAndUpgrade(machine)).rejects.toThrow(Crash)
     machine.powerLoss('kept')
 
-    expect([COMPLETE, undefined]).toContain(machine.inodeAt(ARCHIVE)?.data)
+    expect([wholeArchive, undefined]).toContain(machine.inodeAt(ARCHIVE)?.data)
     expect((await upgrade(machine)).result).toBe('Upgraded')
     expect(machine.names(FOLDER)).toEqual([])
   })
