@@ -48,9 +48,9 @@ function readyzRequest(machine: MachineFiles, dataDir: string, address: string):
     cert: read('client-kube-apiserver.crt'),
     key: read('client-kube-apiserver.key'),
     servername: 'localhost',
-    // A custom chain may have an old authority with SHA-1 or a short key. RKE2 works with it, but
+    // A custom chain may have an old authority with a 1024-bit RSA key. Go accepts it, but
     // OpenSSL would not even load it. This request never leaves the machine.
-    ciphers: 'DEFAULT:@SECLEVEL=0',
+    ciphers: 'DEFAULT:@SECLEVEL=1',
   }
   return { url: `https://${address}:6443/readyz`, tls, timeoutMs: READYZ_MS }
 }

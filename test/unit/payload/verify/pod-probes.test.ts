@@ -1,65 +1,65 @@
 /** The probe of the API server, against a TLS server on the loopback interface. */
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { TLSSocket } from 'node:tls'
-import { afterAll, beforeAll, expect, test } from '@jest/globals'
+import { afterAll, expect, test } from '@jest/globals'
 import { systemClock } from '../../../../src/base/clock.ts'
 import type { Host } from '../../../../src/payload/machine/host.ts'
 import { linuxHost } from '../../../../src/payload/machine/linux-host.ts'
 import { podResponds } from '../../../../src/payload/verify/pod-probes.ts'
+import { issuedByIntermediate, selfSigned } from '../../../support/kube/certificate.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'drover-probes-'))
 const folder = join(root, 'data/server/tls')
-const read = (name: string): string => readFileSync(join(folder, name), 'utf8')
-const chain = (names: readonly string[]): string =>
-  names.map((name) => read(`${name}.crt`)).join('')
-
-function issue(name: string, issuer?: string, digest = 'sha256'): void {
-  const request = `req -x509 -${digest} -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name} -addext subjectAltName=DNS:${name} -keyout ${name}.key -out ${name}.crt`
-  const signer = issuer === undefined ? [] : ['-CA', `${issuer}.crt`, '-CAkey', `${issuer}.key`]
-  execFileSync('openssl', [...request.split(' '), ...signer], { cwd: folder, stdio: 'pipe' })
-}
-
-beforeAll(() => {
-  mkdirSync(folder, { recursive: true })
-  issue('root')
-  issue('stranger')
-  issue('intermediate', 'root')
-  issue('sha1', 'root', 'sha1')
-  issue('issuer', 'intermediate')
-  for (const name of ['localhost', 'elsewhere', 'client']) issue(name, 'issuer')
-  writeFileSync(join(folder, 'client-kube-apiserver.key'), read('client.key'))
-})
 afterAll(() => rmSync(root, { recursive: true }))
 
-const CHAIN = ['issuer', 'intermediate', 'root']
-const USUAL = { ca: CHAIN, clientChain: CHAIN, name: 'localhost', at: '127.0.0.1', status: 200 }
+/** Only the size of its key matters. It signs nothing here, and may have expired. */
+const RSA_1024 = `-----BEGIN CERTIFICATE-----
+MIIB0TCCAXagAwIBAgIUPK+jaY5kDlq7RU/5+Skyz+AMD1IwCgYIKoZIzj0EAwIw
+DzENMAsGA1UEAwwEcm9vdDAeFw0yNzAxMDExMDIxMjhaFw0yNzAxMzExMDIxMjha
+MA8xDTALBgNVBAMMBHdlYWswgZ8wDQYJKoZIhvcNAQEBBQADgY0AMIGJAoGBAL+/
+JRCdtUDCpoZyD8SIYQighOm6RLl4MClqC6UUVJHWY5ZDUpOmdSfGsSEMKQpgR3HK
+iFnkLVvOfDMY56jAoHGDMWgqQcnq3etU57g3lpwmcsAeAStdM0hRGr4uIQCs1iXq
+5CDnjGD5lZxTqwM8OkcL0jKuinuG3w7ZDjKv+ZIPAgMBAAGjaTBnMB0GA1UdDgQW
+BBTcffyO/XCZ2/YbXwsVnm83dhaRsTAfBgNVHSMEGDAWgBSjGKpxfWHKEpKuZP3n
+Pp12f5OUvDAPBgNVHRMBAf8EBTADAQH/MBQGA1UdEQQNMAuCCWxvY2FsaG9zdDAK
+BggqhkjOPQQDAgNJADBGAiEAspnlSFxKENocuvCb0NgS+ibzvCHbGQJmg/3GEICJ
+odcCIQCBM+gd/ZIwpCAkKj7ScbsgbCtNrrzv6XIrBN9LDOoqfg==
+-----END CERTIFICATE-----
+`
+const authority = selfSigned()
+const serving = issuedByIntermediate(authority)
+const client = issuedByIntermediate(authority)
+const USUAL = {
+  ca: serving.ca + authority.cert,
+  cert: client.cert + authority.cert,
+  at: '127.0.0.1',
+  status: 200,
+}
 
 test.each<[string, boolean, Partial<typeof USUAL>]>([
   ['whole chains', true, {}],
-  ['only the root as authority', true, { ca: ['root'] }],
-  ['an authority that is not self-signed', true, { ca: ['issuer'] }],
-  ['a rotated authority', true, { ca: ['stranger', 'issuer'] }],
-  ['SHA-1 in the chain', true, { clientChain: [...CHAIN, 'sha1'] }],
+  ['only the root as authority', true, { ca: authority.cert }],
+  ['an authority that is not self-signed', true, { ca: serving.ca }],
+  ['a rotated authority', true, { ca: selfSigned().cert + serving.ca }],
+  ['a short key in the chain', true, { cert: client.cert + RSA_1024 }],
   ['IPv6 only', true, { at: '[::1]' }],
-  ['another authority', false, { ca: ['stranger'] }],
-  ['no authority', false, { ca: [] }],
-  ['another name', false, { name: 'elsewhere' }],
+  ['another authority', false, { ca: selfSigned().cert }],
+  ['no authority', false, { ca: '' }],
+  ['no client certificate', false, { cert: '' }],
   ['a failing check', false, { status: 500 }],
   ['no listener', false, { at: 'nowhere' }],
 ])('an API server with %s counts as responding: %s', async (_, expected, variant) => {
-  const { ca, clientChain, name, at, status } = { ...USUAL, ...variant }
-  writeFileSync(join(folder, 'server-ca.crt'), chain(ca))
-  writeFileSync(join(folder, 'client-kube-apiserver.crt'), chain(['client', ...clientChain]))
-  const tls = { ca: chain(CHAIN), cert: chain([name, ...CHAIN]), key: read(`${name}.key`) }
-  const server = createServer({ ...tls, requestCert: true }, ({ socket }, response) =>
-    response.writeHead((socket as TLSSocket).authorized ? status : 401).end(),
-  )
+  const { ca, cert, at, status } = { ...USUAL, ...variant }
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(join(folder, 'server-ca.crt'), ca)
+  writeFileSync(join(folder, 'client-kube-apiserver.crt'), cert)
+  writeFileSync(join(folder, 'client-kube-apiserver.key'), client.key)
+  const tls = { ...serving, ca: authority.cert, requestCert: true }
+  const server = createServer(tls, (_request, response) => response.writeHead(status).end())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
   const host = linuxHost({ clock: systemClock, root, terminationMessage: '' })
