@@ -46,7 +46,3 @@
   kind: equivalent
   reason: A comparison with undefined is false too. The check narrows the type.
 
-- file: src/payload/plan-work.ts
-  name: "checkAndPlan: always true: stale (2)"
-  kind: equivalent
-  reason: The value differs only while no service runs, and nothing uses it then.

@@ -257,12 +257,6 @@
   scenario: test/scenarios/supervision/prepare-ahead.test.ts
   test: a node on hold is left alone
 
-- file: src/rollout/stages/ahead/next-nodes.ts
-  name: "create: left out: createHelperPod(pod, reconcile)"
-  kind: scenario
-  scenario: test/scenarios/supervision/prepare-ahead.test.ts
-  test: a lasting refusal still stops the node before its cordon
-
 - file: src/rollout/stages/cordon.ts
   name: "withoutKubectlCordon: never true: work.kubectl === undefined"
   kind: gap

@@ -1,6 +1,7 @@
 /** The check that all nodes have the images of a release. */
 import { expect, test } from '@jest/globals'
 import { formatImageList, imageListId } from '../../../../src/api/state/image-list.ts'
+import { attemptsOn } from '../../../../src/rollout/images/attempts.ts'
 import { checkImagesInCluster } from '../../../../src/rollout/images/check-cluster.ts'
 import { rememberImages, keepImagePods } from '../../../../src/rollout/images/keep.ts'
 import { imageCheckPod } from '../../../../src/rollout/images/pod.ts'
@@ -82,4 +83,15 @@ test('the pods are kept until the Plan has stored the result', () => {
 test('the result is forgotten when the list no longer applies', () => {
   expect(inReconcile({ plan, state }, rememberImages).result).toBeUndefined()
   expect(inReconcile({ plan: rollbackPlan(), state }, rememberImages).result).toEqual({ id: '' })
+})
+
+test.each([
+  ['Running', 0],
+  ['Failed', 300_000],
+])('an attempt is %s after %i ms of pull errors', (state, lastedMs) => {
+  const pods = [podOn('a', { phase: 'Pending', cannotPull: true })]
+  const { result } = inReconcile({ plan, pods, lastedMs }, (_, reconcile, node) =>
+    attemptsOn(node, check, reconcile),
+  )
+  expect(result).toMatchObject([{ is: state }])
 })

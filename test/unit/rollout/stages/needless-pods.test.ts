@@ -3,6 +3,7 @@ import { describe, expect, test } from '@jest/globals'
 import type { ContainerSpec, PlanSpec } from '../../../../src/api/plan/plan.ts'
 import { PROBE_CHECKS } from '../../../../src/api/pods/probe.ts'
 import { prepareEndsAtOnce } from '../../../../src/rollout/guards/earlier-plans.ts'
+import { createHelperPod } from '../../../../src/rollout/helper-pods/runner.ts'
 import { helperPodState } from '../../../../src/rollout/helper-pods/state.ts'
 import type { NodeView, PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {
@@ -232,4 +233,27 @@ test.each([
     return runPreflightJob(visit, { kind, name: 'job', build: () => undefined }, reconcile)
   })
   expect(result.is).toBe(state)
+})
+
+test('a helper pod that two stages need is created once', () => {
+  const pod = { metadata: { name: 'probe' } }
+  const { does } = inReconcile({}, (_, reconcile) => {
+    createHelperPod(pod, reconcile)
+    createHelperPod(pod, reconcile)
+  })
+  expect(does).toEqual(['createPod'])
+})
+
+test('a pull pod that exists is kept, although a pod also pulls ahead', () => {
+  const name = pullPodName('p', 'a', hashOf(aPlan('p')))
+  const pods = [aheadPod(PULLING), aPulled(name, 'a', PULLING)]
+  const tried = pulledAndTried([aPlan('p')], []).answers
+  const { result } = inReconcile(
+    { policy: SUPERVISE, pods, answers: tried },
+    (rollout, reconcile) => {
+      admit(rollout, { kept: [], failed: [], again: [], retry: [] }, [], reconcile)
+      return [...reconcile.wantedPods]
+    },
+  )
+  expect(result).toContain(name)
 })

@@ -3,10 +3,10 @@ import { expect, test } from '@jest/globals'
 import { keepSuspects } from '../../../../src/rollout/stages/drain/give-up.ts'
 import { awaitDetachedPods } from '../../../../src/rollout/stages/drain/protect.ts'
 import { keepSpareDNS } from '../../../../src/rollout/stages/spare-dns.ts'
-import { returnDetachedPods } from '../../../../src/rollout/workloads/reattach.ts'
+import { rememberDetached, returnDetachedPods } from '../../../../src/rollout/workloads/reattach.ts'
 import { aNode, NOW } from '../../../support/rollout/build.ts'
 import { claimed, inReconcile, PROTECT, startedOn, TIME } from '../one-reconcile.ts'
-import { aReplica, aWorkload, FAILING, workloadReads } from './build.ts'
+import { aReplica, aWorkload, FAILING, UNSCHEDULABLE, workloadReads } from './build.ts'
 
 const DNS = 'Deployment/kube-system/coredns'
 const SUSPECTED = { drainEnded: { suspects: [DNS] } }
@@ -37,4 +37,29 @@ test.each([
   )
 
   expect(does).toEqual(expected)
+})
+
+test.each([
+  ["didn't match pod topology spread constraints", ['reattachPod']],
+  ['Insufficient cpu', []],
+])("an add-on's only working pod returns only if it keeps the new one out: %s", (why, expected) => {
+  const ofNewTemplate = aReplica('new', {
+    ...UNSCHEDULABLE,
+    condition: { is: 'Unschedulable', why },
+    replicaSet: { name: 'web-def', uid: 'new-rs', hash: 'def' },
+  })
+  const pods = [aReplica('a1', { isDetached: true }), ofNewTemplate]
+  const answers = workloadReads({ [DNS]: aWorkload(pods, { desired: 1, isAddOn: true }) })
+
+  const { does } = inReconcile(
+    { policy: PROTECT, state: { detached: { [DNS]: {} } }, answers, lastedMs: 60_000 },
+    (_, reconcile) => returnDetachedPods(reconcile),
+  )
+
+  expect(does).toEqual(expected)
+})
+
+test('the Plan remembers a workload of its node in progress before any pod is read', () => {
+  const nodes = [aNode('a', claimed('a', {}, { detached: [DNS] }))]
+  expect(inReconcile({ policy: PROTECT, nodes }, rememberDetached).result).toEqual({ [DNS]: {} })
 })
