@@ -21,6 +21,8 @@ export function act(stage: Stage, action: Action): void {
     case 'stallController':
       return controllers.stall(action.controller, action.ms)
     case 'apiOutage':
+      for (const kind of action.followedBy ?? [])
+        sandbox.faults.once(kind, (call) => whoIs(call.user) === 'drover' && !stage.calm())
       return sandbox.faults.outage(action.ms)
     case 'compact':
       return sandbox.server.compact()

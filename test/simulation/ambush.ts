@@ -1,3 +1,4 @@
+import { faultKinds } from '../../src/sandbox/faults.ts'
 import { type HistoryWrite, took, whoIs } from './checkers/fact.ts'
 import type { Mirror } from './checkers/mirror.ts'
 import { type SeenPlan, type SeenPod, slotsOf } from './checkers/seen.ts'
@@ -132,5 +133,11 @@ function actionOf(
       }
     case 'silentWatches':
       return { do: 'silentWatches' }
+    case 'everyFault':
+      return {
+        do: 'apiOutage',
+        ms: 2_000,
+        followedBy: faultKinds.filter((kind) => kind !== 'outage'),
+      }
   }
 }

@@ -2,9 +2,14 @@ import { expect, test } from '@jest/globals'
 import { decodePlan } from '../../src/api/plan/decode-plan.ts'
 import { decodePolicy } from '../../src/api/policy/decode-policy.ts'
 import type { Json } from '../../src/base/json.ts'
+import { runController } from '../../src/controller/run.ts'
+import { parseSettings } from '../../src/controller/setup/settings.ts'
+import { faultKinds } from '../../src/sandbox/faults.ts'
 import { faultsOf } from '../../src/rollout/policy/rules.ts'
 import { objectsIn, read } from '../support/docs/snippets.ts'
+import { missing } from './counters.ts'
 import { LIKENESS, makeWorld } from './realistic.ts'
+import { runScenario } from './run.ts'
 import type { Scenario } from './scenario.ts'
 import { withSupervisionOfSeed } from './supervision.ts'
 import { makeScenario } from './world.ts'
@@ -64,4 +69,25 @@ test('a server is always on, and nothing happens to machines that the world does
     for (const { action } of happenings)
       if ('machine' in action) expect(machines[action.machine]).toBeDefined()
   }
+})
+
+test('every fault meets a node that is claimed, and one that is being prepared', async () => {
+  let unmet: readonly string[] = faultKinds.flatMap((kind) => [
+    `fault ${kind} × claimed`,
+    `fault ${kind} × preparing`,
+  ])
+  const smallest = of('early faults').toSorted((a, b) => a.machines.length - b.machines.length)
+  for (const world of smallest.slice(0, 6)) {
+    const { violations, counters } = await runScenario(
+      { ...world, rates: {} },
+      {
+        controller: (process, env, signal) =>
+          runController(process, parseSettings(env, []).settings, signal),
+      },
+    )
+    expect(violations).toEqual([])
+    unmet = missing(counters, unmet)
+    if (unmet.length === 0) break
+  }
+  expect(unmet).toEqual([])
 })

@@ -9,7 +9,7 @@ import { dice, type Dice } from './dice.ts'
 import { withNamesakes } from './namesakes.ts'
 import { withRecommended } from './recommended.ts'
 import { withReleases } from './releases.ts'
-import type { Scenario } from './scenario.ts'
+import type { Happening, Scenario } from './scenario.ts'
 import {
   withNoDeadline,
   withNoSpareNode,
@@ -39,6 +39,7 @@ const KINDS: readonly Kind[] = [
   { name: 'switched off', part: 0.15, salt: 0x0ff, make: withSwitchedOff },
   { name: 'unyielding budget', part: 0.07, salt: 0xbd6e7, make: withUnyielding },
   { name: 'retried failure', part: 0.35, salt: 0x2e721, make: withRetriedFailure },
+  { name: 'early faults', part: 0.3, salt: 0xee08, make: withEarlyFaults },
   // Last, because it renames what the others have made.
   { name: 'namesakes', part: 0.15, salt: 0x4a3e5, make: withNamesakes },
 ]
@@ -72,6 +73,22 @@ function withRetriedFailure(d: Dice, scenario: Scenario): Scenario {
     happenings: [{ atMs: 0, action }, ...scenario.happenings],
     eagerOperator: false,
   }
+}
+
+/**
+ * A node that needs no Job before its cordon is claimed and prepared within milliseconds, so faults
+ * at random times hardly ever meet these phases.
+ */
+function withEarlyFaults(_: Dice, scenario: Scenario): Scenario {
+  const { rates, likeness = [] } = scenario
+  // Only on top of another kind, so that enough worlds stay plain.
+  if (likeness.length === 0 || likeness.includes('releases')) return scenario
+  if (Object.keys(rates).length === 0) return scenario
+  const ambushes = (['claim', 'work', 'work'] as const).map((on): Happening => {
+    const ambush = { on, delayMs: 0, strike: 'everyFault', late: false, other: 0 } as const
+    return { atMs: 0, action: { do: 'ambush', ambush } }
+  })
+  return { ...scenario, happenings: [...ambushes, ...scenario.happenings] }
 }
 
 /** The clocks of some machines are wrong by up to ten minutes. */

@@ -42,7 +42,7 @@ export type Action =
       readonly backAfterMs: number
     }
   | { readonly do: 'stallController'; readonly controller: number; readonly ms: number }
-  | { readonly do: 'apiOutage'; readonly ms: number }
+  | { readonly do: 'apiOutage'; readonly ms: number; readonly followedBy?: readonly FaultKind[] }
   | { readonly do: 'compact' }
   | { readonly do: 'silentWatches' }
   // machines
@@ -161,7 +161,7 @@ export type Action =
 export interface Ambush {
   readonly on: 'dryRun' | 'claim' | 'work' | 'cordon' | 'evict' | 'begin' | 'run'
   readonly delayMs: number
-  readonly strike: (typeof STRIKES)[number]
+  readonly strike: (typeof STRIKES)[number] | 'everyFault'
   /** The controllers' watches of nodes and Plans report the strike late. */
   readonly late: boolean
   /** Index into the other servers, modulo their number. */
