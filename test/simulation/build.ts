@@ -8,6 +8,7 @@ import { MINUTE } from '../support/time.ts'
 import { batchJob } from './batches.ts'
 import { type Selector, selects } from './checkers/seen.ts'
 import { NAMESPACE, type Scenario } from './scenario.ts'
+import { controllerDeployment } from './supervision.ts'
 import { surroundingObjects } from './surroundings.ts'
 import { switchOff } from './switched-off.ts'
 
@@ -27,6 +28,7 @@ export async function buildCluster(sandbox: Sandbox, scenario: Scenario): Promis
     workloads: scenario.workloads,
     machine: (spec) => ({ ...spec, ...byName.get(spec.name) }),
   })
+  const controllerNode = scenario.env['SYSTEM_UPGRADE_CONTROLLER_NODE_NAME']
   const objects: readonly ApplyObject[] = [
     planCRD as unknown as ApplyObject,
     policyCRD as unknown as ApplyObject,
@@ -34,6 +36,7 @@ export async function buildCluster(sandbox: Sandbox, scenario: Scenario): Promis
     ...scenario.batches.map(batchJob),
     ...surroundingObjects(scenario.surroundings),
     ...(scenario.policies as unknown as readonly ApplyObject[]),
+    ...(controllerNode === undefined ? [] : [controllerDeployment(controllerNode)]),
     ...(scenario.elsewhere ?? []),
   ]
   await finish(sandbox, async () => {

@@ -8,7 +8,7 @@ import { PHASES } from './phases.ts'
 import { ACK_AFTER, ACK_BEFORE, OPS } from './policy-surroundings.ts'
 import type { RunResult } from './run.ts'
 import { NAMESPACE, type Scenario } from './scenario.ts'
-import { SUPERVISED_ENV } from './supervision.ts'
+import { OWN_IMAGE_ENV, SUPERVISED_ENV } from './supervision.ts'
 
 const OLD = 'v1.33.3+rke2r1'
 const NEW = 'v1.33.4+rke2r1'
@@ -107,6 +107,7 @@ export function tellCrash(seed: number): string {
 /** The same rollout for every seed, up to the write that the controller does not survive. */
 export function crashWorld(seed: number): Scenario {
   const { write, side, relieved, isSupervised, isAhead } = crashOf(seed)
+  const supervisedEnv = isAhead ? OWN_IMAGE_ENV : SUPERVISED_ENV
   return {
     seed: 1,
     // Machines and drains take so long that the next leader often finds them in the middle of it.
@@ -173,7 +174,7 @@ export function crashWorld(seed: number): Scenario {
       DROVER_LEASE_RENEW_DEADLINE: '20s',
       DROVER_LEASE_RETRY: '5s',
       DROVER_METRICS_ADDRESS: '',
-      ...(isSupervised ? SUPERVISED_ENV : {}),
+      ...(isSupervised ? supervisedEnv : {}),
     },
     rates: {},
     crashRate: 0,

@@ -2,9 +2,27 @@
 import type { ImageProgram } from '../../src/sandbox/machines/model.ts'
 import { payloadProgram } from '../../src/commands/sandbox/payload.ts'
 import { pause } from '../../src/sandbox/timers.ts'
-import type { Scenario } from './scenario.ts'
+import { NAMESPACE, type Scenario } from './scenario.ts'
 
 export const SUPERVISED_ENV = { DROVER_SUPERVISE: 'Auto', DROVER_SUPERVISE_IMAGE: 'drover:1' }
+
+/** As installed: the image is that of the controller's pod, so copies are compared, not hashed. */
+export const OWN_IMAGE_ENV = {
+  DROVER_SUPERVISE: 'Auto',
+  SYSTEM_UPGRADE_CONTROLLER_NODE_NAME: 'server-1',
+}
+
+/** Only shows the image, because the controllers run outside the cluster. Drains skip its pod. */
+export function controllerDeployment(nodeName: string) {
+  const labels = { 'upgrade.cattle.io/controller': 'system-upgrade-controller' }
+  const spec = { nodeName, containers: [{ name: 'controller', image: 'drover:1' }] }
+  return {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'drover', namespace: NAMESPACE },
+    spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+  }
+}
 
 /** The payload has replaced the binary by then. */
 const SWAPPED_MS = 3000

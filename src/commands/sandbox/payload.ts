@@ -9,17 +9,15 @@ import type { PayloadOptions } from '../../payload/options.ts'
 import { standBy } from '../../payload/rollback/standby.ts'
 import { runImageCheck, runPayload } from '../../payload/run.ts'
 import { KILLED } from '../../sandbox/machines/container-process.ts'
-import { splitImage } from '../../sandbox/machines/images.ts'
 import type { ImageProgram, Machine } from '../../sandbox/machines/model.ts'
 import { PAYLOAD_START_MS, payloadStub } from '../../sandbox/programs/payload-stub.ts'
 import type { ProgramIo } from '../../sandbox/programs/program.ts'
 import { droverProgram } from '../../sandbox/programs/standard.ts'
-import { versionOfTag } from '../../sandbox/programs/upgrade.ts'
 import { pause } from '../../sandbox/timers.ts'
 import { PAYLOAD_DEFINITION } from '../payload/definition.ts'
 import { payloadOptions } from '../payload/run.ts'
-import { checksumOfData, type ImageContent } from './host/memory-files.ts'
-import { programOfRelease, releaseBinary } from './node/installation.ts'
+import { copiedRelease } from './copied-release.ts'
+import type { ImageContent } from './host/memory-files.ts'
 import { nodeHost, type PayloadProcess } from './node/node-host.ts'
 
 /** The parser of the payload's flags and variables. */
@@ -113,12 +111,8 @@ async function containerFilesOf(
   const files = new Map<string, string>()
   for (const path of [`${podInfo}/labels`, `${podInfo}/annotations`])
     files.set(path, (await io.read(path)) ?? '')
-  const image = spec?.initContainers?.find(({ name }) => name === COPY_CONTAINER)?.image
-  if (image === undefined) return files
-  const version = versionOfTag(splitImage(image).tag)
-  const program = programOfRelease(version)
-  const binary = releaseBinary(version, machine)
-  files.set(`${folder}/${program}`, binary)
-  files.set(`${folder}/SHA256SUMS`, `${checksumOfData(binary)}  ${program}\n`)
+  const copy = spec?.initContainers?.find(({ name }) => name === COPY_CONTAINER)
+  if (copy === undefined) return files
+  for (const [name, data] of copiedRelease(copy, machine)) files.set(`${folder}/${name}`, data)
   return files
 }
