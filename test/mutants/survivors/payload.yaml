@@ -46,3 +46,8 @@
   kind: equivalent
   reason: A comparison with undefined is false too. The check narrows the type.
 
+
+- file: src/payload/plan-work.ts
+  name: "checkAndPlan: always true: service !== undefined (3)"
+  kind: equivalent
+  reason: A running version is only read from a service.

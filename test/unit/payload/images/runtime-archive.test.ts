@@ -283,3 +283,9 @@ describe.each(steps)('at step %i, %s', (faultAt) => {
     expect(machine.names(FOLDER)).toEqual([])
   })
 })
+
+test('an upgrade without a preparation says that RKE2 may download the image', async () => {
+  expect((await upgrade(prepared())).said).toContain(
+    'the rke2-runtime image was not exported before the upgrade, so RKE2 may download it',
+  )
+})

@@ -154,3 +154,10 @@ test('a process is compared with the installed binary only until they match', as
     'is not running the binary',
   )
 })
+
+test('an observation that fails during the stable time is repeated', async () => {
+  expect(await verify({ 0: 'healthy', 1000: 'unreadable', 1200: 'healthy' })).toMatchObject({
+    ok: true,
+    polls: [0, 1000, 1200, 2200, 3000],
+  })
+})
