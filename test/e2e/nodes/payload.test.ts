@@ -273,6 +273,9 @@ describe('the payload on a server, prepared before its cordon', () => {
       expect(lastPhases(machine)).toEqual(['Succeeded'])
       expect(await jobs('prepared')).toEqual(['Complete'])
       expect(await world.bystanderNow(machine)).toEqual({ id: bystander, restarts: 0 })
+      // A pod that never answered its probe would be left out, and the upgrade would still succeed.
+      const journal: unknown = JSON.parse(await machine.on('cat', '/var/lib/drover/journal.json'))
+      expect(journal).toMatchObject({ baseline: { pods: ['etcd', 'kube-apiserver'] } })
       // The release has a new API server and the same etcd.
       expect(await podsOf(machine)).toEqual({
         etcd: before.etcd,
