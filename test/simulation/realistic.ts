@@ -76,19 +76,21 @@ function withRetriedFailure(d: Dice, scenario: Scenario): Scenario {
 }
 
 /**
- * A node that needs no Job before its cordon is claimed and prepared within milliseconds, so faults
- * at random times hardly ever meet these phases.
+ * Few nodes need a Job before their cordon, and it takes seconds, so faults at random times hardly
+ * ever meet a node that is claimed or being prepared.
  */
 function withEarlyFaults(_: Dice, scenario: Scenario): Scenario {
   const { rates, likeness = [] } = scenario
   // Only on top of another kind, so that enough worlds stay plain.
   if (likeness.length === 0 || likeness.includes('releases')) return scenario
   if (Object.keys(rates).length === 0) return scenario
-  const ambushes = (['claim', 'work', 'work'] as const).map((on): Happening => {
+  const ambushes = (['claim', 'prepare', 'prepare'] as const).map((on): Happening => {
     const ambush = { on, delayMs: 0, strike: 'everyFault', late: false, other: 0 } as const
     return { atMs: 0, action: { do: 'ambush', ambush } }
   })
-  return { ...scenario, happenings: [...ambushes, ...scenario.happenings] }
+  const prepare = { image: 'busybox:1', command: ['true'] }
+  const plans = scenario.plans.map((plan) => ({ ...plan, spec: { prepare, ...plan.spec } }))
+  return { ...scenario, plans, happenings: [...ambushes, ...scenario.happenings] }
 }
 
 /** The clocks of some machines are wrong by up to ten minutes. */

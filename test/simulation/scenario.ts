@@ -159,7 +159,7 @@ export type Action =
  * that matter.
  */
 export interface Ambush {
-  readonly on: 'dryRun' | 'claim' | 'work' | 'cordon' | 'evict' | 'begin' | 'run'
+  readonly on: 'dryRun' | 'claim' | 'work' | 'prepare' | 'cordon' | 'evict' | 'begin' | 'run'
   readonly delayMs: number
   readonly strike: (typeof STRIKES)[number] | 'everyFault'
   /** The controllers' watches of nodes and Plans report the strike late. */
