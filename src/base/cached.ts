@@ -22,6 +22,19 @@ export function cachedByObject<K extends object, V>(compute: (key: K) => V): (ke
   return (key) => getOrSet(known, key, () => compute(key))
 }
 
+/** Texts may come from a kubelet, so longer ones must not fill the memory. */
+const MAX_CACHED_LENGTH = 2048
+
+/** Like `cachedByObject`, but drops all results when it has `limit` of them. */
+export function cachedByText<V>(limit: number, compute: (text: string) => V): (text: string) => V {
+  const known = new Map<string, V>()
+  return (text) => {
+    if (text.length > MAX_CACHED_LENGTH) return compute(text)
+    if (known.size >= limit) known.clear()
+    return getOrSet(known, text, () => compute(text))
+  }
+}
+
 /** The items by their key, in the order of their first appearance. */
 export function groupedBy<T, K>(items: readonly T[], key: (item: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>()

@@ -3,6 +3,7 @@
  * bytes.
  */
 import { hash as digestOf } from 'node:crypto'
+import { cachedByText } from '../base/cached.ts'
 
 /** SUC gives the Job the same name, so SUC and Drover cannot both upgrade a node. */
 export function applyJobName(planName: string, nodeName: string, latestHash: string): string {
@@ -63,8 +64,11 @@ export function secretVolumeName(secretName: string): string {
  * safeNameBytes returns the exact bytes.
  */
 export function safeName(...parts: readonly string[]): string {
-  return UTF8.decode(safeNameBytes(...parts))
+  return shortenedName(parts.join('-'))
 }
+
+/** Every reconcile needs the names for all nodes that are in progress or next. */
+const shortenedName = cachedByText(1024, (name) => UTF8.decode(safeNameBytes(name)))
 
 export function safeNameBytes(...parts: readonly string[]): Uint8Array {
   const name = Buffer.from(parts.join('-'), 'utf8')

@@ -4,6 +4,7 @@
  * (`v1.33.4-rke2r1`) for a pre-release. semver is only used for parsing.
  */
 import parse from 'semver/functions/parse.js'
+import { cachedByText } from '../../base/cached.ts'
 
 export type Distribution = 'rke2' | 'k3s'
 
@@ -62,18 +63,10 @@ export function toReleaseForm(version: string): string {
  * A cache, because thousands of nodes have only a few versions. It is emptied when full, so that
  * unusual inputs cannot fill it permanently.
  */
-const parseCache = new Map<string, Version | undefined>()
-
 const MAX_CACHED = 256
 
 /** Returns undefined for anything but a version of RKE2 or K3s. */
-export function parseVersion(text: string): Version | undefined {
-  if (parseCache.has(text)) return parseCache.get(text)
-  const version = parseUncached(text)
-  if (parseCache.size >= MAX_CACHED) parseCache.clear()
-  parseCache.set(text, version)
-  return version
-}
+export const parseVersion = cachedByText(MAX_CACHED, parseUncached)
 
 function parseUncached(text: string): Version | undefined {
   if (text.length > 256) return undefined

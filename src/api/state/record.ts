@@ -4,6 +4,7 @@
  * is never overwritten.
  */
 import * as z from 'zod'
+import { cachedByText } from '../../base/cached.ts'
 import { nodeProbeSchema } from '../pods/probe.ts'
 import { comparedBinarySchema } from '../pods/release-origin.ts'
 import { WORKLOAD_ID } from '../policy/workloads.ts'
@@ -312,13 +313,16 @@ export type ParsedRecord =
   | { readonly ok: true; readonly record: NodeRecord }
   | { readonly ok: false; readonly error: string }
 
+/** Most changes of a Node leave its record as it is. */
+const parseRecordText = cachedByText(256, (text) => parseStoredJson(text, record))
+
 /**
  * Parses the annotation's text. Returns undefined for the record of an earlier node with the same
  * name.
  */
 export function parseRecord(text: string | undefined, nodeUID: string): ParsedRecord | undefined {
   if (text === undefined) return undefined
-  const parsed = parseStoredJson(text, record)
+  const parsed = parseRecordText(text)
   if (!parsed.ok) return parsed
   if (parsed.value.nodeUID !== nodeUID) return undefined
   return { ok: true, record: parsed.value as NodeRecord }

@@ -127,6 +127,8 @@ function metadataOf(raw: JsonObject): JsonObject {
 
 const textOf = (value: unknown): string => (typeof value === 'string' ? value : '')
 
+const versionOf = (raw: JsonObject): string => textOf(metadataOf(raw)['resourceVersion'])
+
 export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): Store<T> {
   let base = new Map<string, Entry<T>>()
   const overlays = new Map<string, Overlay<T>>()
@@ -155,6 +157,14 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
       })
     }
     return { key, uid: textOf(uid), version: textOf(resourceVersion), value }
+  }
+
+  /** Our own write arrives twice, as the response and from the watch, and is projected once. */
+  function entryOfEvent(raw: JsonObject): Entry<T> {
+    const own = overlays.get(keyOf(raw))
+    return own !== undefined && own.version !== '' && own.version === versionOf(raw)
+      ? own
+      : prepare(raw)
   }
 
   /** Runs `change` and notifies subscribers of what it changed for `key`. */
@@ -256,7 +266,7 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
     apply({ type, object }) {
       expire()
       freshness = clock.mono()
-      const entry = prepare(object)
+      const entry = entryOfEvent(object)
       if (entry.version !== '') remember(entry.version)
       changing(entry.key, () => {
         putBase(type === 'DELETED' ? { ...entry, value: undefined } : entry)
@@ -273,11 +283,11 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
       return lists
     },
     wrote(raw, listsBefore) {
-      const entry = prepare(raw)
+      const version = versionOf(raw)
       // The watch was faster than the response, or the write changed nothing: the stored object is
       // as new or newer.
-      if (base.get(entry.key)?.version === entry.version || recent.has(entry.version)) return
-      addOverlay(entry, listsBefore === lists ? OVERLAY_MS : RELISTED_OVERLAY_MS)
+      if (base.get(keyOf(raw))?.version === version || recent.has(version)) return
+      addOverlay(prepare(raw), listsBefore === lists ? OVERLAY_MS : RELISTED_OVERLAY_MS)
     },
     wroteDelete(key, uid) {
       addOverlay({ key, uid, version: '', value: undefined }, DELETED_MS)

@@ -124,7 +124,10 @@ export interface GrpcCall {
 export interface HttpsRequest {
   readonly url: string
   /** Certificates and key in PEM format. */
-  readonly tls: Readonly<Record<'ca' | 'cert' | 'key', string>>
+  readonly tls: Readonly<Record<'ca' | 'cert' | 'key', string>> & {
+    readonly servername?: string
+    readonly ciphers?: string
+  }
   readonly timeoutMs: number
 }
 

@@ -152,7 +152,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
   const podsByJob = groupBy(cluster.pods, ({ jobUID }) => jobUID)
   const podsByNode = groupBy(cluster.pods, ({ labels }) => labels[LABEL_NODE])
   const planNamed = lookUpBy(cluster.plans, ({ key }) => key)
-  const nodeNamed = lookUpBy(cluster.nodes, ({ name }) => name)
+  const nodeNamed = nodesByName(cluster.nodes)
   const known = new Map<string, unknown>()
   const report = (plan: PlanKey) =>
     getOrSet(plans, plan, () => ({ blockers: [], nodes: new Map() }))
@@ -256,6 +256,11 @@ const staticPodsByNode = cachedByObject((pods: readonly StaticPodView[]) =>
   groupBy(pods, ({ node }) => node),
 )
 
+/** Each start of an upgrade is checked again, usually with the same list. */
+const nodesByName = cachedByObject((nodes: readonly NodeView[]) =>
+  lookUpBy(nodes, ({ name }) => name),
+)
+
 const planOf = ({ namespace, labels }: JobView | PodView): PlanKey =>
   `${namespace}/${labels[LABEL_PLAN] ?? ''}`
 
@@ -272,8 +277,8 @@ function groupBy<T>(
   items: readonly T[],
   key: (item: T) => string | undefined,
 ): (wanted: string) => readonly T[] {
-  const groups = groupedBy(items, key)
-  return (wanted) => groups.get(wanted) ?? []
+  let groups: ReadonlyMap<string | undefined, readonly T[]> | undefined
+  return (wanted) => (groups ??= groupedBy(items, key)).get(wanted) ?? []
 }
 
 /** A withdrawn claim counts only until the node is claimed again. */

@@ -2,6 +2,7 @@
  * The timers of a reconcile. A timer is named by its kind and its subject. Only the leader keeps
  * timers, so a new leader starts them all again.
  */
+import { cachedByText, groupedBy } from '../../base/cached.ts'
 import type { ClusterState, Moment } from './cluster-state.ts'
 
 /**
@@ -179,6 +180,20 @@ const timerKey = (kind: TimerKind, subject: string): string => `${kind} ${subjec
 
 const LASTS: ReadonlySet<string> = new Set(LASTING.flat())
 
+interface TimerName {
+  readonly key: string
+  readonly kind: string
+  readonly subject: string
+  readonly lastWord: string
+}
+
+/** Building and hashing these texts again would take a tenth of a reconcile. */
+const nameOf = cachedByText(2048, (key): TimerName => {
+  const space = key.indexOf(' ')
+  const lastWord = key.slice(key.lastIndexOf(' ') + 1)
+  return { key, kind: key.slice(0, space), subject: key.slice(space + 1), lastWord }
+})
+
 export function createTimers(
   { timers: since, now }: Pick<ClusterState, 'timers' | 'now'>,
   wakeAt: (mono: number) => void,
@@ -186,24 +201,32 @@ export function createTimers(
   const started = new Set<string>()
   /** Those that have a timer and were read. */
   const subjects = new Set<string>()
+  const earlier = Array.from(since.keys(), nameOf)
+  const bySubject = groupedBy(earlier, ({ subject }) => subject)
   // Most of the thousands of nodes that a reconcile asks about have no timer at all.
-  const hasTimer = new Set(Array.from(since.keys(), (key) => key.slice(key.indexOf(' ') + 1)))
-  const lastWords = new Set(
-    Array.from(hasTimer, (subject) => subject.slice(subject.lastIndexOf(' ') + 1)),
-  )
+  const lastWords = new Set(earlier.map(({ lastWord }) => lastWord))
+
+  /** Returns the timer's key, if the last reconcile left it running. */
+  function read(kind: TimerKind, subject: string): string | undefined {
+    const names = bySubject.get(subject)
+    if (names !== undefined) subjects.add(subject)
+    return names?.find((name) => name.kind === kind)?.key
+  }
+
+  function start(kind: TimerKind, subject: string): Moment | undefined {
+    const key = read(kind, subject) ?? timerKey(kind, subject)
+    started.add(key)
+    return since.get(key)
+  }
+
   const timers: Timers = {
     mention: (word) => lastWords.has(word),
     peek(kind, subject) {
-      if (!hasTimer.has(subject)) return undefined
-      subjects.add(subject)
-      return since.get(timerKey(kind, subject))
+      const key = read(kind, subject)
+      return key === undefined ? undefined : since.get(key)
     },
-    isNew(kind, subject) {
-      started.add(timerKey(kind, subject))
-      return timers.peek(kind, subject) === undefined
-    },
-    since: (kind, subject) =>
-      (timers.isNew(kind, subject) ? undefined : timers.peek(kind, subject)) ?? now,
+    isNew: (kind, subject) => start(kind, subject) === undefined,
+    since: (kind, subject) => start(kind, subject) ?? now,
     keepRunning(kind, subject) {
       timers.since(kind, subject)
     },
@@ -212,17 +235,10 @@ export function createTimers(
       if (now.mono < end && Number.isFinite(end)) wakeAt(end)
       return now.mono >= end
     },
-    subjects(kind) {
-      const prefix = timerKey(kind, '')
-      return [...since.keys()].flatMap((key) =>
-        key.startsWith(prefix) ? [key.slice(prefix.length)] : [],
-      )
-    },
+    subjects: (kind) => earlier.filter((name) => name.kind === kind).map(({ subject }) => subject),
     running() {
-      for (const key of since.keys()) {
-        const space = key.indexOf(' ')
-        if (LASTS.has(key.slice(0, space)) && subjects.has(key.slice(space + 1))) started.add(key)
-      }
+      for (const { key, kind, subject } of earlier)
+        if (LASTS.has(kind) && subjects.has(subject)) started.add(key)
       return started
     },
   }

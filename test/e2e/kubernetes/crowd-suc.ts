@@ -4,8 +4,10 @@ import { parseCpuMs } from '../../../bench/controller-process.ts'
 import type { Figure } from '../../../bench/figure.ts'
 import { systemClock } from '../../../src/base/clock.ts'
 import type { Lease } from '../../../src/kube/objects/types.ts'
+import { auditEntries } from './audit.ts'
 import { type Cluster, LEASE, NEW } from './cluster.ts'
 import { ADMIN } from './control-plane.ts'
+import { lastUncordonIn } from './slots.ts'
 
 const LEAST_SPEED = 1.7
 const MOST_CPU = 0.4
@@ -20,7 +22,7 @@ const MANIFEST_ENV = {
 }
 
 export interface RolloutCost {
-  /** From applying the Plan until it is complete. */
+  /** From applying the Plan until the last uncordon. */
   readonly seconds: number
   /** Of the controller, during the rollout. */
   readonly cpuSeconds: number
@@ -47,10 +49,9 @@ export async function rollOutWithSuc(
   const before = { cpuMs: cpuMs(), wall: Date.now() }
   await cluster.apply(plan)
   await cluster.until('SUC has upgraded all nodes', () => isFinished(cluster), timeoutSeconds)
-  return {
-    seconds: (Date.now() - before.wall) / 1000,
-    cpuSeconds: (cpuMs() - before.cpuMs) / 1000,
-  }
+  const cpuSeconds = (cpuMs() - before.cpuMs) / 1000
+  const end = await lastUncordonIn(auditEntries(cluster.plane.auditLog))
+  return { seconds: (end - before.wall) / 1000, cpuSeconds }
 }
 
 async function isFinished(cluster: Cluster): Promise<boolean> {

@@ -33,7 +33,7 @@ import {
 import { costsAgainstSuc, type RolloutCost, rollOutWithSuc } from './crowd-suc.ts'
 import { judgeLog } from './judge.ts'
 import { root } from '../../support/root.ts'
-import { between, MOMENTS, type Spread, timelinesOf } from './slots.ts'
+import { between, lastUncordonIn, MOMENTS, type Spread, timelinesOf } from './slots.ts'
 
 /**
  * Most requests to the API server for each node, except watches, Leases and Events. `npm run bench`
@@ -240,7 +240,8 @@ async function rollOut(
   }
   await cluster.until('the Plan is complete', complete, LEAST_SECONDS + nodes * SECONDS_A_NODE)
   const after = { cpuMs: parseCpuMs(read('stat')), mb: megabytes('VmRSS'), wall: Date.now() }
-  const seconds = (after.wall - before.wall) / 1000
+  const end = await lastUncordonIn(auditEntries(cluster.plane.auditLog))
+  const seconds = (end - before.wall) / 1000
   const cpu = (after.cpuMs - before.cpuMs) / 1000
   const requests = await countRequests(
     cluster.plane.auditLog,
@@ -258,8 +259,10 @@ async function rollOut(
     say(`  median ${median.toFixed(2)} s, mean ${mean.toFixed(2)} s: ${from} to ${until}`)
   }
   const slot = between(timelines, 'claimed', 'released')
+  const firstClaim = timelines[0]?.get('claimed') ?? Number.NaN
   const perNode = sum((what) => !isEvent(what)) / nodes
   const figures: readonly Figure[] = [
+    { name: 'time until the first claim', measured: firstClaim - before.wall / 1000, unit: ' s' },
     { name: 'time in a slot, median', measured: slot.median, unit: ' s' },
     { name: 'time in a slot, mean', measured: slot.mean, unit: ' s' },
     {

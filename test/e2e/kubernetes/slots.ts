@@ -85,3 +85,16 @@ export function between(timelines: readonly Timeline[], from: Moment, until: Mom
     mean: seconds.reduce((sum, value) => sum + value, 0) / seconds.length,
   }
 }
+
+/** Returns when a node was last uncordoned, in milliseconds since the epoch; NaN if none was. */
+export async function lastUncordonIn(entries: AsyncIterable<AuditEntry>): Promise<number> {
+  const cordoned = new Set<string | undefined>()
+  let last = Number.NaN
+  for await (const { resource, response, status, answered } of entries) {
+    if (resource !== 'nodes' || response === undefined || status >= 300) continue
+    const { metadata, spec } = response as Node
+    if (spec?.unschedulable === true) cordoned.add(metadata?.name)
+    else if (cordoned.delete(metadata?.name)) last = answered / 1000
+  }
+  return last
+}

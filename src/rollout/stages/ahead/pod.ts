@@ -1,6 +1,6 @@
 /** The pod that runs the payload's `prepare` on a node whose turn has not come. */
 import { createHash } from 'node:crypto'
-import { AHEAD_ROLE } from '../../../api/names.ts'
+import { AHEAD_ROLE, LABEL_ROLE } from '../../../api/names.ts'
 import type { Pod } from '../../../kube/objects/types.ts'
 import { isAllowedStep } from '../../guards/versions.ts'
 import { helperPod, helperPodName, helperPods } from '../../helper-pods/runner.ts'
@@ -41,7 +41,11 @@ export function findAheadPod(
   reconcile: Reconcile,
 ): PodView | undefined {
   const pods = helperPods(reconcile)
-  return pods.size === 0 ? undefined : pods.get(aheadPodName(rollout, node, reconcile))
+  // The name costs a hash.
+  const hasAny = reconcile.once('has ahead pods', () =>
+    [...pods.values()].some(({ labels }) => labels[LABEL_ROLE] === AHEAD_ROLE),
+  )
+  return hasAny ? pods.get(aheadPodName(rollout, node, reconcile)) : undefined
 }
 
 /**
