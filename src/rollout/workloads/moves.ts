@@ -97,8 +97,11 @@ export function recordMoves(
   reconcile.step(node.name, [patchWork(node, { ...work, moved })])
 }
 
-/** Most replacements are Ready within seconds, but a wait can also last for hours. */
+/**
+ * Most replacements are Ready within seconds, but a wait can also last for hours. Two of the first
+ * intervals just cover the two seconds for which a new pod must be seen Ready.
+ */
 export function workloadPollMs(waitedMs: number): number {
-  if (waitedMs < 30_000) return 1_000
+  if (waitedMs < 30_000) return 1_100
   return waitedMs < 180_000 ? 3_000 : 10_000
 }

@@ -32,6 +32,9 @@ import { keepWaitsRunning } from './waits.ts'
 
 const VIEW_POLL_MS = 2000
 
+/** For the last pods of a short drain, when the whole rollout waits for this one node. */
+const LAST_PODS = { pollMs: 500, withinMs: 60_000 }
+
 /** Used while all remaining pods may run to completion. */
 const COMPLETION_POLL_MS = 15_000
 
@@ -113,6 +116,7 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
     return { is: 'done' }
   }
   askForPods(node, pollIntervalMs(draining, round, reconcile), reconcile)
+  if (isAboutToEnd(draining, round, reconcile)) reconcile.ask('drain', node.name, LAST_PODS.pollMs)
   const names = upToFive(round.left.map(podName))
   if (timeout === 'Fails')
     return { is: 'overdue', message: `the drain timed out with pods remaining: ${names}` }
@@ -238,6 +242,16 @@ function pollIntervalMs(
   const wereAllRefused = evictable.every((pod) => lastAnswerFor(pod, reconcile)?.sent === false)
   if (evictable.length > 0 && wereAllRefused) return EVICTION_RETRY_MS
   return VIEW_POLL_MS
+}
+
+function isAboutToEnd(
+  { rollout, since }: Draining,
+  { left }: Round,
+  reconcile: Reconcile,
+): boolean {
+  if (reconcile.now.mono - since > LAST_PODS.withinMs) return false
+  if (reconcile.slots(rollout.key).size > 1) return false
+  return left.every((pod) => isTerminating(pod) || lastAnswerFor(pod, reconcile)?.sent === true)
 }
 
 const mustAllStay = (

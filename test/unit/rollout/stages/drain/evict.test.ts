@@ -34,6 +34,7 @@ interface Given {
   readonly unchanged?: number
   readonly ready?: NodeView['ready']
   readonly consistentAt?: number
+  readonly applying?: readonly string[]
 }
 
 function drains(given: Given) {
@@ -61,7 +62,7 @@ function reconcile(given: Given, since: ReadonlyMap<string, typeof NOW>) {
     daemonSets: new Set<string>(),
     ...(consistentAt === undefined ? {} : { consistentAt }),
   }
-  const view = aPlan('p', { drain })
+  const view = aPlan('p', { drain }, { applying: given.applying ?? [] })
   const node = aNode('a', { unschedulable: true, ready })
   const world = aWorld({
     plans: [view],
@@ -311,6 +312,16 @@ describe('a terminating pod', () => {
       endedBy: 'time',
       retryAt: NOW.wall + 230_000,
     })
+  })
+
+  test('is read more often while it is the last of a short drain', () => {
+    const last = terminating(3600, 60_000)
+    const pollMs = (given: Partial<Given>) => Math.min(...drains({ pods: [last], ...given }).polls)
+    expect(pollMs({ lasts: 60_000, applying: ['a'] })).toBe(500)
+    expect(pollMs({ lasts: 60_001 })).toBe(2000)
+    expect(pollMs({ applying: ['a', 'b'] })).toBe(2000)
+    expect(pollMs({ pods: [last, aPod('db')] })).toBe(2000)
+    expect(pollMs({ pods: [last, aPod('db')], evictions: { db: { sent: true } } })).toBe(500)
   })
 
   test('is read less often after five minutes', () => {
