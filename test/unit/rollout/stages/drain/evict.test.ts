@@ -62,7 +62,7 @@ function reconcile(given: Given, since: ReadonlyMap<string, typeof NOW>) {
     daemonSets: new Set<string>(),
     ...(consistentAt === undefined ? {} : { consistentAt }),
   }
-  const view = aPlan('p', { drain }, { applying: given.applying ?? [] })
+  const view = aPlan('p', { drain }, { status: { applying: given.applying ?? [] } })
   const node = aNode('a', { unschedulable: true, ready })
   const world = aWorld({
     plans: [view],
