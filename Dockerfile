@@ -46,9 +46,10 @@ COPY --from=build /drover/package.json /drover/LICENSE /drover/
 COPY --from=build /drover/dist /drover/dist
 COPY bin/drover /usr/local/bin/drover
 # Saves memory: one malloc arena here, and by the flags below a small young generation and less
-# inlining. Node's defaults use more memory for speed that a controller does not need.
+# inlining. Node's defaults use more memory for speed that a controller does not need. One
+# thread collects so small a generation with less CPU time than several.
 ENV NODE_ENV=production MALLOC_ARENA_MAX=1
 USER 65534:65534
 EXPOSE 8080
 # Runs the controller when no arguments are given.
-ENTRYPOINT ["/nodejs/bin/node", "--max-semi-space-size=2", "--max-old-space-size=256", "--max-inlined-bytecode-size-cumulative=150", "/drover/dist/main.js"]
+ENTRYPOINT ["/nodejs/bin/node", "--max-semi-space-size=2", "--no-parallel-scavenge", "--max-old-space-size=256", "--max-inlined-bytecode-size-cumulative=150", "/drover/dist/main.js"]

@@ -21,7 +21,7 @@ import { createNotifier } from './act/notifier.ts'
 import { createWebhookTester } from './act/webhook-tester.ts'
 import { createGather } from './gather/gather.ts'
 import { createLeaderCache, updateLeaderCache } from './gather/leader-cache.ts'
-import { delayAfterReconcile } from './reconcile-delay.ts'
+import { delayAfterReconcile, type ReconcilePace } from './reconcile-delay.ts'
 import type { ReconcileQueue } from './reconcile-queue.ts'
 import { createRolloutMetrics } from './rollout-metrics.ts'
 import type { Caches } from './watch/caches.ts'
@@ -119,12 +119,13 @@ export async function runLoop({
   while (!signal.aborted) {
     if (!(await queue.next(signal))) break
     const began = clock.mono()
+    let pace: ReconcilePace = 'Calm'
     try {
       health.heartbeat()
       const interrupted = caches.watchFailures.interrupted()
       if (interrupted) queue.addAfter(INTERRUPTED_MS)
       const silent = interrupted || !caches.synced() ? undefined : silentWatch()
-      if (caches.synced() && !interrupted && silent === undefined) reconcile()
+      if (caches.synced() && !interrupted && silent === undefined) pace = reconcile()
       else if (caches.plans.synced && !caches.watchFailures.unreachable()) {
         const cluster = gather.cluster()
         updateMetrics(cluster)
@@ -140,7 +141,7 @@ export async function runLoop({
     }
     queue.done()
     queue.addAfter(RESYNC_MS)
-    const delayMs = delayAfterReconcile(clock.mono() - began, caches.nodes.size)
+    const delayMs = delayAfterReconcile(clock.mono() - began, caches.nodes.size, pace)
     try {
       await clock.sleep(delayMs, signal)
     } catch {
@@ -164,7 +165,7 @@ export async function runLoop({
     return { message, endedBy: 'cluster' }
   }
 
-  function reconcile(): void {
+  function reconcile(): ReconcilePace {
     const cluster = gather.cluster()
     const decision: Decision = decide(cluster)
     updateLeaderCache(leaderCache, decision, cluster)
@@ -177,5 +178,6 @@ export async function runLoop({
       act.start(decision.steps, ++reconcileID),
     ].filter((at) => at !== undefined)
     if (due.length > 0) queue.addAfter(Math.max(1, Math.min(...due) - clock.mono()))
+    return decision.steps.every(({ canWait }) => canWait) ? 'Calm' : 'Urgent'
   }
 }

@@ -3,19 +3,21 @@
 /** Long enough to handle a burst of changes in one reconcile. */
 const MIN_DELAY_MS = 20
 const MAX_DELAY_MS = 200
-/**
- * Slow reconciles, as in a large cluster, get a longer delay, so that they take a tenth of the
- * time.
- */
-const DELAY_FACTOR = 9
 
-/**
- * A small cluster changes seldom, so a longer delay saves little there. It would be paid for each of
- * the writes between one node's uncordon and the next one's Job.
- */
+/** `Urgent` while a node waits for a step, because the next reconcile decides its following one. */
+export type ReconcilePace = 'Urgent' | 'Calm'
+
+/** Slow reconciles, as in a large cluster, get a longer delay, which limits their share of the time. */
+const DELAY_FACTORS: Readonly<Record<ReconcilePace, number>> = { Urgent: 2, Calm: 30 }
+
+/** A small cluster changes seldom, so a longer delay would save little. */
 const SMALL_CLUSTER = { nodes: 10, factor: 1 }
 
-export function delayAfterReconcile(reconcileMs: number, nodes: number): number {
-  const factor = nodes <= SMALL_CLUSTER.nodes ? SMALL_CLUSTER.factor : DELAY_FACTOR
+export function delayAfterReconcile(
+  reconcileMs: number,
+  nodes: number,
+  pace: ReconcilePace,
+): number {
+  const factor = nodes <= SMALL_CLUSTER.nodes ? SMALL_CLUSTER.factor : DELAY_FACTORS[pace]
   return Math.min(MAX_DELAY_MS, Math.max(MIN_DELAY_MS, reconcileMs * factor))
 }

@@ -194,7 +194,9 @@ function cleanUpJob(job: JobView, reconcile: Reconcile): void {
     )
       return remove()
     if (job.ttlSeconds === undefined)
-      reconcile.step(`job ${job.uid}`, [{ do: 'expireJob', job: jobRef(job), ttlSeconds: ttl }])
+      reconcile.step(`job ${job.uid}`, [{ do: 'expireJob', job: jobRef(job), ttlSeconds: ttl }], {
+        canWait: true,
+      })
     return
   }
   const node = reconcile.nodeNamed(job.labels[LABEL_NODE] ?? job.labels[LABEL_OUR_NODE] ?? '')

@@ -27,6 +27,7 @@ const ANNOTATION_BASE_IMAGE = 'drover.io/base-image'
 export const CONTROLLER_COMMAND = [
   'node',
   '--max-semi-space-size=2',
+  '--no-parallel-scavenge',
   '--max-old-space-size=256',
   '--max-inlined-bytecode-size-cumulative=150',
   '/drover/dist/main.js',

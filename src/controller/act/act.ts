@@ -6,6 +6,7 @@ import { blocker } from '../../api/reasons/reasons.ts'
 import { messageOf } from '../../base/errors.ts'
 import { type ApiError, isAdmissionDenied, isForbidden } from '../../kube/client/api-error.ts'
 import type { Action, Step } from '../../rollout/reconcile/decision.ts'
+import { createBursts } from './bursts.ts'
 import { perform, recordEvent } from './perform.ts'
 import { createStepDelays, NOT_LEADING, StepBlocked } from './step-delays.ts'
 import { stepSubjectOf } from './step-subject.ts'
@@ -35,6 +36,7 @@ export function createAct(options: ActOptions): Act {
   const { clock, log } = process
   const busy = new Set<string>()
   const delays = createStepDelays(process, caches.nodes)
+  const bursts = createBursts()
   let idleWaiters: (() => void)[] = []
 
   /** `subjects`: the step's entries in `busy`, which are removed before `idle` resolves. */
@@ -96,7 +98,7 @@ export function createAct(options: ActOptions): Act {
           for (const action of step.actions) if (action.do === 'event') recordEvent(options, action)
           continue
         }
-        const until = delays.until(step, now)
+        const until = delays.until(step, now) ?? (step.canWait ? bursts.endsAt(now) : undefined)
         if (until !== undefined) {
           if (next === undefined || until < next) next = until
           continue
@@ -109,6 +111,7 @@ export function createAct(options: ActOptions): Act {
         if (claims) confirming = true
         const subjects = claims ? [step.about, CONFIRMING] : [step.about]
         for (const subject of subjects) busy.add(subject)
+        if (!step.canWait) bursts.note(now)
         void run(step, reconcileID, subjects)
       }
       return next

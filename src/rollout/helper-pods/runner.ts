@@ -9,6 +9,7 @@ import type { Settings } from '../../base/settings.ts'
 import type { Pod, PodSpec } from '../../kube/objects/types.ts'
 import { safeName } from '../../suc/names.ts'
 import type { NodeView, PodView } from '../reconcile/cluster-state.ts'
+import type { Step } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 
 /** @param identity everything that the result depends on, so that no outdated pod is found */
@@ -48,21 +49,27 @@ export const podsOfRole = (role: HelperRole, reconcile: Reconcile): readonly Pod
 
 const stepAbout = (role: string | undefined, name: string): string => `${role} ${name}`
 
-export function createHelperPod(pod: Pod, reconcile: Reconcile): void {
+export function createHelperPod(
+  pod: Pod,
+  reconcile: Reconcile,
+  urgency?: Pick<Step, 'canWait'>,
+): void {
   const { name = '', labels } = pod.metadata ?? {}
   const about = stepAbout(labels?.[LABEL_ROLE], name)
   reconcile.wantedPods.add(name)
-  if (!reconcile.hasStep(about)) reconcile.step(about, [{ do: 'createPod', pod }])
+  if (!reconcile.hasStep(about)) reconcile.step(about, [{ do: 'createPod', pod }], urgency)
 }
 
 export const creationErrorOf = (role: HelperRole, name: string, { cluster }: Reconcile) =>
   cluster.observed.writeErrors.get(stepAbout(role, name))
 
 export function deleteUnwantedPods(reconcile: Reconcile): void {
-  for (const { namespace, name, uid, labels, deleting } of helperPods(reconcile).values()) {
+  for (const { namespace, name, uid, labels, deleting, pulled } of helperPods(reconcile).values()) {
     if (deleting || reconcile.wantedPods.has(name)) continue
-    reconcile.step(stepAbout(labels[LABEL_ROLE], name), [
-      { do: 'deletePod', pod: { namespace, name, uid }, graceSeconds: 0 },
-    ])
+    reconcile.step(
+      stepAbout(labels[LABEL_ROLE], name),
+      [{ do: 'deletePod', pod: { namespace, name, uid }, graceSeconds: 0 }],
+      { canWait: pulled && labels[LABEL_ROLE] === 'pull' },
+    )
   }
 }

@@ -145,6 +145,8 @@ export type Action =
 export interface Step {
   readonly about: string
   readonly actions: readonly Action[]
+  /** No node waits for the step, so it may be held back for a few seconds. */
+  readonly canWait?: boolean | undefined
 }
 
 /** The state of a node in its Plan's rollout; derived in every reconcile, never stored. */

@@ -81,7 +81,7 @@ export interface Reconcile extends SlotLedger {
   rules(plan: PlanKey): Rules
 
   /** Adds actions to execute in order. Steps about the same subject never run concurrently. */
-  step(about: string, actions: readonly Action[]): void
+  step(about: string, actions: readonly Action[], urgency?: Pick<Step, 'canWait'>): void
   hasStep(about: string): boolean
   /**
    * Returns the last answer, whatever its age. The question is asked again when there is no answer,
@@ -177,8 +177,8 @@ export function createReconcile(seen: ClusterState): Reconcile {
     once,
     notes: (plan) =>
       once(`notes ${plan}`, () => ({ longestMs: 0, upgrades: [], gatedWaves: new Set() })),
-    step(about, actions) {
-      if (actions.length > 0) steps.push({ about, actions })
+    step(about, actions, urgency) {
+      if (actions.length > 0) steps.push({ about, actions, ...urgency })
     },
     hasStep: (about) => steps.some((step) => step.about === about),
     ask(kind, about, maxAgeMs, ...[details]) {

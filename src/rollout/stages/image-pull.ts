@@ -54,6 +54,8 @@ const MAX_SLOW_PULLS = 20
 export interface Pulls {
   /** How many more nodes may pull. */
   left: number
+  /** The last this many of them have no free slot yet. */
+  readonly ahead: number
   slow: number
   failed: number
 }
@@ -140,7 +142,7 @@ function beginPull(pull: Pull, reconcile: Reconcile): Blocker {
   const { rollout, node, pulls } = pull
   pulls.left--
   const pod = pullPod(jobInputOf(rollout, node, reconcile), expectedMark(pull, reconcile))
-  createHelperPod(pod, reconcile)
+  createHelperPod(pod, reconcile, { canWait: pulls.left < pulls.ahead })
   reconcile.timers.keepRunning('pullBegun', runOf(rollout))
   return waitingForPull(pull)
 }

@@ -325,8 +325,9 @@ function beginSelection(rollout: Rollout, slots: Slots, reconcile: Reconcile): S
       : { again: shared, others: shared }
   for (const found of failureLimitBlockers(rollout, reconcile))
     if (found !== undefined) reconcile.blockPlan(rollout.key, found)
-  const left = Math.max(0, room.others) + Math.min(MAX_AHEAD, limit) + again.size
-  const pulls = { left, slow: 0, failed: 0 }
+  const ahead = Math.min(MAX_AHEAD, limit)
+  const left = Math.max(0, room.others) + ahead + again.size
+  const pulls = { left, ahead, slow: 0, failed: 0 }
   return {
     rollout,
     again,
