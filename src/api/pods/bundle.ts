@@ -39,10 +39,14 @@ fs.mkdirSync(to + '/dist', { recursive: true })
 for (const [name, text] of Object.entries(files)) fs.writeFileSync(to + '/' + name, text)
 `
 
-/** The block frees the files' text. Drover gets the remaining arguments. */
+/**
+ * The block frees the files' text. Drover gets the remaining arguments. If it never reaches its own
+ * exit, the code is that of Node.js for an unfinished module.
+ */
 const UNPACK_AND_RUN_SCRIPT = `{
 ${UNPACK_SCRIPT}process.argv.splice(1, 3, to + '/dist/main.js')
 }
+process.exitCode = 13
 import(process.argv[1])
 `
 

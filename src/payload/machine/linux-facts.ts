@@ -65,13 +65,17 @@ function recall({ host, store, locate, runId }: Memory, where: Place, path: stri
   }
 }
 
+/** A copy has the fingerprint of its original, which must not get a damaged copy's checksum. */
+const isDamaged = (image: ReadFiles, path: string, { sha256 }: ScannedContent): boolean =>
+  image.text(`${posix.dirname(path)}/SHA256SUMS`)?.includes(sha256) === false
+
 function readers(memory: Memory, where: Place): Pick<ReadFiles, 'sha256' | 'find'> {
   const files = memory.host[where]
   const contentOf = async (path: string): Promise<ScannedContent> => {
     const { file, known, remember } = recall(memory, where, path)
     if (known?.content !== undefined) return known.content
     const content = await scanProgram(file)
-    remember({ content })
+    if (where === 'machine' || !isDamaged(files, path, content)) remember({ content })
     return content
   }
   return {

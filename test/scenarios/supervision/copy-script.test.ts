@@ -1,24 +1,29 @@
 /** The script of the init container in a real shell, and the payload that reads its files. */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import { createHash } from 'node:crypto'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { afterEach, beforeEach, expect, test } from '@jest/globals'
 import type { ComparedBinary } from '../../../src/api/pods/release-origin.ts'
+import { systemClock } from '../../../src/base/clock.ts'
 import { comparedBinaryOf, readRelease } from '../../../src/payload/find/release.ts'
-import type { Host } from '../../../src/payload/machine/host.ts'
-import { fileReader } from '../../../src/payload/machine/linux-files.ts'
+import { linuxHost } from '../../../src/payload/machine/linux-host.ts'
+import { stageBinary } from '../../../src/payload/swap/replace.ts'
 import { applyJob } from '../../../src/rollout/stages/jobs/apply-job.ts'
 import { inputOf } from '../../support/rollout/supervised-pod.ts'
 
-const host = { image: fileReader((path) => path) } as Host
+const BINARY = '\u007FELF\u0002\u0001'.padEnd(64, 'a')
+/** The payload keeps no facts about a file that has only just changed. */
+const clock = { ...systemClock, wall: () => Date.now() + 60_000 }
 const DAMAGING_CP = 'cp() { tr a b <"$2" >rke2; }'
 const NO_COMPARISON = 'cmp() { false; }'
 
 let root: string
 beforeEach(() => {
   root = mkdtempSync(`${tmpdir()}/drover-copy-`)
-  mkdirSync(`${root}/opt`)
-  writeFileSync(`${root}/opt/rke2`, '\u007FELF\u0002\u0001'.padEnd(64, 'a'))
+  for (const name of ['opt', 'run', 'bin']) mkdirSync(`${root}/${name}`)
+  writeFileSync(`${root}/opt/rke2`, BINARY)
+  utimesSync(`${root}/opt/rke2`, 1000, 1000)
 })
 afterEach(() => rmSync(root, { recursive: true }))
 
@@ -32,12 +37,15 @@ async function runPod(compared?: ComparedBinary, functions = '') {
     .replace('/dev/termination-log', `${root}/message`)
   const { status } = spawnSync('sh', ['-c', `${functions}\n${script}`])
   if (status !== 0) throw new Error(`the init container exited with ${status}`)
-  return comparedBinaryOf(host, await readRelease(host, folder))
+  const host = linuxHost({ clock, root, terminationMessage: `${root}/message` })
+  const release = await readRelease(host, folder)
+  await stageBinary(host, '/bin/rke2', release)
+  return comparedBinaryOf(host, release)
 }
 
 test('the same original is compared only once', async () => {
   const compared = await runPod()
-  expect(compared?.sha256).toBe(await host.image.sha256(`${root}/opt/rke2`))
+  expect(compared?.sha256).toBe(createHash('sha256').update(BINARY).digest('hex'))
   expect(await runPod(compared, NO_COMPARISON)).toEqual(compared)
 })
 
@@ -45,8 +53,20 @@ test('a damaged copy is noticed without a preparation', async () => {
   await expect(runPod(undefined, DAMAGING_CP)).rejects.toThrow('exited with 1')
 })
 
-test('a damaged copy is noticed after the preparation', async () => {
-  await expect(runPod(await runPod(), DAMAGING_CP)).rejects.toThrow('has been modified')
+test('after the preparation, a damaged copy is never staged', async () => {
+  const staged = `${root}/bin/.rke2.drover-staged`
+  const compared = await runPod()
+  await runPod(compared, DAMAGING_CP)
+  expect(readFileSync(staged, 'utf8')).toBe(BINARY)
+  rmSync(staged)
+  await expect(runPod(compared, DAMAGING_CP)).rejects.toThrow('changed while')
+})
+
+test('after a reboot, a damaged copy is refused, and the next copy is not', async () => {
+  const compared = await runPod()
+  rmSync(`${root}/run/drover-file-facts`)
+  await expect(runPod(compared, DAMAGING_CP)).rejects.toThrow('has been modified')
+  expect(await runPod()).toEqual(compared)
 })
 
 test('an image that was pulled again is compared again', async () => {

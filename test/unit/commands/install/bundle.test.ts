@@ -90,8 +90,11 @@ test("a supervised Job unpacks the controller's bundle, which the Plan's image c
   expect(job.containers[0]?.image).toBe(shipped.baseImage)
 })
 
-test("a supervised Job's container runs the payload, but only from the right bundle", () => {
-  const files = { 'dist/main.js': 'console.log(process.argv.slice(1).join(" "))' }
+test.each([
+  ['process.exit(0)', 0],
+  ['new Promise(() => {})', 13],
+])('a supervised Job runs only the right bundle, and after %s exits with %d', (end, status) => {
+  const files = { 'dist/main.js': `console.log(process.argv.slice(1).join(' ')); ${end}` }
   const bundle = brotliCompressSync(JSON.stringify(files))
   writeFileSync(`${folder}/part-01`, bundle)
   const { command = [], args = [] } = supervisedPod().containers[0]!
@@ -101,7 +104,7 @@ test("a supervised Job's container runs the payload, but only from the right bun
   }
 
   expect(start(createHash('sha256').update(bundle).digest('hex'))).toMatchObject({
-    status: 0,
+    status,
     stdout: `${folder}/to/dist/main.js payload upgrade --folder=/run/drover/release\n`,
   })
   expect(start('0'.repeat(64))).toMatchObject({ status: 1, stdout: '' })
