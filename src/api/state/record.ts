@@ -51,6 +51,8 @@ const supervision = z.discriminatedUnion('state', [
     state: z.literal('Supervised'),
     at: time,
     image: z.string(),
+    /** The checksum of the bundle that has run the checks. */
+    bundle: z.string().optional(),
     compared: comparedBinarySchema.optional(),
     warning: z.string().max(512).optional(),
   }),

@@ -18,6 +18,7 @@ import {
 import { decodePlan } from '../../api/plan/decode-plan.ts'
 import { decodeQueued } from '../../api/plan/queued.ts'
 import type { PlanCondition } from '../../api/plan/status.ts'
+import { bundleIn } from '../../api/pods/bundle.ts'
 import { parsePayloadResult } from '../../api/pods/payload-result.ts'
 import { parseProbeResult, PROBE_ROLE } from '../../api/pods/probe.ts'
 import { RISK_BY_OPTION } from '../../api/releases/known-risks.ts'
@@ -260,6 +261,7 @@ export function podView(raw: JsonObject): PodView | undefined {
       (spec?.initContainers ?? []).some(({ name }) => name === 'prepare') &&
       !containers.some(({ name, state }) => name === 'prepare' && state?.terminated !== undefined),
     payloadImage: payloadImageIn(raw as Pod),
+    bundle: bundleIn(spec)?.checksum,
     controller: controllerImageIn(raw as Pod),
     payloadResult: containers
       .map(({ state }) => parsePayloadResult(state?.terminated?.message ?? ''))

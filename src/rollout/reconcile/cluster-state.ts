@@ -170,6 +170,8 @@ export interface PodView extends Ref {
    * failed on the machine before: the image that it runs from.
    */
   readonly payloadImage?: string | undefined
+  /** The checksum of the bundle that the pod runs. */
+  readonly bundle?: string | undefined
   /** Set for the pod of a controller. */
   readonly controller?: PayloadImage | undefined
 }

@@ -8,7 +8,7 @@ import { blocker } from '../../api/reasons/reasons.ts'
 import type { Supervision } from '../../api/state/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { checkJobName } from '../../suc/names.ts'
-import type { PodView } from '../reconcile/cluster-state.ts'
+import type { PayloadImage, PodView } from '../reconcile/cluster-state.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
 import { warnings } from '../reconcile/events.ts'
 import { jobRef } from '../reconcile/job.ts'
@@ -72,9 +72,19 @@ function isStillValid(
       supervision.reason !== 'SnapshotFailed' && fallbackBan(rollout, node, reconcile) === undefined
     )
   return (
-    supervision.image === payloadImageOf(reconcile)?.image &&
+    isSameCode(supervision.image, supervision.bundle, payloadImageOf(reconcile)) &&
     knownObstacle(rollout, node, reconcile) === undefined
   )
+}
+
+/** Earlier releases record no bundle, and the commands may know only the image. */
+function isSameCode(
+  image: string,
+  bundle: string | undefined,
+  now: PayloadImage | undefined,
+): boolean {
+  if (image !== now?.image) return false
+  return bundle === undefined || now.bundle === undefined || bundle === now.bundle.checksum
 }
 
 function checkMachine(
@@ -118,7 +128,6 @@ function handleCheck(
   supervisor: SupervisedPodOptions,
   reconcile: Reconcile,
 ): NodeReport | undefined {
-  const { image } = supervisor
   const obstacle = obstacleOf(progress, reconcile)
   if (obstacle !== undefined) return fallBack(visit, obstacle, reconcile)
   if (progress.is === 'waiting' || progress.is === 'running') return progress.report
@@ -127,8 +136,10 @@ function handleCheck(
     const evidence = finalRefusal(pods) === undefined ? {} : { supervision: 'Refused' as const }
     return fail({ ...visit, job }, { ...progress.failure, ...evidence }, reconcile)
   }
-  // Drover was updated while the Job ran, and its new image may not be on the node.
-  if (pods.some(({ payloadImage }) => payloadImage !== undefined && payloadImage !== image)) {
+  // Drover was updated while the Job ran, and its new code may not run on the node.
+  const isOutdated = ({ payloadImage, bundle }: PodView): boolean =>
+    payloadImage !== undefined && !isSameCode(payloadImage, bundle, supervisor)
+  if (pods.some(isOutdated)) {
     reconcile.step(visit.node.name, [{ do: 'deleteJob', job: jobRef(job) }])
     return inPhase(
       'Preflight',
@@ -142,7 +153,7 @@ function handleCheck(
 function recordSupervised(
   visit: ClaimedNode,
   pods: readonly PodView[],
-  { image }: SupervisedPodOptions,
+  { image, bundle }: SupervisedPodOptions,
   reconcile: Reconcile,
 ): undefined {
   const warning = pods.flatMap(({ payloadResult }) => payloadResult?.warning ?? []).at(-1)
@@ -152,7 +163,7 @@ function recordSupervised(
   const at = formatTime(reconcile.now.wall)
   visit.work = {
     ...visit.work,
-    supervision: { state: 'Supervised', at, image, compared, warning },
+    supervision: { state: 'Supervised', at, image, bundle: bundle?.checksum, compared, warning },
     snapshot: snapshotOf(pods) ?? visit.work.snapshot,
   }
   addPayloadWarnings(visit, pods, reconcile)

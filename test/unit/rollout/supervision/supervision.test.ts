@@ -112,6 +112,24 @@ describe('the decision', () => {
     },
   )
 
+  test.each([
+    ['current', undefined],
+    [undefined, undefined],
+    ['earlier', 'Preflight'],
+  ])('of the bundle %s leads to the phase %s', (bundle, phase) => {
+    const controller = {
+      image: DROVER_IMAGE,
+      pullSecrets: [],
+      bundle: { checksum: 'current', configMaps: [] },
+    }
+    const { report } = runStage(requireSupervisionDecided, {
+      ...withWork({ supervision: { ...WITH_SUPERVISION.supervision, bundle } }),
+      settings: { ...settings, hostname: 'drover' },
+      pods: [aPulled('drover', 'a', { controller, labels: {} })],
+    })
+    expect(report?.phase).toBe(phase)
+  })
+
   test.each<[string, Partial<Work>, Setup]>([
     [
       "Drover's image changes",
