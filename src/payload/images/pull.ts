@@ -72,10 +72,16 @@ export async function pullImages(
     .map(({ repository }) => repository)
   const others = MACHINE_IMAGES.filter(({ part }) => configuredImage(service, part) === undefined)
   const deadline = host.clock.mono() + PULL_MS
-  for (const repository of new Set([...needed, ...others.map((image) => image.repository)])) {
-    const name = await nameInRelease(host, release, registry, repository)
-    if (name === undefined) continue
-    if (await hasImage(host, crictlOf(service), name)) continue
+  const repositories = new Set([...needed, ...others.map((image) => image.repository)])
+  // All at once, because the upgrade asks again while the node is cordoned.
+  const missing = await Promise.all(
+    [...repositories].map(async (repository) => {
+      const name = await nameInRelease(host, release, registry, repository)
+      const isMissing = name !== undefined && !(await hasImage(host, crictlOf(service), name))
+      return isMissing ? [{ repository, name }] : []
+    }),
+  )
+  for (const { repository, name } of missing.flat()) {
     say(`pulling ${name}`)
     const why = await tryPull(host, crictlOf(service), name, deadline)
     if (why === undefined) continue

@@ -2,18 +2,28 @@
 import { once } from 'node:events'
 import type { ClientRequest, IncomingMessage } from 'node:http'
 import { get } from 'node:https'
+import { createSecureContext, type SecureContext } from 'node:tls'
+import { getOrSet } from '../../base/cached.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { HttpsRequest, HttpsResponse } from './host.ts'
 
 /** More than etcd stores for one object. */
 const MAX_BYTES = 4 * 1024 * 1024
 
+/** Parsing the certificates costs more than the request. They change only when the service starts. */
+const contexts = new Map<string, SecureContext>()
+
+function contextFor(tls: HttpsRequest['tls']): SecureContext {
+  // Like Go, trust each certificate of `ca`. By default, OpenSSL requires a self-signed root.
+  const options = { ...tls, allowPartialTrustChain: true }
+  return getOrSet(contexts, JSON.stringify(tls), () => createSecureContext(options))
+}
+
 export async function getHttps(
   clock: Clock,
   { url, tls, timeoutMs }: HttpsRequest,
 ): Promise<HttpsResponse> {
-  // Like Go, trust each certificate of `ca`. By default, OpenSSL requires a self-signed root.
-  const options = { ...tls, allowPartialTrustChain: true, agent: false }
+  const options = { secureContext: contextFor(tls), servername: tls.servername, agent: false }
   const request = get(url, options)
   const finished = new AbortController()
   const timeout = async (): Promise<never> => {

@@ -85,10 +85,16 @@ function readProcess(
       startTicks: Number(fields[19]),
       comm: stat.slice(stat.indexOf('(') + 1, end),
       exe: link.endsWith(DELETED) ? link.slice(0, -DELETED.length) : link,
-      words: wordsOf(machine.text(`${folder}/cmdline`) ?? ''),
-      native:
-        machine.link(`${folder}/ns/pid`) === pidSpace &&
-        machine.stat(`${folder}/root`)?.identity === root,
+      // Few processes are asked for these, and a verification lists all of them at each poll.
+      get words() {
+        return wordsOf(machine.text(`${folder}/cmdline`) ?? '')
+      },
+      get native() {
+        return (
+          machine.link(`${folder}/ns/pid`) === pidSpace &&
+          machine.stat(`${folder}/root`)?.identity === root
+        )
+      },
     }
   } catch {
     // The process has ended or cannot be inspected, so it is not the service.

@@ -25,7 +25,7 @@ import { undoSwap } from './undo-swap.ts'
 const READY = `${STATE_FOLDER}/standby.ready`
 const LOG = `${STATE_FOLDER}/standby.log`
 const START_MS = 30_000
-const POLL_MS = 100
+const POLL_MS = 20
 /** How long the payload may need besides its two verifications, mostly to copy files. */
 const OTHER_STEPS_MS = 3_600_000
 

@@ -56,6 +56,8 @@ export interface Observation {
   readonly cause?: string
   /** Identity of the process that runs the kubelet, if the kubelet responds. */
   readonly kubelet?: string
+  /** Set if the unit is what is missing. `isLast` unless pods are replaced after it is active. */
+  readonly activating?: { readonly service: Service; readonly isLast: boolean }
   /** The static pod that is missing. */
   readonly pod?: StaticPod
   /** That pod, if it has no process at all. */
@@ -192,12 +194,15 @@ async function observeComponents(
   }
   if (baseline?.unitActive === true) {
     if (!(await isUnitActive(host, service)))
-      return observation('the systemd unit is not active yet')
+      return {
+        ...observation('the systemd unit is not active yet'),
+        activating: { service, isLast: !required.includes('kube-scheduler') },
+      }
     checksPassed++
   }
   for (const pod of LATE_PODS.filter((name) => required.includes(name))) {
     // At its start, RKE2 removes the manifests of disabled components (pkg/rke2/rke2_linux.go), and
-    // always that of kube-proxy, which it writes again unless a server says that it is disabled.
+    // usually that of kube-proxy, which it writes again unless a server says that it is disabled.
     const isMissing = !hasManifest(machine, dataDir, pod)
     if (isMissing || lagsBehindApiServer(machine, dataDir, pod)) unsettled.push(pod)
     const failure = isMissing ? undefined : await failureOf(pod)

@@ -11,6 +11,7 @@ import { crashLoopDetector } from './crash-loops.ts'
 import { replacementDetector } from './intervention.ts'
 import { type Expected, type Observation, observe, SERVICE_CHECKS } from './observe.ts'
 import { progressDetector } from './progress.ts'
+import { isUnitActive } from './unit-state.ts'
 
 export interface VerifyOptions
   extends Expected,
@@ -40,10 +41,12 @@ export interface Verification {
 /** Short enough to see most processes that exit at once. */
 const POLL_MS = 200
 /**
- * Used once the kubelet responds, because asking the API server or systemd starts a program. A
+ * Used once the kubelet responds, because each further check costs a program or a connection. A
  * restart between two polls is still noticed, because the new process has a different identity.
  */
 const SLOW_POLL_MS = 1000
+/** RKE2 idles for half a minute before it notices its API server, and replaces more pods then. */
+const IDLE_POLL_MS = 3000
 /**
  * How long an otherwise healthy RKE2 gets to write a manifest, before the configuration counts as
  * the reason. It has needed up to 75 s after the API server was ready. The configuration itself
@@ -117,9 +120,26 @@ export async function verifyService(
         goneAt,
       }
     }
-    const isKubeletUp = seen !== undefined && seen.checksPassed >= SERVICE_CHECKS
-    await clock.sleep(Math.min(isKubeletUp ? SLOW_POLL_MS : POLL_MS, stableInMs(seen)), signal)
+    await pauseAfter(host, seen, stableInMs(seen), signal)
   }
+}
+
+async function pauseAfter(
+  host: Host,
+  seen: Observation | undefined,
+  limitMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock } = host
+  if (seen?.activating === undefined) {
+    const isKubeletUp = seen !== undefined && seen.checksPassed >= SERVICE_CHECKS
+    return await clock.sleep(Math.min(isKubeletUp ? SLOW_POLL_MS : POLL_MS, limitMs), signal)
+  }
+  if (!seen.activating.isLast) return await clock.sleep(IDLE_POLL_MS, signal)
+  // The stable time begins as soon as the unit is seen to be active.
+  const end = clock.mono() + SLOW_POLL_MS
+  do await clock.sleep(POLL_MS, signal)
+  while (clock.mono() < end && !(await isUnitActive(host, seen.activating.service)))
 }
 
 /** The release that a rollback installs is the last resort, so it gets its whole time. */

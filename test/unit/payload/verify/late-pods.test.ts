@@ -285,3 +285,14 @@ describe('after a release that broke a pod was left in place', () => {
     expect((await run(machine)).result.result).toBe('Upgraded')
   })
 })
+
+test("an agent's stable time begins within a fifth of a second after its unit is active", async () => {
+  const endWith = async (readyMs: number) => {
+    const machine = rke2Machine('agent', OLD, [])
+    carry(machine, { version: NEW })
+    machine.state.readyMs = readyMs
+    await run(machine)
+    return machine.host.clock.mono()
+  }
+  expect((await endWith(20_500)) - (await endWith(20_100))).toBe(400)
+})
