@@ -46,7 +46,6 @@
   kind: equivalent
   reason: A comparison with undefined is false too. The check narrows the type.
 
-
 - file: src/payload/plan-work.ts
   name: "checkAndPlan: always true: service !== undefined (3)"
   kind: equivalent

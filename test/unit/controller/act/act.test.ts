@@ -661,3 +661,17 @@ describe('a request that the API server refuses', () => {
     })
   })
 })
+
+test('a step that can wait starts after the burst of other steps', async () => {
+  const { act, calls, time, perform } = bench({})
+  const deletion = (name: string): Step => ({
+    about: name,
+    actions: [{ do: 'deletePod', pod: { namespace: 'x', name, uid: name }, graceSeconds: 0 }],
+  })
+  const later = { ...deletion('later'), canWait: true }
+  await perform(...Array.from({ length: 20 }, (_, index) => deletion(`pod-${index}`)), later)
+  expect([calls.length, act.start([later], 2)]).toEqual([20, 4_500])
+  time.mono = 4_500
+  await perform(later)
+  expect(calls.at(-1)?.path).toContain('later')
+})

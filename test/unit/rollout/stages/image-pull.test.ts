@@ -42,7 +42,7 @@ function pull({ pod, node: more = {}, others = [], facts = {}, slow = 0, failed 
   readPlans(pass)
   const rollout = pass.rollouts.get(plan.key)
   if (rollout === undefined) throw new Error('no rollout')
-  const pulls = { left: 1, slow, failed }
+  const pulls = { left: 1, ahead: 0, slow, failed }
   const found = requireImageOnNode(rollout, node, pulls, pass)
   return {
     says: found?.message,

@@ -320,8 +320,8 @@ describe('a terminating pod', () => {
     expect(pollMs({ lasts: 60_000, applying: ['a'] })).toBe(500)
     expect(pollMs({ lasts: 60_001 })).toBe(2000)
     expect(pollMs({ applying: ['a', 'b'] })).toBe(2000)
-    expect(pollMs({ pods: [last, aPod('db')] })).toBe(2000)
-    expect(pollMs({ pods: [last, aPod('db')], evictions: { db: { sent: true } } })).toBe(500)
+    expect(pollMs({ pods: [last, aPod('db', 'a')] })).toBe(2000)
+    expect(pollMs({ pods: [last, aPod('db', 'a')], evictions: { db: { sent: true } } })).toBe(500)
   })
 
   test('is read less often after five minutes', () => {
