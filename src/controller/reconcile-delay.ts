@@ -8,7 +8,7 @@ const MAX_DELAY_MS = 200
 export type ReconcilePace = 'Urgent' | 'Calm'
 
 /** Slow reconciles, as in a large cluster, get a longer delay, which limits their share of the time. */
-const DELAY_FACTORS: Readonly<Record<ReconcilePace, number>> = { Urgent: 2, Calm: 30 }
+const DELAY_FACTORS: Readonly<Record<ReconcilePace, number>> = { Urgent: 5, Calm: 30 }
 
 /** A small cluster changes seldom, so a longer delay would save little. */
 const SMALL_CLUSTER = { nodes: 10, factor: 1 }

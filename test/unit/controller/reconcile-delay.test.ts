@@ -17,5 +17,5 @@ test.each([
 })
 
 test('the wait is shorter while a node waits for a step', () => {
-  expect(delayAfterReconcile(20, 11, 'Urgent')).toBe(40)
+  expect(delayAfterReconcile(20, 11, 'Urgent')).toBe(100)
 })
