@@ -67,6 +67,13 @@ const lastPhases = (machine: Machine): readonly (string | undefined)[] =>
     .upgradePods(machine.name)
     .map(({ sights }) => sights.findLast(({ deleted }) => !deleted)?.phase)
 
+/** The node is done when its container has ended, a moment before the pod and the Job show that. */
+async function expectCompleteWithOnePod(group: string, machine: Machine): Promise<void> {
+  await world.cluster.until('the Job has ended', async () => !(await jobs(group)).includes(''))
+  expect(await jobs(group)).toEqual(['Complete'])
+  expect(lastPhases(machine)).toEqual(['Succeeded'])
+}
+
 async function upgraded(): Promise<void> {
   const group = 'upgraded'
   const [machine] = await world.machines(group, AGENT)
@@ -82,8 +89,7 @@ async function upgraded(): Promise<void> {
   expect(sha256(machine.path('/usr/local/bin/rke2.drover-previous'))).toBe(
     sha256(world.paths.release(OLD)),
   )
-  expect(lastPhases(machine)).toEqual(['Succeeded'])
-  expect(await jobs(group)).toEqual(['Complete'])
+  await expectCompleteWithOnePod(group, machine)
   expect(await world.bystanderNow(machine)).toEqual({ id: bystander, restarts: 0 })
 }
 
@@ -126,7 +132,7 @@ async function restarted(): Promise<void> {
     unschedulable: false,
   })
   expect(await machine.services()).not.toEqual(before)
-  expect(lastPhases(machine)).toEqual(['Succeeded'])
+  await expectCompleteWithOnePod('restart', machine)
 }
 
 const BINARIES = '/usr/local/bin'
@@ -270,8 +276,7 @@ describe('the payload on a server, prepared before its cordon', () => {
         ready: 'True',
         unschedulable: false,
       })
-      expect(lastPhases(machine)).toEqual(['Succeeded'])
-      expect(await jobs('prepared')).toEqual(['Complete'])
+      await expectCompleteWithOnePod('prepared', machine)
       expect(await world.bystanderNow(machine)).toEqual({ id: bystander, restarts: 0 })
       // A pod that never answered its probe would be left out, and the upgrade would still succeed.
       const journal: unknown = JSON.parse(await machine.on('cat', '/var/lib/drover/journal.json'))
