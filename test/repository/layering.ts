@@ -103,7 +103,7 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   'src/payload/machine/linux-files.ts': ['node:fs', 'node:stream/promises'],
   'src/payload/machine/linux-grpc.ts': ['node:http2', 'node:tls'],
   'src/payload/machine/linux-host.ts': ['node:fs', 'node:http', 'node:https', 'node:net'],
-  'src/payload/machine/linux-https.ts': ['node:events', 'node:http', 'node:https'],
+  'src/payload/machine/linux-https.ts': ['node:events', 'node:http', 'node:https', 'node:tls'],
   'src/payload/machine/linux-lock.ts': ['node:child_process', 'node:fs', 'node:net'],
   // A sandbox can run in real time, and its caller has no clock to pass.
   'src/sandbox/cluster.ts': ['systemClock'],
