@@ -28,7 +28,7 @@ const run = (
   timeoutMs: number,
 ): Promise<RunResult> => host.runOnMachine([program, ...args, ...words], timeoutMs)
 
-const lastLine = (text: string): string => text.trim().split('\n').at(-1) ?? ''
+export const lastLine = (text: string): string => text.trim().split('\n').at(-1) ?? ''
 
 /** Otherwise a containerd that is down would look like one without images. */
 export async function requireAnswer(host: Host, crictl: Crictl): Promise<void> {

@@ -6,11 +6,12 @@
 import { createHash } from 'node:crypto'
 import * as z from 'zod'
 import { parseStoredJson } from '../../api/state/stored-json.ts'
+import { messageOf } from '../../base/errors.ts'
 import { type TarFile, tarChunks } from '../../base/tar.ts'
 import type { Host } from '../machine/host.ts'
 import { MAX_TEXT_BYTES } from '../machine/text-limit.ts'
 import { checkOwners } from '../prechecks/file-permissions.ts'
-import { contentStoreIn } from './containerd.ts'
+import { contentStoreIn, lastLine } from './containerd.ts'
 
 const EXPORT_MS = 60_000
 const TOO_SLOW = `the export took longer than ${EXPORT_MS / 1000} s`
@@ -47,7 +48,10 @@ export async function exportImage(host: Host, image: ImageExport, path: string):
   const store = { host, folder: contentStoreIn(dataDir), deadline: host.clock.mono() + EXPORT_MS }
   // crictl normalizes Docker Hub's name, and ctr does not.
   const name = image.name.replace(/^index\.docker\.io\//, 'docker.io/')
-  const target = await findImage(host, `${dataDir}/bin/ctr`, name)
+  const ctr = `${dataDir}/bin/ctr`
+  const target = await findImage(host, ctr, name)
+  const hasOtherRoot = host.machine.stat(`${store.folder}/${blobName(target.digest)}`) === undefined
+  if (hasOtherRoot) return await exportWithCtr(host, ctr, name, path)
   const manifest = INDEX_TYPES.includes(target.mediaType)
     ? await manifestFor(store, target.digest, architecture)
     : target
@@ -76,16 +80,34 @@ export async function exportImage(host: Host, image: ImageExport, path: string):
   await host.machine.writeChunks(path, tarChunks(files))
 }
 
+async function runCtr(host: Host, ctr: string, args: readonly string[]): Promise<string> {
+  checkOwners(host.machine, ctr)
+  const command = [ctr, ...CTR_OPTIONS, ...args]
+  const { code, stdout, stderr } = await host.runOnMachine(command, EXPORT_MS)
+  if (code === 124) throw new Error(TOO_SLOW)
+  if (code !== 0) throw new Error(lastLine(stderr))
+  return stdout
+}
+
+/**
+ * Without --local, ctr 2 can exit before it has written the whole archive (containerd's
+ * core/transfer/archive). ctr 1.6 lacks the flag.
+ */
+async function exportWithCtr(host: Host, ctr: string, name: string, path: string): Promise<void> {
+  try {
+    await runCtr(host, ctr, ['images', 'export', '--local', path, name])
+  } catch (error) {
+    if (!messageOf(error).includes('flag provided but not defined')) throw error
+    await runCtr(host, ctr, ['images', 'export', path, name])
+  }
+}
+
 async function findImage(
   host: Host,
   ctr: string,
   name: string,
 ): Promise<{ readonly mediaType: string; readonly digest: string }> {
-  checkOwners(host.machine, ctr)
-  const command = [ctr, ...CTR_OPTIONS, 'images', 'ls', `name==${JSON.stringify(name)}`]
-  const { code, stdout, stderr } = await host.runOnMachine(command, EXPORT_MS)
-  if (code === 124) throw new Error(TOO_SLOW)
-  if (code !== 0) throw new Error(stderr.trim().split('\n').at(-1))
+  const stdout = await runCtr(host, ctr, ['images', 'ls', `name==${JSON.stringify(name)}`])
   const row = stdout.split('\n').find((line) => line.startsWith(`${name} `))
   if (row === undefined) throw new Error(`"ctr images ls" does not list ${name}`)
   const [, mediaType = '', digest = ''] = row.split(/ +/)
@@ -129,8 +151,7 @@ function blobFile(store: Store, digest: string): TarFile & { content: AsyncItera
   const name = blobName(digest)
   const path = `${store.folder}/${name}`
   const stat = store.host.machine.stat(path)
-  if (stat?.kind !== 'file')
-    throw new Error(`${path} is missing: containerd has discarded it, or uses another root`)
+  if (stat?.kind !== 'file') throw new Error(`${path} is missing: containerd has discarded it`)
   return { name, size: stat.size, content: verifiedChunks(store, path, digest) }
 }
 

@@ -85,3 +85,23 @@ test.each<[string, (machine: Machine) => unknown]>([
   arrange(machine)
   await expect(exportImage(machine.host, IMAGE, '/run/image.tar')).rejects.toThrow(message)
 })
+
+test.each([
+  ['2.1', ['--local']],
+  ['1.6', []],
+])('ctr %s exports the image if containerd has another root', async (version, flags) => {
+  const machine = rke2Machine()
+  storeImage(machine, NAME, '{}')
+  machine.host.machine.remove(`${CONTENT}/${blobOf('{}')}`)
+  const { runOnMachine } = machine.host
+  const exported: string[] = []
+  jest.spyOn(machine.host, 'runOnMachine').mockImplementation(async (command, timeoutMs) => {
+    if (!command.includes('export')) return runOnMachine(command, timeoutMs)
+    if (version === '1.6' && command.includes('--local'))
+      return { code: 1, stdout: '', stderr: 'ctr: flag provided but not defined: -local\n' }
+    exported.push(...command.slice(command.indexOf('export') + 1))
+    return { code: 0, stdout: '', stderr: '' }
+  })
+  await exportImage(machine.host, IMAGE, '/run/image.tar')
+  expect(exported).toEqual([...flags, '/run/image.tar', NAME])
+})
