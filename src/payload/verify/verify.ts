@@ -23,8 +23,8 @@ export interface VerifyOptions
   readonly sha256: string
   /** When the service was restarted, if it was. */
   readonly restartAt?: string | undefined
-  /** Called before each observation. */
-  readonly onPoll?: (() => void) | undefined
+  /** Called before each observation, with the result of the previous one. */
+  readonly onPoll?: ((wasHealthy: boolean) => void) | undefined
 }
 
 export interface Verification {
@@ -80,13 +80,13 @@ export async function verifyService(
   let progressAt = startedAt
   let observedAt = startedAt
   let goneAt: number | undefined
+  let problem: string | undefined
   for (;;) {
-    let problem: string
     let seen: Observation | undefined
     try {
       if (await isReplaced())
         return { ok: false, problem: `${options.binary} was replaced`, goneAt }
-      options.onPoll?.()
+      options.onPoll?.(problem === '')
       seen = withLastAnswer(await observe(host, options, known))
       problem = seen.problem
       goneAt = seen.old ? undefined : (goneAt ?? clock.wall())
@@ -137,9 +137,12 @@ async function pauseAfter(
   }
   if (!seen.activating.isLast) return await clock.sleep(IDLE_POLL_MS, signal)
   // The stable time begins as soon as the unit is seen to be active.
+  const { service } = seen.activating
   const end = clock.mono() + SLOW_POLL_MS
+  // After an error, the next observation reports it.
+  const isWorthObserving = (): Promise<boolean> => isUnitActive(host, service).catch(() => true)
   do await clock.sleep(POLL_MS, signal)
-  while (clock.mono() < end && !(await isUnitActive(host, seen.activating.service)))
+  while (clock.mono() < end && !(await isWorthObserving()))
 }
 
 /** The release that a rollback installs is the last resort, so it gets its whole time. */

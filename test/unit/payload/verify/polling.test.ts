@@ -1,0 +1,36 @@
+/** What the payload does between two observations. */
+import { expect, jest, test } from '@jest/globals'
+import { carry, NEW, rke2Machine, run } from '../../../support/payload/kit.ts'
+
+const ACTIVATING = { code: 0, stdout: 'Type=notify\nActiveState=activating\n', stderr: '' }
+
+test('an error while the unit is awaited does not restart the verification', async () => {
+  const machine = rke2Machine('agent')
+  carry(machine, { version: NEW })
+  const { runOnMachine } = machine.host
+  let asked = 0
+  jest.spyOn(machine.host, 'runOnMachine').mockImplementation(async (command, timeoutMs) => {
+    // The first answer is the baseline.
+    const isDisturbed =
+      command.includes('--property=ActiveState,Type') && ++asked > 1 && asked <= 20
+    if (!isDisturbed) return runOnMachine(command, timeoutMs)
+    if (asked % 2 === 0) return ACTIVATING
+    throw new Error('spawn ENOMEM')
+  })
+  expect((await run(machine)).result.result).toBe('Upgraded')
+  expect(asked).toBeGreaterThan(20)
+})
+
+test('the unpacked release is synced during the stable time, and again after it', async () => {
+  const machine = rke2Machine('agent')
+  const kubelet = '/var/lib/rancher/rke2/data/new/bin/kubelet'
+  machine.file(kubelet, '')
+  carry(machine, { version: NEW })
+  const { clock, machine: files } = machine.host
+  const times: number[] = []
+  jest.spyOn(files, 'sync').mockImplementation((path) => {
+    if (path === kubelet) times.push(clock.mono())
+  })
+  await run(machine, 'upgrade', { stableMs: 10_000 })
+  expect(times.slice(-2).map((time) => clock.mono() - time)).toEqual([9000, 0])
+})
