@@ -1,7 +1,6 @@
 /**
- * Beside its copy of a release's binary, the init container describes the original: one line from
- * `stat`, then the version that the binary prints. So the payload recognises a binary that it has
- * read in an earlier pod.
+ * Beside its copy of a release's binary, the init container describes the original with one line
+ * from `stat`. So the payload recognises a binary that it has read in an earlier pod.
  */
 import * as z from 'zod'
 

@@ -24,7 +24,7 @@ export function copiedRelease(
 
   const inode = Number.parseInt(checksumOfData(image).slice(0, 8), 16)
   const statLine = `${binary.length} 0 1 ${inode} 1970-01-01 00:00:01.000000000 +0000\n`
-  files.set(`${program}${ORIGIN_SUFFIX}`, `${statLine}${program} version ${version}\n`)
+  files.set(`${program}${ORIGIN_SUFFIX}`, statLine)
   const wasCompared = script.includes(checksumOfData(statLine))
   if (wasCompared) files.set('SHA256SUMS', `${KNOWN_CHECKSUM.exec(script)?.[1]}\n`)
   return files

@@ -102,9 +102,9 @@ export function comparedBinaryOf(
   { image }: Host,
   { path, sha256 }: PackagedRelease,
 ): ComparedBinary | undefined {
-  const [statLine] = image.text(`${path}${ORIGIN_SUFFIX}`)?.split('\n') ?? []
+  const statLine = image.text(`${path}${ORIGIN_SUFFIX}`) ?? ''
   if (parseOrigin(statLine) === undefined) return undefined
-  return { origin: createHash('sha256').update(`${statLine}\n`).digest('hex'), sha256 }
+  return { origin: createHash('sha256').update(statLine).digest('hex'), sha256 }
 }
 
 /** Undefined unless an init container has compared its copy instead of recording a checksum. */

@@ -44,7 +44,6 @@ describe('the script that copies the release', () => {
     expect(copy()).toBe(0)
     const origin = readFileSync(`${root}/release/k3s.origin`, 'utf8')
     expect(parseOrigin(origin)?.size).toBe(BINARY.length)
-    expect(origin).toMatch(/\nk3s version\n$/)
     expect(copy()).toBe(0)
     expect(readFileSync(`${root}/release/k3s.origin`, 'utf8')).toBe(origin)
   })

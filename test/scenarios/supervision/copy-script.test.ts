@@ -1,10 +1,18 @@
 /** The script of the init container in a real shell, and the payload that reads its files. */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { afterEach, beforeEach, expect, test } from '@jest/globals'
-import type { ComparedBinary } from '../../../src/api/pods/release-origin.ts'
+import { type ComparedBinary, comparedBinarySchema } from '../../../src/api/pods/release-origin.ts'
 import { systemClock } from '../../../src/base/clock.ts'
 import { comparedBinaryOf, readRelease } from '../../../src/payload/find/release.ts'
 import { linuxHost } from '../../../src/payload/machine/linux-host.ts'
@@ -74,4 +82,20 @@ test('an image that was pulled again is compared again', async () => {
   utimesSync(`${root}/opt/rke2`, 1, 1)
   await expect(runPod(compared, DAMAGING_CP)).rejects.toThrow('exited with 1')
   expect((await runPod(compared))?.sha256).toBe(compared?.sha256)
+})
+
+test('only the preparation tries whether a copy runs', async () => {
+  const compared = await runPod()
+  const tellingCp = `cp() { echo '>${root}/ran' >rke2; chmod +x rke2; }; cmp() { :; }`
+  await expect(runPod(compared, tellingCp)).rejects.toThrow('has been modified')
+  expect(existsSync(`${root}/ran`)).toBe(false)
+  await expect(runPod(undefined, tellingCp)).rejects.toThrow('incomplete copy')
+  expect(existsSync(`${root}/ran`)).toBe(true)
+})
+
+test.each(['origin', 'sha256'])('only a checksum gets into the script as %s', async (field) => {
+  const compared = await runPod()
+  const forged = { ...compared, [field]: `${compared?.sha256}\n'; id; '` }
+  expect(comparedBinarySchema.safeParse(compared).success).toBe(true)
+  expect(comparedBinarySchema.safeParse(forged).success).toBe(false)
 })

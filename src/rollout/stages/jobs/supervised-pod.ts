@@ -51,7 +51,7 @@ const COPY_FAILED: PayloadResult = {
 
 /**
  * How the copy is verified. BusyBox needs seconds for a checksum, so the files are compared instead.
- * If the original is the one that was compared before, its checksum is known.
+ * If the original is the one that was compared before, its checksum is known, and that a copy runs.
  */
 function verification(program: string, { mayBeOlder, compared }: SupervisedPodOptions): string {
   const checksum = `(cd /opt && sha256sum ${program}) >SHA256SUMS`
@@ -63,7 +63,7 @@ function verification(program: string, { mayBeOlder, compared }: SupervisedPodOp
       ? []
       : [
           `elif echo '${compared.origin}  ${origin}' | sha256sum -c >/dev/null 2>&1;`,
-          `then echo '${compared.sha256}  ${program}' >SHA256SUMS;`,
+          `then echo '${compared.sha256}  ${program}' >SHA256SUMS && exit;`,
         ]
   return [
     `if ! command -v cmp >/dev/null || ! ${describe}; then ${checksum};`,
@@ -80,7 +80,7 @@ const copyScript = (program: string, verify: string): string =>
     `  cp -f /opt/${program} . &&`,
     `  ${verify} ||`,
     `  { echo '${JSON.stringify(COPY_FAILED).replaceAll("'", "'\\''")}' >/dev/termination-log; exit 1; }`,
-    `./${program} --version >>${program}${ORIGIN_SUFFIX} || ! /opt/${program} --version || exit ${NOT_EXECUTABLE}`,
+    `./${program} --version || ! /opt/${program} --version || exit ${NOT_EXECUTABLE}`,
   ].join('\n')
 
 /** @param job a Job whose only container is the Plan's `upgrade` container */
