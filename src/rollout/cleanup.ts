@@ -187,6 +187,8 @@ function cleanUpJob(job: JobView, reconcile: Reconcile): void {
         ...(resourceVersion === undefined ? {} : { resourceVersion }),
       },
     ])
+  const node = reconcile.nodeNamed(job.labels[LABEL_NODE] ?? job.labels[LABEL_OUR_NODE] ?? '')
+  const isNodeDone = node !== undefined && hasUpgraded(job, node)
   if (isOver(job, reconcile)) {
     if (
       (job.labels[LABEL_ROLE] === 'prepare' && (job.ending ?? job).complete) ||
@@ -195,19 +197,15 @@ function cleanUpJob(job: JobView, reconcile: Reconcile): void {
       return remove()
     if (job.ttlSeconds === undefined)
       reconcile.step(`job ${job.uid}`, [{ do: 'expireJob', job: jobRef(job), ttlSeconds: ttl }], {
-        canWait: true,
+        // Until then, a returning SUC would take a complete Job for a successful upgrade.
+        canWait: isNodeDone,
       })
     return
   }
-  const node = reconcile.nodeNamed(job.labels[LABEL_NODE] ?? job.labels[LABEL_OUR_NODE] ?? '')
   if (job.suspend) {
     // An upgrade often kills its own pod, and the node is verified before the Job creates the next
     // one. If it were kept, such a Job would look like a failure.
-    if (
-      (node !== undefined && hasUpgraded(job, node)) ||
-      reconcile.timers.elapsed('jobSuspended', job.uid, ttl * 1000)
-    )
-      remove()
+    if (isNodeDone || reconcile.timers.elapsed('jobSuspended', job.uid, ttl * 1000)) remove()
     return
   }
   // The Job never started, is an unneeded prepare run, or its node is gone: deleting it interrupts

@@ -231,3 +231,13 @@ describe('on a node that nobody works on', () => {
     )
   })
 })
+
+test.each([
+  [DONE, true],
+  [{}, false],
+])("with the node's labels %j, the expiry of its Job can wait: %s", (labels, expected) => {
+  const ofJob = { 'upgrade.cattle.io/node': 'a', 'upgrade.cattle.io/plan': 'p', ...DONE }
+  const jobs = [aJob('job', 'a', { attempt: 'uid-p/1/', complete: true, labels: ofJob })]
+  const { steps } = tidied({ jobs, nodes: [aNode('a', { labels })] })
+  expect(steps.map(({ canWait }) => canWait)).toEqual([expected])
+})
