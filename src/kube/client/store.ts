@@ -145,7 +145,6 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
 
   function prepare(raw: JsonObject): Entry<T> {
     const key = keyOf(raw)
-    const { uid, resourceVersion } = metadataOf(raw)
     let value: T | undefined
     try {
       value = project(raw)
@@ -156,7 +155,7 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
         error: messageOf(error),
       })
     }
-    return { key, uid: textOf(uid), version: textOf(resourceVersion), value }
+    return { key, uid: textOf(metadataOf(raw)['uid']), version: versionOf(raw), value }
   }
 
   /** Our own write arrives twice, as the response and from the watch, and is projected once. */

@@ -15,6 +15,9 @@ import type { WorkloadID } from '../reconcile/workload.ts'
 /** A node's clock may be this far behind. */
 export const CLOCK_MARGIN_MS = 30_000
 
+/** Lets kube-proxy learn of a new pod, and catches one without a probe that exits at once. */
+export const SETTLE_MS = 2_000
+
 export interface Move {
   readonly id: WorkloadID
   readonly node: NodeView
@@ -99,9 +102,9 @@ export function recordMoves(
 
 /**
  * Most replacements are Ready within seconds, but a wait can also last for hours. Two of the first
- * intervals just cover the two seconds for which a new pod must be seen Ready.
+ * intervals just cover the time for which a new pod must be seen Ready.
  */
 export function workloadPollMs(waitedMs: number): number {
-  if (waitedMs < 30_000) return 1_100
+  if (waitedMs < 30_000) return SETTLE_MS / 2 + 100
   return waitedMs < 180_000 ? 3_000 : 10_000
 }

@@ -8,12 +8,16 @@ import type { TimerKind } from '../reconcile/timers.ts'
 import type { PresentWorkload, WorkloadID, WorkloadPod } from '../reconcile/workload.ts'
 import { failingBetweenCrashes } from './crashes.ts'
 import { workloadText } from './identity.ts'
-import { CLOCK_MARGIN_MS, crashesOnTarget, isOnProbation, movesOf, readyBefore } from './moves.ts'
+import {
+  CLOCK_MARGIN_MS,
+  crashesOnTarget,
+  isOnProbation,
+  movesOf,
+  readyBefore,
+  SETTLE_MS,
+} from './moves.ts'
 
-/** Lets kube-proxy learn of a new pod, and catches one without a probe that exits at once. */
-const SETTLE_MS = 2_000
-
-/** The same for a workload on probation. One that recovers does so before it stalls the Plan. */
+/** Replaces `SETTLE_MS` for a workload on probation. One that recovers does so before it stalls the Plan. */
 const PROBATION_MS = WORKLOADS_FAILING_MS / 2
 
 /** The scheduler tries again within its longest back-off once there is room. */

@@ -20,6 +20,7 @@ import {
   listDrainPods,
   type ListedPods,
   type UnlistedPods,
+  VIEW_POLL_MS,
 } from './list-pods.ts'
 import { type EvictionObstacle, findEvictionObstacles, isLasting } from './obstacles.ts'
 import { isFreedByReplacement } from './precheck.ts'
@@ -29,8 +30,6 @@ import { EVICTION_RETRY_MS, evictPods, lastAnswerFor, obstacleBlocker } from './
 import { longGracePeriod, stuckPod } from './terminating.ts'
 import { drainLimitMs } from './time-limit.ts'
 import { keepWaitsRunning } from './waits.ts'
-
-const VIEW_POLL_MS = 2000
 
 /** For the last pods of a short drain, when the whole rollout waits for this one node. */
 const LAST_PODS = { pollMs: 500, withinMs: 60_000 }

@@ -14,7 +14,7 @@ import { repairsUnready } from '../../reconcile/unready.ts'
 import { controllerOf, filterPods, refusals } from './filters.ts'
 import { applyRules, type RuledVerdict } from './rules.ts'
 
-const VIEW_POLL_MS = 2000
+export const VIEW_POLL_MS = 2000
 
 /** Budgets that are older than the pods by more than this are read again first. */
 const BUDGETS_MAX_LAG_MS = 60_000
