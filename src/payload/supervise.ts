@@ -36,7 +36,7 @@ import { requiredOfNewRelease } from './verify/baseline.ts'
 import { interventionIn } from './verify/intervention.ts'
 import { withKubeletError } from './verify/kubelet-log.ts'
 import { serviceLog, withFatalError } from './verify/service-log.ts'
-import { type Verification, type VerifyOptions, verifyService } from './verify/verify.ts'
+import { type Verification, verifyService } from './verify/verify.ts'
 
 const MAX_TRIES = 5
 const RETRY_MS = 2000
@@ -96,13 +96,9 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
     await restartService(host, journal, run.signal)
   }
   const apiServer = watchApiServer(host, journal)
-  let isSynced = false
-  const verification = await verifyNewRelease(host, run, journal, before, (wasHealthy) => {
+  const verification = await verifyNewRelease(host, run, journal, before, () => {
     removeUnpackedArchive(host, journal.dataDir, journal.to.version, run.say)
     apiServer.observe()
-    // During the stable time, so that the sync after it has little to write. That one logs errors.
-    if (wasHealthy && !isSynced) syncUnpacked(host.machine, journal.dataDir, () => {})
-    isSynced ||= wasHealthy
   })
   removeRuntimeArchive(host, journal.dataDir, run.say)
   if (verification.ok) return { ...journal, updatedAt: formatTime(host.clock.wall()) }
@@ -139,7 +135,7 @@ export async function verifyNewRelease(
   { options, say, signal }: Run,
   journal: Journal,
   before: string | undefined,
-  onPoll?: VerifyOptions['onPoll'],
+  onPoll?: () => void,
 ): Promise<Verification> {
   const verification = await verifyService(
     host,

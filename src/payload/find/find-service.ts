@@ -318,6 +318,6 @@ function dataDirSeen(
 ): string | undefined {
   if (UNPACKED.test(main.exe)) return main.exe.replace(UNPACKED, '')
   const own = new Set(group.map(({ pid }) => pid))
-  const children = [...byPid.values()].filter(({ parent, native }) => native && own.has(parent))
+  const children = [...byPid.values()].filter((child) => own.has(child.parent) && child.native)
   return children.map(({ exe }) => RKE2_CHILD.exec(exe)?.[1]).find((folder) => folder !== undefined)
 }

@@ -73,6 +73,7 @@ export async function stageRuntimeArchive(
     if (shortage !== undefined) throw new Error(shortage)
     const partial = partialPath(host, dataDir)
     await exportImage(host, { dataDir, name, architecture: release.architecture }, partial)
+    if (!isComplete(machine, partial)) throw new Error('the archive is incomplete')
     machine.sync(partial)
     machine.rename(partial, stagedPath(dataDir, name))
     say(`exported ${name} to ${folder}`)

@@ -39,7 +39,7 @@ export function listProcesses(host: Host): readonly MachineProcess[] {
   const found: MachineProcess[] = []
   for (const name of machine.list('/proc') ?? []) {
     if (!/^\d+$/.test(name)) continue
-    const process = readProcess(machine, Number(name), pidSpace, root)
+    const process = ifInspectable(() => readProcess(machine, Number(name), pidSpace, root))
     if (process !== undefined) found.push(process)
   }
   return found
@@ -71,33 +71,37 @@ function readProcess(
   root: string,
 ): MachineProcess | undefined {
   const folder = `/proc/${pid}`
+  const link = machine.link(`${folder}/exe`)
+  if (link === undefined) return undefined
+  const stat = machine.text(`${folder}/stat`)
+  if (stat === undefined) return undefined
+  // The process name in parentheses may itself contain parentheses and spaces.
+  const end = stat.lastIndexOf(')')
+  const fields = stat.slice(end + 2).split(' ')
+  return {
+    pid,
+    parent: Number(fields[1]),
+    startTicks: Number(fields[19]),
+    comm: stat.slice(stat.indexOf('(') + 1, end),
+    exe: link.endsWith(DELETED) ? link.slice(0, -DELETED.length) : link,
+    // Few processes are asked for these, and a verification lists all of them at each poll.
+    get words() {
+      return wordsOf(ifInspectable(() => machine.text(`${folder}/cmdline`)) ?? '')
+    },
+    get native() {
+      return (
+        ifInspectable(() => machine.link(`${folder}/ns/pid`)) === pidSpace &&
+        ifInspectable(() => machine.stat(`${folder}/root`))?.identity === root
+      )
+    },
+  }
+}
+
+/** A process that has ended or cannot be inspected is not the service. */
+function ifInspectable<T>(read: () => T): T | undefined {
   try {
-    const link = machine.link(`${folder}/exe`)
-    if (link === undefined) return undefined
-    const stat = machine.text(`${folder}/stat`)
-    if (stat === undefined) return undefined
-    // The process name in parentheses may itself contain parentheses and spaces.
-    const end = stat.lastIndexOf(')')
-    const fields = stat.slice(end + 2).split(' ')
-    return {
-      pid,
-      parent: Number(fields[1]),
-      startTicks: Number(fields[19]),
-      comm: stat.slice(stat.indexOf('(') + 1, end),
-      exe: link.endsWith(DELETED) ? link.slice(0, -DELETED.length) : link,
-      // Few processes are asked for these, and a verification lists all of them at each poll.
-      get words() {
-        return wordsOf(machine.text(`${folder}/cmdline`) ?? '')
-      },
-      get native() {
-        return (
-          machine.link(`${folder}/ns/pid`) === pidSpace &&
-          machine.stat(`${folder}/root`)?.identity === root
-        )
-      },
-    }
+    return read()
   } catch {
-    // The process has ended or cannot be inspected, so it is not the service.
     return undefined
   }
 }

@@ -23,8 +23,8 @@ export interface VerifyOptions
   readonly sha256: string
   /** When the service was restarted, if it was. */
   readonly restartAt?: string | undefined
-  /** Called before each observation, with the result of the previous one. */
-  readonly onPoll?: ((wasHealthy: boolean) => void) | undefined
+  /** Called before each observation. */
+  readonly onPoll?: (() => void) | undefined
 }
 
 export interface Verification {
@@ -80,13 +80,13 @@ export async function verifyService(
   let progressAt = startedAt
   let observedAt = startedAt
   let goneAt: number | undefined
-  let problem: string | undefined
   for (;;) {
+    let problem: string
     let seen: Observation | undefined
     try {
       if (await isReplaced())
         return { ok: false, problem: `${options.binary} was replaced`, goneAt }
-      options.onPoll?.(problem === '')
+      options.onPoll?.()
       seen = withLastAnswer(await observe(host, options, known))
       problem = seen.problem
       goneAt = seen.old ? undefined : (goneAt ?? clock.wall())

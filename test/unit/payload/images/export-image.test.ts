@@ -8,8 +8,8 @@ import {
   storeImage,
   storeLayers,
 } from '../../../support/payload/content-store.ts'
-import { rke2Machine } from '../../../support/payload/kit.ts'
-import type { Machine } from '../../../support/payload/machine.ts'
+import { carry, NEW, rke2Machine, run } from '../../../support/payload/kit.ts'
+import { imagesOf, type Machine } from '../../../support/payload/machine.ts'
 
 const NAME = 'docker.io/rancher/rke2-runtime:v1'
 const INDEX = 'application/vnd.oci.image.index.v1+json'
@@ -104,4 +104,15 @@ test.each([
   })
   await exportImage(machine.host, IMAGE, '/run/image.tar')
   expect(exported).toEqual([...flags, '/run/image.tar', NAME])
+})
+
+test('an incomplete archive is not staged', async () => {
+  const machine = rke2Machine('server')
+  carry(machine, { version: NEW })
+  storeImage(machine, `docker.io/${imagesOf({ version: NEW }).runtime}`)
+  jest.spyOn(machine.host.machine, 'writeChunks').mockImplementation(async (path) => {
+    machine.file(path, 'half')
+  })
+  const { said } = await run(machine, 'prepare')
+  expect(said).toContainEqual(expect.stringContaining('the archive is incomplete'))
 })

@@ -1,6 +1,7 @@
 /** What the payload does between two observations. */
 import { expect, jest, test } from '@jest/globals'
-import { carry, NEW, rke2Machine, run } from '../../../support/payload/kit.ts'
+import { listProcesses } from '../../../../src/payload/machine/processes.ts'
+import { carry, NEW, rke2Machine, run, wasRestarted } from '../../../support/payload/kit.ts'
 
 const ACTIVATING = { code: 0, stdout: 'Type=notify\nActiveState=activating\n', stderr: '' }
 
@@ -21,7 +22,7 @@ test('an error while the unit is awaited does not restart the verification', asy
   expect(asked).toBeGreaterThan(20)
 })
 
-test('the unpacked release is synced during the stable time, and again after it', async () => {
+test('no sync interrupts the stable time', async () => {
   const machine = rke2Machine('agent')
   const kubelet = '/var/lib/rancher/rke2/data/new/bin/kubelet'
   machine.file(kubelet, '')
@@ -29,8 +30,21 @@ test('the unpacked release is synced during the stable time, and again after it'
   const { clock, machine: files } = machine.host
   const times: number[] = []
   jest.spyOn(files, 'sync').mockImplementation((path) => {
-    if (path === kubelet) times.push(clock.mono())
+    if (path === kubelet && wasRestarted(machine)) times.push(clock.mono())
   })
-  await run(machine, 'upgrade', { stableMs: 10_000 })
-  expect(times.slice(-2).map((time) => clock.mono() - time)).toEqual([9000, 0])
+  await run(machine)
+  expect(times).toEqual([clock.mono()])
+})
+
+test.each(['sshd', 'kubelet'])('another %s with a stale root is ignored', async (comm) => {
+  const machine = rke2Machine('agent')
+  carry(machine, { version: NEW })
+  const pid = machine.addProcess({ parent: 1, comm, exe: `/bin/${comm}`, cmdline: comm })
+  const { stat } = machine.host.machine
+  jest.spyOn(machine.host.machine, 'stat').mockImplementation((path) => {
+    if (path === `/proc/${pid}/root`) throw new Error('ESTALE')
+    return stat(path)
+  })
+  expect(listProcesses(machine.host).find((found) => found.pid === pid)?.native).toBe(false)
+  expect((await run(machine)).result.result).toBe('Upgraded')
 })
