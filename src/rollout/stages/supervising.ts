@@ -77,14 +77,14 @@ function isStillValid(
   )
 }
 
-/** Earlier releases record no bundle, and the commands may know only the image. */
+/** The commands may know only the image. Earlier releases record no bundle, and had another. */
 function isSameCode(
   image: string,
   bundle: string | undefined,
   now: PayloadImage | undefined,
 ): boolean {
   if (image !== now?.image) return false
-  return bundle === undefined || now.bundle === undefined || bundle === now.bundle.checksum
+  return now.bundle === undefined || bundle === now.bundle.checksum
 }
 
 function checkMachine(
@@ -128,23 +128,24 @@ function handleCheck(
   supervisor: SupervisedPodOptions,
   reconcile: Reconcile,
 ): NodeReport | undefined {
-  const obstacle = obstacleOf(progress, reconcile)
-  if (obstacle !== undefined) return fallBack(visit, obstacle, reconcile)
-  if (progress.is === 'waiting' || progress.is === 'running') return progress.report
-  const { job, pods } = progress
-  if (progress.is === 'failed') {
-    const evidence = finalRefusal(pods) === undefined ? {} : { supervision: 'Refused' as const }
-    return fail({ ...visit, job }, { ...progress.failure, ...evidence }, reconcile)
-  }
-  // Drover was updated while the Job ran, and its new code may not run on the node.
+  // Drover was updated while the Job ran, so the result says nothing about its new code.
   const isOutdated = ({ payloadImage, bundle }: PodView): boolean =>
     payloadImage !== undefined && !isSameCode(payloadImage, bundle, supervisor)
-  if (pods.some(isOutdated)) {
-    reconcile.step(visit.node.name, [{ do: 'deleteJob', job: jobRef(job) }])
+  const hasEnded = progress.is !== 'waiting' && progress.is !== 'running'
+  if (hasEnded && progress.pods.some(isOutdated)) {
+    reconcile.step(visit.node.name, [{ do: 'deleteJob', job: jobRef(progress.job) }])
     return inPhase(
       'Preflight',
       blocker('Preparing', "repeating the checks with Drover's new image"),
     )
+  }
+  const obstacle = obstacleOf(progress, reconcile)
+  if (obstacle !== undefined) return fallBack(visit, obstacle, reconcile)
+  if (!hasEnded) return progress.report
+  const { job, pods } = progress
+  if (progress.is === 'failed') {
+    const evidence = finalRefusal(pods) === undefined ? {} : { supervision: 'Refused' as const }
+    return fail({ ...visit, job }, { ...progress.failure, ...evidence }, reconcile)
   }
   return recordSupervised(visit, pods, supervisor, reconcile)
 }

@@ -114,7 +114,7 @@ describe('the decision', () => {
 
   test.each([
     ['current', undefined],
-    [undefined, undefined],
+    [undefined, 'Preflight'],
     ['earlier', 'Preflight'],
   ])('of the bundle %s leads to the phase %s', (bundle, phase) => {
     const controller = {
