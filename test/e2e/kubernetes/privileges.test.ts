@@ -8,12 +8,14 @@ import { systemClock } from '../../../src/base/clock.ts'
 import type { Json } from '../../../src/base/json.ts'
 import type { Fields, Log } from '../../../src/base/log.ts'
 import type { Outside, Process } from '../../../src/base/process.ts'
+import { areChartsKept } from '../../../src/controller/gather/applied-charts.ts'
+import type { ChartJob } from '../../../src/controller/gather/chart-jobs.ts'
 import { neededPermissions } from '../../../src/controller/setup/permissions.ts'
 import { covers } from '../../../src/controller/setup/install-crds.ts'
 import { runController } from '../../../src/controller/run.ts'
 import { missingPermissions } from '../../../src/controller/setup/self-check.ts'
 import { parseSettings } from '../../../src/controller/setup/settings.ts'
-import { createClient } from '../../../src/kube/client/client.ts'
+import { type Client, createClient } from '../../../src/kube/client/client.ts'
 import { podReady } from '../../../src/kube/objects/pod-disruption-budget.ts'
 import { followAudit, type Asked } from './asked.ts'
 import { type Cluster, NAMESPACE, NEW, OLD, type Plan, startCluster } from './cluster.ts'
@@ -37,6 +39,10 @@ const locksKured = ({ resource, verb }: Rule): boolean =>
 /** A rollout continues without these, and names the workloads in events. */
 const onlyProtects = ({ verb, resource }: Rule): boolean =>
   ['patch pods', 'list services', 'list replicasets'].includes(`${verb} ${resource}`)
+
+/** These only shorten a wait. The check at start reports them, and a rollout continues. */
+const WATCH_LEASES = 'watch leases.coordination.k8s.io in kube-node-lease'
+const LIST_EVENTS = 'list events in kube-system'
 
 /**
  * Without these permissions the controller cannot write to a Plan's status, or no Plan is affected.
@@ -124,6 +130,7 @@ async function create(...objects: readonly object[]): Promise<void> {
 interface Scene {
   readonly id: string
   readonly user: string
+  readonly client: Client
   /** The controller's warnings and errors. */
   readonly logged: readonly string[]
   start(): void
@@ -200,6 +207,7 @@ async function stage(id: string, without?: Rule): Promise<Scene> {
   return {
     id,
     user,
+    client,
     logged,
     start() {
       running = runController(process, parseSettings(env, []).settings, life.signal)
@@ -438,6 +446,12 @@ async function play(scene: Scene, over: () => boolean): Promise<void> {
 const used = ({ user, id }: Scene): ReadonlySet<string> =>
   new Set(askedBy(user).flatMap((asked) => (asked.allowed ? [lineOf(ruleOf(asked, id))] : [])))
 
+/** The controller does this after a server's new version, which the shared server never gets. */
+async function readChartEvents({ client }: Scene): Promise<void> {
+  const jobs = [{ chart: 'rke2-example', createdAt: 0 } as ChartJob]
+  expect(await areChartsKept(client, jobs, 0)).toBe(false)
+}
+
 own.concurrent(
   'with what is granted nothing is refused, and all of it is used',
   async () => {
@@ -448,6 +462,8 @@ own.concurrent(
         await addProtectedWorkloads(scene.id)
         scene.start()
         await play(scene, () => false)
+        await readChartEvents(scene)
+        await scene.until('events are listed', () => used(scene).has(LIST_EVENTS))
         expect(scene.refused()).toEqual([])
         // CRDs are shared by all scenarios and have tests of their own.
         expect(
@@ -466,8 +482,8 @@ own.concurrent(
 )
 
 for (const [index, rule] of RULES.filter((one) => !isCRD(one) || one.verb === 'get').entries()) {
-  if (onlyProtects(rule)) continue
   const line = lineOf(rule)
+  if (onlyProtects(rule) || line === WATCH_LEASES || line === LIST_EVENTS) continue
   own.concurrent(
     `without: ${line}`,
     async () => {
@@ -490,6 +506,30 @@ for (const [index, rule] of RULES.filter((one) => !isCRD(one) || one.verb === 'g
     LIMIT_MS,
   )
 }
+
+for (const [id, line] of [
+  ['no-lease-watch', WATCH_LEASES],
+  ['no-event-list', LIST_EVENTS],
+] as const)
+  own.concurrent(
+    `a rollout ends without: ${line}`,
+    async () => {
+      const scene = await stage(
+        id,
+        RULES.find((rule) => lineOf(rule) === line),
+      )
+      try {
+        await furnish(id, false, false)
+        scene.start()
+        await readChartEvents(scene)
+        await play(scene, () => false)
+        expect(scene.refused()).toEqual([line])
+      } finally {
+        await scene.stop()
+      }
+    },
+    LIMIT_MS,
+  )
 
 /**
  * Checks that exactly this rule's request is refused, and that a Plan's status says so, or the log
