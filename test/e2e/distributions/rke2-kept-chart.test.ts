@@ -1,0 +1,40 @@
+import { expect, test } from '@jest/globals'
+import { followChannel } from './automatic.ts'
+import { bundleCharts, CHART_JOB, installedChart } from './charts.ts'
+import { SCENARIO_MS, withCluster } from './cluster.ts'
+import { findReleases } from './releases.ts'
+import { until } from './until.ts'
+
+const { previousPatch, newest } = findReleases().rke2
+
+/** Without evidence, the wait for the charts takes five minutes. */
+const LIMIT_MS = 240_000
+
+test(
+  "the agent does not wait for a chart that the server's release leaves unchanged",
+  () =>
+    withCluster({ release: previousPatch, parts: ['founder', 'agent'] }, async (cluster) => {
+      await bundleCharts(cluster, [previousPatch])
+      const charts = [previousPatch, newest].map(({ version }) => `/root/charts/${version}.yaml`)
+      await cluster.machine('server-1').on('cp', ...charts)
+      await until('the chart is installed', () => installedChart(cluster), 90)
+      const jobUID = () =>
+        cluster.kubectl(
+          'get',
+          '-n',
+          'kube-system',
+          `job/${CHART_JOB}`,
+          '-o=jsonpath={.metadata.uid}',
+        )
+      const before = await jobUID()
+
+      const { wait } = await followChannel(cluster, newest)
+      await wait('the server is upgraded', ({ servers }) => servers?.nodeCounts?.done === 1)
+      const began = performance.now()
+      await wait('the agent is claimed', ({ agents }) => agents?.applying?.length === 1)
+
+      expect(performance.now() - began).toBeLessThan(LIMIT_MS)
+      expect(await jobUID()).toBe(before)
+    }),
+  SCENARIO_MS,
+)
