@@ -70,6 +70,7 @@ const EXCLUDED_PATHS: readonly string[] = [
   'test/unit/payload/rollback/rollback-commands.test.ts',
   'test/unit/payload/machine/short-write.test.ts',
   'test/unit/payload/machine/zombies.test.ts',
+  'test/unit/payload/verify/pod-probes.test.ts',
   'test/unit/rollout/probe-program.test.ts',
 ]
 

@@ -93,7 +93,7 @@ test.each([
   const machine = rke2Machine()
   storeImage(machine, NAME, '{}')
   machine.host.machine.remove(`${CONTENT}/${blobOf('{}')}`)
-  const { runOnMachine } = machine.host
+  const runOnMachine = machine.host.runOnMachine.bind(machine.host)
   const exported: string[] = []
   jest.spyOn(machine.host, 'runOnMachine').mockImplementation(async (command, timeoutMs) => {
     if (!command.includes('export')) return runOnMachine(command, timeoutMs)

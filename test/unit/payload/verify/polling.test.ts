@@ -8,7 +8,7 @@ const ACTIVATING = { code: 0, stdout: 'Type=notify\nActiveState=activating\n', s
 test('an error while the unit is awaited does not restart the verification', async () => {
   const machine = rke2Machine('agent')
   carry(machine, { version: NEW })
-  const { runOnMachine } = machine.host
+  const runOnMachine = machine.host.runOnMachine.bind(machine.host)
   let asked = 0
   jest.spyOn(machine.host, 'runOnMachine').mockImplementation(async (command, timeoutMs) => {
     // The first answer is the baseline.
@@ -40,7 +40,7 @@ test.each(['sshd', 'kubelet'])('another %s with a stale root is ignored', async 
   const machine = rke2Machine('agent')
   carry(machine, { version: NEW })
   const pid = machine.addProcess({ parent: 1, comm, exe: `/bin/${comm}`, cmdline: comm })
-  const { stat } = machine.host.machine
+  const stat = machine.host.machine.stat.bind(machine.host.machine)
   jest.spyOn(machine.host.machine, 'stat').mockImplementation((path) => {
     if (path === `/proc/${pid}/root`) throw new Error('ESTALE')
     return stat(path)
