@@ -191,14 +191,16 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
       : undefined
   })
 
-  /** A server ran the version before any controller could see which add-ons were broken. */
-  const isInDoubt = (plan: SeenPlan): boolean =>
-    plan.status?.health?.state === 'Unknown' &&
-    [...mirror.nodes.values()].some(
-      (node) =>
-        isServer(node) &&
-        sameVersion(mirror.node(node.metadata.uid).versions[0]?.version ?? '', versionOf(plan)),
-    )
+  /** A server ran the version before this Plan could record which add-ons were broken. */
+  function isInDoubt(plan: SeenPlan): boolean {
+    if (plan.status?.health?.state !== 'Unknown') return false
+    const createdAt = created.get(plan.metadata.uid) ?? 0
+    return [...mirror.nodes.values()]
+      .filter(isServer)
+      .map(({ metadata }) => mirror.node(metadata.uid).versions)
+      .flatMap((versions) => [versions[0], versions.findLast(({ mono }) => mono < createdAt)])
+      .some((entry) => sameVersion(entry?.version ?? '', versionOf(plan)))
+  }
 
   let checks = 0
   /** Comes last, so that the others judge a write by what was known before it. */
