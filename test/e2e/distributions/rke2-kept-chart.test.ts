@@ -16,7 +16,8 @@ test(
     withCluster({ release: previousPatch, parts: ['founder', 'agent'] }, async (cluster) => {
       await bundleCharts(cluster, [previousPatch])
       const charts = [previousPatch, newest].map(({ version }) => `/root/charts/${version}.yaml`)
-      await cluster.machine('server-1').on('cp', ...charts)
+      const server = cluster.machine('server-1')
+      await server.on('cp', ...charts)
       await until('the chart is installed', () => installedChart(cluster), 90)
       const jobUID = () =>
         cluster.kubectl(
@@ -26,6 +27,17 @@ test(
           `job/${CHART_JOB}`,
           '-o=jsonpath={.metadata.uid}',
         )
+      // At its start, RKE2 adds the cluster's settings to each chart, which changes it once.
+      const first = await jobUID()
+      await server.on('systemctl', 'restart', '--no-block', server.unit)
+      await until('the chart has a new Job', async () => (await jobUID()) !== first, 180)
+      await cluster.kubectl(
+        'wait',
+        '-n',
+        'kube-system',
+        `job/${CHART_JOB}`,
+        '--for=condition=Complete',
+      )
       const before = await jobUID()
 
       const { wait } = await followChannel(cluster, newest)
