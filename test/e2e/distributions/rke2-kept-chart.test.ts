@@ -43,7 +43,7 @@ test(
       const { wait } = await followChannel(cluster, newest)
       await wait('the server is upgraded', ({ servers }) => servers?.nodeCounts?.done === 1)
       const began = performance.now()
-      await wait('the agent is claimed', ({ agents }) => agents?.applying?.length === 1)
+      await wait('the agent is claimed', ({ agents }) => agents?.nodeCounts?.inFlight === 1)
 
       expect(performance.now() - began).toBeLessThan(LIMIT_MS)
       expect(await jobUID()).toBe(before)
