@@ -121,11 +121,6 @@
   kind: gap
   reason: No unit test begins a watch while a node that another Plan has upgraded is off.
 
-- file: src/rollout/health/read-add-ons.ts
-  name: "intervalOf: always true: last?.ok !== true"
-  kind: gap
-  reason: No unit test checks the pause after a refused or expensive read.
-
 - file: src/rollout/health/record.ts
   name: "mergedFromPlans: always true: watching.length > 0"
   kind: gap
@@ -249,7 +244,7 @@
   name: "prepareAhead: negated: reason === 'WaitingForPlan'"
   kind: scenario
   scenario: test/scenarios/supervision/prepare-ahead.test.ts
-  test: a pause ends the pod, and no other starts
+  test: a server is backed up at its turn, and agents begin during the last server
 
 - file: src/rollout/stages/ahead/next-nodes.ts
   name: "nextNodes: always true: isCandidate(rollout, node, reconcile)"

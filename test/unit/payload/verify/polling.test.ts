@@ -1,7 +1,7 @@
 /** What the payload does between two observations. */
 import { expect, jest, test } from '@jest/globals'
 import { listProcesses } from '../../../../src/payload/machine/processes.ts'
-import { carry, NEW, rke2Machine, run, wasRestarted } from '../../../support/payload/kit.ts'
+import { carry, NEW, OLD, rke2Machine, run, wasRestarted } from '../../../support/payload/kit.ts'
 
 const ACTIVATING = { code: 0, stdout: 'Type=notify\nActiveState=activating\n', stderr: '' }
 
@@ -48,3 +48,33 @@ test.each(['sshd', 'kubelet'])('another %s with a stale root is ignored', async 
   expect(listProcesses(machine.host).find((found) => found.pid === pid)?.native).toBe(false)
   expect((await run(machine)).result.result).toBe('Upgraded')
 })
+
+test.each([
+  ['agent', ['kube-proxy'], 200, 1000],
+  ['server', ['etcd', 'kube-apiserver', 'kube-scheduler'], 3000, 3000],
+] as const)(
+  'the pace while the unit of an RKE2 %s starts',
+  async (role, pods, askedMs, observedMs) => {
+    const machine = rke2Machine(role, OLD, pods)
+    carry(machine, { version: NEW })
+    const { host } = machine
+    const runOnMachine = host.runOnMachine.bind(host)
+    const httpStatus = host.httpStatus.bind(host)
+    const asked: number[] = []
+    const observed = new Set<number>()
+    jest.spyOn(host, 'runOnMachine').mockImplementation(async (command, timeoutMs) => {
+      const isStarting = wasRestarted(machine) && asked.length < 20
+      if (!isStarting || !command.includes('--property=ActiveState,Type'))
+        return runOnMachine(command, timeoutMs)
+      asked.push(host.clock.mono())
+      return ACTIVATING
+    })
+    jest.spyOn(host, 'httpStatus').mockImplementation((url) => {
+      if (asked.length > 0) observed.add(host.clock.mono())
+      return httpStatus(url)
+    })
+    await run(machine)
+    expect(asked.slice(1, 7).map((at, index) => at - asked[index]!)).toEqual(Array(6).fill(askedMs))
+    expect([...observed][0]).toBe(asked[0]! + observedMs)
+  },
+)
