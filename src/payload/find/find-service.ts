@@ -130,7 +130,7 @@ export function onlyService(
   if (second !== undefined) {
     throw new Refusal(
       'Ambiguous',
-      `several RKE2 or K3s services are running on this machine (${wanted.map(describeService).join('; ')}); use --unit to choose the systemd unit to upgrade`,
+      `several RKE2 or K3s services are running on this machine (${wanted.map(describeService).join('; ')}); to choose the systemd unit, set DROVER_PAYLOAD_UNIT in spec.upgrade.envs of the Plan`,
     )
   }
   return service

@@ -95,7 +95,7 @@ export function refuseIfAlreadyTried(
     throw new Refusal(reason, standbyVerdict.message, log)
   throw new Refusal(
     'AlreadyTried',
-    `an earlier upgrade to this release failed on this machine with reason ${tried.reason} (${tried.why}); to try again, set annotation drover.io/retry on the Plan to a new value, or use --force`,
+    `an earlier upgrade to this release failed on this machine with reason ${tried.reason} (${tried.why}); to try again, set annotation drover.io/retry on the Plan to a new value`,
     log,
   )
 }

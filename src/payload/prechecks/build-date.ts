@@ -37,7 +37,7 @@ export async function checkBuildDate(
   if (toMonth >= fromMonth) return
   throw new Refusal(
     'Downgrade',
-    `${to.text} was built in ${toMonth}, before the installed ${from.text} (${fromMonth}); choose a later patch release, or use --allow-downgrade to install it anyway`,
+    `${to.text} was built in ${toMonth}, before the installed ${from.text} (${fromMonth}); choose a later patch release`,
   )
 }
 

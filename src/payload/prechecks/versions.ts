@@ -65,14 +65,14 @@ export function checkVersionChange(
   if (isOlder && rollbackFrom === undefined && !allowDowngrade) {
     throw new Refusal(
       'Downgrade',
-      `${to.text} is older than the installed ${from.text}; use --allow-downgrade to install it anyway`,
+      `${to.text} is older than the installed ${from.text}; choose a later release`,
     )
   }
   const minors = minorsBetween(from, to)
   if (role === 'server' && minors > 1 && !allowSkip) {
     throw new Refusal(
       'MinorSkipped',
-      `upgrading this server from ${from.text} to ${to.text} would skip ${minors === 2 ? 'a minor version' : `${minors - 1} minor versions`}; upgrade one minor version at a time, or use --allow-skip`,
+      `upgrading this server from ${from.text} to ${to.text} would skip ${minors === 2 ? 'a minor version' : `${minors - 1} minor versions`}; upgrade one minor version at a time`,
     )
   }
 }

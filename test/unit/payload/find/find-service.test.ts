@@ -192,7 +192,7 @@ describe('RKE2', () => {
     })
 
     expect(() => only(machine)).toThrow(
-      'several RKE2 or K3s services are running on this machine (process 700: rke2 server, /usr/local/bin/rke2, rke2-server.service; process 701: rke2 agent, /usr/local/bin/rke2, rke2-agent.service); use --unit to choose the systemd unit to upgrade',
+      'several RKE2 or K3s services are running on this machine (process 700: rke2 server, /usr/local/bin/rke2, rke2-server.service; process 701: rke2 agent, /usr/local/bin/rke2, rke2-agent.service); to choose the systemd unit, set DROVER_PAYLOAD_UNIT in spec.upgrade.envs of the Plan',
     )
     expect(only(machine, 'rke2-agent').main.pid).toBe(701)
     expect(only(machine, 'rke2-server.service').main.pid).toBe(700)

@@ -18,7 +18,7 @@ test.each(['prepare', 'upgrade'] as const)(
     const { code, result } = await run(machine, command)
     expect([code, result.message]).toEqual([
       10,
-      'v1.34.1+k3s1 was built in 2026-07, before the installed v1.33.4+k3s1 (2026-08); choose a later patch release, or use --allow-downgrade to install it anyway',
+      'v1.34.1+k3s1 was built in 2026-07, before the installed v1.33.4+k3s1 (2026-08); choose a later patch release',
     ])
     expect(machine.state.steps).toEqual([])
     expect((await run(machine, command, { allowDowngrade: true })).code).toBe(0)
