@@ -2,19 +2,14 @@
  * Shortens the log of another program so that its errors remain, in whole lines and whole words.
  */
 import { stripVTControlCharacters } from 'node:util'
-
-/**
- * logrus (RKE2, K3s) in both of its text formats, zap (etcd), klog (Kubernetes), Go's runtime,
- * cobra, and the upstream upgrade scripts.
- */
-const FATAL =
-  /\blevel=(?:fatal|panic)\b|"level":"(?:fatal|panic)"|^(?:FATA|PANI)\[|^F\d{4} |^(?:panic|fatal error|Error): /
-const ERROR = /\blevel=error\b|"level":"error"|^ERRO\[|^E\d{4} |^\[ERROR\]/
+import { parseLogLine, statementOf } from './log-line.ts'
 
 export type LogSeverity = 'fatal' | 'error' | 'other'
 
-export const severityOf = (line: string): LogSeverity =>
-  FATAL.test(line) ? 'fatal' : ERROR.test(line) ? 'error' : 'other'
+export function severityOf(line: string): LogSeverity {
+  const { level } = parseLogLine(line)
+  return level === 'fatal' || level === 'error' ? level : 'other'
+}
 
 const PRIORITY: Readonly<Record<LogSeverity, number>> = { fatal: 1, error: 2, other: 3 }
 
@@ -89,3 +84,15 @@ export function shortenLine(line: string, characters: number): string {
   const space = line.indexOf(' ', earliest - 1)
   return `${head}${GAP}${line.slice(space === -1 ? earliest : space + 1)}`
 }
+
+const URL_WITH_PATH = /(https?:\/\/[^\s"/]+\/)[^\s"]*[^\s":,;)]/g
+
+/** The paths of URLs go before any word does. Their hosts name what has failed. */
+export const shortenCause = (cause: string, characters: number): string =>
+  cause.length <= characters
+    ? cause
+    : shortenLine(cause.replaceAll(URL_WITH_PATH, '$1…'), characters)
+
+/** What a line says, without its time, level and stack trace. */
+export const quoteLogLine = (line: string, characters: number): string =>
+  shortenCause(statementOf(parseLogLine(line)), characters)

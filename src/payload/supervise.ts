@@ -35,7 +35,7 @@ import { syncUnpacked } from './swap/unpacked.ts'
 import { requiredOfNewRelease } from './verify/baseline.ts'
 import { interventionIn } from './verify/intervention.ts'
 import { withKubeletError } from './verify/kubelet-log.ts'
-import { serviceLog, withFatalError } from './verify/service-log.ts'
+import { explainFailedStart } from './verify/service-log.ts'
 import { type Verification, verifyService } from './verify/verify.ts'
 
 const MAX_TRIES = 5
@@ -188,8 +188,13 @@ async function fail(
   apiServer: ApiServerWatch,
 ): Promise<never> {
   const { machine } = host
-  const log = await serviceLog(host, journal.unit, journal.distribution).catch(messageOf)
-  const cause = withKubeletError(machine, journal, withFatalError(problem, log))
+  const { cause: serviceCause, log } = await explainFailedStart(
+    host,
+    journal.unit,
+    journal.distribution,
+    problem,
+  )
+  const cause = withKubeletError(machine, journal, serviceCause)
   const why = withChangedFiles(machine, journal, `${journal.to.version} failed to start: ${cause}`)
   run.say(why)
   if (journal.from.sha256 === '' || !run.options.rollback) {

@@ -2,7 +2,7 @@
  * Runs `etcd-snapshot` of RKE2 or K3s. The command reads the configuration files, but knows nothing
  * of the service's arguments (K3s, pkg/cli/etcdsnapshot and pkg/etcd/snapshot_handler.go).
  */
-import { shortenLine } from '../../base/log-excerpt.ts'
+import { quoteLogLine } from '../../base/log-excerpt.ts'
 import { isGoTrue } from '../../base/text.ts'
 import type { Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
@@ -77,6 +77,5 @@ function endOf(code: number | undefined, output: string): string {
 /** Without the time and level that logrus adds. */
 export function lastMessageIn(log: string): string {
   const line = log.trim().split('\n').at(-1) ?? ''
-  const message = /\bmsg="(.+)"/.exec(line)?.[1]?.replaceAll('\\"', '"') ?? line
-  return shortenLine(message, MAX_ERROR)
+  return quoteLogLine(line, MAX_ERROR)
 }

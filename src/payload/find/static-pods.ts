@@ -5,7 +5,7 @@
  */
 import type { Distribution } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
-import { severityOf, shortenLine } from '../../base/log-excerpt.ts'
+import { quoteLogLine, severityOf } from '../../base/log-excerpt.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import type { MachineProcess } from '../machine/processes.ts'
 import type { ServiceRole } from './find-service.ts'
@@ -117,7 +117,7 @@ export function failureCauseOf(machine: MachineFiles, dataDir: string, pod: Stat
     const log = podLogsOf(machine, dataDir, pod).at(-1)
     if (log === undefined)
       return `no container with image ${staticPodImage(machine, dataDir, pod)} has been started`
-    return shortenLine(errorLineOf(machine.tail(log, POD_LOG_BYTES) ?? ''), MAX_CAUSE)
+    return quoteLogLine(errorLineOf(machine.tail(log, POD_LOG_BYTES) ?? ''), MAX_CAUSE)
   } catch (error) {
     return `cannot read the pod's log: ${messageOf(error)}`
   }

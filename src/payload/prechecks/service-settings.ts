@@ -4,6 +4,7 @@
  * `Command.Run` in urfave/cli).
  */
 import { DISTRIBUTION_NAMES } from '../../api/releases/version.ts'
+import { parseLogLine } from '../../base/log-line.ts'
 import type { YamlProblem } from '../machine/yaml-file.ts'
 import {
   placeOfSetting,
@@ -36,7 +37,11 @@ export async function askAboutSyntax(check: StartCheck, path: string): Promise<S
   const args = [check.service.role, '--help', '--config', path]
   const { code, stdout, stderr } = await ask(check, args)
   if (code === 0 || USAGE_ERROR.test(stdout)) return { is: 'valid' }
-  const error = /level=fatal msg="yaml: (.*)"/.exec(stderr)?.[1]
+  const fatal = stderr
+    .split('\n')
+    .map(parseLogLine)
+    .find(({ level }) => level === 'fatal')
+  const error = /^yaml: (.*)/.exec(fatal?.message ?? '')?.[1]
   if (error === undefined) return { is: 'unknown' }
   const line = /\bline (\d+): /.exec(error)?.[1]
   // The scanner's and parser's messages are constant. Others quote the file.

@@ -1,7 +1,6 @@
 /** Reaches the verdict on a restart. Nothing is rolled back: the old configuration is gone. */
 import { createHash } from 'node:crypto'
 import { parseVersion } from '../../api/releases/version.ts'
-import { messageOf } from '../../base/errors.ts'
 import { strayWordRule } from '../../base/service-arguments.ts'
 import { findServiceOf, type Service } from '../find/find-service.ts'
 import type { Host } from '../machine/host.ts'
@@ -9,7 +8,7 @@ import type { Run } from '../options.ts'
 import { listFiles, startFiles } from '../prechecks/changed-files.ts'
 import { readNextStart } from '../prechecks/next-start.ts'
 import { withKubeletError } from '../verify/kubelet-log.ts'
-import { serviceLog, withFatalError } from '../verify/service-log.ts'
+import { explainFailedStart } from '../verify/service-log.ts'
 import { verifyService } from '../verify/verify.ts'
 import type { RestartJournal, RestartVerdict } from './restart-journal.ts'
 
@@ -53,9 +52,9 @@ async function failedStart(
   problem: string,
 ): Promise<RestartVerdict> {
   const { unit, distribution, dataDir, restartAt, changed } = journal
-  const log = await serviceLog(host, unit, distribution).catch(messageOf)
+  const { cause: serviceCause, log } = await explainFailedStart(host, unit, distribution, problem)
   const start = { dataDir, startedAt: restartAt }
-  const cause = withKubeletError(host.machine, start, withFatalError(problem, log))
+  const cause = withKubeletError(host.machine, start, serviceCause)
   const files = changed.length === 0 ? '' : `; the restart applied changes to ${listFiles(changed)}`
   const message = `the service did not recover from its restart: ${cause}${files}`
   return { state: 'Failed', reason: 'NotProven', message, log }

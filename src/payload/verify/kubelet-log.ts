@@ -1,17 +1,19 @@
 /** RKE2 writes the kubelet's output to a file, so the service's log shows only that it exited. */
+import { parseLogLine } from '../../base/log-line.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { exitErrorIn, quoteExitError } from './exit-error.ts'
 
 /** The usage text may follow the error. */
 const READ_BYTES = 128 * 1024
-const LOG_LINE = /^(?:[IWEF]\d{4} |Error: |\{"ts":)/
+
+const isLogged = (line: string): boolean => parseLogLine(line).level !== 'unknown'
 
 const logIn = (dataDir: string): string => `${dataDir}/agent/logs/kubelet.log`
 
 /** Undefined if the kubelet has logged something else since. */
 function finalErrorIn(log: string | undefined): string | undefined {
-  return exitErrorIn(log?.split('\n').findLast((line) => LOG_LINE.test(line)) ?? '')
+  return exitErrorIn(log?.split('\n').findLast(isLogged) ?? '')
 }
 
 /** Adds the error with which the kubelet has exited since the restart, unless it ran afterwards. */

@@ -1,5 +1,7 @@
 /** Selects the lines of the service's log that explain why the service did not come up. */
-import { excerptOf, severityOf, shortenLine } from '../../base/log-excerpt.ts'
+import { messageOf } from '../../base/errors.ts'
+import { excerptOf, quoteLogLine, severityOf, shortenLine } from '../../base/log-excerpt.ts'
+import { parseLogLine } from '../../base/log-line.ts'
 import type { Host } from '../machine/host.ts'
 
 const JOURNALCTL_MS = 10_000
@@ -10,8 +12,7 @@ const JOURNALCTL_MS = 10_000
 const READ_LINES = 1000
 const READ_BYTES = 128 * 1024
 const MAX_LINE = 400
-const MAX_CAUSE = 160
-const LOGRUS_MESSAGE = / msg="(.+)"/
+const MAX_CAUSE = 300
 const LIMITS = { lines: 20, characters: 1800 }
 
 /**
@@ -34,19 +35,30 @@ const POLLING = new RegExp(
   ].join('|'),
 )
 
-/**
- * What a good start logs too, such as one line for each image and tag: the level `info` and below
- * of logrus, zap and klog.
- */
-const INFORMATION =
-  /^(?:time="[^"]*" )?level=(?:info|debug)\b|^\{"level":"(?:info|debug)"|^(?:INFO|DEBU)\[|^I\d{4} /
 /** RKE2 and K3s log some failures at the level `info`. */
 const TROUBLE = /\b(?:failed|unable|cannot|error)[ :]/i
 
 /** K3s, pkg/cli/server/server.go and pkg/cli/agent/agent.go. */
 const STARTING = /Starting (?:rke2|k3s) (?:agent )?(v[^\s"]+)/
 
-export async function serviceLog(
+export const serviceLog = async (
+  host: Host,
+  unit: string | undefined,
+  distribution: string,
+): Promise<string> => selectLines(await readLog(host, unit, distribution))
+
+/** The cause comes from the whole log, because the excerpt has shortened lines. */
+export async function explainFailedStart(
+  host: Host,
+  unit: string | undefined,
+  distribution: string,
+  problem: string,
+): Promise<{ readonly cause: string; readonly log: string }> {
+  const whole = await readLog(host, unit, distribution).catch(messageOf)
+  return { cause: withFatalError(problem, whole), log: selectLines(whole) }
+}
+
+async function readLog(
   host: Host,
   unit: string | undefined,
   distribution: string,
@@ -58,7 +70,7 @@ export async function serviceLog(
           ['journalctl', '--no-pager', '-o', 'cat', '-n', String(READ_LINES), '-u', unit],
           JOURNALCTL_MS,
         )
-  if (journal?.code === 0 && journal.stdout.trim() !== '') return selectLines(journal.stdout)
+  if (journal?.code === 0 && journal.stdout.trim() !== '') return journal.stdout
   const names = [
     unit?.replace(/\.service$/, ''),
     `${distribution}-server`,
@@ -72,17 +84,16 @@ export async function serviceLog(
       )
       .find((read) => read !== undefined) ?? ''
   // The tail of a longer file begins in the middle of a line.
-  return selectLines(
-    Buffer.byteLength(text) < READ_BYTES ? text : text.slice(text.indexOf('\n') + 1),
-  )
+  return Buffer.byteLength(text) < READ_BYTES ? text : text.slice(text.indexOf('\n') + 1)
 }
 
 /** Adds the log's last fatal error to a problem, because most displays leave the log out. */
 export function withFatalError(problem: string, log: string): string {
-  const line = log.split('\n').findLast((candidate) => severityOf(candidate) === 'fatal')
+  const line = ofLastRelease(log.split('\n')).findLast(
+    (candidate) => severityOf(candidate) === 'fatal',
+  )
   if (line === undefined) return problem
-  const message = LOGRUS_MESSAGE.exec(line)?.[1] ?? line.replace(/ \(\d+ times\)$/, '')
-  return `${problem} (${shortenLine(message, MAX_CAUSE)})`
+  return `${problem} (${quoteLogLine(line, MAX_CAUSE)})`
 }
 
 function selectLines(log: string): string {
@@ -98,8 +109,10 @@ function selectLines(log: string): string {
   return excerptOf(collapseRepeats(useful).join('\n'), LIMITS)
 }
 
+/** What a good start logs too, such as one line for each image and tag. */
 const isRoutine = (line: string): boolean =>
-  INFORMATION.test(line) && ![STARTING, POLLING, TROUBLE].some((pattern) => pattern.test(line))
+  parseLogLine(line).level === 'information' &&
+  ![STARTING, POLLING, TROUBLE].some((pattern) => pattern.test(line))
 
 /**
  * Drops what an earlier release logged, such as the errors of its shutdown. All starts of the last

@@ -219,15 +219,15 @@ test.each([
   ['{"ts":1.5,"caller":"cli/run.go:72","msg":"command failed","err":"no root"}', 'no root'],
   [
     'E0101 10:00:00.000001       1 kubelet.go:1745] "Failed to start ContainerManager" err="flag"',
-    '"Failed to start ContainerManager" err="flag"',
+    'Failed to start ContainerManager: flag',
   ],
   [
     '{"level":"warn","ts":"2026-01-01T00:00:00Z","msg":"failed to verify flags","error":"bad"}',
-    '"failed to verify flags","error":"bad"',
+    'failed to verify flags: bad',
   ],
   [
     '{"level":"fatal","ts":"2026-01-01T00:00:00Z","caller":"etcd.go:1","msg":"cannot start","error":"bad","stacktrace":"main"}',
-    '"cannot start","error":"bad"',
+    'cannot start: bad',
   ],
   ['E0101 10:00:00.000001       1 reflector.go:1] "Failed to watch" err="gone"', undefined],
   ['I0101 10:00:00.000001       1 event.go:1] "Event" message="Error: of a pod"', undefined],

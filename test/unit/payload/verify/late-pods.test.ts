@@ -226,7 +226,7 @@ describe('a changed configuration', () => {
 test.each([
   [['Usage:', '  --flag', 'Error: unknown flag: --x', ''], 'Error: unknown flag: --x'],
   [['panic: nil map', 'E0101 closing', 'main.go:7'], 'panic: nil map'],
-  [['E0101 retrying', 'E0101 command failed', 'I0101 stopping'], 'E0101 command failed'],
+  [['E0101 retrying', 'E0101 command failed', 'I0101 stopping'], 'command failed'],
   [['starting', 'exec format error', ' '], 'exec format error'],
   [[], 'its log is empty'],
 ])('the cause in the log %j is "%s"', (lines, cause) => {

@@ -4,6 +4,7 @@
 import { expect, test } from '@jest/globals'
 import type { Host } from '../../../../src/payload/machine/host.ts'
 import { serviceLog, withFatalError } from '../../../../src/payload/verify/service-log.ts'
+import { carry, NEW, rke2Machine, run } from '../../../support/payload/kit.ts'
 
 /** Like journalctl, the host returns only as many lines as were asked for. */
 async function excerpt(lines: readonly string[]): Promise<string[]> {
@@ -86,10 +87,37 @@ test('what a good start logs too is left out, except for the last line', async (
 })
 
 test.each([
-  ['Error: unknown flag: --old (4 times)', 'it exited (Error: unknown flag: --old)'],
+  ['Error: unknown flag: --old', 'it exited (Error: unknown flag: --old)'],
   [logged(1, 'fatal', 'token is required'), 'it exited (token is required)'],
+  ['Error: old\nStarting k3s v1.33.4+k3s1', 'it exited'],
   ['Error: first\nError: second', 'it exited (Error: second)'],
   [logged(1, 'error', 'cannot set a sysctl'), 'it exited'],
 ])('only a fatal error is added to the problem: %s', (log, expected) => {
   expect(withFatalError('it exited', `${log}\nStopped.`)).toBe(expected)
+})
+
+const LONG = 'etcdserver/'.repeat(40)
+
+test.each([
+  [
+    'invalid downgrade: too old',
+    JSON.stringify({
+      level: 'fatal',
+      caller: LONG,
+      msg: 'invalid downgrade',
+      error: 'too old',
+      stacktrace: LONG,
+    }),
+  ],
+  [
+    'webhook "guard": Post "https://guard.svc/…": timeout',
+    logged(1, 'fatal', `webhook \\"guard\\": Post \\"https://guard.svc/${LONG}\\": timeout`),
+  ],
+  ['No lease: timeout', `F0101 10:00:00.1 1 ${LONG}a.go:1] "No lease" err="timeout"`],
+])('a failed start keeps the cause of a long line: %s', async (cause, line) => {
+  const machine = rke2Machine('server')
+  carry(machine, { version: NEW, behaviour: 'flaky' })
+  machine.state.programs.set('journalctl', { code: 0, stdout: `${line}\n` })
+
+  expect((await run(machine)).result.message).toContain(`(${cause})`)
 })

@@ -1,0 +1,111 @@
+/**
+ * Parses one line of another program's log, which may have been cut off. RKE2 and K3s use logrus,
+ * Kubernetes klog or JSON, and etcd JSON.
+ */
+
+/** `information` includes the levels below it. */
+type LineLevel = 'fatal' | 'error' | 'warning' | 'information' | 'unknown'
+
+export interface ParsedLine {
+  readonly level: LineLevel
+  readonly message: string
+  readonly error?: string | undefined
+  /** The other fields as `key=value`, without the time and the place in the source. */
+  readonly details: readonly string[]
+}
+
+type LineFields = ReadonlyMap<string, string>
+
+/** By the first letter, which all formats share. */
+const LEVELS: Readonly<Record<string, LineLevel>> = {
+  P: 'fatal',
+  F: 'fatal',
+  E: 'error',
+  W: 'warning',
+  I: 'information',
+  D: 'information',
+  T: 'information',
+}
+const NOT_A_DETAIL = /^(?:level|v|msg|err|error|time|ts|logger|caller|stacktrace)$/
+
+/** A quote ends a value only before the next field, in case a program has not escaped it. */
+const TEXT_FIELD = /(?:^|\s)([\w.-]+)=("(?:[^"\\]|\\.|"(?! [\w.-]+=|\s*$))*"?|\S*)/g
+const JSON_FIELD = /"([\w.-]+)": ?("(?:[^"\\]|\\.)*"?|[\w.+-]+)/g
+const KLOG = /^([IWEF])\d{4} (?:[\d:.]+ [^\]]*\] )?(.*)/
+const STRUCTURED_KLOG = /^"(?:[^"\\]|\\.)*"(?:$| [\w.-]+=)/
+const LOGRUS_ON_TERMINAL = /^(PANI|FATA|ERRO|WARN|INFO|DEBU)\[[^\]]*\] *(.*)/
+/** Go's runtime, and cobra. */
+const PLAIN_FATAL = /^(?:panic|fatal error|Error): /
+
+export const parseLogLine = (line: string): ParsedLine =>
+  parseKlog(line) ??
+  parsePlainError(line) ??
+  parseLogrus(line) ??
+  parseJsonLine(line) ??
+  plain(line, 'unknown')
+
+const plain = (message: string, level: LineLevel): ParsedLine => ({
+  level,
+  message,
+  details: [],
+})
+
+function parsePlainError(line: string): ParsedLine | undefined {
+  if (PLAIN_FATAL.test(line)) return plain(line, 'fatal')
+  // The upstream upgrade scripts.
+  return line.startsWith('[ERROR]') ? plain(line, 'error') : undefined
+}
+
+function parseKlog(line: string): ParsedLine | undefined {
+  const [, level, text = ''] = KLOG.exec(line) ?? []
+  if (level === undefined) return undefined
+  const fields = fieldsIn(STRUCTURED_KLOG.test(text) ? `msg=${text}` : '', TEXT_FIELD)
+  return fromFields(level, fields, text)
+}
+
+function parseLogrus(line: string): ParsedLine | undefined {
+  if (line.startsWith('{')) return undefined
+  const [, shortLevel, text = ''] = LOGRUS_ON_TERMINAL.exec(line) ?? []
+  if (shortLevel !== undefined) return fromFields(shortLevel, new Map(), text)
+  const fields = fieldsIn(line, TEXT_FIELD)
+  const level = fields.get('level')
+  return level === undefined ? undefined : fromFields(level, fields, line)
+}
+
+/** Not with `JSON.parse`, which gives nothing for a line that was cut off. */
+function parseJsonLine(line: string): ParsedLine | undefined {
+  const fields = fieldsIn(line, JSON_FIELD)
+  if (!fields.has('level') && !fields.has('ts')) return undefined
+  // Kubernetes writes no level, and a verbosity unless the line is an error.
+  const level = fields.get('level') ?? (fields.has('v') ? 'info' : 'error')
+  return fromFields(level, fields, line)
+}
+
+/** @param text the message of a line that has no such field */
+function fromFields(levelName: string, fields: LineFields, text: string): ParsedLine {
+  const level = LEVELS[levelName.charAt(0).toUpperCase()] ?? 'unknown'
+  const message = fields.get('msg')
+  if (message === undefined) return { level, message: text, details: [] }
+  const details = [...fields]
+    .filter(([key]) => !NOT_A_DETAIL.test(key))
+    .map(([key, value]) => `${key}=${value}`)
+  return { level, message, error: fields.get('err') ?? fields.get('error'), details }
+}
+
+/** The first of two equal keys counts, because the second belongs to a nested object. */
+function fieldsIn(text: string, pattern: RegExp): LineFields {
+  const fields = new Map<string, string>()
+  for (const [, key = '', value = ''] of text.matchAll(pattern))
+    if (!fields.has(key)) fields.set(key, unquoted(value))
+  return fields
+}
+
+/** Control characters stay escaped, so that the result is one printable line. */
+const unquoted = (value: string): string =>
+  /^"(.*?)"?$/.exec(value)?.[1]?.replaceAll(/\\(["\\])/g, '$1') ?? value
+
+/** The details are in the middle, which is the first part to be shortened. */
+export function statementOf({ message, details, error }: ParsedLine): string {
+  const subject = details.length === 0 ? message : `${message} (${details.join(', ')})`
+  return error === undefined ? subject : `${subject}: ${error}`
+}

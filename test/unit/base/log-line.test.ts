@@ -1,0 +1,21 @@
+import { expect, test } from '@jest/globals'
+import { parseLogLine, statementOf } from '../../../src/base/log-line.ts'
+
+test.each([
+  ['time="1" level=fatal msg="no \\"a\\"" error="gone" id=7', 'fatal', 'no "a" (id=7): gone'],
+  ['Jan 1 s1 rke2[7]: level=panic msg=gone', 'fatal', 'gone'],
+  ['level=info msg="ignoring level=fatal"', 'information', 'ignoring level=fatal'],
+  ['FATA[0030] no token', 'fatal', 'no token'],
+  ['E0101 10:00:00.1   1 a.go:1] "No pod" err="gone" pod="a"', 'error', 'No pod (pod=a): gone'],
+  ['F0101 10:00:00.1   1 a.go:1] "a" is not in [b] now', 'fatal', '"a" is not in [b] now'],
+  ['{"ts":1.5,"msg":"no pod","err":"gone"}', 'error', 'no pod: gone'],
+  ['{"ts":1.5,"msg":"synced","v":0}', 'information', 'synced'],
+  ['{"level":"warn","msg":"a level=fatal","in":{"level":"fatal"}}', 'warning', 'a level=fatal'],
+  ['{"level":"fatal","msg":"too old","has":3.5,"stacktrace":"cut o', 'fatal', 'too old (has=3.5)'],
+  ['{"level":"error","text":"gone"}', 'error', '{"level":"error","text":"gone"}'],
+  ['Error: bad level=info', 'fatal', 'Error: bad level=info'],
+  ['Stopped.', 'unknown', 'Stopped.'],
+])('the level and statement of %s', (line, level, statement) => {
+  const parsed = parseLogLine(line)
+  expect([parsed.level, statementOf(parsed)]).toEqual([level, statement])
+})
