@@ -4,6 +4,7 @@ import { formatTime } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { upToFive } from '../../base/text.ts'
+import { type SavedFile, saveNewFile } from '../../cli/terminal/save-file.ts'
 import { bullets, clusterName } from '../../cli/terminal/terminal.ts'
 import { writeLines } from '../../cli/terminal/write-lines.ts'
 import { createClient } from '../../kube/client/client.ts'
@@ -16,7 +17,7 @@ import {
 import type { RollbackProposal } from './propose.ts'
 import { planRestore } from './restore.ts'
 import { restoreSteps } from './restore-steps.ts'
-import { restoreText } from './restore-text.ts'
+import { restoreText, setupIn } from './restore-text.ts'
 import { busyNodes, JOB_WAIT_MS, movingPlans, stopPlan, waitForJobs } from './stop.ts'
 
 export interface RollbackContext extends UpgradeContext {
@@ -108,10 +109,11 @@ export async function showRestore(
   const restore = await planRestore(client, proposal, inventory)
   const steps = restoreSteps(restore, step, session.command)
   const now = session.process.clock.wall()
+  const setupFile = await saveSetup(context, setupIn(steps))
   // Not wrapped, because a line break would change a command.
   writeLines(
     textOutput(context),
-    restoreText({ cluster: clusterName(session), reason, step, restore, steps, now }),
+    restoreText({ cluster: clusterName(session), reason, step, restore, steps, now, setupFile }),
   )
   const busy = busyNodes(proposal.allPlans, inventory.nodes).map(({ name }) => name)
   const movement = [
@@ -130,4 +132,14 @@ export async function showRestore(
     message: [`${done} ${use}`, ...movement].join('\n'),
     data: { restore: { server: source.name, backup: backup.name, takenAt, steps, final } },
   }
+}
+
+/** Only at a terminal: a program that reads the output expects the setup in it. */
+async function saveSetup(
+  { session, terminal, proposal }: RollbackContext,
+  setup: string | undefined,
+): Promise<SavedFile | undefined> {
+  const isOnScreen = session.output === 'text' && terminal.stdout.isTTY === true
+  if (setup === undefined || !isOnScreen) return undefined
+  return saveNewFile(`drover-restore-${proposal.target.rollback.to.text}`, '.sh', `${setup}\n`)
 }

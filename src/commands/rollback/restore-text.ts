@@ -1,7 +1,10 @@
 /** The text of a guided restore. Commands are not wrapped. */
+import { basename } from 'node:path'
 import type { RollbackStep } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
+import { shellCommand } from '../../base/shell.ts'
 import { wrap } from '../../cli/terminal/format.ts'
+import type { SavedFile } from '../../cli/terminal/save-file.ts'
 import { bullets } from '../../cli/terminal/terminal.ts'
 import { formatSpan } from '../../cli/terminal/time-format.ts'
 import { INSTRUCTIONS_FILE } from '../../payload/rollback/manual-rollback.ts'
@@ -19,35 +22,69 @@ interface Guide {
   readonly restore: Restore
   readonly steps: readonly RestoreStep[]
   readonly now: number
+  /** Undefined if the setup is to be printed. */
+  readonly setupFile?: SavedFile | undefined
 }
 
 const paragraph = (text: string, width = WIDTH): readonly string[] =>
   wrap(text, width, Number.POSITIVE_INFINITY)
 
-export function restoreText({ cluster, reason, step, restore, steps, now }: Guide): string[] {
+export function restoreText({
+  cluster,
+  reason,
+  step,
+  restore,
+  steps,
+  now,
+  setupFile,
+}: Guide): string[] {
   const way = `from ${step.from.text} to ${step.to.text}`
+  const runSetup =
+    setupFile?.state === 'Saved'
+      ? shellCommand('sh', [basename(setupFile.path)])
+      : '<paste the setup from above>'
   return [
+    ...repairText(restore),
     ...paragraph(
       reason === undefined
         ? `Restore of ${cluster} ${way}.`
         : `Only a restore can take ${cluster} back ${way}, because ${reason}.`,
     ),
     '',
-    ...setupText(steps),
+    ...setupText(setupIn(steps), setupFile),
     ...bullets([...backupSentences(restore, now), ...cautions(restore)]),
-    ...steps.flatMap(stepText),
+    ...steps.flatMap((one, index) => stepText(one, index, runSetup)),
   ]
+}
+
+function repairText({ source, otherServers }: Restore): string[] {
+  const hasInstructions = [source, ...otherServers].some(
+    ({ upgradedBy }) => upgradedBy === 'Payload',
+  )
+  const repair = hasInstructions
+    ? `try the steps at the top of its ${INSTRUCTIONS_FILE}, which lose no data`
+    : "try to repair the error in its service's log, which loses no data"
+  return [...paragraph(`If only one server is down, first ${repair}.`), '']
 }
 
 const isSetup = (command: string): boolean => command.includes('\n')
 
+export const setupIn = (steps: readonly RestoreStep[]): string | undefined =>
+  steps.flatMap(({ commands }) => commands.map(({ command }) => command)).find(isSetup)
+
 /** The setup is long. It follows the heading, so that the warnings and the steps stay on the screen. */
-function setupText(steps: readonly RestoreStep[]): string[] {
-  const setup = steps.flatMap(({ commands }) => commands).find(({ command }) => isSetup(command))
+function setupText(setup: string | undefined, file: SavedFile | undefined): string[] {
   if (setup === undefined) return []
+  if (file?.state === 'Saved')
+    return [
+      'Copy this file to every server for step 1. It only saves a script there.',
+      `  ${file.path}`,
+      '',
+    ]
   return [
+    ...(file === undefined ? [] : [`Warning: cannot save the setup in a file: ${file.message}`]),
     '# ----- Setup for the restore below. It only saves a script. -----',
-    ...setup.command.split('\n'),
+    ...setup.split('\n'),
     '# ----- End of the setup -----',
     '',
   ]
@@ -72,11 +109,6 @@ function backupSentences({ datastore, source, backup }: Restore, now: number): s
 
 const cautions = ({ source }: Restore): string[] => [
   'All pods on the servers stop. Run each command as root, and finish each step before the next one.',
-  ...(source.upgradedBy === 'Payload'
-    ? [
-        `If only one server is down, first try the steps at the top of its ${INSTRUCTIONS_FILE}, which lose no data.`,
-      ]
-    : []),
   ...(source.upgradedBy === 'Unknown'
     ? [
         `The record does not show how ${source.name} was upgraded. If it has ${INSTRUCTIONS_FILE}, read that first: it names the backup and the old binary.`,
@@ -84,7 +116,7 @@ const cautions = ({ source }: Restore): string[] => [
     : []),
 ]
 
-function stepText({ text, commands }: RestoreStep, index: number): string[] {
+function stepText({ text, commands }: RestoreStep, index: number, runSetup: string): string[] {
   const indented = (sentence: string): string[] =>
     paragraph(sentence, WIDTH - INDENT.length).map((line) => INDENT + line)
   const [first = '', ...rest] = indented(text)
@@ -94,7 +126,7 @@ function stepText({ text, commands }: RestoreStep, index: number): string[] {
     ...rest,
     ...commands.flatMap(({ machines, command }) => [
       ...indented(machines === undefined ? 'On your computer:' : `On ${machines.join(', ')}:`),
-      `${INDENT}  ${isSetup(command) ? '<paste the setup from above>' : command}`,
+      `${INDENT}  ${isSetup(command) ? runSetup : command}`,
     ]),
   ]
 }

@@ -1,5 +1,6 @@
 /** The steps of a restore, as they are printed. */
 import { expect, test } from '@jest/globals'
+import type { SavedFile } from '../../../../src/cli/terminal/save-file.ts'
 import type { Restore } from '../../../../src/commands/rollback/restore.ts'
 import { restoreSteps } from '../../../../src/commands/rollback/restore-steps.ts'
 import { restoreText } from '../../../../src/commands/rollback/restore-text.ts'
@@ -9,7 +10,7 @@ import { release, START, STARTED_AT } from './kit.ts'
 
 const SCRIPT = `sh /var/lib/drover/restore.sh ${OLD}`
 
-function printed(facts: Partial<Restore> = {}): string {
+function printed(facts: Partial<Restore> = {}, setupFile?: SavedFile): string {
   const restore: Restore = {
     datastore: 'Etcd',
     source: { name: 'server-1', upgradedBy: 'Payload', address: '192.0.2.1' },
@@ -27,6 +28,7 @@ function printed(facts: Partial<Restore> = {}): string {
     restore,
     steps,
     now: START + HOUR,
+    setupFile,
   }).join('\n')
 }
 
@@ -66,4 +68,29 @@ test('the time of a backup that only the machine can name is approximate', () =>
 
   expect(printed({ backup })).toContain(`since about ${STARTED_AT}`)
   expect(printed()).toContain(`since ${STARTED_AT}`)
+})
+
+test.each([
+  ['Payload', 'rollback.txt'],
+  ['Script', "service's log"],
+] as const)('the repair of one server comes first: %s', (upgradedBy, place) => {
+  const [first] = printed({
+    source: { name: 'server-1', upgradedBy, address: '192.0.2.1' },
+    otherServers: [{ name: 'server-2', upgradedBy: 'Nothing' }],
+  }).split('\n\n')
+  expect(first).toMatch(/^If only one server is down/)
+  expect(first).toContain(place)
+})
+
+test('a setup that is saved is named instead of printed', () => {
+  const text = printed({}, { state: 'Saved', path: '/home/setup.sh' })
+  expect(text).toContain('\n  /home/setup.sh\n')
+  expect(text).not.toContain('END_OF_SCRIPT')
+  expect(commandsIn(text)[0]).toBe('server-1, server-2: sh setup.sh')
+})
+
+test('a setup that cannot be saved is printed, after the cause', () => {
+  expect(printed({}, { state: 'Failed', message: 'EROFS' })).toBe(
+    printed().replace('# ----- Setup', 'Warning: cannot save the setup in a file: EROFS\n$&'),
+  )
 })
