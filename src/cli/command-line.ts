@@ -10,7 +10,7 @@ export class UsageError extends DroverError {
   }
 }
 
-export const seeHelp = (command: string): string => `See "drover ${command} --help"`
+export const seeHelp = (name: string): string => `See "drover ${name} --help"`
 
 /** Returns the hint for a word that is not one of `valid`. */
 export function choicesHint(word: string, what: string, valid: readonly string[]): string {

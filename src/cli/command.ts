@@ -13,6 +13,8 @@ export interface CommandModule {
 export interface CommandDefinition {
   /** One line for the list of commands. */
   readonly about: string
+  /** The help begins with these. The lines are without `drover`. */
+  readonly examples?: readonly (readonly [line: string, purpose: string])[]
   /** The forms of the command line, without `drover`. */
   readonly usage: readonly string[]
   /** Paragraphs. */

@@ -9,7 +9,7 @@ export const spellingOf = ({ name, short, value }: Flag): string =>
   `${short === undefined ? '' : `-${short}, `}--${name}${value === undefined ? '' : ` ${value}`}`
 
 /** Returns the output of `drover COMMAND --help`. */
-export function helpText({ usage, description, flags }: CommandDefinition): string {
+export function helpText({ examples, usage, description, flags }: CommandDefinition): string {
   const forms = usage.map(
     (form, index) =>
       `${index === 0 ? 'usage:' : '      '} drover ${form}${flags.length === 0 ? '' : ' [flags]'}`,
@@ -22,7 +22,13 @@ export function helpText({ usage, description, flags }: CommandDefinition): stri
   )
   const blocks = [forms, ...description.map((paragraph) => wrapWords(paragraph, WIDTH))]
   if (rows.length > 0) blocks.push(['Flags:', ...rows])
+  if (examples !== undefined) blocks.unshift(['Examples:', ...exampleRows(examples)])
   return join(blocks)
+}
+
+function exampleRows(examples: NonNullable<CommandDefinition['examples']>): string[] {
+  const width = Math.max(...examples.map(([line]) => line.length))
+  return examples.map(([line, purpose]) => `  $ drover ${line.padEnd(width)}  # ${purpose}`)
 }
 
 /** Returns the output of `drover --help`. */

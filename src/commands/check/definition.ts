@@ -5,6 +5,10 @@ import { flagForVersion, TO_FLAG } from '../shared/planning/flags.ts'
 
 export const CHECK_DEFINITION = {
   about: 'Check whether the cluster is ready for an upgrade',
+  examples: [
+    ['check', 'Check the cluster as it is'],
+    ['check --to stable', 'Check an upgrade to the stable release'],
+  ],
   usage: ['check [--to VERSION]', 'check --to VERSION --list-images'],
   description: [
     'Checks versions, etcd, nodes, drains, bundled charts and removed APIs, and prints a fix for each finding. It only reads, and works before Drover is installed. Exits with code 3 if it finds an error. On a terminal without --to, it also asks the public release channels for the next versions.',

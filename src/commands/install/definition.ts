@@ -4,6 +4,10 @@ import { COMMON_FLAGS } from '../../cli/shared-flags.ts'
 
 export const INSTALL_DEFINITION = {
   about: 'Install or update the controller',
+  examples: [
+    ['install', 'Install or update the controller'],
+    ['install --dry-run', 'Only show the changes'],
+  ],
   usage: ['install', 'install --export'],
   description: [
     "Shows what it will create, asks for confirmation, and waits until the controller is running. By default, the controller runs on the official Node.js image, with Drover's code in ConfigMaps, so you need no registry.",

@@ -4,9 +4,13 @@ import { COMMON_FLAGS } from '../../cli/shared-flags.ts'
 
 export const LOGS_DEFINITION = {
   about: "Print the logs of a node's running or failed upgrade Job",
-  usage: ['logs NODE'],
+  examples: [
+    ['logs', 'Show why the only failed node failed'],
+    ['logs agent-1 -f', 'Follow the upgrade of this node'],
+  ],
+  usage: ['logs [NODE]'],
   description: [
-    "Prints the log of every container of the node's last upgrade attempt, in the order in which they ran. If a log is gone or the node is down, prints the excerpt that Drover recorded, says where to look on the machine, and exits with code 1.",
+    "Prints the log of every container of the node's last upgrade attempt, in the order in which they ran. If a log is gone or the node is down, prints the excerpt that Drover recorded, says where to look on the machine, and exits with code 1. Without a name, shows the one node that has failed, and exits with code 2 if none or several have.",
   ],
   flags: [
     flag(

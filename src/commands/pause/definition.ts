@@ -5,6 +5,10 @@ import { DRY_RUN_FLAG, REASON_FLAG } from '../shared/actions/flags.ts'
 
 export const PAUSE_DEFINITION = {
   about: 'Pause a Plan, but let running upgrade Jobs finish',
+  examples: [
+    ['pause agent-plan', 'Pause this Plan'],
+    ['pause --all', 'Pause all Plans'],
+  ],
   usage: ['pause PLAN…', 'pause --all'],
   description: [
     'Pauses a Plan. Upgrade Jobs that have started finish. Nodes that are being prepared or drained stay as they are, even if they are cordoned.',

@@ -5,6 +5,10 @@ import { DRY_RUN_FLAG } from '../shared/actions/flags.ts'
 
 export const RESUME_DEFINITION = {
   about: 'Resume a Plan that is paused or aborted, or has lost its policy',
+  examples: [
+    ['resume agent-plan', 'Continue this Plan'],
+    ['resume --all', 'Undo "drover pause --all"'],
+  ],
   usage: ['resume PLAN…', 'resume --all'],
   description: [
     'Resumes a Plan that was paused or aborted. If the Plan is blocked because its RolloutPolicy was deleted, lets the Plan continue without that policy.',

@@ -23,6 +23,7 @@ import {
   type Subject,
   unchanged,
 } from '../shared/actions/action.ts'
+import { onlyFailedNode } from '../shared/actions/only-failed-node.ts'
 import { performOperation, runAction } from '../shared/actions/perform.ts'
 import { unlessForbidden } from '../shared/cluster/attempt.ts'
 import { named, NODES_PATH, readNodes } from '../shared/cluster/read.ts'
@@ -42,7 +43,10 @@ export const RETRY_ACTION: OperatorAction = {
 export async function run(line: CommandLine<RetryFlag>, signal: AbortSignal): Promise<number> {
   continueWithoutReader()
   if (line.lists['node'] !== undefined) return performOperation(line, signal, nodeRetry(line))
-  return runAction(RETRY_ACTION, line, signal)
+  if (line.positionals.length > 0) return runAction(RETRY_ACTION, line, signal)
+  // Not the node's Plan, whose retry would also override a stop for a degraded cluster.
+  const { node } = await onlyFailedNode(line, { command: 'retry' }, signal)
+  return performOperation(line, signal, nodeRetry({ ...line, lists: { node: [node] } }))
 }
 
 /** A needless value is not harmless: it would retry a node in progress as soon as that fails. */

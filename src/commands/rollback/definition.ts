@@ -5,6 +5,10 @@ import { ROLLOUT_FLAGS } from '../shared/execution/flags.ts'
 
 export const ROLLBACK_DEFINITION = {
   about: 'Undo the last upgrade, or print the steps of a restore',
+  examples: [
+    ['rollback', 'Undo the last upgrade'],
+    ['rollback agent-plan', 'Roll back only the nodes of this Plan'],
+  ],
   usage: ['rollback [PLAN…]', 'rollback --restore'],
   description: [
     'Returns to the version that the last rollout came from, whether that rollout is complete, half done or failed. Like "drover upgrade", it checks, rehearses, asks and watches, and has the same exit codes. The Plans do not install the bad release again; those on a channel take the next one.',

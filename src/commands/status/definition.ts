@@ -4,6 +4,10 @@ import { EXIT_CODE, FLEET_FLAGS } from '../../cli/shared-flags.ts'
 
 export const STATUS_DEFINITION = {
   about: 'Show the progress of rollouts, what blocks them and what to do',
+  examples: [
+    ['status', 'Show all rollouts'],
+    ['status --watch', 'Keep following them'],
+  ],
   usage: ['status [PLAN…]'],
   description: [
     'Shows the progress of rollouts, when they will finish, what blocks them and how to unblock them.',

@@ -9,6 +9,11 @@ const flagForTarget = (argument: string): string | undefined =>
 
 export const UPGRADE_DEFINITION = {
   about: 'Upgrade the cluster: check, rehearse, confirm and watch',
+  examples: [
+    ['upgrade', 'Choose from the next versions'],
+    ['upgrade --to v1.34.3+rke2r1', 'Upgrade to this release'],
+    ['upgrade --to stable --dry-run', 'Only show what would happen'],
+  ],
   usage: ['upgrade [--to VERSION]', 'upgrade --channel CHANNEL'],
   description: [
     'Checks the cluster, rehearses the upgrade, shows the Plans that it will create or update, asks for confirmation, and watches the rollout. A cluster that cannot go directly to the version takes all the steps that it needs. Exits with code 3 if the check finds an error or the rollout cannot finish. Does not edit Plans that Rancher or a GitOps tool manages. On a terminal, it lists the next versions if you name none, and offers to install a missing controller. See docs/reference/upgrade.md for details.',

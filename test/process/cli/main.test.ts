@@ -51,7 +51,7 @@ test('every command listed can be loaded', async () => {
   for (const command of ['explain', 'view', 'pause', 'rehearse', 'uninstall', 'sandbox', 'demo']) {
     expect([command, await start([command, '--help']).ended]).toEqual([
       command,
-      { code: 0, out: expect.stringMatching(/^usage: drover/i), err: '' },
+      { code: 0, out: expect.stringMatching(/^usage: drover/im), err: '' },
     ])
   }
 })

@@ -91,7 +91,6 @@ test(
 )
 
 test.each([
-  [[], 'a node name is required'],
   [['a', 'b'], 'unexpected argument "b"'],
   [['a', '--tail', 'ten'], 'invalid value "ten" for --tail'],
   [['a', '--plan='], '"" is not the name of a Plan'],
