@@ -121,3 +121,11 @@ test.each([
 
   expect((await run(machine)).result.message).toContain(`(${cause})`)
 })
+
+test('the log file is read if the journal is empty', async () => {
+  const machine = rke2Machine('server')
+  machine.state.programs.set('journalctl', { code: 0, stdout: '\n' })
+  machine.file('/var/log/rke2-server.log', 'Error: no token\n')
+
+  expect(await serviceLog(machine.host, 'rke2-server.service', 'rke2')).toBe('Error: no token')
+})
