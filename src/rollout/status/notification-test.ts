@@ -2,6 +2,7 @@
  * A test notification, which an operator requests with an annotation on a RolloutPolicy. Each value
  * of the annotation is one request, and the policy's status has the result of the last one.
  */
+import { clusterLabel } from '../../api/messages/failure-line.ts'
 import { slackText } from '../../api/messages/notify-formats.ts'
 import { summaryOf } from '../../api/messages/notify-summary.ts'
 import { type NotificationTest, TEST_EVENT } from '../../api/policy/notify.ts'
@@ -29,7 +30,7 @@ function testNotification(
   reconcile: Reconcile,
 ): Notification {
   const summary = summaryOf(
-    reconcile.cluster.clusterName,
+    clusterLabel(reconcile.cluster.clusterName, reconcile.servers),
     `Test notification from Drover for RolloutPolicy ${namespace}/${name}. No action is needed.`,
   )
   return {

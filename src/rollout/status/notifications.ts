@@ -20,6 +20,7 @@ import {
 import type { NotifyEvent, NotifyMessage } from '../../api/policy/notify.ts'
 import { adviceFor } from '../../api/reasons/advice.ts'
 import { type Blocker, hasCause } from '../../api/reasons/reasons.ts'
+import { runsExactly } from '../../api/releases/version.ts'
 import type { PlanState } from '../../api/state/memory.ts'
 import { canUndo } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -41,13 +42,6 @@ const STALL_MS = 60_000
 
 /** Failures of one hash that are reported one by one. Annotations of an object share 256 KiB. */
 const MAX_FAILURES = 100
-
-/** These may wake an operator, so they identify even a cluster that has no name. */
-const ALARMS: ReadonlySet<NotifyEvent> = new Set([
-  'NodeFailed',
-  'RolloutStalled',
-  'ClusterDegraded',
-])
 
 /** What is sent when a rollout comes to rest. announcements.ts adds the events about damage. */
 const EVENTS: Readonly<Record<VerdictState, NotifyEvent | undefined>> = {
@@ -179,12 +173,12 @@ function notificationsOf(
   const { rollout } = progress
   // The request may count as served before the last notification is delivered.
   const operation = delivered.rollback === true ? OPERATIONS.rollback : rollout.operation
-  const wording = wordingOf(operation, progress)
+  const wording = wordingOf(operation, progress, reconcile)
   const found = [
     startOf(progress, wording),
     ...wavesDone(rollout).map((wave) => endOfWave(wave, wording)),
     approvalNeeded(rollout, reconcile),
-    ...failuresOf(rollout, reconcile),
+    ...failuresOf(rollout, wording, reconcile),
     unreportedStall(stall, delivered, wording),
     completionOf(progress, wording, reconcile),
   ].filter((occurrence) => occurrence !== undefined)
@@ -201,11 +195,34 @@ interface Wording {
   readonly tally: string
 }
 
-function wordingOf({ repairs, words }: Operation, { rollout, counts }: Progress): Wording {
+function wordingOf(
+  { repairs, words }: Operation,
+  { rollout, counts }: Progress,
+  reconcile: Reconcile,
+): Wording {
+  const totals = clusterTotals(rollout, reconcile)
   const nodes = `${counts.done} of ${counts.selected} nodes`
   return repairs
-    ? { noun: 'rollback', subject: `rollback to ${rollout.version}`, tally: `${nodes} done` }
-    : { noun: 'rollout', subject: `rollout of ${rollout.version}`, tally: `${nodes} ${words.done}` }
+    ? {
+        noun: 'rollback',
+        subject: `rollback to ${rollout.version}`,
+        tally: `${nodes} done${totals}`,
+      }
+    : {
+        noun: 'rollout',
+        subject: `rollout of ${rollout.version}`,
+        tally: `${nodes} ${words.done}${totals}`,
+      }
+}
+
+/** A complete Plan of servers must not read like a complete cluster. */
+function clusterTotals(
+  { kubernetesUpgrade, version, selected }: Rollout,
+  { cluster: { nodes } }: Reconcile,
+): string {
+  if (!kubernetesUpgrade || version === '' || selected.size === nodes.length) return ''
+  const running = nodes.filter(({ kubeletVersion }) => runsExactly(kubeletVersion, version))
+  return ` (whole cluster: ${running.length} of ${nodes.length} on ${version})`
 }
 
 function startOf(
@@ -251,12 +268,14 @@ function unreportedStall(
   // report only blockers that need manual action.
   if (delivered.stall !== undefined && stall.endedBy !== 'person') return undefined
   const { reason, message } = stall
+  const failedNode = failedNodeBehind(stall)
+  const repeatsFirstLine = reason === 'PreviousFailure' && failedNode !== undefined
   return {
     key: `RolloutStalled/${delivered.stalls + 1}`,
     event: 'RolloutStalled',
-    text: `${noun} is stalled with ${tally}: ${reason}: ${message}`,
+    text: `${noun} is stalled with ${tally}: ${reason}${repeatsFirstLine ? '' : `: ${message}`}`,
     about: { reason, message },
-    failedNode: failedNodeBehind(stall),
+    failedNode,
     blocker: stall,
   }
 }
@@ -296,7 +315,11 @@ function failureOn(
   return { node, failure: { ...failure, cause }, operation: operationOnNode(plan, past).name }
 }
 
-function failuresOf({ key, hash, plan }: Rollout, reconcile: Reconcile): readonly Occurrence[] {
+function failuresOf(
+  { key, hash }: Rollout,
+  { tally }: Wording,
+  reconcile: Reconcile,
+): readonly Occurrence[] {
   const found: Occurrence[] = []
   const report = reconcile.report(key)
   for (const node of reconcile.recorded) {
@@ -309,7 +332,7 @@ function failuresOf({ key, hash, plan }: Rollout, reconcile: Reconcile): readonl
     found.push({
       key: `NodeFailed/${node.name}/${at}`,
       event: 'NodeFailed',
-      text: `${operationOnNode(plan, past).name} of node ${node.name} failed (attempt ${attempts}): ${reason}: ${message}`,
+      text: `attempt ${attempts} ended with ${reason}, ${tally}`,
       about: { node: node.name, reason, message },
       failedNode: node.name,
       blocker: cause && { ...cause, node: node.name },
@@ -368,9 +391,8 @@ function contentOf(
     )
   const what = `Plan ${namespace}/${name}: ${text}`
   const failed = failedNode === undefined ? undefined : failureOn(failedNode, rollout, reconcile)
-  const { clusterName } = reconcile.cluster
   const summary = summaryOf(
-    ALARMS.has(event) ? clusterLabel(clusterName, reconcile.servers) : clusterName,
+    clusterLabel(reconcile.cluster.clusterName, reconcile.servers),
     what,
     failed === undefined ? advice : { ...advice, text: failureLine({ ...failed, retryAt }) },
   )

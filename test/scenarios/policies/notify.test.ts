@@ -91,7 +91,7 @@ notifyStory(
     expect(heard(receiver)).toEqual(['RolloutStarted', 'RolloutComplete'])
     expect(new Set(receiver.got.map(({ url }) => url))).toEqual(new Set([HOOK]))
     expect(receiver.got[1]?.message).toMatchObject({
-      text: 'Plan system-upgrade/agents: rollout of v1.33.4-rke2r1 is complete, 3 of 3 nodes upgraded',
+      text: '[cluster of server-1] Plan system-upgrade/agents: rollout of v1.33.4-rke2r1 is complete, 3 of 3 nodes upgraded (whole cluster: 4 of 4 on v1.33.4-rke2r1)',
       plan: { namespace: 'system-upgrade', name: 'agents' },
       policy: 'told',
       hash: s.hash(),

@@ -106,7 +106,7 @@ webhookStory('each webhook gets one attempt in its format, without a Plan', asyn
   expect(bodies[0]).toEqual({
     id: expect.stringContaining(`${stored(s)?.metadata.uid}/Test/`),
     event: 'Test',
-    text: 'Test notification from Drover for RolloutPolicy system-upgrade/told. No action is needed.',
+    text: '[cluster of server-1] Test notification from Drover for RolloutPolicy system-upgrade/told. No action is needed.',
     at: expect.any(String),
     cluster: 'server-1',
     plan: { namespace, name: '', uid: '' },

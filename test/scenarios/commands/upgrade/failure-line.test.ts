@@ -116,7 +116,9 @@ test('a rollback is called a rollback', async () => {
 
   for (const event of ['RolloutStarted', 'RolloutComplete']) {
     expect(sent(event).map(({ rollback }) => rollback)).toEqual([undefined, undefined, true, true])
-    expect(sent(event).at(-1)?.text).toMatch(/: rollback to v\S+ .* nodes done$/)
+    expect(sent(event).at(-1)?.text).toMatch(
+      /: rollback to v\S+ .* nodes done \(whole cluster: \d of \d on v\S+\)$/,
+    )
   }
   expect(eventsOf(cluster)).toContain(`to roll back from ${NEW}`)
   expect(eventsOf(cluster)).toContain(`rollback complete: the node runs ${OLD}`)

@@ -223,7 +223,7 @@ describe('a message is sent', () => {
       {
         id: `uid-p/${SHORT}/NodeFailed/a/2026-03-02T11:00:00Z`,
         text: `The upgrade of a failed, and the node runs ${OLD}: Job failed on node &lt;a&gt; &amp; more
-Plan ${PLAN}: upgrade of node a failed (attempt 1): JobFailed: Job failed on node &lt;a&gt; &amp; more
+Plan ${PLAN}: attempt 1 ended with JobFailed, 0 of 1 nodes upgraded
 Fix the node, then retry: \`kubectl drover retry p\``,
         node: 'a',
         reason: 'JobFailed',
@@ -262,9 +262,9 @@ Fix the node, then retry: \`kubectl drover retry p\``,
     )
     const [{ text, message: sent } = { text: '' }] = messages(decision)
     const [first, second, third] = text.split('\n')
-    expect([first, second?.length, third]).toEqual([
+    expect([first, second, third]).toEqual([
       expect.stringContaining(`The upgrade of ${node} failed, and the node runs ${OLD}: x`),
-      1_000,
+      `Plan ${PLAN}: attempt 1 ended with JobFailed, 0 of 1 nodes upgraded`,
       'Fix the node, then retry: `kubectl drover retry p`',
     ])
     expect(sent).toHaveLength(1_000)
@@ -289,6 +289,35 @@ Fix the node, then retry: \`kubectl drover retry p\``,
     })
   })
 
+  test("with the cluster's name and totals, if the Plan has only some of its nodes", () => {
+    const other = aServer('s', { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } })
+    expect(messages(decide(world({ nodes: [done('a'), other], told: FOLLOWED })))[1]).toMatchObject(
+      {
+        text: `[cluster of s] Plan ${PLAN}: rollout of v1.33.4-rke2r1 is complete, 1 of 1 nodes upgraded (whole cluster: 1 of 2 on v1.33.4-rke2r1)`,
+        nodes: { selected: 1, done: 1 },
+      },
+    )
+  })
+
+  test.each([1, 5])('with the cause of a failure once, under maxFailures %i', (maxFailures) => {
+    const told = { ...FOLLOWED, keys: ['RolloutStarted'] }
+    const given = {
+      nodes: [failed('a', { message: 'disk full' })],
+      applying: ['a'],
+      told,
+      spec: { failure: { maxFailures } },
+    }
+    expect(
+      messages(later(given, 60_000)).map(({ event, text }) => [
+        event,
+        text.match(/disk full/g)?.length,
+      ]),
+    ).toEqual([
+      ['NodeFailed', 1],
+      ['RolloutStalled', 1],
+    ])
+  })
+
   test('for no end at a step on the way to another minor version', () => {
     const goal = 'v1.35.0+rke2r1'
     const spec = { versionPath: { stepThroughMinors: true } }
@@ -310,7 +339,7 @@ Fix the node, then retry: \`kubectl drover retry p\``,
       [
         'RolloutStarted',
         'v1.33.4-rke2r1',
-        `Plan ${PLAN}: rollout of v1.33.4-rke2r1 (an intermediate version, target v1.35.0-rke2r1) started, 1 of 1 nodes upgraded`,
+        `[cluster of a] Plan ${PLAN}: rollout of v1.33.4-rke2r1 (an intermediate version, target v1.35.0-rke2r1) started, 1 of 1 nodes upgraded`,
       ],
     ])
   })
