@@ -1,4 +1,5 @@
 /** Turns what keeps a pod from being evicted into a finding. */
+import { anotherReplicaHelps } from '../../kube/objects/pod-disruption-budget.ts'
 import {
   budgetName,
   drainLimitMs,
@@ -20,7 +21,7 @@ export function worstDrainSeverity(rollout: Rollout, { reconcile }: CheckedUpgra
 
 type Kind = Pick<CheckProblem, 'code' | 'severity' | 'fix'>
 
-const KINDS: Readonly<Record<ObstacleCause, Kind>> = {
+const KINDS: Readonly<Record<Exclude<ObstacleCause, 'NeverAllows'>, Kind>> = {
   Exhausted: {
     code: 'BudgetExhausted',
     severity: 'warning',
@@ -31,11 +32,6 @@ const KINDS: Readonly<Record<ObstacleCause, Kind>> = {
     code: 'BudgetOfOperator',
     severity: 'warning',
     fix: 'Make sure that the owner is healthy and has a replica on another node. The drain waits for it.',
-  },
-  NeverAllows: {
-    code: 'BudgetNeverAllows',
-    severity: 'error',
-    fix: 'Add a replica, or relax minAvailable or maxUnavailable. If an operator frees the pod in a drain, select the pod in drain.freedByOperator of your RolloutPolicy.',
   },
   Overlap: {
     code: 'BudgetsOverlap',
@@ -62,12 +58,6 @@ const NO_REPLICA: Kind = {
   fix: 'Add a replica on another node. The operator frees its primary only by promoting one.',
 }
 
-const UNPROTECTED: Kind = {
-  code: 'BudgetNeverAllows',
-  severity: 'error',
-  fix: 'Add a replica, or relax minAvailable or maxUnavailable. With workloads: Protect, Drover can usually start the replacement first instead.',
-}
-
 const ORDER: readonly Severity[] = ['info', 'warning', 'error']
 
 /** @param lacksReplica the pod is an instance of a database that has no other */
@@ -92,15 +82,22 @@ export function budgetProblem(
   ]
 }
 
-function kindOf(
-  { cause, pod, budgets }: EvictionObstacle,
-  lacksReplica: boolean,
-  { rules }: Rollout,
-): Kind {
-  const isOnlyPod = cause === 'NeverAllows' && budgets[0]?.status?.expectedPods === 1
-  const isReplaceable = isOnlyPod && obstacleToReplacing(pod, undefined, budgets) === undefined
-  if (isReplaceable && rules.workloads !== 'Protect') return UNPROTECTED
+function kindOf(obstacle: EvictionObstacle, lacksReplica: boolean, rollout: Rollout): Kind {
+  const { cause, pod } = obstacle
+  if (cause === 'NeverAllows')
+    return { code: 'BudgetNeverAllows', severity: 'error', fix: neverAllowsFix(obstacle, rollout) }
   if (cause !== 'Managed') return KINDS[cause]
   if (lacksReplica) return NO_REPLICA
-  return isRunByOperator(pod, rules.drain.freedByOperator) ? FREED : KINDS.Managed
+  return isRunByOperator(pod, rollout.rules.drain.freedByOperator) ? FREED : KINDS.Managed
+}
+
+function neverAllowsFix({ pod, budgets }: EvictionObstacle, { rules }: Rollout): string {
+  const remedy = budgets.every(anotherReplicaHelps)
+    ? 'Add a replica, or relax minAvailable.'
+    : 'Relax the budget: set maxUnavailable to 1, without minAvailable.'
+  const isOnlyPod = budgets[0]?.status?.expectedPods === 1
+  const isReplaceable = isOnlyPod && obstacleToReplacing(pod, undefined, budgets) === undefined
+  return isReplaceable && rules.workloads !== 'Protect'
+    ? `${remedy} With workloads: Protect, Drover can usually start the replacement first instead.`
+    : `${remedy} If an operator frees the pod in a drain, select the pod in drain.freedByOperator of your RolloutPolicy.`
 }

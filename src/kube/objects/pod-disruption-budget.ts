@@ -52,6 +52,20 @@ export function neverAllowsDisruption({ metadata, status }: PodDisruptionBudget)
 }
 
 /**
+ * Whether a budget that requires all its pods would allow an eviction with one pod more.
+ * Percentages round up, so a `maxUnavailable` that allows nothing is zero at every scale.
+ */
+export function anotherReplicaHelps({ spec, status }: PodDisruptionBudget): boolean {
+  const minAvailable = spec?.minAvailable
+  if (minAvailable === undefined || status === undefined) return false
+  const required =
+    typeof minAvailable === 'number'
+      ? minAvailable
+      : Math.ceil((Number.parseInt(minAvailable, 10) * (status.expectedPods + 1)) / 100)
+  return required <= status.expectedPods
+}
+
+/**
  * Why the disruption controller cannot count the budget's pods, if so. It then allows no eviction
  * (`failSafe` in pkg/controller/disruption).
  */

@@ -138,10 +138,7 @@ story(
       endedBy: 'person',
       text: `${say[0].node} cannot be drained`,
       run: [
-        [
-          'Add a replica, or relax the PodDisruptionBudget',
-          'kubectl -n default edit poddisruptionbudget ledger',
-        ],
+        ['Change the PodDisruptionBudget', 'kubectl -n default edit poddisruptionbudget ledger'],
       ],
     })
     await s.wait(5 * MINUTE)

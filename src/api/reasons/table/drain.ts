@@ -142,13 +142,13 @@ export const DRAIN_REASONS = {
         },
       },
       { when: { blockedByKind: 'Pod' }, advice: undefined },
-      // The PodDisruptionBudget can never allow the eviction.
+      // The PodDisruptionBudget can never allow the eviction. The message says if a replica helps.
       {
         when: { endedBy: 'person' },
         advice: {
           text: '{node} cannot be drained',
           run: [
-            'Add a replica, or relax the PodDisruptionBudget',
+            'Change the PodDisruptionBudget',
             kubectlIn('{objectNamespace}', ['edit', 'poddisruptionbudget', '{objectName}']),
           ],
         },

@@ -4,6 +4,7 @@
  */
 import {
   allowsEviction,
+  anotherReplicaHelps,
   budgetsFor,
   ignoresBudgets,
   neverAllowsDisruption,
@@ -150,12 +151,13 @@ function refusalBy(
         `does not allow the eviction of ${subject} now`,
     }
   const manager = managerOf(budget, pod, freed)
+  const remedy = anotherReplicaHelps(budget) ? '; another replica would allow it' : ''
   return manager === undefined
     ? {
         cause: 'NeverAllows',
         message:
           `${name} never allows the eviction of ${subject}, ` +
-          `because it requires ${desiredHealthy} of ${expectedPods} pods to be healthy`,
+          `because it requires ${desiredHealthy} of ${expectedPods} pods to be healthy${remedy}`,
       }
     : { cause: 'Managed', message: `${subject} cannot be evicted until ${manager} lifts ${name}` }
 }

@@ -368,6 +368,19 @@ describe('forecast', () => {
     expect(obstaclesOf([web], [budget('pdb', 1)])).toEqual([])
   })
 
+  test.each([
+    [{ minAvailable: 3 }, true],
+    [{ minAvailable: '75%' }, true],
+    [{ minAvailable: 4 }, false],
+    [{ minAvailable: '76%' }, false],
+    [{ maxUnavailable: 0 }, false],
+  ])('under %j, a fourth replica is suggested: %s', (limit, helps) => {
+    const all = budget('pdb', 0)
+    const status = { ...all.status, expectedPods: 3 } as never
+    const [obstacle] = obstaclesOf([web], [{ ...all, spec: { ...all.spec, ...limit }, status }])
+    expect(obstacle?.message.endsWith('; another replica would allow it')).toBe(helps)
+  })
+
   test('a budget that requires all its pods never allows an eviction, so only a person ends that', () => {
     const all = budget('pdb', 0)
     const required = { ...all, status: { ...all.status, expectedPods: 3 } as never }
