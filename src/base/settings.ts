@@ -134,3 +134,6 @@ export interface JobSettings {
   /** POD_REPLACEMENT_POLICY, default TerminatingOrFailed. */
   readonly podReplacementPolicy: string
 }
+
+/** What a first `drover install` turns on. */
+export const INSTALL_DEFAULTS = { supervise: 'Auto', workloads: 'Protect' } as const

@@ -2,7 +2,7 @@
 import { DroverError } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
-import type { Settings } from '../../base/settings.ts'
+import { INSTALL_DEFAULTS, type Settings } from '../../base/settings.ts'
 import {
   readLeaderDefaults,
   requireSupportedKubernetes,
@@ -24,6 +24,7 @@ import {
   versionsOf,
 } from '../shared/planning/checked-upgrade.ts'
 import { checkCharts } from './add-ons.ts'
+import { awaitsInstall } from './before-install.ts'
 import { checkCrds } from './bundled-crds.ts'
 import { checkCertificates } from './certificates.ts'
 import { checkDrains } from './drains.ts'
@@ -72,8 +73,10 @@ export async function checkCluster(
     checkCharts(client, process.clock),
     checkRemovedApis(client, options.to),
   ])
+  const isBeforeInstall = await awaitsInstall(client, settings)
+  const assumed = isBeforeInstall ? { ...settings, ...INSTALL_DEFAULTS } : settings
   const { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, defaults, unread } =
-    await readState(process, client, settings)
+    await readState(process, client, assumed)
   const upgrade = nodes.ok && nodes.value.length > 0 ? plannedUpgrade(cluster, options) : undefined
   const withNodes = async (
     check: (of: CheckedUpgrade) => CheckOutcome | Promise<CheckOutcome>,
@@ -84,7 +87,10 @@ export async function checkCluster(
   const steps = upgrade === undefined ? [] : stepsOf(upgrade, cluster, options)
   const forEachStep = (check: (of: CheckedUpgrade) => CheckOutcome): Promise<CheckOutcome> =>
     withNodes(() => mergedOutcome(steps.map(check)))
-  const protection = await checkProtection(client, upgrade, defaults.ok)
+  const protection = await checkProtection(client, upgrade, {
+    isDefaultKnown: defaults.ok,
+    isBeforeInstall,
+  })
   const [version, snapshot, drain, crds, workloads, certs, [charts, apis]] = await Promise.all([
     forEachStep((of) => checkVersionPath(of, cluster.plans)),
     withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
@@ -98,7 +104,7 @@ export async function checkCluster(
   ])
   signal.throwIfAborted()
   const wayBack = upgrade && wayBackOf(upgrade, charts.names)
-  const rollback = upgrade && (await checkRollback(client, upgrade, wayBack, failureOf(defaults)))
+  const rollback = upgrade && checkRollback(upgrade, wayBack, failureOf(defaults), isBeforeInstall)
   const {
     findings: found,
     passed,

@@ -20,32 +20,44 @@ const PROTECTED: ProtectionStatement = {
     'workloads are protected: drains wait for replacements, and the rollout stops if these fail',
 }
 
+const PROTECTED_ONCE_INSTALLED: ProtectionStatement = {
+  mode: 'Protect',
+  message: 'this check assumes that workloads are protected, as they are after "drover install"',
+}
+
 interface ProtectionOutcome extends CheckOutcome {
   readonly facts: ProtectionFacts
   readonly statement?: ProtectionStatement | undefined
 }
 
-/** @param isDefaultKnown whether the controller's Lease could be read */
+interface ControllerKnowledge {
+  /** The controller's Lease could be read. */
+  readonly isDefaultKnown: boolean
+  readonly isBeforeInstall: boolean
+}
+
 export async function checkProtection(
   client: Client,
   upgrade: CheckedUpgrade | undefined,
-  isDefaultKnown: boolean,
+  { isDefaultKnown, isBeforeInstall }: ControllerKnowledge,
 ): Promise<ProtectionOutcome> {
   if (upgrade === undefined || upgrade.pending.size === 0) return { facts: NO_PROTECTION_FACTS }
   const { pending, rolloutOf, reconcile } = upgrade
   const unprotected = [...pending].filter((node) => rolloutOf(node).rules.workloads !== 'Protect')
+  const fix = isBeforeInstall ? 'Set workloads: Protect in the RolloutPolicy.' : TURN_ON
   const notProtected = (where: string): ProtectionStatement | undefined =>
     isDefaultKnown
-      ? { mode: 'Report', message: `workloads are not protected${where}`, fix: TURN_ON }
+      ? { mode: 'Report', message: `workloads are not protected${where}`, fix }
       : undefined
   if (unprotected.length === pending.size)
     return { facts: NO_PROTECTION_FACTS, statement: notProtected('') }
 
   const facts = await readProtectionFacts(client, reconcile.cluster.settings.namespace)
+  const everywhere = isBeforeInstall ? PROTECTED_ONCE_INSTALLED : PROTECTED
   const names = unprotected.map(({ name }) => name)
   return {
     facts,
-    statement: names.length === 0 ? PROTECTED : notProtected(` on ${upToFive(names)}`),
+    statement: names.length === 0 ? everywhere : notProtected(` on ${upToFive(names)}`),
     problems: facts.denied.map(limitation),
     notChecked: facts.unread,
   }

@@ -12,13 +12,9 @@ import {
 } from '../../api/messages/rollback.ts'
 import { groupedBy } from '../../base/cached.ts'
 import { upToFive } from '../../base/text.ts'
-import { isNotFound } from '../../kube/client/api-error.ts'
-import type { Client } from '../../kube/client/client.ts'
-import { leasePath } from '../../kube/client/lease.ts'
 import { knownObstacle, wantsSupervision } from '../../rollout/public/decisions.ts'
 import { isServer, type NodeView } from '../../rollout/public/state.ts'
 import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
-import { isInstalled } from '../shared/view/leader.ts'
 import type { CheckOutcome, CheckProblem, WayBack } from './result.ts'
 
 function rollbackOn(node: NodeView, { intentOf, reconcile }: CheckedUpgrade): Rollback {
@@ -44,29 +40,24 @@ function withLimit(rollback: Rollback, wayBack: WayBack | undefined): Rollback {
 /** The owner has chosen these, so they are no findings. */
 const CHOSEN: ReadonlySet<string> = new Set(['Off', 'CustomCommand', 'Disabled'])
 
-/** SUC has a Lease of the same name, and the CRDs can be there without a controller. */
-async function awaitsInstall(client: Client, { reconcile }: CheckedUpgrade): Promise<boolean> {
-  const { settings, policies = [] } = reconcile.cluster
-  // A policy may turn supervision off, whatever the installation does.
-  if (policies.length > 0) return false
-  const lacksLease = await client
-    .get(leasePath(settings.namespace, settings.name))
-    .then(() => false, isNotFound)
-  return lacksLease || !(await isInstalled(client, settings.namespace))
-}
-
 /** @param unread why the controller's default for `supervise` is unknown */
-export async function checkRollback(
-  client: Client,
+export function checkRollback(
   upgrade: CheckedUpgrade,
   wayBack: WayBack | undefined,
   unread: string | undefined,
-): Promise<CheckOutcome & { readonly statements: readonly Rollback[] }> {
+  isBeforeInstall: boolean,
+): CheckOutcome & { readonly statements: readonly Rollback[] } {
+  const { policies = [] } = upgrade.reconcile.cluster
+  // A policy may choose supervision, whatever the installation does.
+  const isUpToInstall = isBeforeInstall && policies.length === 0
+  const statementFor = (node: NodeView): Rollback => {
+    const rollback = rollbackOn(node, upgrade)
+    if (isUpToInstall && rollback === SUPERVISED_ROLLBACK) return OFF_UNTIL_INSTALLED
+    return isServer(node) ? withLimit(rollback, wayBack) : rollback
+  }
   const all = [...upgrade.pending].map((node) => ({
     name: node.name,
-    rollback: isServer(node)
-      ? withLimit(rollbackOn(node, upgrade), wayBack)
-      : rollbackOn(node, upgrade),
+    rollback: statementFor(node),
     isRequired: upgrade.intentOf(node).rules.supervise === 'Required',
   }))
   if (unread !== undefined && all.some(({ rollback }) => rollback === SUPERVISION_OFF))
@@ -77,9 +68,7 @@ export async function checkRollback(
   for (const group of groups.values()) {
     const [first] = group
     if (first === undefined) continue
-    const { isRequired } = first
-    const isEarly = first.rollback === SUPERVISION_OFF && (await awaitsInstall(client, upgrade))
-    const rollback = isEarly ? OFF_UNTIL_INSTALLED : first.rollback
+    const { isRequired, rollback } = first
     const where = groups.size === 1 ? '' : `on ${upToFive(group.map(({ name }) => name))}, `
     const message = `${where}${rollback.message}`
     statements.push({ ...rollback, message })

@@ -11,6 +11,7 @@ import { readReleaseSource, type ReleaseSource } from '../shared/planning/releas
 import { parseWanted, resolveWanted, type Wanted } from '../shared/planning/wanted.ts'
 import { checkCluster } from './check.ts'
 import type { CheckFlag } from './definition.ts'
+import { withStepsSaidOnce } from './needs-steps.ts'
 import type { CheckResult } from './result.ts'
 import { checkText } from './text.ts'
 
@@ -63,7 +64,7 @@ export async function check(
     listsVersions ? nextVersions(session, signal) : [],
   ])
   if (output !== 'text') stdout.write(await serialize(output, result))
-  else print(stdout, checkText(result, versions))
+  else print(stdout, checkText(withStepsSaidOnce(result, session.command), versions))
   return EXIT_CODES[result.verdict]
 }
 

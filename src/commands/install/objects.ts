@@ -1,5 +1,6 @@
 /** The objects of manifests/, for a namespace and a choice of optional parts. */
 import { isObject } from '../../base/json.ts'
+import { INSTALL_DEFAULTS } from '../../base/settings.ts'
 import { DEFAULT_NAMESPACE } from '../../cli/find-namespace.ts'
 import { type InstallObject, isNamed, SETTINGS_CONFIG_MAP } from './manifest.ts'
 import type { Description, Part } from './shipped.ts'
@@ -37,8 +38,8 @@ export const isSettings = (object: InstallObject): boolean =>
 export const withFirstSettings = (settings: InstallObject): InstallObject => ({
   ...settings,
   data: {
-    DROVER_SUPERVISE: 'Auto',
-    DROVER_WORKLOADS: 'Protect',
+    DROVER_SUPERVISE: INSTALL_DEFAULTS.supervise,
+    DROVER_WORKLOADS: INSTALL_DEFAULTS.workloads,
     ...(settings['data'] as object | undefined),
   },
 })

@@ -1,5 +1,6 @@
 /** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. */
 import { DroverError } from '../../base/errors.ts'
+import { INSTALL_DEFAULTS } from '../../base/settings.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
 import { outputFormat } from '../../cli/output.ts'
@@ -13,6 +14,7 @@ import {
 } from '../../cli/terminal/terminal.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { verdictOfPlans } from '../../rollout/public/state.ts'
+import { awaitsInstall } from '../check/before-install.ts'
 import {
   printPlans,
   printText,
@@ -167,9 +169,13 @@ async function carryOut(context: UpgradeContext, chosen: ChosenTarget): Promise<
     await requireStepsSupported(client, settings, session)
   if (hasWrites && !dryRun) await dryRunWrites(client, proposal)
   if (hasWrites || dryRun) printText(context, ['Checking the cluster and rehearsing the upgrade.'])
+  const isBeforeInstall = controller === 'Missing' && (await awaitsInstall(client, settings))
+  const assumed = isBeforeInstall ? { ...settings, ...INSTALL_DEFAULTS } : settings
   // Without writes the rollout has begun, and the check would report the nodes that it restarts.
   const preview =
-    hasWrites || dryRun ? await previewUpgrade(session, proposal, signal, steps) : undefined
+    hasWrites || dryRun
+      ? await previewUpgrade({ ...session, settings: assumed }, proposal, signal, steps)
+      : undefined
   const failure: UpgradeResult | undefined =
     preview?.refusal === undefined
       ? undefined

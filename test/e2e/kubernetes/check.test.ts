@@ -64,7 +64,10 @@ group('before Drover is installed', () => {
     expect(result.findings.filter(({ severity }) => severity === 'error')).toMatchObject([
       { code: 'BudgetNeverAllows', object: 'PodDisruptionBudget/default/web' },
     ])
-    expect(found(result, 'snapshot')).toEqual(['warning NoRecentEtcdSnapshot'])
+    expect(result.passed).toContainEqual({
+      check: 'snapshot',
+      message: 'Drover takes an etcd snapshot before the servers are upgraded',
+    })
     expect(result.notChecked).toEqual([
       { check: 'charts', message: 'cannot read HelmCharts: not served by the API server' },
       { check: 'helm', message: expect.stringContaining('permission denied') },

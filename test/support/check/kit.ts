@@ -1,5 +1,6 @@
 /** Runs the check on a sandbox, with answers of a test's choice for some paths. */
 import { expect } from '@jest/globals'
+import { POLICY_PATH_PREFIX } from '../../../src/api/names.ts'
 import type { Request, Response } from '../../../src/base/process.ts'
 import type { JsonObject } from '../../../src/base/json.ts'
 import type { ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
@@ -61,3 +62,9 @@ export const answering =
   (responses: Readonly<Record<string, Response>>) =>
   ({ path }: Request): Response | undefined =>
     Object.entries(responses).find(([end]) => path.endsWith(end))?.[1]
+
+/** Responses of a cluster whose Drover neither supervises upgrades nor protects workloads. */
+export const PLAIN_INSTALLATION: Readonly<Record<string, Response>> = {
+  '/leases/system-upgrade-controller': { status: 200, body: {} },
+  [POLICY_PATH_PREFIX]: { status: 200, body: {} },
+}

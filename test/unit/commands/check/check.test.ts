@@ -21,9 +21,9 @@ story(
       findings: [],
     })
     expect(before.passed.map(({ check }) => check).join()).toBe(
-      'version,skew,etcd,nodes,risks,drain,helm,workloads,plans,certs',
+      'version,skew,etcd,snapshot,nodes,risks,drain,helm,workloads,plans,certs',
     )
-    expect(before.notChecked.map(({ check }) => check).join()).toBe('snapshot,charts,apis')
+    expect(before.notChecked.map(({ check }) => check).join()).toBe('charts,apis')
 
     await s.apply(planCRD)
     await s.apply(serverPlan())
@@ -66,7 +66,7 @@ story(
   },
 )
 
-const workloads = [{ name: 'db', replicas: 1, minAvailable: 1 }]
+const workloads = [{ name: 'db', replicas: 2, maxUnavailable: 0 }]
 
 story(
   'a blocked drain is an error only if the Plans drain',
@@ -76,7 +76,7 @@ story(
     const result = await check(s, { to: '1.33.4-rke2r1' })
     expect(found(result, 'drain')).toEqual([`error ${budget}`])
     expect(checkText(result).at(-1)).toBe(
-      'Not ready for the upgrade to v1.33.4+rke2r1: 1 error, 0 warnings, 3 checks incomplete.',
+      'Not ready for the upgrade to v1.33.4+rke2r1: 1 error, 0 warnings, 2 checks incomplete.',
     )
     expect(found(await check(s, { to: NEW, drain: false }), 'drain')).toEqual([`info ${budget}`])
     expect(found(await check(s, { to: NEW, drain: { disableEviction: true } }), 'drain')).toEqual(

@@ -8,7 +8,14 @@ import { parseTarget } from '../../../../src/commands/shared/planning/parse-targ
 import { checkText } from '../../../../src/commands/check/text.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
 import { documentedKeys, keysOf } from '../../../support/docs/json-keys.ts'
-import { answering, check, found, list, type Options } from '../../../support/check/kit.ts'
+import {
+  answering,
+  check,
+  found,
+  list,
+  type Options,
+  PLAIN_INSTALLATION,
+} from '../../../support/check/kit.ts'
 
 const sandbox = createSandbox()
 afterAll(() => sandbox.stop())
@@ -65,6 +72,7 @@ function checkFully(
   options: Options = { to: NEW },
 ): Promise<CheckResult> {
   const responses = Object.entries({
+    ...PLAIN_INSTALLATION,
     '/nodes': [...servers(), agent('a1')],
     '/etcdsnapshotfiles': [snapshot(1)],
     '/helmcharts': [],
@@ -274,7 +282,10 @@ describe('nodes', () => {
 
   test('a thousand bad nodes fit on a screen, and are all in the result', async () => {
     const bad = Array.from({ length: 1000 }, (_, i) => agent(`a${i}`, down()))
-    const result = await checkWith({ '/nodes': [...servers(), ...bad] })
+    const result = await checkWith({
+      '/leases/system-upgrade-controller': { status: 404, body: {} },
+      '/nodes': [...servers(), ...bad],
+    })
     expect(result.findings).toHaveLength(1000)
     expect(checkText(result)).toContain('  - and 995 more; use -o json to list all')
     expect(checkText(result).length).toBeLessThan(25)

@@ -3,7 +3,13 @@ import { gzipSync } from 'node:zlib'
 import { afterAll } from '@jest/globals'
 import type { Response } from '../../../../src/base/process.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
-import { answering, check, list, type Options } from '../../../support/check/kit.ts'
+import {
+  answering,
+  check,
+  list,
+  type Options,
+  PLAIN_INSTALLATION,
+} from '../../../support/check/kit.ts'
 
 const sandbox = createSandbox()
 afterAll(() => sandbox.stop())
@@ -139,6 +145,7 @@ export function checkOf(
   options: Options = {},
 ) {
   const responses = Object.entries({
+    ...PLAIN_INSTALLATION,
     '/nodes': [server('s1'), node('a1'), node('a2')],
     '/helmcharts': [],
     ...changes,

@@ -1,0 +1,41 @@
+/** The quick start's order: check, install, upgrade. */
+import { expect, test } from '@jest/globals'
+import { withStepsSaidOnce } from '../../../../src/commands/check/needs-steps.ts'
+import { checkText } from '../../../../src/commands/check/text.ts'
+import { check, found } from '../../../support/check/kit.ts'
+import { lineOf } from '../../../support/cli/line.ts'
+import { NEW } from '../../../support/controller/harness.ts'
+import { PROTECT } from '../../../support/controller/supervision-kit.ts'
+import { createCluster, idle } from './harness.ts'
+
+test.each([
+  [{ minAvailable: 1 }, 'Ready', 0],
+  [{ maxUnavailable: 0 }, 'NotReady', 3],
+])('one replica under %j is %s before and after the installation', async (limit, verdict, code) => {
+  const workloads = [{ name: 'ledger', replicas: 1, ...limit }]
+  const cluster = await createCluster({ installed: false, cluster: { workloads } })
+  const before = await check(cluster, { to: NEW })
+  expect((await cluster.run(`--to ${NEW} --dry-run`)).code).toBe(code)
+  cluster.controller('drover-1', PROTECT)
+  await idle(cluster, 1)
+
+  expect(before.verdict).toBe(verdict)
+  expect(before.protection?.message).toContain('after "drover install"')
+  expect((await check(cluster, { to: NEW })).findings).toEqual(before.findings)
+  expect((await cluster.run(`--to ${NEW} --yes`)).code).toBe(code)
+})
+
+test('a target that needs steps is one error in the text, with its command', async () => {
+  const to = 'v1.36.1+rke2r1'
+  const result = await check(await createCluster({ cluster: { servers: 3 } }), { to })
+  const lines = checkText(withStepsSaidOnce(result, 'drover --context prod'))
+  const [, flags = ''] = /Run: drover --context prod upgrade (.*)/.exec(lines.join('\n')) ?? []
+
+  expect(found(result, 'version')).toHaveLength(3)
+  expect(lines.filter((line) => line.startsWith('ERROR'))).toEqual(['ERROR SkippedMinor'])
+  expect(lines.at(-1)).toMatch(/^Not ready .*: 1 error,/)
+  expect(lineOf('upgrade', flags.split(' '))).toMatchObject({
+    values: { to },
+    flags: { 'step-through-minors': true },
+  })
+})
