@@ -16,7 +16,7 @@ import type { WorkloadID } from '../reconcile/workload.ts'
 export const CLOCK_MARGIN_MS = 30_000
 
 /** Lets kube-proxy learn of a new pod, and catches one without a probe that exits at once. */
-export const SETTLE_MS = 2_000
+export const STEADY_MS = 2_000
 
 export interface Move {
   readonly id: WorkloadID
@@ -105,6 +105,6 @@ export function recordMoves(
  * intervals just cover the time for which a new pod must be seen Ready.
  */
 export function workloadPollMs(waitedMs: number): number {
-  if (waitedMs < 30_000) return SETTLE_MS / 2 + 100
+  if (waitedMs < 30_000) return STEADY_MS / 2 + 100
   return waitedMs < 180_000 ? 3_000 : 10_000
 }

@@ -14,10 +14,10 @@ import {
   isOnProbation,
   movesOf,
   readyBefore,
-  SETTLE_MS,
+  STEADY_MS,
 } from './moves.ts'
 
-/** Replaces `SETTLE_MS` for a workload on probation. One that recovers does so before it stalls the Plan. */
+/** Replaces `STEADY_MS` for a workload on probation. One that recovers does so before it stalls the Plan. */
 const PROBATION_MS = WORKLOADS_FAILING_MS / 2
 
 /** The scheduler tries again within its longest back-off once there is room. */
@@ -80,7 +80,7 @@ function isSteady(
   reconcile: Reconcile,
 ): boolean {
   if (condition.is !== 'Ready') return false
-  const shortestMs = isOnProbation(read.id, reconcile) ? PROBATION_MS : SETTLE_MS
+  const shortestMs = isOnProbation(read.id, reconcile) ? PROBATION_MS : STEADY_MS
   const settleMs = Math.max(shortestMs, read.minReadyMs)
   const readAt = stampNow(reconcile) - (reconcile.now.mono - read.at)
   if (readAt - condition.since > settleMs + CLOCK_MARGIN_MS) return true
