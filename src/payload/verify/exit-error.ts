@@ -20,7 +20,10 @@ export const REJECTED_OPTION =
   'unknown (shorthand )?flag|unrecognized feature gate|invalid argument .+ for .+ flag'
 
 export function exitErrorIn(line: string): string | undefined {
-  const parsed = parseLogLine(withoutRuntimePrefix(line))
+  const own = withoutRuntimePrefix(line)
+  // klog indents the lines of a long value, such as the output of a probe.
+  if (/^\s/.test(own)) return undefined
+  const parsed = parseLogLine(own)
   // Kubernetes, `Run` in component-base/cli, writes this, or "Error: " before its logging is set up.
   if (parsed.message === 'command failed') return parsed.error
   const isLast = parsed.level === 'fatal' || LAST_WORDS.has(parsed.message)

@@ -17,7 +17,7 @@ import {
   STEADY_MS,
 } from './moves.ts'
 
-/** Replaces `STEADY_MS` for a workload on probation. One that recovers does so before it stalls the Plan. */
+/** For a workload on probation. One that recovers does so before it stalls the Plan. */
 const PROBATION_MS = WORKLOADS_FAILING_MS / 2
 
 /** The scheduler tries again within its longest back-off once there is room. */

@@ -234,3 +234,10 @@ test.each([
 ])('the exit error in %s', (line, error) => {
   expect(exitErrorIn(`2026-01-01T00:00:00Z stderr F ${line}`)).toBe(error)
 })
+
+test.each([
+  '\ttime="2026-01-01T00:00:00Z" level=fatal msg="no database"',
+  '\t{"level":"fatal","msg":"no database"}',
+])("another program's output within an entry of klog is no exit: %s", (line) => {
+  expect(exitErrorIn(line)).toBeUndefined()
+})
