@@ -13,6 +13,7 @@ export interface FailureFacts {
     readonly name: string
     readonly ready: 'True' | 'False' | 'Unknown'
     readonly kubeletVersion: string
+    readonly unschedulable?: boolean
   }
   readonly failure: FailureRecord
   readonly operation: OperationName
@@ -25,7 +26,8 @@ export function failureLine(facts: FailureFacts): string {
   const { node, failure, operation, retryAt } = facts
   const retry = retryAt === undefined ? '' : `; waiting until ${retryAt} to retry`
   const result = `The ${operation} of ${node.name} failed, and the node ${presentState(facts)}`
-  return `${result}: ${failureCause(failure)}${retry}`
+  const cordon = node.unschedulable === true ? ', still cordoned' : ''
+  return `${result}${cordon}: ${failureCause(failure)}${retry}`
 }
 
 function presentState({ node: { ready, kubeletVersion }, failure }: FailureFacts): string {

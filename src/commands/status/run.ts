@@ -7,6 +7,7 @@ import { EXIT_TROUBLE, printChange, printResult } from '../../cli/output.ts'
 import { timeFormatAt } from '../../cli/terminal/time-format.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { follow } from '../shared/view/follow.ts'
+import { notYetDone } from '../shared/view/headline.ts'
 import { hasTrouble, outcomeOf, VERDICT } from '../shared/view/outcome.ts'
 import { openScreen, terminalFormatOf } from '../shared/view/screen.ts'
 import { drawStatus } from '../shared/view/status-text.ts'
@@ -59,12 +60,13 @@ export async function run(line: CommandLine<StatusFlag>, signal: AbortSignal): P
     while (!signal.aborted && clock.mono() < deadline) {
       alive?.()
       const view = follower.view()
-      if (output === 'text') show(view, staleWarning(follower.silentMs(), clock.wall()))
+      const isFinal = hasEnded(view[VERDICT], clock.mono())
+      const shown = isFinal ? view : notYetDone(view)
+      if (output === 'text') show(shown, staleWarning(follower.silentMs(), clock.wall()))
       else await printChange(output, view, previous)
       previous = view
       troubleSince = hasTrouble(view) ? (troubleSince ?? clock.mono()) : undefined
-      if (exitCode && hasEnded(view[VERDICT], clock.mono()) && outcomeOf(view) === 'complete')
-        return 0
+      if (exitCode && isFinal && outcomeOf(view) === 'complete') return 0
       if (exitCode && clock.mono() - (troubleSince ?? Infinity) >= SETTLE_MS) return EXIT_TROUBLE
       await clock.sleep(WATCH_MS, signal).catch(() => undefined)
     }

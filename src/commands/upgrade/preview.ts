@@ -6,7 +6,12 @@ import { messageOf } from '../../base/errors.ts'
 import type { Session } from '../../cli/connect.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
 import { bullets } from '../../cli/terminal/terminal.ts'
-import type { ClusterState, PlanView } from '../../rollout/public/state.ts'
+import {
+  type ClusterState,
+  cordonIsOurs,
+  type PlanView,
+  recordOf,
+} from '../../rollout/public/state.ts'
 import { refusalToLoseObjects } from '../check/bundled-crds.ts'
 import { checkCluster } from '../check/check.ts'
 import type { CheckResult } from '../check/result.ts'
@@ -155,9 +160,13 @@ export async function previewUpgrade(
   const faster = isRollback
     ? []
     : await withDefaultSignals(() => concurrencySuggestion(changes, snapshot, rehearsal))
-  const brief = [...rehearsalSummary(rehearsal), ...bullets(faster)]
+  const cordoned = changes
+    .flatMap(({ nodes }) => nodes)
+    .filter((node) => cordonIsOurs(node) && keys.includes(recordOf(node).cordon?.plan ?? ''))
+    .map(({ name }) => name)
+  const brief = [...rehearsalSummary(rehearsal, 'upgrade', cordoned), ...bullets(faster)]
   return {
-    ...previewWith(rehearsalText(rehearsal), brief, rehearsal),
+    ...previewWith(rehearsalText(rehearsal, cordoned), brief, rehearsal),
     refusal: failure ?? blocked,
   }
 }

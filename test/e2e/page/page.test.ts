@@ -138,6 +138,17 @@ test('each state says and draws what is in page.txt', async () => {
   expect(tab.complaints).toEqual([])
 })
 
+test('a path shows its step and target, and a wait that two Plans share once', async () => {
+  const [wait] = states.outsideWindow.say
+  const path = { target: 'v1.34.5+rke2r1', step: 1, steps: 2 }
+  await open({ ...states.outsideWindow, path, say: [wait, { ...wait, plan: 'other' }] }, DESK)
+
+  const textOf = (selector: string) =>
+    tab.evaluate<string>(`document.querySelector('${selector}').innerText`)
+  expect(await textOf('header')).toContain('step 1 of 2 to v1.34.5+rke2r1')
+  expect(await textOf('#also')).toBe('')
+})
+
 const SITUATIONS = Object.keys({
   Unreachable: 0,
   NoController: 0,

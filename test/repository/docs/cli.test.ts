@@ -128,6 +128,7 @@ const STATUS: Complete<View> = {
   end,
   rollout: '',
   stillUpgrading: true,
+  path: { target: '', step: 1, steps: 2 },
   kind: 'Rollback',
   history: [
     {

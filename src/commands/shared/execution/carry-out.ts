@@ -17,6 +17,7 @@ import { refusalFor } from '../planning/error.ts'
 import { willPatchInPlace } from '../planning/in-place.ts'
 import { type Inventory, readInventory } from '../planning/inventory.ts'
 import { type UpgradeProposal, writesOf } from '../planning/propose.ts'
+import { notYetDone } from '../view/headline.ts'
 import { openScreen } from '../view/screen.ts'
 import type { View } from '../view/view.ts'
 import { notesOnManifests } from './describe.ts'
@@ -171,7 +172,7 @@ export async function carryOut<Proposal>(
     return { outcome: 'Declined', message: 'Nothing was changed.' }
   if (flags['no-wait']) return { outcome: 'Started', message: procedure.continues }
   printText(context, ['', 'Watching the rollout. Ctrl-C stops watching, but not the rollout.'])
-  const { onProgress, lastView } = openProgress(context)
+  const { onProgress, showEnd, lastView } = openProgress(context)
   const ending = await procedure.watch({
     settings,
     cluster,
@@ -180,6 +181,7 @@ export async function carryOut<Proposal>(
     timeoutMs,
     onProgress,
   })
+  if (ending.outcome === 'Upgraded') showEnd()
   const advice = procedure.adviceAfter(ending, lastView())[ending.outcome] ?? ''
   return {
     outcome: finalOutcome(ending, operation),
@@ -225,6 +227,8 @@ async function confirmAndWrite<Proposal>(
 }
 
 interface ProgressScreen extends Pick<WatchOptions, 'onProgress'> {
+  /** Only this says "Done", because the health check follows the last node. */
+  readonly showEnd: () => void
   readonly lastView: () => View | undefined
 }
 
@@ -235,9 +239,12 @@ function openProgress(context: Screen): ProgressScreen {
   return {
     onProgress(view, notes) {
       shown = view ?? shown
-      if (shown !== undefined) show(shown, notes)
+      if (shown !== undefined) show(notYetDone(shown), notes)
       else if (notes.join() !== noted) printText(context, notes)
       noted = notes.join()
+    },
+    showEnd() {
+      if (shown !== undefined) show(shown)
     },
     lastView: () => shown,
   }

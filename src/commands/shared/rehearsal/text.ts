@@ -18,12 +18,15 @@ const WIDTH = 80
 const MAX_NAMES = 10
 
 /** Formats a rehearsal for a terminal. Nodes that will not be upgraded come first. */
-export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
+export function rehearsalText(
+  rehearsal: Rehearsal,
+  cordoned: readonly string[] = [],
+): readonly string[] {
   const { failure } = rehearsal
   return [
     'This is a simulation; nothing was changed. Times are UTC.',
     '',
-    ...outcomeText(rehearsal),
+    ...outcomeText(rehearsal, 'upgrade', cordoned),
     ...releaseSections(rehearsal),
     ...tableText(rehearsal),
     ...waitSections(rehearsal),
@@ -36,10 +39,11 @@ export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
 export function rehearsalSummary(
   rehearsal: Rehearsal,
   operation: OperationName = 'upgrade',
+  cordoned: readonly string[] = [],
 ): readonly string[] {
   const releases = (rehearsal.releases ?? []).filter(({ message }) => message !== undefined)
   return [
-    ...outcomeText(rehearsal, operation),
+    ...outcomeText(rehearsal, operation, cordoned),
     ...releaseSections({ ...rehearsal, releases }),
     ...waitSections(rehearsal),
   ]
@@ -120,9 +124,16 @@ function failureText({ node, holds, stopsAPI }: NonNullable<Rehearsal['failure']
   ].join(' ')
 }
 
+function idleText(names: readonly string[]): readonly string[] {
+  if (names.length === 0) return ['Nothing to do: no node needs an upgrade.']
+  return wrapWords(`No node changes its version, but ${listOf(names)} will be uncordoned.`, WIDTH)
+}
+
+/** @param cordoned the nodes that the Plans have cordoned, and release before they are complete */
 function outcomeText(
   rehearsal: Rehearsal,
-  operation: OperationName = 'upgrade',
+  operation: OperationName,
+  cordoned: readonly string[],
 ): readonly string[] {
   const { done } = OPERATIONS[operation].words
   const { fromMs, end, left, blockers } = rehearsal
@@ -134,7 +145,7 @@ function outcomeText(
           `(${roughDuration(end.earliestMs - fromMs)} at best, ${roughDuration(end.latestMs - fromMs)} at worst).`,
         ]
   if (!isIncomplete(rehearsal))
-    return end === undefined ? ['Nothing to do: no node needs an upgrade.'] : estimate('Estimated')
+    return end === undefined ? idleText(cordoned) : estimate('Estimated')
   const count = new Set(left.flatMap(({ names }) => names)).size
   const plans = new Set([...left, ...blockers].map(({ plan }) => plan))
   return [

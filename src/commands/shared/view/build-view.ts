@@ -36,6 +36,7 @@ import { urgencyOf } from './notices.ts'
 import { observedVerdict, VERDICT, type ViewWithVerdict } from './outcome.ts'
 import { outlookOf } from './outlook.ts'
 import { outlookNotices } from './outlook-notices.ts'
+import { pathProgressOf } from './path-progress.ts'
 import { reconcileOf } from './pending-nodes.ts'
 import { outdatedNotices, pausesOf, planNotices, withAwaitedPlans } from './plan-notices.ts'
 import { withoutCommands } from './unreachable.ts'
@@ -121,10 +122,13 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
   )
   const endUnknown = open.length > 0 && isHealthProblem(say[0])
   const keys = new Set(open.map(({ view }) => view.key))
+  const pending = rows
+    .filter(({ phase }) => phase === 'Pending')
+    .map(({ plan, name }) => `${namespace}/${plan} ${name}`)
   const schedule =
     estimate === undefined || open.length === 0 || endUnknown
       ? undefined
-      : scheduleOf(estimate, keys, say, now)
+      : scheduleOf(estimate, keys, say, now, new Set(pending))
   const steps = rollout === undefined ? [] : withEarlierSteps(rollout, recorded)
   const end = finished ? endOf(timesOf(rows, steps, own)) : schedule?.end
   const skipped = rows.flatMap(asSkipped)
@@ -137,6 +141,7 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
         : schedule?.expected.get(`${namespace}/${row.plan} ${row.name}`)
     return expected === undefined ? row : { ...row, expected }
   }
+  const [path] = open.flatMap(({ view }) => pathProgressOf(view.plan) ?? [])
   const [first, ...others] = withOutlook(say, outlook, finished)
   return {
     [VERDICT]: observedVerdict(
@@ -148,6 +153,7 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
     ...(cluster === undefined ? {} : { cluster }),
     command: prefixes.command,
     ...withoutBuild(versions),
+    ...(path && rollout?.kind !== 'Rollback' && { path }),
     ...(rollout && { rollout: rollout.id, kind: rollout.kind }),
     ...(rollout?.kind === 'Rollback' && hasEarlierJob(own, nodes) && { stillUpgrading: true }),
     say: [first, ...(first.situation === 'Unreachable' ? others.map(withoutCommands) : others)],

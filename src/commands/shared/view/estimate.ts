@@ -280,12 +280,17 @@ export interface Schedule {
   readonly expected: ReadonlyMap<string, NonNullable<NodeRow['expected']>>
 }
 
-/** The part of the estimate that concerns these Plans. Undefined when the end is unknown. */
+/**
+ * The part of the estimate that concerns these Plans. Undefined when the end is unknown, or when the
+ * rollout has fallen behind the estimate.
+ * @param pending the nodes that have not begun, with the keys of `expected`
+ */
 export function scheduleOf(
   { cleared, result }: Estimate,
   plans: ReadonlySet<PlanKey>,
   say: View['say'],
   now: number,
+  pending: ReadonlySet<string> = NONE,
 ): Schedule | undefined {
   const { fromMs, halts, left } = result
   const [first] = say
@@ -301,6 +306,9 @@ export function scheduleOf(
       (node === undefined || isRoutine(reason)),
   )
   if (cleared !== waitsIndefinitely(first) || upgrades.length === 0 || stuck) return undefined
+  const unfinished = upgrades.filter(({ endedAt = now }) => endedAt >= now)
+  const notBegun = upgrades.filter(({ plan, node }) => pending.has(`${plan} ${node}`))
+  if (!cleared && (endMs < now || notBegun.length > unfinished.length)) return undefined
   const approval = halts.find(
     ({ plan, reason }) => plans.has(plan) && reason === 'AwaitingApproval',
   )
@@ -318,10 +326,13 @@ export function scheduleOf(
           ? { minutes: minutes(fromMs), after: problems.size > 1 ? 'all that' : 'that' }
           : { at: format(endMs) },
     expected: new Map(
-      upgrades.map(({ plan, node, takenAt, endedAt = takenAt }) => [
-        `${plan} ${node}`,
-        [format(takenAt), format(endedAt)],
-      ]),
+      // A node has an upgrade for each step, and the earliest must win.
+      upgrades
+        .toReversed()
+        .map(({ plan, node, takenAt, endedAt = takenAt }) => [
+          `${plan} ${node}`,
+          [format(takenAt), format(endedAt)],
+        ]),
     ),
   }
 }

@@ -240,7 +240,9 @@ const needingOperator = ({ skipped = [] }: View): string =>
   skipped.flatMap(({ name, endedBy }) => (endedBy === 'person' ? [name] : [])).join()
 
 const isOutdated = (then: View, now: View): boolean =>
-  rolloutStateOf(then) !== rolloutStateOf(now) || needingOperator(then) !== needingOperator(now)
+  then.to !== now.to ||
+  rolloutStateOf(then) !== rolloutStateOf(now) ||
+  needingOperator(then) !== needingOperator(now)
 
 function rolloutStateOf({ say, plans }: View): RolloutState {
   if (plans.every(({ nodeCounts: { done, selected } }) => done >= selected)) return 'complete'

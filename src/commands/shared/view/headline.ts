@@ -88,6 +88,13 @@ export function headlineOf(
     : HEADLINES.progressing
 }
 
+/** For a command that is still checking the cluster's health. Any other view is returned as it is. */
+export function notYetDone(view: View): View {
+  if (headlineOf({ text: '' }, view) !== HEADLINES.done) return view
+  const { end: _end, plans, ...rest } = view
+  return { ...rest, plans: plans.map(({ complete: _complete, ...plan }) => plan) }
+}
+
 /** During a rollback, a node may still be finishing the upgrade. */
 const operationIn = ({ kind, stillUpgrading }: View): Operation =>
   stillUpgrading === true ? OPERATIONS.upgrade : operationOfKind(kind)

@@ -111,17 +111,27 @@ const stepsOf = (plan: Plan, upgrade: NodeUpgrade): NodeRow['steps'] => [
 function stepsInProgress(plan: Plan, node: NodeView, work: Work): (readonly [Phase, string])[] {
   const { claimedAt, preparedAt, startedAt } = work
   const isPrepared = plan.spec.prepare === undefined || preparedAt !== undefined
-  const isPastPreflight = startedAt !== undefined || (isPrepared && node.unschedulable)
+  // A cordon from before the claim says nothing about its progress.
+  const hasCordoned = node.unschedulable && recordOf(node).cordon?.claim === work.claim
+  const isPastPreflight =
+    startedAt !== undefined || work.moved !== undefined || (isPrepared && hasCordoned)
   const first = isPastPreflight ? phaseBeforeStart(plan, work) : 'Preflight'
   const steps: (readonly [Phase, string])[] = [[first, claimedAt]]
   if (startedAt !== undefined) steps.push(['Upgrading', startedAt])
   return steps.map(([phase, at]) => [phase, formatTime(Date.parse(at))])
 }
 
+/** The Plan's status can be 25 seconds older than the node's record. */
+export function isBehindRecord({ phase }: NodeStatus, work: Work | undefined): boolean {
+  if (work === undefined) return false
+  if (phase === 'Preflight' || phase === 'Draining') return work.startedAt !== undefined
+  return phase === 'Pending' || phase === 'Failed'
+}
+
 function stateOf(
   key: string,
   node: NodeView,
-  entry: NodeStatus | undefined,
+  reported: NodeStatus | undefined,
   upgrade: NodeUpgrade | undefined,
   plan: Plan,
 ): Pick<NodeRow, 'phase' | 'message' | 'since' | 'steps'> {
@@ -129,9 +139,11 @@ function stateOf(
   const past = recordOf(node).past?.[key]
   const failed = work === undefined && past?.hash === plan.status.latestHash
   const recorded = work === undefined ? [] : stepsInProgress(plan, node, work)
-  // The status lists at most 20 nodes. For the others, the phase follows from the node record.
-  const phase =
-    (entry?.phase as Phase | undefined) ?? recorded.at(-1)?.[0] ?? (failed ? 'Failed' : 'Pending')
+  const entry = reported && isBehindRecord(reported, work) ? undefined : reported
+  const ofRecord = recorded.at(-1)?.[0]
+  // The controller also reports the last checks after a drain as Preflight.
+  const ofStatus = entry?.phase === 'Preflight' && ofRecord ? undefined : entry?.phase
+  const phase = (ofStatus as Phase | undefined) ?? ofRecord ?? (failed ? 'Failed' : 'Pending')
   const message = entry?.message ?? (failed ? past.message : undefined)
   const since = entry?.since ?? (failed ? past.at : undefined)
   const steps: (readonly [string, string])[] = []

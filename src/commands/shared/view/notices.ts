@@ -26,11 +26,14 @@ import { endSentence } from '../../../cli/terminal/format.ts'
 import { reasonGiven } from '../../../rollout/public/decisions.ts'
 import {
   isServer,
+  keyOfPlan,
   type NodeView,
   type PlanView,
   recordOf,
   wasHarmedByRelease,
+  workOn,
 } from '../../../rollout/public/state.ts'
+import { isBehindRecord } from './node-rows.ts'
 import { machineCommands } from './repair-advice.ts'
 import { isStop, type Stops } from './stops.ts'
 import type { Notice, View } from './view.ts'
@@ -63,7 +66,9 @@ export interface NoticeContext {
 
 /** What blocks the Plan or its nodes, the most urgent first. Routine waits are left out. */
 export function noticesOf(plan: Plan, context: NoticeContext): Notice[] {
-  const blockers = blockersOf(plan, context.stops)
+  const blockers = blockersOf(plan, context.stops).filter(
+    (blocker) => !isOvertakenByNode(blocker, plan, context),
+  )
   const ofPlan = blockers.filter(({ node }) => node === undefined)
   const stall = stallOf(plan)
   const found = new Map<string, Notice>()
@@ -90,6 +95,31 @@ export function noticesOf(plan: Plan, context: NoticeContext): Notice[] {
     .slice(0, MAX_NOTICES)
     .map(withOtherNodes)
     .map((notice) => withDeadline(notice, plan))
+}
+
+/** The node's record shows that it has left the phase in which it was blocked. */
+function isOvertakenByNode(
+  { node = '' }: StatusBlocker,
+  plan: Plan,
+  { nodes }: NoticeContext,
+): boolean {
+  const entry = claimedIn(plan).find(({ name }) => name === node)
+  const view = nodes.get(node)
+  if (entry === undefined || view === undefined) return false
+  return isBehindRecord(entry, workOn(view, keyOfPlan(plan)))
+}
+
+/** Plans that wait for the same thing each have a notice in the JSON. The text needs only one. */
+export function withoutRepeatedWaits([first, ...others]: View['say']): View['say'] {
+  const wordsOf = ({ text, more, run, node }: Notice): string =>
+    JSON.stringify([text, more, run, node])
+  const words = [first, ...others].map(wordsOf)
+  return [
+    first,
+    ...others.filter(
+      (notice, index) => notice.reason === undefined || words.indexOf(wordsOf(notice)) > index,
+    ),
+  ]
 }
 
 /** Says how long a Job with failing pods can keep retrying. */

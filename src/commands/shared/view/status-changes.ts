@@ -6,6 +6,8 @@ import { stripControlCharacters } from '../../../base/plain-text.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
 import { formatSpan, timeFormatAt } from '../../../cli/terminal/time-format.ts'
 import { changeInWords, headlineOf, HEADLINES, headlineWords, phaseInWords } from './headline.ts'
+import { withoutRepeatedWaits } from './notices.ts'
+import { pathInWords } from './path-progress.ts'
 import { endText } from './status-text.ts'
 import type { NodeRow, Notice, View } from './view.ts'
 
@@ -30,10 +32,10 @@ export function changes(before: View | undefined, after: View, timeZone?: string
   const heading =
     before?.to === after.to && before !== undefined
       ? []
-      : [[after.cluster, versions, count].filter(Boolean).join(', ')]
+      : [[after.cluster, versions, pathInWords(after), count].filter(Boolean).join(', ')]
 
   const known = new Set(before?.say.map((notice) => keyOf(notice, before)))
-  const notices = after.say.flatMap((notice, index) => {
+  const notices = withoutRepeatedWaits(after.say).flatMap((notice, index) => {
     if (known.has(keyOf(notice, after))) return []
     const sentences = [
       `${headlineWords(notice, after)}: ${notice.text}`,

@@ -27,6 +27,8 @@ import {
 } from './fit-notices.ts'
 import { changeInWords, headlineOf, HEADLINES, headlineWords } from './headline.ts'
 import { mergeOutages } from './merge-outages.ts'
+import { capitalize, withoutRepeatedWaits } from './notices.ts'
+import { pathInWords } from './path-progress.ts'
 import { drawSkipped } from './skipped-nodes.ts'
 import { drawTimeline, MIN_TIMELINE_HEIGHT } from './timeline.ts'
 import type { Notice, View } from './view.ts'
@@ -57,8 +59,9 @@ const DETAILS_HEIGHT = 16
 export function drawStatus(view: View, format: StatusFormat): string[] {
   const { width, height = Number.POSITIVE_INFINITY } = format
   const times = timeFormatAt(Date.parse(view.now), format.timeZone)
-  const [first, ...others] = withoutRepeatedCommands(mergeOutages(view))
-  const head = [heading(view, times, width)]
+  const [first, ...others] = withoutRepeatedCommands(withoutRepeatedWaits(mergeOutages(view)))
+  const path = pathInWords(view)
+  const head = [heading(view, times, width), ...(path === undefined ? [] : [[capitalize(path)]])]
   const skipped = drawSkipped(
     view,
     times,

@@ -18,6 +18,8 @@ export interface View {
   /** The oldest version that an unfinished node runs, and the target version, such as `v1.33.4`. */
   readonly from?: string
   readonly to?: string
+  /** During an upgrade with listed steps. `to` is then the version of the current step. */
+  readonly path?: PathProgress
   /** The ID and the kind of the rollout that is shown. Missing until it has begun. */
   readonly rollout?: string
   readonly kind?: RolloutSummary['kind']
@@ -48,6 +50,13 @@ export interface View {
    * there are none.
    */
   readonly skipped?: readonly SkippedNode[]
+}
+
+export interface PathProgress {
+  readonly target: string
+  /** Counted from 1. The last of the `steps` installs the target. */
+  readonly step: number
+  readonly steps: number
 }
 
 export interface RolloutSummary
@@ -188,7 +197,7 @@ export interface NodeRow {
    * last one lasts until now, or is `Done`.
    */
   readonly steps: readonly (readonly [what: string, since: string])[]
-  /** The estimated start and end of its upgrade. */
+  /** The estimated start and end of its current or next upgrade. */
   readonly expected?: readonly [from: string, to: string]
 }
 

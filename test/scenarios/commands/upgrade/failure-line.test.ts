@@ -6,7 +6,7 @@ import { NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { AUTO } from '../../../support/controller/supervision-kit.ts'
 import { MINUTE } from '../../../support/time.ts'
 import { channels, type Cluster, createCluster, flat, policy } from './harness.ts'
-import { BOTH, supervisedCluster, takeSnapshot, upgraded } from './rollback-kit.ts'
+import { BOTH, cordoned, supervisedCluster, takeSnapshot, upgraded } from './rollback-kit.ts'
 
 const ERROR = 'cp: No space left on device'
 const FORMATS = ['Generic', 'Teams', 'GoogleChat']
@@ -55,7 +55,7 @@ test.each([
   const { code, out } = await cluster.run(`--to ${NEW} --yes -o json`)
   await cluster.wait(() => sent('RolloutStalled').length > 0)
 
-  const line = `The upgrade of server-1 failed, and the node runs ${OLD}: ${cause}`
+  const line = `The upgrade of server-1 failed, and the node runs ${OLD}, still cordoned: ${cause}`
   expect(code).toBe(3)
   expect(JSON.parse(out).message.split('\n')[0]).toBe(`[prod] ${line}.`)
   expect(cluster.status()).toContain(line)
@@ -97,13 +97,17 @@ test('a node that has rolled back says so, and is no finding after the rollback'
   const { out } = await cluster.run(`--to ${next} --yes`)
 
   expect(flat(out)).toContain(
-    `[prod] The upgrade of server-1 failed, and the node is back on ${NEW}: ${next}`,
+    `[prod] The upgrade of server-1 failed, and the node is back on ${NEW}, still cordoned: ${next}`,
   )
   expect(flat(cluster.status())).toContain('the upgrade image reported RolledBack.')
   expect(found(await check(cluster, { to: next }), 'nodes')).toEqual([
     'warning NodeFailed Node/server-1',
   ])
-  expect((await cluster.run('rollback --yes')).code).toBe(0)
+  const rollback = await cluster.run('rollback --yes')
+  expect(rollback.code).toBe(0)
+  expect(rollback.out).toContain('server-1 will be uncordoned')
+  expect(rollback.out).not.toContain('Nothing to do')
+  expect(cordoned(cluster)).toEqual([])
   expect(found(await check(cluster, { to: 'v1.33.10+rke2r1' }), 'nodes')).toEqual([])
 })
 

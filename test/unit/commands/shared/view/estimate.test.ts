@@ -39,7 +39,27 @@ const end = (
 test('gives a time when the rollout goes on by itself, and it stays the same', () => {
   for (const later of [0, 5 * MINUTE])
     expect(end(played(), false, [going], later)).toEqual({ at: '2026-12-17T01:09:00Z' })
-  expect(end(played(), false, [going], 12 * MINUTE)).toEqual({ at: '2026-12-17T01:12:00Z' })
+})
+
+test('gives no end that has passed', () => {
+  expect(end(played(), false, [going], 12 * MINUTE)).toBeUndefined()
+})
+
+test.each([
+  [['a'], { at: '2026-12-17T01:09:00Z' }],
+  [['a', 'b'], undefined],
+])('when one node should be left and %j have not begun, the end is %j', (names, expected) => {
+  const first = { plan, node: 'b', takenAt: from, endedAt: from + MINUTE }
+  const result = { ...played(), upgrades: [first, ...played().upgrades] }
+  const pending = new Set(names.map((name) => `${plan} ${name}`))
+  const schedule = scheduleOf(
+    { cleared: false, result },
+    new Set([plan]),
+    [going],
+    from + 2 * MINUTE,
+    pending,
+  )
+  expect(schedule?.end).toEqual(expected)
 })
 
 test('gives the time that is left after somebody has acted, and expects the nodes so much later', () => {

@@ -1,0 +1,84 @@
+/** What `drover status --watch` and `drover view` show, with the settings of a first installation. */
+import { afterEach, expect, test } from '@jest/globals'
+import { follow } from '../../../src/commands/shared/view/follow.ts'
+import { changes } from '../../../src/commands/shared/view/status-changes.ts'
+import { drawStatus } from '../../../src/commands/shared/view/status-text.ts'
+import type { View } from '../../../src/commands/shared/view/view.ts'
+import { createClient } from '../../../src/kube/client/client.ts'
+import { NEW, settingsFor } from '../../support/controller/harness.ts'
+import { rolloutPolicy } from '../../support/policy.ts'
+import { MINUTE } from '../../support/time.ts'
+import { type Cluster, idle } from '../commands/upgrade/harness.ts'
+import { supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
+
+const watches: AbortController[] = []
+
+afterEach(() => {
+  for (const watch of watches.splice(0)) watch.abort()
+})
+
+async function watching({ sandbox }: Cluster): Promise<() => View> {
+  const end = new AbortController()
+  watches.push(end)
+  const process = sandbox.process('laptop', 'admin')
+  const client = createClient(process, { signal: end.signal })
+  const prefixes = { command: 'drover', kubectl: 'kubectl' }
+  const options = { settings: settingsFor(), plans: [], prefixes }
+  const follower = await sandbox.finish(follow(process, client, options, end.signal))
+  return () => follower.view()
+}
+
+const screenOf = (view: View): string => drawStatus(view, { width: 200, color: false }).join('\n')
+
+/** A weekly window that opens at 22:00 UTC in three days. */
+function laterWindow({ sandbox }: Cluster) {
+  const opens = new Date(sandbox.clock.wall() + 3 * 86_400_000)
+  opens.setUTCHours(22, 0, 0, 0)
+  const windows = [{ start: `0 22 * * ${opens.getUTCDay()}`, duration: '6h' }]
+  return { windows, opensAt: opens.getTime() }
+}
+
+test('phases follow the machines and never go back, and Done follows the health check', async () => {
+  const cluster = await supervisedCluster({ cluster: { servers: 3, agents: 2 } })
+  const view = await watching(cluster)
+  const run = cluster.start(`--to ${NEW} --yes`)
+  const drained = new Set<string>()
+  const wrong: string[] = []
+
+  for (let second = 0; run.code === undefined && second < 1800; second++) {
+    await cluster.wait(() => false, 1000)
+    for (const { name, phase } of view().nodes ?? []) {
+      const isReplaced = cluster.sandbox.machines
+        .get(name)!
+        .timeline.some(({ what }) => what === 'replaced')
+      if (phase === 'Draining') drained.add(name)
+      if (phase === 'Preflight' && drained.has(name)) wrong.push(`${name} went back`)
+      if (isReplaced && ['Preflight', 'Draining'].includes(phase)) wrong.push(`${name} lags`)
+    }
+    if (run.code === undefined && run.out.includes('Done: All')) wrong.push('done too early')
+  }
+
+  expect([run.code, wrong]).toEqual([0, []])
+  expect(run.out).toMatch(/Checking the cluster's health.*Done: All 5 nodes/s)
+})
+
+test('a path that waits shows its step, the next start of a node, and the wait once', async () => {
+  const cluster = await supervisedCluster({ cluster: { version: 'v1.34.5+rke2r1' } })
+  const { windows, opensAt } = laterWindow(cluster)
+  await cluster.apply(rolloutPolicy({ windows }))
+  await cluster.run('--to v1.36.5+rke2r1 --via v1.35.9+rke2r1 --yes --no-wait')
+  await idle(cluster, 1)
+
+  const view = (await watching(cluster))()
+
+  expect(view).toMatchObject({
+    to: 'v1.35.9',
+    path: { target: 'v1.36.5+rke2r1', step: 1, steps: 2 },
+  })
+  expect(view.say.filter(({ reason }) => reason === 'OutsideWindow')).toHaveLength(2)
+  expect(Date.parse(view.nodes?.[0]?.expected?.[0] ?? '') - opensAt).toBeLessThan(2 * MINUTE)
+  for (const text of [screenOf(view), changes(undefined, view).join()]) {
+    expect(text).toMatch(/step 1 of 2 to v1\.36\.5/i)
+    expect(text.match(/window is closed/g)).toHaveLength(1)
+  }
+})
