@@ -2,6 +2,9 @@
 // tools/task.js). swc only strips types; `npm run check` runs the compiler.
 import { PROJECTS } from './test/projects.js'
 
+// The recorded screens show local times.
+process.env.TZ = 'UTC'
+
 const shared = {
   testEnvironment: '<rootDir>/test/support/environment.js',
   roots: ['<rootDir>/test'],

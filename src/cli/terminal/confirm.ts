@@ -1,12 +1,13 @@
 /** Asks the operator before a command changes something. */
 import { createInterface } from 'node:readline'
+import { stripControlCharacters } from '../../base/plain-text.ts'
 import { UsageError } from '../command-line.ts'
 
 /**
  * Ctrl-C and Ctrl-D mean no.
  * @throws UsageError without a terminal
  */
-export async function confirm(signal: AbortSignal): Promise<boolean> {
+export async function confirm(signal: AbortSignal, question = 'Continue?'): Promise<boolean> {
   if (!process.stdin.isTTY)
     throw new UsageError(
       'cannot ask for confirmation without a terminal',
@@ -14,7 +15,9 @@ export async function confirm(signal: AbortSignal): Promise<boolean> {
     )
   const lines = createInterface({ input: process.stdin, output: process.stderr, signal })
   const answer = await new Promise<string | undefined>((resolve) => {
-    lines.once('close', () => resolve(undefined)).question('Continue? [y/N] ', resolve)
+    lines
+      .once('close', () => resolve(undefined))
+      .question(`${stripControlCharacters(question)} [y/N] `, resolve)
   })
   lines.close()
   if (answer === undefined) process.stderr.write('\n')

@@ -11,7 +11,7 @@ export interface Terminal {
   readonly env: Readonly<Record<string, string | undefined>>
   /** A user types the input and reads the output. */
   readonly isInteractive: boolean
-  confirm(signal: AbortSignal): Promise<boolean>
+  confirm(signal: AbortSignal, question?: string): Promise<boolean>
 }
 
 const WIDTH = 80

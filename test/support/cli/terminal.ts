@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { shellQuote } from '../../../src/base/shell.ts'
 import { root } from '../root.ts'
 
-const QUESTION = 'Continue? [y/N]'
+const QUESTION = '[y/N]'
 
 /** @param answers one for each question; further questions get a no */
 export function onTerminal(

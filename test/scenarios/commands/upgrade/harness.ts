@@ -34,6 +34,8 @@ export interface Run {
   code: number | undefined
   out: string
   err: string
+  /** Both outputs and the questions, in the order in which a terminal gets them. */
+  shown: string
   interrupt(): void
   /** Lets time pass until the command has ended. */
   done(): Promise<Run>
@@ -105,18 +107,29 @@ export function withCommands(world: World): Cluster {
       code: undefined,
       out: '',
       err: '',
+      shown: '',
       interrupt: () => stop.abort(new Error('SIGINT received')),
       async done() {
         if (await sandbox.run(() => run.code !== undefined, HOUR)) return run
         throw new Error(`the command did not end:\n${run.out}${run.err}`)
       },
     }
+    const writeTo = (output: 'out' | 'err') => (text: string) => {
+      run[output] += text
+      run.shown += text
+    }
     const terminal = {
-      stdout: { write: (text: string) => (run.out += text), isTTY: isInteractive, columns: 80 },
+      stdout: { write: writeTo('out'), isTTY: isInteractive, columns: 80 },
       isInteractive,
-      stderr: { write: (text: string) => (run.err += text) },
+      stderr: { write: writeTo('err') },
       env: {},
-      confirm: async () => confirm?.() ?? Promise.reject(new Error('unexpected question')),
+      async confirm(_signal: AbortSignal, question = 'Continue?') {
+        if (confirm === undefined) throw new Error('unexpected question')
+        run.shown += `${question} [y/N] `
+        const isConfirmed = await confirm()
+        run.shown += isConfirmed ? 'y\n' : 'n\n'
+        return isConfirmed
+      },
     }
     const commands = {
       upgrade: () =>
@@ -128,7 +141,7 @@ export function withCommands(world: World): Cluster {
     running.then(
       (code) => (run.code = code),
       (error: unknown) => {
-        run.err += formatError(error)
+        writeTo('err')(formatError(error))
         run.code = 1
       },
     )
