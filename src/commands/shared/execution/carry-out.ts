@@ -147,6 +147,8 @@ export interface Procedure<Proposal> {
   readonly plans: readonly string[]
   /** False if the Plans are already as proposed, and are only watched. */
   readonly hasWrites: boolean
+  /** What the operator is asked before the Plans are written. */
+  readonly question?: string | undefined
   readonly proposeAgain: (inventory: Inventory) => Proposal
   /** Covers what the operator has confirmed. */
   readonly fingerprintOf: (proposal: Proposal) => string
@@ -251,7 +253,7 @@ function openProgress(context: Screen): ProgressScreen {
 }
 
 /** Carries out an upgrade or a rollback. */
-export function writeAndWatch(context: UpgradeContext): Promise<UpgradeResult> {
+export function writeAndWatch(context: UpgradeContext, question?: string): Promise<UpgradeResult> {
   const { session, proposal, proposeAgain, requireWritable, signal } = context
   const { command } = session
   const { target } = proposal
@@ -279,6 +281,7 @@ export function writeAndWatch(context: UpgradeContext): Promise<UpgradeResult> {
     proposal,
     plans,
     hasWrites: writesOf(proposal).length > 0,
+    question,
     proposeAgain,
     fingerprintOf,
     refuse: refusalFor(target),
