@@ -13,6 +13,11 @@ type Env = Readonly<Record<string, string | undefined>>
 /** Shows the view. `notes` are the caller's own remarks, printed above it. */
 export type Show = (view: View, notes?: readonly string[]) => void
 
+export interface Screen extends Show {
+  /** Removes the last frame from a terminal, so that what is printed next replaces it. */
+  erase(): void
+}
+
 /** Longer lines are hard to read. */
 const MAX_COLUMNS = 200
 const MIN_COLUMNS = 40
@@ -48,7 +53,7 @@ export function openFrames(output: Output, env: Env) {
   }
 }
 
-export function openScreen(output: Output, env: Env): Show {
+export function openScreen(output: Output, env: Env): Screen {
   let last: { readonly view: View; readonly notes: readonly string[] } | undefined
   const live = isLive(output, env)
   const drawFrame = openFrames(output, env)
@@ -58,7 +63,7 @@ export function openScreen(output: Output, env: Env): Show {
       const room = { height: height - above.length, mainNoticeFirst: true }
       return [...above, ...drawStatus(view, { ...format, ...room })]
     })
-  return (view, notes = []) => {
+  const show: Show = (view, notes = []) => {
     if (live) draw(view, notes)
     else {
       const news = notes
@@ -68,6 +73,10 @@ export function openScreen(output: Output, env: Env): Show {
     }
     last = { view, notes }
   }
+  const erase = (): void => {
+    if (live && last !== undefined) drawFrame(() => [])
+  }
+  return Object.assign(show, { erase })
 }
 
 /** What the terminal can show. */

@@ -5,33 +5,24 @@
  * The headlines are in headline.ts. The texts of notices come from notices.ts (blockers, with
  * api/reasons/advice.ts), health.ts (outages), leader.ts and build-view.ts (the summary).
  */
-import { excerptOf, severityOf, shortenLine } from '../../../base/log-excerpt.ts'
 import { plural } from '../../../base/text.ts'
 import {
   columns,
-  endSentence,
   fit,
   type Piece,
   renderLine,
   type TerminalFormat,
-  wrap,
 } from '../../../cli/terminal/format.ts'
 import { formatSpan, type TimeFormat, timeFormatAt } from '../../../cli/terminal/time-format.ts'
-import { breakCommand } from '../../../cli/terminal/wrap-command.ts'
-import {
-  type Block,
-  fitNotices,
-  heightOf,
-  type MainNotice,
-  type OtherNotice,
-} from './fit-notices.ts'
-import { changeInWords, headlineOf, HEADLINES, headlineWords } from './headline.ts'
+import { fitNotices, heightOf } from './fit-notices.ts'
+import { changeInWords, headlineOf, HEADLINES } from './headline.ts'
 import { mergeOutages } from './merge-outages.ts'
+import { drawMainNotice, drawNotice } from './notice-text.ts'
 import { capitalize, withoutRepeatedWaits } from './notices.ts'
 import { pathInWords } from './path-progress.ts'
 import { drawSkipped } from './skipped-nodes.ts'
 import { drawTimeline, MIN_TIMELINE_HEIGHT } from './timeline.ts'
-import type { Notice, View } from './view.ts'
+import type { View } from './view.ts'
 
 export interface StatusFormat extends TerminalFormat {
   /** Defaults to that of the process. */
@@ -50,10 +41,6 @@ type Line = readonly Piece[]
  */
 const SKIPPED_PRINTED = 40
 const SKIPPED_ON_SCREEN = 3
-const LOG_LINES = 8
-/** Lines on the screen for one line of the log, and for the details of a notice. */
-const LOG_LINE_HEIGHT = 3
-const DETAILS_HEIGHT = 16
 
 /** Returns the lines. None is wider than the terminal, which has at least 40 columns. */
 export function drawStatus(view: View, format: StatusFormat): string[] {
@@ -112,75 +99,6 @@ function heading(view: View, times: TimeFormat, width: number): Line {
     Math.min(name.length, Math.max(3, width - columns(`  ${versions}  ${right}`))),
   )
   return justify([[cluster, versions].filter((text) => text !== '').join('  ')], right, width)
-}
-
-function drawMainNotice(notice: Notice, view: View, times: TimeFormat, width: number): MainNotice {
-  const headline = headlineOf(notice, view)
-  const title: Piece = [
-    `${headline.sign} ${headlineWords(notice, view)}${durationNote(notice, view)}`,
-    headline.style,
-  ]
-  const end = endText(view, times)
-  const fits = columns(title[0] + end) + 2 <= width
-  const summary: Block = [
-    ...(fits
-      ? [justify([title], end, width)]
-      : [[title], ...wrap(end, width - 2).map((text): Line => ['  ', text])]),
-    ...wrap(times.local(notice.text), width - 2).map((text): Line => ['  ', [text, 'bold']]),
-  ]
-  const details = wrap(times.local(notice.more ?? ''), width - 2, DETAILS_HEIGHT)
-  return {
-    summary,
-    details: details.map((text): Line => ['  ', text]),
-    log: drawLog(notice.log ?? '', width),
-    commands: drawCommands(notice, width),
-  }
-}
-
-function drawNotice(notice: Notice, view: View, times: TimeFormat, width: number): OtherNotice {
-  const { sign, style } = headlineOf(notice, view)
-  const text =
-    notice.more === undefined ? notice.text : `${endSentence(notice.text)} ${notice.more}`
-  const [first = '', ...rest] = wrap(times.local(text), width - 2, DETAILS_HEIGHT)
-  const whole: Block = [
-    [[sign, style], ` ${first}`],
-    ...rest.map((line) => [`  ${line}`]),
-    ...drawCommands(notice, width).flat(),
-  ]
-  const [brief = ''] = wrap(times.local(notice.text), width - 2, 1)
-  return { whole, oneLine: [[sign, style], ` ${brief}`] }
-}
-
-/**
- * The most important lines of the log, without the times and levels that the service puts before
- * its messages.
- */
-function drawLog(log: string, width: number): Line[] {
-  const lines = excerptOf(log, { lines: LOG_LINES })
-    .split('\n')
-    .filter((line) => line.trim() !== '')
-  return lines.flatMap((line) => {
-    const style = severityOf(line) === 'other' ? 'dim' : 'red'
-    // Wrapping between words leaves room unused, so the line may take up to twice its height.
-    const shown = shortenLine(
-      line.replace(/^time="[^"]*" level=/, ''),
-      LOG_LINE_HEIGHT * (width - 4),
-    )
-    return wrap(shown, width - 4, 2 * LOG_LINE_HEIGHT).map((text): Line => ['    ', [text, style]])
-  })
-}
-
-function drawCommands({ run = [] }: Notice, width: number): Block[] {
-  return run.map(([what, command]) => [
-    ...wrap(`${what}:`, width - 2).map((text) => [`  ${text}`]),
-    ...breakCommand(command, width).map((text) => [text]),
-  ])
-}
-
-function durationNote({ retryAt, since }: Notice, { now }: View): string {
-  const left = retryAt === undefined ? 0 : Date.parse(retryAt) - Date.parse(now)
-  if (left > 0) return `, ${formatSpan(left)} left`
-  return since === undefined ? '' : `, ${formatSpan(Date.parse(now) - Date.parse(since))} so far`
 }
 
 /**
