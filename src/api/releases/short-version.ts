@@ -1,0 +1,17 @@
+/** How a screen spells versions. A printed command needs the full name, which selects one release. */
+import { toReleaseForm } from './version.ts'
+
+const withoutRevision = (release: string): string => release.replace(/\+(?:rke2r|k3s)\d+$/, '')
+
+/**
+ * `v1.33.4` for `v1.33.4+rke2r1`. A vendor's build keeps its full name.
+ * @param beside the other versions on the screen. If one differs only in its revision, that stays.
+ */
+export function shortVersion(version: string, beside: readonly string[] = []): string {
+  const release = toReleaseForm(version)
+  const short = withoutRevision(release)
+  const isAmbiguous = beside
+    .map(toReleaseForm)
+    .some((other) => other !== release && other.startsWith(`${short}+`))
+  return isAmbiguous ? release : short
+}
