@@ -1,0 +1,145 @@
+/** The exceptions in a check's result, in short. `drover check` and the confirmations show them. */
+import { OFF_UNTIL_INSTALLED } from '../../api/messages/rollback.ts'
+import { CGROUP_V1 } from '../../api/releases/known-risks.ts'
+import { type BundledCrdReason, reasonsAgainst } from '../../api/releases/reversibility.ts'
+import { shortVersion } from '../../api/releases/short-version.ts'
+import { groupedBy } from '../../base/cached.ts'
+import type { Concern } from './draw-concerns.ts'
+import type { CheckProblem, CheckResult, Severity } from './result.ts'
+import { NO_TARGET } from './versions.ts'
+
+const KINDS: Readonly<Record<Severity, Concern['kind']>> = {
+  info: 'Note',
+  warning: 'Risk',
+  error: 'Error',
+}
+
+/** With more, the fixes differ only in the object that they name. */
+const MAX_FIXES_PER_CODE = 5
+
+/** Not the value of a flag or an annotation, which must stay exact. */
+const RELEASE_IN_PROSE = /(?<=^|[ (])(?<!--[a-z]+ )v\d+\.\d+\.\d+\+(?:rke2r|k3s)\d+(?![\w-])/g
+
+function shortMessage({ message, fix }: CheckProblem, versions: readonly string[]): string {
+  const named = `${message} ${fix}`.match(RELEASE_IN_PROSE) ?? []
+  return message.replace(RELEASE_IN_PROSE, (release) =>
+    shortVersion(release, [...versions, ...named]),
+  )
+}
+
+interface FindingOptions {
+  readonly severities?: readonly Severity[]
+  /** Further findings with the same fix are only counted. */
+  readonly examples?: number
+  /** The other releases on the screen. */
+  readonly versions?: readonly string[]
+}
+
+/** One for each fix, in the order of the severities. */
+export function findingConcerns(
+  problems: readonly CheckProblem[],
+  { severities = ['warning', 'error'], examples = 3, versions = [] }: FindingOptions = {},
+): Concern[] {
+  return severities
+    .flatMap((wanted) => groupsOf(problems.filter(({ severity }) => severity === wanted)))
+    .flatMap((group) => concernOfGroup(group, examples, versions) ?? [])
+}
+
+function groupsOf(problems: readonly CheckProblem[]): (readonly CheckProblem[])[] {
+  return [...groupedBy(problems, ({ code }) => code)].flatMap(([code, all]) => {
+    const byFix = [...groupedBy(all, ({ fix }) => fix).values()]
+    return code === 'KnownRisk' || byFix.length <= MAX_FIXES_PER_CODE ? byFix : [all]
+  })
+}
+
+function concernOfGroup(
+  group: readonly CheckProblem[],
+  examples: number,
+  versions: readonly string[],
+): Concern | undefined {
+  const [first] = group
+  if (first === undefined) return undefined
+  const shown = group.filter(({ fix }) => fix === first.fix).slice(0, examples)
+  const more = group.length - shown.length
+  const [text = '', ...details] = shown.map((problem) => {
+    const message = shortMessage(problem, versions)
+    return more > 0 && problem === shown.at(-1) ? `${message} (and ${more} more)` : message
+  })
+  return {
+    kind: KINDS[first.severity],
+    text,
+    details,
+    fix: first.severity === 'info' ? undefined : first.fix,
+    commands: group.flatMap(({ commands = [] }) => commands),
+  }
+}
+
+const CGROUPS: Concern = {
+  kind: 'Unchecked',
+  text: `Each node needs cgroup v2: ${CGROUP_V1.remedy}`,
+}
+
+export function uncheckedConcerns(
+  { notChecked }: CheckResult,
+  detail: 'WithCauses' | 'NamesOnly' = 'WithCauses',
+): Concern[] {
+  const others = notChecked.filter(({ check }) => check !== 'cgroups')
+  const byCause = groupedBy(others, ({ message }) => {
+    if (detail === 'NamesOnly') return ''
+    return message.startsWith(NO_TARGET) ? ' without --to' : `: ${message}`
+  })
+  const concerns = [...byCause].map(([cause, notes]): Concern => {
+    const names = notes.map(({ check }) => check).join(', ')
+    return { kind: 'Unchecked', text: `${names} not checked${cause}` }
+  })
+  return others.length < notChecked.length ? [...concerns, CGROUPS] : concerns
+}
+
+const goesBack = ({ wayBack, target }: CheckResult): boolean => wayBack?.version === target
+
+/** Only a restore undoes the upgrade. */
+export function isOneWayUpgrade(result: CheckResult): boolean {
+  if (result.wayBack === undefined || goesBack(result)) return false
+  return reasonsAgainst(result.wayBack).some(({ kind }) => kind !== 'BundledCrd')
+}
+
+/** What limits the way back, by Drover or by the operator. Empty if nothing does. */
+export const rollbackConcerns = (result: CheckResult, servers: number): Concern[] => [
+  ...withoutAutomaticRollback(result),
+  ...wayBackConcerns(result, servers),
+]
+
+const withoutAutomaticRollback = ({ rollback, findings }: CheckResult): Concern[] =>
+  rollback
+    .filter(({ automatic, fix }) => !automatic && fix !== OFF_UNTIL_INSTALLED.fix)
+    .filter(({ message }) => !findings.some((finding) => finding.message === message))
+    .map(({ message, fix }) => ({ kind: 'Risk', text: message, fix }))
+
+const NEEDS_RESTORE: Concern = {
+  kind: 'Risk',
+  text: 'ONE-WAY. Going back needs a datastore restore, which loses later changes.',
+  details: ['A server that fails may need it too.'],
+}
+
+function wayBackConcerns(result: CheckResult, servers: number): Concern[] {
+  const { wayBack } = result
+  if (wayBack === undefined || wayBack.kind === 'Reversible') return []
+  if (goesBack(result)) return wayBack.messages.map((text) => ({ kind: 'Risk', text }))
+  const crds = wayBack.reasons.filter((reason) => reason.kind === 'BundledCrd')
+  const reinstalled = crds.filter(({ effect }) => effect === 'Reinstalls')
+  const oneWay = isOneWayUpgrade(result) ? NEEDS_RESTORE : oneWayForCrds(crds)
+  return servers > 1 && reinstalled.length > 0 ? [oneWay, oldServerRestart(reinstalled)] : [oneWay]
+}
+
+const chartNames = (crds: readonly BundledCrdReason[]): string =>
+  crds.map(({ chart }) => chart).join(', ')
+
+const oneWayForCrds = (crds: readonly BundledCrdReason[]): Concern => ({
+  kind: 'Risk',
+  text: `The upgrade is one-way for the CRDs of ${chartNames(crds)}. If they have objects, a rollback must keep the newer CRDs.`,
+})
+
+const oldServerRestart = (crds: readonly BundledCrdReason[]): Concern => ({
+  kind: 'Risk',
+  text: `Do not restart an old server meanwhile: Helm would delete all objects of the CRDs in ${chartNames(crds)}. See docs/reference/bundled-crds.md.`,
+})
