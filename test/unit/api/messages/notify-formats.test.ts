@@ -129,3 +129,9 @@ describe.each(NOTIFY_FORMATS)('in the format %s', (format) => {
     if (format === 'Teams') expect(2 * json.length).toBeLessThan(28_000)
   })
 })
+
+test("a line has at most 1,000 characters, including the cluster's name", () => {
+  const { lines } = summaryOf('prod', 'x'.repeat(5_000), { text: 'y'.repeat(5_000) })
+
+  expect(lines.map(({ length }) => length)).toEqual([1_000, 1_000])
+})
