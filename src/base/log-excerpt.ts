@@ -2,7 +2,7 @@
  * Shortens the log of another program so that its errors remain, in whole lines and whole words.
  */
 import { stripVTControlCharacters } from 'node:util'
-import { parseLogLine, statementOf } from './log-line.ts'
+import { joinMultilineValues, parseLogLine, statementOf } from './log-line.ts'
 
 export type LogSeverity = 'fatal' | 'error' | 'other'
 
@@ -60,7 +60,7 @@ const LINES_AFTER_ERROR = 4
 
 /** Returns the line that most likely says why a program failed, or '' if it printed none. */
 export function lastErrorOf(log: string): string {
-  const lines = stripVTControlCharacters(log)
+  const lines = joinMultilineValues(stripVTControlCharacters(log))
     .split(/[\r\n]/)
     .filter((line) => !TRACE.test(line))
     .map((line) => line.replaceAll(/\p{Cc}/gu, ' ').trim())

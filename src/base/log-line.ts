@@ -2,6 +2,7 @@
  * Parses one line of another program's log, which may have been cut off. RKE2 and K3s use logrus,
  * Kubernetes klog or JSON, and etcd JSON.
  */
+import { stripVTControlCharacters } from 'node:util'
 
 /** `information` includes the levels below it. */
 type LineLevel = 'fatal' | 'error' | 'warning' | 'information' | 'unknown'
@@ -16,16 +17,13 @@ export interface ParsedLine {
 
 type LineFields = ReadonlyMap<string, string>
 
-/** By the first letter, which all formats share. */
-const LEVELS: Readonly<Record<string, LineLevel>> = {
-  P: 'fatal',
-  F: 'fatal',
-  E: 'error',
-  W: 'warning',
-  I: 'information',
-  D: 'information',
-  T: 'information',
-}
+/** The names of klog, logrus and zap. zap's `dpanic` does not end a program in production. */
+const LEVELS: readonly (readonly [LineLevel, RegExp])[] = [
+  ['fatal', /^(?:f|fatal?|panic?)$/i],
+  ['error', /^(?:e|error?|dpanic)$/i],
+  ['warning', /^(?:w|warn|warning)$/i],
+  ['information', /^(?:i|info|debug?|trace?)$/i],
+]
 const NOT_A_DETAIL = /^(?:level|v|msg|err|error|time|ts|logger|caller|stacktrace)$/
 
 /** A quote ends a value only before the next field, in case a program has not escaped it. */
@@ -33,9 +31,19 @@ const TEXT_FIELD = /(?:^|\s)([\w.-]+)=("(?:[^"\\]|\\.|"(?! [\w.-]+=|\s*$))*"?|\S
 const JSON_FIELD = /"([\w.-]+)": ?("(?:[^"\\]|\\.)*"?|[\w.+-]+)/g
 const KLOG = /^([IWEF])\d{4} (?:[\d:.]+ [^\]]*\] )?(.*)/
 const STRUCTURED_KLOG = /^"(?:[^"\\]|\\.)*"(?:$| [\w.-]+=)/
-const LOGRUS_ON_TERMINAL = /^(PANI|FATA|ERRO|WARN|INFO|DEBU)\[[^\]]*\] *(.*)/
+const LOGRUS_ON_TERMINAL = /^(PANI|FATA|ERRO|WARN|INFO|DEBU|TRAC)\[[^\]]*\] *(.*)/
 /** Go's runtime, and cobra. */
 const PLAIN_FATAL = /^(?:panic|fatal error|Error): /
+
+/** `writeStringValue` in klog's internal/serialize. */
+const MULTILINE_VALUE = /=<\n((?:\t.*\n)+) >/g
+
+/** Puts each entry of klog on one line, because a value with line breaks is often the error. */
+export const joinMultilineValues = (log: string): string =>
+  log.replaceAll(
+    MULTILINE_VALUE,
+    (_match, value: string) => `=${JSON.stringify(value.trim().replaceAll(/\s+/g, ' '))}`,
+  )
 
 export const parseLogLine = (line: string): ParsedLine =>
   parseKlog(line) ??
@@ -65,7 +73,9 @@ function parseKlog(line: string): ParsedLine | undefined {
 
 function parseLogrus(line: string): ParsedLine | undefined {
   if (line.startsWith('{')) return undefined
-  const [, shortLevel, text = ''] = LOGRUS_ON_TERMINAL.exec(line) ?? []
+  // logrus always colors this format, and pads the message.
+  const uncolored = stripVTControlCharacters(line).trimEnd()
+  const [, shortLevel, text = ''] = LOGRUS_ON_TERMINAL.exec(uncolored) ?? []
   if (shortLevel !== undefined) return fromFields(shortLevel, new Map(), text)
   const fields = fieldsIn(line, TEXT_FIELD)
   const level = fields.get('level')
@@ -83,7 +93,7 @@ function parseJsonLine(line: string): ParsedLine | undefined {
 
 /** @param text the message of a line that has no such field */
 function fromFields(levelName: string, fields: LineFields, text: string): ParsedLine {
-  const level = LEVELS[levelName.charAt(0).toUpperCase()] ?? 'unknown'
+  const level = LEVELS.find(([, names]) => names.test(levelName))?.[0] ?? 'unknown'
   const message = fields.get('msg')
   if (message === undefined) return { level, message: text, details: [] }
   const details = [...fields]

@@ -6,6 +6,7 @@
 import type { Distribution } from '../../api/releases/version.ts'
 import { messageOf } from '../../base/errors.ts'
 import { quoteLogLine, severityOf } from '../../base/log-excerpt.ts'
+import { joinMultilineValues } from '../../base/log-line.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import type { MachineProcess } from '../machine/processes.ts'
 import type { ServiceRole } from './find-service.ts'
@@ -129,9 +130,9 @@ export const withoutRuntimePrefix = (line: string): string =>
 
 /** The last line is the last choice, because usage text or a stack trace may follow the error. */
 function errorLineOf(log: string): string {
-  const lines = log
+  const own = log.split('\n').map(withoutRuntimePrefix).join('\n')
+  const lines = joinMultilineValues(own)
     .split('\n')
-    .map(withoutRuntimePrefix)
     .filter((line) => line.trim() !== '')
   return (
     lines.findLast((line) => severityOf(line) === 'fatal') ??

@@ -5,6 +5,12 @@ import { withoutRuntimePrefix } from '../find/static-pods.ts'
 
 const MAX_QUOTE = 200
 
+/**
+ * How these programs begin such a line. Exits can start a rollback, so other fatal lines do not
+ * count: they may be a plugin's or a probe's output, or Go's `fatal error: out of memory`.
+ */
+const OWN_ENTRY = /^(?:[EF]\d{4} |\{"(?:ts|level)":|Error: |panic: )/
+
 /** Messages below the level `fatal` after which the program exits. */
 const LAST_WORDS: ReadonlySet<string> = new Set([
   // `Run` and `initializeRuntimeDependentModules` in pkg/kubelet/kubelet.go.
@@ -21,9 +27,10 @@ export const REJECTED_OPTION =
 
 export function exitErrorIn(line: string): string | undefined {
   const own = withoutRuntimePrefix(line)
-  // klog indents the lines of a long value, such as the output of a probe.
-  if (/^\s/.test(own)) return undefined
+  if (!OWN_ENTRY.test(own)) return undefined
   const parsed = parseLogLine(own)
+  // Only the next lines have the error, which may be one that passes.
+  if (parsed.error === '<') return undefined
   // Kubernetes, `Run` in component-base/cli, writes this, or "Error: " before its logging is set up.
   if (parsed.message === 'command failed') return parsed.error
   const isLast = parsed.level === 'fatal' || LAST_WORDS.has(parsed.message)

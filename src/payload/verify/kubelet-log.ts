@@ -1,5 +1,5 @@
 /** RKE2 writes the kubelet's output to a file, so the service's log shows only that it exited. */
-import { parseLogLine } from '../../base/log-line.ts'
+import { joinMultilineValues, parseLogLine } from '../../base/log-line.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { MachineFiles } from '../machine/host.ts'
 import { exitErrorIn, quoteExitError } from './exit-error.ts'
@@ -12,8 +12,8 @@ const isLogged = (line: string): boolean => parseLogLine(line).level !== 'unknow
 const logIn = (dataDir: string): string => `${dataDir}/agent/logs/kubelet.log`
 
 /** Undefined if the kubelet has logged something else since. */
-function finalErrorIn(log: string | undefined): string | undefined {
-  return exitErrorIn(log?.split('\n').findLast(isLogged) ?? '')
+function finalErrorIn(log = ''): string | undefined {
+  return exitErrorIn(joinMultilineValues(log).split('\n').findLast(isLogged) ?? '')
 }
 
 /** Adds the error with which the kubelet has exited since the restart, unless it ran afterwards. */

@@ -1,7 +1,7 @@
 /** Selects the lines of the service's log that explain why the service did not come up. */
 import { messageOf } from '../../base/errors.ts'
 import { excerptOf, quoteLogLine, severityOf, shortenLine } from '../../base/log-excerpt.ts'
-import { parseLogLine } from '../../base/log-line.ts'
+import { joinMultilineValues, parseLogLine } from '../../base/log-line.ts'
 import type { Host } from '../machine/host.ts'
 
 const JOURNALCTL_MS = 10_000
@@ -45,7 +45,7 @@ export const serviceLog = async (
   host: Host,
   unit: string | undefined,
   distribution: string,
-): Promise<string> => selectLines(await readLog(host, unit, distribution))
+): Promise<string> => selectLines(joinMultilineValues(await readLog(host, unit, distribution)))
 
 /** The cause comes from the whole log, because the excerpt has shortened lines. */
 export async function explainFailedStart(
@@ -54,7 +54,7 @@ export async function explainFailedStart(
   distribution: string,
   problem: string,
 ): Promise<{ readonly cause: string; readonly log: string }> {
-  const whole = await readLog(host, unit, distribution).catch(messageOf)
+  const whole = joinMultilineValues(await readLog(host, unit, distribution).catch(messageOf))
   return { cause: withFatalError(problem, whole), log: selectLines(whole) }
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { lastErrorOf, quoteLogLine } from '../../../src/base/log-excerpt.ts'
 import { parseLogLine, statementOf } from '../../../src/base/log-line.ts'
 
 test.each([
@@ -14,8 +15,18 @@ test.each([
   ['{"level":"fatal","msg":"too old","has":3.5,"stacktrace":"cut o', 'fatal', 'too old (has=3.5)'],
   ['{"level":"error","text":"gone"}', 'error', '{"level":"error","text":"gone"}'],
   ['Error: bad level=info', 'fatal', 'Error: bad level=info'],
+  ['\u001b[31mFATA\u001b[0m[0030] no token      ', 'fatal', 'no token'],
+  ['TRAC[0030] dialing', 'information', 'dialing'],
+  ['{"level":"dpanic","msg":"odd fields"}', 'error', 'odd fields'],
+  ['enforcing level=privileged', 'unknown', 'enforcing level=privileged'],
   ['Stopped.', 'unknown', 'Stopped.'],
 ])('the level and statement of %s', (line, level, statement) => {
   const parsed = parseLogLine(line)
   expect([parsed.level, statementOf(parsed)]).toEqual([level, statement])
+})
+
+test('an error that klog spreads over several lines is quoted whole', () => {
+  const log = 'E0101 10:00:00.1 1 a.go:1] "No config" err=<\n\tyaml:\n\t  no "a"\n > file="b"\n'
+
+  expect(quoteLogLine(lastErrorOf(log), 100)).toBe('No config (file=b): yaml: no "a"')
 })

@@ -238,6 +238,11 @@ test.each([
 test.each([
   '\ttime="2026-01-01T00:00:00Z" level=fatal msg="no database"',
   '\t{"level":"fatal","msg":"no database"}',
-])("another program's output within an entry of klog is no exit: %s", (line) => {
+  'time="2026-01-01T00:00:00Z" level=fatal msg="a plugin has no credentials"',
+  'of a line that was cut off: {"level":"fatal","msg":"no database"}',
+  'fatal error: runtime: out of memory',
+  'I0101 10:00:00.000001       1 exec.go:1] "command failed" err="exit status 1"',
+  'E0101 10:00:00.000001       1 run.go:72] "command failed" err=<',
+])('what a good release may log is no exit: %s', (line) => {
   expect(exitErrorIn(line)).toBeUndefined()
 })

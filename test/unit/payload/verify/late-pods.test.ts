@@ -227,6 +227,7 @@ test.each([
   [['Usage:', '  --flag', 'Error: unknown flag: --x', ''], 'Error: unknown flag: --x'],
   [['panic: nil map', 'E0101 closing', 'main.go:7'], 'panic: nil map'],
   [['E0101 retrying', 'E0101 command failed', 'I0101 stopping'], 'command failed'],
+  [['E0101 "command failed" err=<', '\tyaml:', '\tno key', ' >'], 'command failed: yaml: no key'],
   [['starting', 'exec format error', ' '], 'exec format error'],
   [[], 'its log is empty'],
 ])('the cause in the log %j is "%s"', (lines, cause) => {
