@@ -7,7 +7,6 @@ import { EXIT_TROUBLE, printChange, printResult } from '../../cli/output.ts'
 import { timeFormatAt } from '../../cli/terminal/time-format.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { follow } from '../shared/view/follow.ts'
-import { notYetDone } from '../shared/view/headline.ts'
 import { hasTrouble, outcomeOf, VERDICT } from '../shared/view/outcome.ts'
 import { openScreen, terminalFormatOf } from '../shared/view/screen.ts'
 import { drawStatus } from '../shared/view/status-text.ts'
@@ -61,8 +60,7 @@ export async function run(line: CommandLine<StatusFlag>, signal: AbortSignal): P
       alive?.()
       const view = follower.view()
       const isFinal = hasEnded(view[VERDICT], clock.mono())
-      const shown = isFinal ? view : notYetDone(view)
-      if (output === 'text') show(shown, staleWarning(follower.silentMs(), clock.wall()))
+      if (output === 'text') show(view, staleWarning(follower.silentMs(), clock.wall()))
       else await printChange(output, view, previous)
       previous = view
       troubleSince = hasTrouble(view) ? (troubleSince ?? clock.mono()) : undefined
@@ -83,7 +81,7 @@ export async function run(line: CommandLine<StatusFlag>, signal: AbortSignal): P
   }
 }
 
-/** Shown above the view, which keeps showing the last known state. */
+/** Shown below the rows, which keep showing the last known state. */
 const staleWarning = (ms: number, now: number): readonly string[] =>
   ms === 0
     ? []

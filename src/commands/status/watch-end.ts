@@ -6,11 +6,10 @@ import { areNodesDone, type Verdict } from '../../rollout/public/state.ts'
  * Call the result at every poll. A rollout that was over before the first call needs no wait.
  */
 export function createEndCheck(): (verdict: Verdict, now: number) => boolean {
-  let unfinishedAt = Number.NEGATIVE_INFINITY
+  let doneSince: number | undefined = Number.NEGATIVE_INFINITY
   return (verdict, now) => {
-    if (areNodesDone(verdict))
-      return !verdict.isProtected || now - unfinishedAt >= verdict.finalAfterMs
-    unfinishedAt = now
-    return false
+    doneSince = areNodesDone(verdict) ? (doneSince ?? now) : undefined
+    if (doneSince === undefined) return false
+    return !verdict.isProtected || now - doneSince >= verdict.finalAfterMs
   }
 }

@@ -60,6 +60,11 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
       `continuing the upgrade even though these pods could not be evicted: ${drain.left}`
     reconcile.step(`proceeds ${node.name}`, warnings(node, rollout, 'DrainIncomplete', message))
   }
+  if (drain.left !== undefined) {
+    // The start of the upgrade stores this, for `drover status`.
+    const noted = { ...visit.work.warnings, DrainIncomplete: 'the drain timed out' }
+    visit.work = { ...visit.work, warnings: noted }
+  }
   const attached = requireVolumesDetached(visit, reconcile)
   return attached === undefined ? undefined : inPhase('Draining', attached)
 }

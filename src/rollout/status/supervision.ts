@@ -90,7 +90,7 @@ export function supervisedCondition(
     type: SUPERVISED,
     status: fallback === undefined ? 'True' : 'False',
     reason: (fallback ?? notes[0])?.reason ?? SUPERVISED,
-    message: [...notes.map(noteText), ...limitOfRollback(rollout, reconcile)].join('; '),
+    message: [...notes.map(supervisionNoteText), ...limitOfRollback(rollout, reconcile)].join('; '),
   }
 }
 
@@ -109,7 +109,7 @@ function limitOfRollback(rollout: Rollout, { servers }: Reconcile): string[] {
   return []
 }
 
-function noteText({ reason, message, nodes }: SupervisionNote): string {
+export function supervisionNoteText({ reason, message, nodes }: SupervisionNote): string {
   const names = nodes.slice(0, MAX_NAMES).join(', ')
   const subject = nodes.length > MAX_NAMES ? `${names} and others` : names
   if (!isFallbackNote({ reason })) return `on ${subject}, ${message}`

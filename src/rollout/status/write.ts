@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isSystemAgentPlan } from '../../api/plan/rancher.ts'
 import { ADDED_STATUS_FIELDS, type PlanCondition, type PlanStatus } from '../../api/plan/status.ts'
+import { isRoutine } from '../../api/reasons/reasons.ts'
 import { overnightWarning } from '../../suc/window.ts'
 import type { Action } from '../reconcile/decision.ts'
 import { planEvent } from '../reconcile/events.ts'
@@ -19,6 +20,9 @@ import type { Progress } from './progress.ts'
 const SLOTS_PER_BATCH = 10
 
 const BATCH_MS = 2_000
+
+/** How long a screen may lack what it cannot read from the nodes. */
+const NEWS_MS = 2_000
 
 export function writeStatus(progress: Progress, admission: Admission, reconcile: Reconcile): void {
   const { now } = reconcile
@@ -80,9 +84,27 @@ function writeDue(
       : reconcile.timers.since('slotsChanged', rollout.key).mono + BATCH_MS
   }
   if (old.applying.toSorted().join() !== status.applying.join()) return reconcile.now.mono
-  return differs(old, status)
-    ? reconcile.timers.since('statusChanged', rollout.key).mono + settings.statusDelayMs
-    : undefined
+  if (!differs(old, status)) return undefined
+  const hasNews = newsIn(old, rollout) !== newsIn(status, rollout)
+  const delayMs = hasNews ? Math.min(NEWS_MS, settings.statusDelayMs) : settings.statusDelayMs
+  return reconcile.timers.since('statusChanged', rollout.key).mono + delayMs
+}
+
+/** What screens know only from the status. The phases of a healthy upgrade cost no write. */
+function newsIn(status: PlanStatus, { operation }: Rollout): string {
+  const { nodeStatuses = [], leadingHold, applying, health, workloadsNotReturned } = status
+  const blockers = [{ ...leadingHold, name: '' }, ...nodeStatuses]
+    .filter(({ reason }) => reason !== undefined && !isRoutine(reason))
+    .map(({ name, reason, endedBy }) => [name, reason, endedBy])
+  const verifying = nodeStatuses.filter(({ phase }) => phase === 'Verifying')
+  return JSON.stringify([
+    blockers,
+    applying.length === 0 && leadingHold?.reason === 'ClusterSettling',
+    // No version shows that a restarted node is back.
+    !operation.changesSoftware && verifying.map(({ name }) => name),
+    health?.state === 'Degraded' && health.message,
+    workloadsNotReturned?.map(({ name }) => name),
+  ])
 }
 
 /**

@@ -164,6 +164,7 @@ const STATUS: Complete<View> = {
     {
       ...node,
       wave: '',
+      version: 'v1.33.3',
       phase: 'Pending',
       skipped: true,
       since: '',

@@ -6,18 +6,22 @@ import { operationOfKind, usualOperationOf } from '../../../api/plan/operations.
 import type { NodeCounts } from '../../../api/plan/status.ts'
 import { pluginPrefixes } from '../../../api/reasons/advice.ts'
 import { BLOCKER_REASONS, isRoutine } from '../../../api/reasons/reasons.ts'
+import { shortVersion } from '../../../api/releases/short-version.ts'
 import { compareToTarget, compareVersionTexts, parseCore } from '../../../api/releases/version.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { upToFive } from '../../../base/text.ts'
 import { nodesAwaitingLabel } from '../../../rollout/public/decisions.ts'
+import { isPatchedInPlace } from '../../../rollout/public/drains.ts'
 import {
   isComplete,
+  isServer,
   type NodeView,
   type PlanView,
   type Reconcile,
   unfinishedPlans,
   workOn,
 } from '../../../rollout/public/state.ts'
+import { chartWaitOf, isCheckingHealth } from './cluster-waits.ts'
 import {
   involvesAny,
   isAfterCompletion,
@@ -32,6 +36,7 @@ import { type Estimate, isDown, leftOutOf, scheduleOf } from './estimate.ts'
 import { isHealthProblem, nodesOf } from './headline.ts'
 import { type HealthInput, healthNotices } from './health.ts'
 import { isInProgress, isOutdated, type ReadPlan, rowsOf, wavesOf, withPlus } from './node-rows.ts'
+import { nodeWarnings } from './node-warnings.ts'
 import { urgencyOf } from './notices.ts'
 import { observedVerdict, VERDICT, type ViewWithVerdict } from './outcome.ts'
 import { outlookOf } from './outlook.ts'
@@ -116,10 +121,14 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
           ...(nodeCounts.selected > 0 && finished ? [progress] : []),
         ]
   const say = [...ordered, ...pausesOf(own.filter(isComplete), sources)] as [Notice, ...Notice[]]
-  const outlook = outlookNotices(
-    read.map(({ view }) => view),
-    { command: prefixes.command, allPlans: reconcile.rollouts.size },
-  )
+  const inPlace = own.filter((view) => skipsAllDrains(view, reconcile))
+  const outlook = [
+    ...outlookNotices(
+      read.map(({ view }) => view),
+      { command: prefixes.command, allPlans: reconcile.rollouts.size, inPlace },
+    ),
+    ...nodeWarnings(own, nodes),
+  ]
   const endUnknown = open.length > 0 && isHealthProblem(say[0])
   const keys = new Set(open.map(({ view }) => view.key))
   const pending = rows
@@ -141,7 +150,15 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
         : schedule?.expected.get(`${namespace}/${row.plan} ${row.name}`)
     return expected === undefined ? row : { ...row, expected }
   }
-  const [path] = open.flatMap(({ view }) => pathProgressOf(view.plan) ?? [])
+  const [path] = open
+    .flatMap(({ view }) => reconcile.rollouts.get(view.key) ?? [])
+    .flatMap((ofPlan) => pathProgressOf(ofPlan, recorded) ?? [])
+  const servers = new Set(nodes.filter(isServer).map(({ name }) => name))
+  const chartWait = chartWaitOf(
+    rows.filter(({ name }) => servers.has(name)),
+    rows.filter(({ name }) => !servers.has(name)),
+    own,
+  )
   const [first, ...others] = withOutlook(say, outlook, finished)
   return {
     [VERDICT]: observedVerdict(
@@ -156,6 +173,8 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
     ...(path && rollout?.kind !== 'Rollback' && { path }),
     ...(rollout && { rollout: rollout.id, kind: rollout.kind }),
     ...(rollout?.kind === 'Rollback' && hasEarlierJob(own, nodes) && { stillUpgrading: true }),
+    ...(finished && isCheckingHealth(readable, now) && { checkingHealth: true }),
+    ...(chartWait && rollout?.kind === 'Upgrade' && { chartWait }),
     say: [first, ...(first.situation === 'Unreachable' ? others.map(withoutCommands) : others)],
     ...(end === undefined ? {} : { end }),
     ...(endUnknown ? { endUnknown } : {}),
@@ -171,7 +190,7 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
             skipped,
           ),
         }
-      : { nodes: rows.map(withEstimate) }),
+      : { nodes: withVersions(rows.map(withEstimate), byName, versions.to) }),
     ...(skipped.length === 0 ? {} : { skipped }),
     ...lastRollouts(readable, recorded),
   }
@@ -186,6 +205,22 @@ function plansToShow(
     (view) => unfinished.includes(view) || usualOperationOf(view.plan).changesSoftware,
   )
   return current.length === 0 ? views : current
+}
+
+function skipsAllDrains({ key }: ReadPlan, { rollouts }: Reconcile): boolean {
+  const rollout = rollouts.get(key)
+  if (rollout === undefined) return false
+  return [...rollout.selected.values()].every((node) => isPatchedInPlace(rollout, node))
+}
+
+function withVersions(
+  rows: readonly NodeRow[],
+  nodes: ReadonlyMap<string, NodeView>,
+  target = '',
+): NodeRow[] {
+  const versionOf = ({ name }: NodeRow): string => nodes.get(name)?.kubeletVersion ?? ''
+  const all = [...new Set([target, ...rows.map(versionOf)])]
+  return rows.map((row) => ({ ...row, version: shortVersion(versionOf(row), all) }))
 }
 
 const hasEarlierJob = (plans: readonly ReadPlan[], nodes: readonly NodeView[]): boolean =>

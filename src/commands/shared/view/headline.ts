@@ -1,4 +1,4 @@
-/** The headline of a notice, such as "Needs manual action". page.html has the same words. */
+/** The headline of a notice, such as "Needs manual action". */
 import { type Operation, operationOfKind, OPERATIONS } from '../../../api/plan/operations.ts'
 import { parseCore } from '../../../api/releases/version.ts'
 import type { Style } from '../../../cli/terminal/format.ts'
@@ -22,6 +22,7 @@ export const HEADLINES = {
   cluster: { words: 'Waiting for the cluster', sign: '…', style: undefined },
   time: { words: 'Scheduled wait', sign: '…', style: undefined },
   progressing: { words: 'Progressing', sign: '>', style: 'cyan' },
+  checking: { words: "Checking the cluster's health", sign: '>', style: 'cyan' },
   done: { words: 'Done', sign: '✓', style: 'green' },
   idle: { words: 'Nothing to do', sign: '·', style: undefined },
 } as const satisfies Record<string, Headline>
@@ -40,8 +41,8 @@ const SITUATIONS: Readonly<Record<Situation, Headline>> = {
 const TOPICS: Readonly<Record<Topic, Headline>> = {
   Degraded: { words: 'Cluster degraded', sign: '!', style: 'red' },
   Settling: { words: 'Cluster settling', sign: '…', style: 'yellow' },
-  HealthUnknown: { words: 'Health unknown', sign: '·', style: undefined },
-  NotReturned: { words: 'Workloads not back', sign: '!', style: 'yellow' },
+  HealthUnknown: { words: 'Health unknown', sign: '?', style: undefined },
+  NotReturned: { words: 'Workloads lack pods', sign: '!', style: 'yellow' },
   Protected: { words: 'Workloads protected', sign: '·', style: undefined },
   RunsWithdrawn: { words: 'Release withdrawn', sign: '!', style: 'yellow' },
   RunsBlocked: { words: 'Release blocked', sign: '!', style: 'yellow' },
@@ -52,7 +53,25 @@ const TOPICS: Readonly<Record<Topic, Headline>> = {
   Soaking: { words: 'Soaking', sign: '…', style: undefined },
   Qualified: { words: 'Qualified', sign: '✓', style: 'green' },
   Rollback: { words: 'Automatic rollback', sign: '·', style: undefined },
+  Warning: { words: 'Warning', sign: '!', style: 'yellow' },
+  NotifyFailed: { words: 'Notifications failing', sign: '!', style: 'yellow' },
   NoRollback: { words: 'No automatic rollback', sign: '·', style: undefined },
+}
+
+type RolloutStage = 'Idle' | 'InProgress' | 'CheckingHealth' | 'Done'
+
+const STAGES: Readonly<Record<RolloutStage, Headline>> = {
+  Idle: HEADLINES.idle,
+  InProgress: HEADLINES.progressing,
+  CheckingHealth: HEADLINES.checking,
+  Done: HEADLINES.done,
+}
+
+export function stageOf({ nodeCounts, plans, checkingHealth }: View): RolloutStage {
+  if (nodeCounts.selected === 0) return 'Idle'
+  // All nodes are also done between two minor versions, and right after a change to a Plan.
+  if (plans.some(({ complete }) => complete !== true)) return 'InProgress'
+  return checkingHealth === true ? 'CheckingHealth' : 'Done'
 }
 
 /** A reason as it stands in a node's row: `NodeNotReady` becomes "Node not ready". */
@@ -81,19 +100,10 @@ export function headlineOf(
   if (endedBy === 'cluster' && (reason === 'DrainBlocked' || reason === 'DrainForecastBlocked'))
     return HEADLINES.drain
   if (endedBy !== undefined) return HEADLINES[endedBy]
-  if (view.nodeCounts.selected === 0) return HEADLINES.idle
-  // All nodes are also done between two minor versions, and right after a change to a Plan.
-  return view.plans.every(({ complete }) => complete === true)
-    ? HEADLINES.done
-    : HEADLINES.progressing
+  return STAGES[stageOf(view)]
 }
 
-/** For a command that is still checking the cluster's health. Any other view is returned as it is. */
-export function notYetDone(view: View): View {
-  if (headlineOf({ text: '' }, view) !== HEADLINES.done) return view
-  const { end: _end, plans, ...rest } = view
-  return { ...rest, plans: plans.map(({ complete: _complete, ...plan }) => plan) }
-}
+export const notYetDone = (view: View): View => ({ ...view, checkingHealth: true })
 
 /** During a rollback, a node may still be finishing the upgrade. */
 const operationIn = ({ kind, stillUpgrading }: View): Operation =>
@@ -122,7 +132,3 @@ export const versionsShown = ({ from, to }: View): readonly string[] =>
   to !== undefined && parseCore(to) === undefined
     ? []
     : [...new Set([from, to])].filter((version) => version !== undefined)
-
-/** Such as `v1.33.3 → v1.33.4` or `rollback to v1.33.3`. */
-export const changeInWords = (view: View, arrow: string): string =>
-  view.kind === 'Rollback' ? `rollback to ${view.to}` : versionsShown(view).join(` ${arrow} `)

@@ -6,6 +6,7 @@ import { planLabel } from '../../../api/names.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
 import type { NodeStatus, NodeUpgrade } from '../../../api/plan/status.ts'
 import { isRoutine } from '../../../api/reasons/reasons.ts'
+import { compareToTarget } from '../../../api/releases/version.ts'
 import type { Work } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { ascending, firstIf, inOrder, lastIf } from '../../../base/order.ts'
@@ -128,6 +129,15 @@ export function isBehindRecord({ phase }: NodeStatus, work: Work | undefined): b
   return phase === 'Pending' || phase === 'Failed'
 }
 
+/** Undefined if only the controller can tell, as after a restart. */
+function phaseAfterUpgrade(node: NodeView, work: Work | undefined): Phase | undefined {
+  if (work?.startedAt === undefined) return undefined
+  if (work.provenAt !== undefined) return (work.delaySeconds ?? 0) > 0 ? 'Soaking' : 'Verifying'
+  const isTarget = (version: string): boolean => compareToTarget(version, work.target) === 0
+  const hasChanged = work.kubernetes && !isTarget(work.from) && isTarget(node.kubeletVersion)
+  return hasChanged ? 'Verifying' : undefined
+}
+
 function stateOf(
   key: string,
   node: NodeView,
@@ -139,11 +149,19 @@ function stateOf(
   const past = recordOf(node).past?.[key]
   const failed = work === undefined && past?.hash === plan.status.latestHash
   const recorded = work === undefined ? [] : stepsInProgress(plan, node, work)
-  const entry = reported && isBehindRecord(reported, work) ? undefined : reported
+  // The node has failed since the status was written.
+  const hasLeft =
+    work === undefined && reported?.phase !== 'Failed' && reported?.phase !== 'Pending'
+  const isStale = reported !== undefined && ((hasLeft && failed) || isBehindRecord(reported, work))
+  const entry = isStale ? undefined : reported
   const ofRecord = recorded.at(-1)?.[0]
   // The controller also reports the last checks after a drain as Preflight.
   const ofStatus = entry?.phase === 'Preflight' && ofRecord ? undefined : entry?.phase
-  const phase = (ofStatus as Phase | undefined) ?? ofRecord ?? (failed ? 'Failed' : 'Pending')
+  const phase =
+    phaseAfterUpgrade(node, work) ??
+    (ofStatus as Phase | undefined) ??
+    ofRecord ??
+    (failed ? 'Failed' : 'Pending')
   const message = entry?.message ?? (failed ? past.message : undefined)
   const since = entry?.since ?? (failed ? past.at : undefined)
   const steps: (readonly [string, string])[] = []

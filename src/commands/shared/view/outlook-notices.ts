@@ -26,6 +26,12 @@ interface Statement extends Pick<Notice, 'text' | 'more' | 'release' | 'since'> 
   readonly canUndo?: boolean
 }
 
+interface OutlookOptions {
+  readonly command?: string
+  readonly allPlans: number
+  readonly inPlace?: readonly ReadPlan[]
+}
+
 const ORDER: readonly Topic[] = [
   'Degraded',
   'RunsWithdrawn',
@@ -45,20 +51,22 @@ const ORDER: readonly Topic[] = [
 ]
 
 /** These are about the whole cluster, whichever Plans report them. */
-const CLUSTER_TOPICS: readonly Topic[] = ['Degraded', 'Settling', 'NotReturned']
+const CLUSTER_TOPICS: readonly Topic[] = ['Degraded', 'Settling', 'NotReturned', 'HealthUnknown']
 
 /**
  * @param command how suggested commands begin; without it, none are suggested
  * @param allPlans how many Plans the namespace has. A notice names its Plans unless it is about all.
+ * @param inPlace the Plans that skip their drains
  */
 export function outlookNotices(
   plans: readonly ReadPlan[],
-  { command, allPlans }: { readonly command?: string; readonly allPlans: number },
+  { command, allPlans, inPlace = [] }: OutlookOptions,
 ): Notice[] {
   const all = plans.flatMap((view) => {
     const outlook = outlookOf(view)
     return [aboutHealth, aboutWorkloads, aboutChannel, aboutUpcoming, aboutRollback]
       .flatMap((about) => about(outlook, view))
+      .filter(({ topic }) => topic !== 'Protected' || !inPlace.includes(view))
       .map((statement) => ({ ...statement, plan: view.name }))
   })
   const groups = groupedBy(
@@ -174,7 +182,7 @@ function aboutWorkloads(outlook: Outlook, { plan: { spec, status } }: ReadPlan):
   const found: Statement[] = []
   const missing = missingApplications(outlook)
   if (missing.length > 0) {
-    const text = 'some workloads have not returned'
+    const text = 'some workloads lack more pods than before'
     found.push({ topic: 'NotReturned', text, ...details(componentsSummary(missing)) })
   }
   for (const { workload, pod } of outlook.detachedPods ?? []) {

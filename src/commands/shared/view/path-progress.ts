@@ -1,10 +1,16 @@
-/** Where an upgrade with listed steps stands. */
+/** Where an upgrade with steps stands. */
 import type { Plan } from '../../../api/plan/plan.ts'
+import { compareVersionTexts, minorsBetween } from '../../../api/releases/version.ts'
 import { parseRelease } from '../../../api/state/rollback-request.ts'
 import { canFollow, pathOf } from '../../../api/state/upgrade-path.ts'
-import type { PathProgress, View } from './view.ts'
+import type { Rollout } from '../../../rollout/public/state.ts'
+import { currentRolloutOf, type Rollouts, withEarlierSteps } from './current-rollout.ts'
+import type { PathProgress } from './view.ts'
 
-export function pathProgressOf(plan: Plan): PathProgress | undefined {
+export const pathProgressOf = (rollout: Rollout, recorded: Rollouts): PathProgress | undefined =>
+  listedProgress(rollout.plan) ?? policyProgress(rollout, recorded)
+
+function listedProgress(plan: Plan): PathProgress | undefined {
   const path = pathOf(plan)
   const current = parseRelease(plan.status.latestVersion)
   if (path === undefined || path.steps.length === 0 || current === undefined) return undefined
@@ -15,5 +21,19 @@ export function pathProgressOf(plan: Plan): PathProgress | undefined {
   return { target: path.target.version.text, step: index + 1, steps: releases.length }
 }
 
-export const pathInWords = ({ path }: View): string | undefined =>
-  path && `step ${path.step} of ${path.steps} to ${path.target}`
+/** A policy chooses each step when it is due, one for each minor version. */
+function policyProgress(
+  { plan, stepping, releases }: Rollout,
+  recorded: Rollouts,
+): PathProgress | undefined {
+  const request = currentRolloutOf(plan, recorded)?.request
+  const target = parseRelease(stepping?.target ?? request?.target ?? releases.at(-1)?.version ?? '')
+  const current = parseRelease(plan.status.latestVersion)
+  if (target === undefined || current === undefined) return undefined
+  const last = recorded.findLast(({ kubernetes }) => kubernetes)
+  const begun = last?.request?.target === target.text ? withEarlierSteps(last, recorded) : []
+  const earlier = begun.filter((taken) => compareVersionTexts(taken.target, current.text) === -1)
+  const step = earlier.length + 1
+  const steps = step + Math.max(0, minorsBetween(current, target))
+  return steps === 1 ? undefined : { target: target.text, step, steps }
+}

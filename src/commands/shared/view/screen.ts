@@ -2,15 +2,15 @@
  * Shows a changing view. A terminal is redrawn in place; any other output gets one line for each
  * change.
  */
-import { wrap } from '../../../cli/terminal/format.ts'
 import { type Output, withStylesOnly, writeLines } from '../../../cli/terminal/write-lines.ts'
+import { createRowOrder } from './row-order.ts'
 import { changes, timestampOf } from './status-changes.ts'
 import { drawStatus, type StatusFormat } from './status-text.ts'
 import type { View } from './view.ts'
 
 type Env = Readonly<Record<string, string | undefined>>
 
-/** Shows the view. `notes` are the caller's own remarks, printed above it. */
+/** Shows the view. `notes` are the caller's own remarks, printed below the rows. */
 export type Show = (view: View, notes?: readonly string[]) => void
 
 export interface Screen extends Show {
@@ -57,19 +57,16 @@ export function openScreen(output: Output, env: Env): Screen {
   let last: { readonly view: View; readonly notes: readonly string[] } | undefined
   const live = isLive(output, env)
   const drawFrame = openFrames(output, env)
+  const inStillOrder = createRowOrder()
   const draw = (view: View, notes: readonly string[]): void =>
-    drawFrame((format, height) => {
-      const above = notes.flatMap((note) => [...wrap(note, format.width), ''])
-      const room = { height: height - above.length, mainNoticeFirst: true }
-      return [...above, ...drawStatus(view, { ...format, ...room })]
-    })
+    drawFrame((format, height) => drawStatus(inStillOrder(view), { ...format, height, notes }))
   const show: Show = (view, notes = []) => {
     if (live) draw(view, notes)
     else {
       const news = notes
         .filter((note) => last?.notes.includes(note) !== true)
         .map((note) => `${timestampOf(view)}  ${note}`)
-      writeLines(output, [...news, ...changes(last?.view, view)])
+      writeLines(output, [...new Set([...changes(last?.view, view), ...news])])
     }
     last = { view, notes }
   }

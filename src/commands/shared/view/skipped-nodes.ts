@@ -1,7 +1,7 @@
 /** Draws the nodes that their Plans skip, each with its reason. */
 import { type Piece, wrap } from '../../../cli/terminal/format.ts'
 import type { TimeFormat } from '../../../cli/terminal/time-format.ts'
-import { HEADLINES, nodesOf } from './headline.ts'
+import { HEADLINES, nodesOf, reasonInWords } from './headline.ts'
 import type { SkippedNode, View } from './view.ts'
 
 type Line = readonly Piece[]
@@ -24,10 +24,10 @@ export function drawSkipped(
   const nodes = [...distinct]
     .flatMap(([key, node]) => (inNotices.has(key) ? [] : [node]))
     .sort((a, b) => needsOperator(b) - needsOperator(a))
-  const listed = nodes.slice(0, maxListed).flatMap(({ name, reason, endedBy, message }): Line[] => {
+  const listed = nodes.slice(0, maxListed).flatMap(({ name, endedBy, message }): Line[] => {
     const { sign, style } = HEADLINES[endedBy]
     const [first = '', ...rest] = wrap(
-      times.local(`${name} is skipped (${reason}): ${message}`),
+      times.local(`${name} is skipped: ${message}`),
       width - 2,
       MESSAGE_HEIGHT,
     )
@@ -35,7 +35,9 @@ export function drawSkipped(
   })
   const counts = new Map<string, number>()
   for (const { reason } of nodes.slice(maxListed)) counts.set(reason, (counts.get(reason) ?? 0) + 1)
-  const others = [...counts].map(([reason, count]) => `${count} ${reason}`).join(', ')
+  const others = [...counts]
+    .map(([reason, count]) => `${count} ${reasonInWords(reason).toLowerCase()}`)
+    .join(', ')
   return [
     ...listed,
     ...wrap(others === '' ? '' : `Also skipped: ${others}`, width - 2).map((line) => [`  ${line}`]),

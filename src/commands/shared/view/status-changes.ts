@@ -3,12 +3,10 @@
  * since the last view.
  */
 import { stripControlCharacters } from '../../../base/plain-text.ts'
-import { endSentence } from '../../../cli/terminal/format.ts'
-import { formatSpan, timeFormatAt } from '../../../cli/terminal/time-format.ts'
-import { changeInWords, headlineOf, HEADLINES, headlineWords, phaseInWords } from './headline.ts'
-import { withoutRepeatedWaits } from './notices.ts'
-import { pathInWords } from './path-progress.ts'
-import { endText } from './status-text.ts'
+import { formatSpan, type TimeFormat, timeFormatAt } from '../../../cli/terminal/time-format.ts'
+import { countText, endText, timeLeft, titleParts } from './heading.ts'
+import { headlineOf, HEADLINES, headlineWords, phaseInWords, reasonInWords } from './headline.ts'
+import { type ShownView, shownView } from './shown-view.ts'
 import type { NodeRow, Notice, View } from './view.ts'
 
 const GROUP_STATES: Readonly<Record<string, string>> = {
@@ -24,50 +22,60 @@ const GROUP_STATES: Readonly<Record<string, string>> = {
  * @param timeZone defaults to that of the process
  */
 export function changes(before: View | undefined, after: View, timeZone?: string): string[] {
-  const now = Date.parse(after.now)
-  const times = timeFormatAt(now, timeZone)
-  const { selected, done } = after.nodeCounts
-  const count = `${done} of ${selected} nodes done`
-  const versions = changeInWords(after, 'to')
-  const heading =
-    before?.to === after.to && before !== undefined
-      ? []
-      : [[after.cluster, versions, pathInWords(after), count].filter(Boolean).join(', ')]
+  const times = timeFormatAt(Date.parse(after.now), timeZone)
+  const old = before && shownView(before)
+  const shown = shownView(after)
+  const { view, activity } = shown
+  const isNewRollout = before === undefined || before.to !== after.to
+  const heading = [view.cluster, ...titleParts(view, 'to'), countText(view), timeLeft(view)]
+  const notices = noticeChanges(old, shown, times)
+  const hasNewEnd = timeLeft(view) === undefined && (isNewRollout || notices.length > 0)
+  const lines = [
+    isNewRollout ? heading.filter(Boolean).join(', ') : '',
+    ...nodeChanges(old?.view, view),
+    activity === old?.activity ? '' : (activity ?? ''),
+    ...notices,
+    hasNewEnd ? endText(view, times) : '',
+  ]
+  return lines
+    .filter((line) => line !== '')
+    .map((line) => stripControlCharacters(`${timestampOf(after, timeZone)}  ${line}`))
+}
 
-  const known = new Set(before?.say.map((notice) => keyOf(notice, before)))
-  const notices = withoutRepeatedWaits(after.say).flatMap((notice, index) => {
-    if (known.has(keyOf(notice, after))) return []
-    const sentences = [
-      `${headlineWords(notice, after)}: ${notice.text}`,
-      notice.more ?? '',
-      index === 0 ? endText(after, times) : '',
-    ]
-    const commands = (notice.run ?? []).map(([what, command]) => `${what}: ${command}`).join('; ')
-    return [
-      times.local(
-        [...sentences.filter((text) => text !== '').map(endSentence), commands].join(' ').trimEnd(),
-      ),
-    ]
-  })
+const noticesIn = ({ main, others }: ShownView): readonly Notice[] =>
+  main === undefined ? others : [main, ...others]
 
-  const comparable =
+function noticeChanges(old: ShownView | undefined, shown: ShownView, times: TimeFormat): string[] {
+  const { view } = shown
+  const known = new Set(old && noticesIn(old).map((notice) => keyOf(notice, old.view)))
+  const lines = noticesIn(shown)
+    .filter((notice) => !known.has(keyOf(notice, view)))
+    .flatMap((notice) => [
+      times.local(`${headlineWords(notice, view)}: ${notice.text}`),
+      ...(notice.more ? [`  ${times.local(notice.more)}`] : []),
+      ...(notice.run ?? []).map(([what, command]) => `  ${what}: ${command}`),
+    ])
+  const isUnblocked = old?.main?.endedBy !== undefined && shown.main === undefined
+  return isUnblocked ? ['The rollout continues', ...lines] : lines
+}
+
+function nodeChanges(before: View | undefined, after: View): string[] {
+  const isComparable =
     before !== undefined && (before.groups === undefined) === (after.groups === undefined)
-  const old = comparable ? statesOf(before) : new Map<string, string>()
-  const nodes = [...statesOf(after)].flatMap(([name, state]) => {
-    const was = old.get(name)
-    // A new version makes all nodes pending again, which the heading already reports.
-    const isNews =
+  const old = new Map(isComparable ? statesOf(before).map(({ key, state }) => [key, state]) : [])
+  return statesOf(after)
+    .filter(({ key, state }) => isNews(old.get(key), state))
+    .map(({ label, state, steps }) =>
       state === 'Done'
-        ? was !== undefined
-        : state !== 'Pending' || (was !== undefined && was !== 'Done')
-    if (state === was || !isNews) return []
-    return [
-      `${name}: ${phaseInWords(state, after)}${state === 'Done' ? `${durationOf(name, after)}, ${count}` : ''}`,
-    ]
-  })
-  return [...heading, ...notices, ...nodes].map((line) =>
-    stripControlCharacters(`${timestampOf(after, timeZone)}  ${line}`),
-  )
+        ? `${label}: Done${durationOf(steps)}, ${countText(after)}`
+        : `${label}: ${phaseInWords(state, after)}`,
+    )
+}
+
+function isNews(was: string | undefined, state: string): boolean {
+  if (was === undefined) return state !== 'Done' && state !== 'Pending'
+  // A new version makes all nodes pending again, which the heading already reports.
+  return state !== was && !(was === 'Done' && state === 'Pending')
 }
 
 /** The time of the view. The Swedish locale gives `2026-12-17 02:57:00`, which sorts. */
@@ -85,7 +93,8 @@ function keyOf(notice: Notice, view: View): string {
   return JSON.stringify([
     headlineWords(notice, view),
     notice.reason,
-    notice.plan,
+    // Plans share the notice of a wait, whichever of them reports it first.
+    notice.endedBy === 'time' ? undefined : notice.plan,
     notice.node,
     notice.blockedBy,
     // These change only when there is news, such as another start time.
@@ -95,34 +104,38 @@ function keyOf(notice: Notice, view: View): string {
   ])
 }
 
-/** The phase or blocker of each node. Several Plans may select the same node. */
-function statesOf({ nodes = [], groups = [], skipped = [] }: View): ReadonlyMap<string, string> {
-  const reasons = new Map(skipped.map(({ name, reason }) => [name, `skipped (${reason})`]))
-  return new Map([
-    ...nodes.map((node) => {
-      const { phase, steps } = node
-      const settled = phase === 'Done' || phase === 'Failed' || phase === 'Pending'
-      if (node.skipped === true) return [labelOf(node), `skipped (${node.reason})`] as const
-      return [labelOf(node), settled ? phase : (steps.at(-1)?.[0] ?? phase)] as const
-    }),
-    ...groups.flatMap(({ nodes: names, phases }) =>
-      names.map(
-        (name, index) =>
-          [
-            name,
-            (phases[index] === 'H' ? reasons.get(name) : undefined) ??
-              GROUP_STATES[phases[index] ?? 'P'] ??
-              'Pending',
-          ] as const,
-      ),
-    ),
-  ])
+interface NodeState {
+  readonly key: string
+  readonly label: string
+  readonly state: string
+  readonly steps: NodeRow['steps']
 }
 
-const labelOf = ({ plan, name }: NodeRow): string => `${plan}/${name}`
+const skippedFor = (reason = ''): string => `Skipped (${reasonInWords(reason).toLowerCase()})`
 
-function durationOf(label: string, { nodes = [] }: View): string {
-  const steps = nodes.find((node) => labelOf(node) === label)?.steps ?? []
+function statesOf({ nodes = [], groups = [], skipped = [] }: View): NodeState[] {
+  const ofRows = nodes.map((row): NodeState => {
+    const { plan, name, phase, steps } = row
+    const key = `${plan}/${name}`
+    const isInOtherPlan = nodes.some(
+      (other) => other !== row && other.name === name && other.phase !== 'Done',
+    )
+    const state = row.skipped === true ? skippedFor(row.reason) : phase
+    return { key, label: isInOtherPlan ? key : name, state, steps }
+  })
+  const reasons = new Map(skipped.map(({ name, reason }) => [name, reason]))
+  const ofGroups = groups.flatMap(({ nodes: names, phases }) =>
+    names.map((name, index): NodeState => {
+      const letter = phases.charAt(index)
+      const isSkipped = letter === 'H' && reasons.has(name)
+      const state = isSkipped ? skippedFor(reasons.get(name)) : (GROUP_STATES[letter] ?? 'Pending')
+      return { key: name, label: name, state, steps: [] }
+    }),
+  )
+  return [...ofRows, ...ofGroups]
+}
+
+function durationOf(steps: NodeRow['steps']): string {
   const [first, last] = [steps[0], steps.at(-1)]
   return first === undefined || last === undefined
     ? ''

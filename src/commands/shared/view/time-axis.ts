@@ -4,7 +4,7 @@
  */
 export type Interval = readonly [from: number, to: number]
 
-export interface Axis {
+interface Axis {
   /** The periods that are drawn to scale. */
   readonly parts: readonly Interval[]
   /** The column reserved for `now`. Undefined when the rollout is complete. */

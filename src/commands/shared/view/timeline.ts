@@ -12,7 +12,8 @@ import {
   phaseInWords,
   reasonInWords,
 } from './headline.ts'
-import { type Axis, foldedAxis, type Interval } from './time-axis.ts'
+import { isRoutineNotice } from './shown-view.ts'
+import { foldedAxis, type Interval } from './time-axis.ts'
 import type { Group, NodeRow, View } from './view.ts'
 
 /** The symbol of each phase. Any other step is a blocker. */
@@ -28,7 +29,9 @@ const SIGNS: Readonly<Record<string, string>> = {
 }
 const BLOCKED = '!'
 const EXPECTED = '·'
+const CHARTS = '~'
 const LEGEND = {
+  [CHARTS]: 'waiting for charts',
   [BLOCKED]: 'blocked',
   '✗': 'failed',
   [EXPECTED]: 'expected',
@@ -52,9 +55,16 @@ const LETTERS = [
 
 /** Names take at most this share of the width. */
 const NAMES = 0.3
+/** Enough for the usual notes, so that the tracks keep their width. */
+const NOTE_WIDTH = 18
+const MAX_VERSION_WIDTH = 20
+const MIN_WIDTH_FOR_VERSIONS = 60
 const GAP = '  '
 
 type Line = readonly Piece[]
+
+/** The track is enough for a node that starts sooner. */
+const DISTANT_START_MS = 900_000
 
 const MIN_ROWS = 3
 /** The rows, and a line that counts the others. */
@@ -67,11 +77,12 @@ export function drawTimeline(
   width: number,
   height = Number.POSITIVE_INFINITY,
 ): Line[] {
-  if (view.groups !== undefined) return drawGroups(view.groups, width, height)
+  if (view.groups !== undefined) return drawGroups(view.groups, clockOf(view, times), width, height)
   const nodes = view.nodes ?? []
   const ranked = byRelevance(nodes, view)
   const draw = (count: number, layout: Layout): Line[] =>
     drawNodes(view, ranked.slice(0, count), layout, times, width)
+  if (!needsHeadings(view)) return draw(Math.max(1, height - 1), 'RowsOnly')
   const all = draw(nodes.length, 'WithHeadings')
   if (all.length <= height) return all
   const headings = draw(0, 'WithHeadings').length
@@ -81,6 +92,13 @@ export function drawTimeline(
 }
 
 type Layout = 'WithHeadings' | 'RowsOnly'
+
+/** The usual two Plans, for servers and for agents, need no names. */
+const needsHeadings = ({ plans, nodes = [], nodeCounts }: View): boolean =>
+  plans.length > 2 || nodes.length > nodeCounts.selected || plans.some(({ waves }) => waves)
+
+const clockOf = ({ now }: View, times: TimeFormat): string =>
+  `${times.clock(Date.parse(now))}${times.zone}`
 
 /**
  * The node of the main notice comes first, then nodes in progress, then those that finished last
@@ -111,20 +129,17 @@ function drawNodes(
     node,
     headline: headlineOfNode(node, view),
     note: noteOn(node, view, times),
-    past: intervalsOf(node, now),
+    past: [...chartWaitBefore(node, view), ...intervalsOf(node, now)],
   }))
   const counts = view.plans.map(({ nodeCounts }) => `${nodeCounts.done} of ${nodeCounts.selected}`)
-  const names = shorten(
-    nodes.map(({ name }) => name),
-    width,
-  )
+  const names = namesWithVersions(nodes, width)
   const left = 2 + names[0]!.length + GAP.length
   const room = Math.max(
     10,
     width -
       left -
       GAP.length -
-      Math.max(...[...counts, ...rows.map(({ note }) => note)].map(columns)),
+      Math.max(NOTE_WIDTH, ...[...counts, ...rows.map(({ note }) => note)].map(columns)),
   )
   const work = rows.flatMap(({ node, past }) => [
     ...past.flatMap(({ sign, interval }) => (sign === '-' || sign === '=' ? [interval] : [])),
@@ -151,8 +166,9 @@ function drawNodes(
       headline === HEADLINES.done || headline === HEADLINES.failed
         ? headline.style
         : HEADLINES.progressing.style
+    const styles: Record<string, Style | undefined> = { [BLOCKED]: headline.style, [CHARTS]: 'dim' }
     for (const { sign, interval } of past)
-      draw(interval, 'before', sign, sign === BLOCKED ? headline.style : workStyle)
+      draw(interval, 'before', sign, sign in styles ? styles[sign] : workStyle)
     if (node.expected !== undefined) draw(intervalOf(node.expected), 'after', EXPECTED, 'dim')
     return [
       [headline.sign, headline.style],
@@ -192,24 +208,36 @@ function drawNodes(
     ]
   })
   const more = nodes.length - shown.length
-  // A Plan that only cordons begins with Preflight.
-  const prepares = nodes.some(({ steps }) => steps[0]?.[0] === 'Preflight')
   const drains = nodes.some(({ steps }) => steps.some(([what]) => what === 'Draining'))
-  const before = !drains ? 'preparing' : prepares ? 'preparing or draining' : 'draining'
+  const before = drains ? 'draining' : 'preparing'
   const meanings = { '-': before, '=': phaseInWords('Upgrading', view).toLowerCase(), ...LEGEND }
-  if (layout === 'RowsOnly') return [...rowsOf(rows), legend(meanings, signs, left, more)]
-  return [
-    [' '.repeat(left), labels(axis, view, times, room)],
-    ...lines,
-    ...(signs.size + more === 0 ? [] : [[], legend(meanings, signs, left, more)]),
-  ]
+  const body = layout === 'RowsOnly' ? rowsOf(rows) : lines
+  return [...body, legend(meanings, signs, clockOf(view, times), more)]
+}
+
+function namesWithVersions(nodes: readonly NodeRow[], width: number): string[] {
+  const names = shorten(
+    nodes.map(({ name }) => name),
+    width,
+  )
+  const versions = nodes.map(({ version = '' }) => cut(version, MAX_VERSION_WIDTH))
+  const longest = Math.max(...versions.map(columns))
+  if (longest === 0 || width < MIN_WIDTH_FOR_VERSIONS) return names
+  return versions.map((version, index) => `${names[index]}${GAP}${version.padEnd(longest)}`)
+}
+
+interface Stretch {
+  readonly sign: string
+  readonly interval: Interval
+}
+
+function chartWaitBefore({ name }: NodeRow, { chartWait, now }: View): Stretch[] {
+  if (chartWait?.node !== name) return []
+  return [{ sign: CHARTS, interval: intervalOf([chartWait.from, chartWait.to ?? now]) }]
 }
 
 /** The steps of a node so far, as intervals. */
-function intervalsOf(
-  { steps }: NodeRow,
-  now: number,
-): { readonly sign: string; readonly interval: Interval }[] {
+function intervalsOf({ steps }: NodeRow, now: number): Stretch[] {
   return steps.flatMap(([what, since], index) => {
     const until = steps[index + 1]?.[1]
     const interval = [Date.parse(since), until === undefined ? now : Date.parse(until)] as const
@@ -224,7 +252,8 @@ const intervalOf = ([from, to]: readonly [string, string]): Interval => [
 
 function headlineOfNode({ name, plan, phase, skipped, endedBy }: NodeRow, view: View): Headline {
   const notice = view.say.find(
-    (each) => nodesOf(each).includes(name) && (each.plan ?? plan) === plan,
+    (each) =>
+      nodesOf(each).includes(name) && (each.plan ?? plan) === plan && !isRoutineNotice(each, view),
   )
   if (phase === 'Done' && notice?.situation !== 'ServerDown') return HEADLINES.done
   if (skipped === true && endedBy !== undefined) return HEADLINES[endedBy]
@@ -238,7 +267,7 @@ function headlineOfNode({ name, plan, phase, skipped, endedBy }: NodeRow, view: 
 
 /** The text at the end of a row: the duration, the current phase, or the expected start. */
 function noteOn(
-  { phase, steps, since, expected, skipped, reason = '' }: NodeRow,
+  { phase, steps, expected, skipped, reason = '' }: NodeRow,
   view: View,
   times: TimeFormat,
 ): string {
@@ -249,6 +278,9 @@ function noteOn(
       ? ''
       : formatSpan(Date.parse(last[1]) - Date.parse(first[1]))
   }
+  // A node's time counts from its claim, like its track, unless it is blocked or has failed.
+  const [lastStep = '', lastSince] = steps.at(-1) ?? []
+  const since = phase === 'Failed' || !(lastStep in SIGNS) ? lastSince : steps[0]?.[1]
   if (phase !== 'Pending')
     return since === undefined
       ? phaseInWords(phase, view)
@@ -257,8 +289,7 @@ function noteOn(
   // The start is unknown until the current blocker ends.
   if (expected === undefined || (end !== undefined && 'after' in end)) return ''
   const from = Date.parse(expected[0])
-  const soon = times.soon(from)
-  return soon === undefined ? times.clock(from) : `in ${soon}`
+  return from - Date.parse(now) < DISTANT_START_MS ? '' : times.clock(from)
 }
 
 /**
@@ -277,39 +308,12 @@ function shorten(names: readonly string[], width: number): string[] {
   return short.map((name) => fit(name, Math.min(maxLength, longest(short))))
 }
 
-/** The labels above the axis, placed in order of importance. Those that do not fit are left out. */
-function labels(axis: Axis, view: View, times: TimeFormat, width: number): string {
-  const { end } = view
-  const waits = end !== undefined && 'after' in end
-  const now = Date.parse(view.now)
-  let text = ' '.repeat(width)
-  const put = (label: string, at: number) => {
-    const start = Math.min(at, width - label.length)
-    if (start < 0 || text.slice(Math.max(0, start - 1), start + label.length + 1).trim() !== '')
-      return
-    text = text.slice(0, start) + label + text.slice(start + label.length)
-  }
-  if (axis.now !== undefined) put('now', axis.now)
-  for (const [from] of axis.parts) {
-    if (from < now) put(times.clock(from), axis.columns([from, from], 'before')[0])
-    else if (from > now && !waits) put(times.clock(from), axis.columns([from, from], 'after')[0])
-  }
-  if (end !== undefined) {
-    const left = 'after' in end ? formatSpan(end.minutes * 60_000) : times.soon(Date.parse(end.at))
-    put(left === undefined && 'at' in end ? times.clock(Date.parse(end.at)) : `+${left}`, width)
-  }
-  for (const [index, [from]] of axis.parts.entries()) {
-    const before = axis.parts[index - 1]?.[1]
-    if (before === undefined) continue
-    const side = from > now ? 'after' : 'before'
-    const [left] = axis.columns([before, before], side)
-    const [right] = axis.columns([from, from], side)
-    put('…', Math.floor((left + right) / 2))
-  }
-  return text
-}
-
-function drawGroups(groups: readonly Group[], width: number, height: number): Line[] {
+function drawGroups(
+  groups: readonly Group[],
+  clock: string,
+  width: number,
+  height: number,
+): Line[] {
   const names = shorten(
     groups.map(({ name }) => name),
     width,
@@ -335,26 +339,27 @@ function drawGroups(groups: readonly Group[], width: number, height: number): Li
     })
     return [names[index]! + GAP + GAP, ...track, ' '.repeat(room - length), GAP, notes[index]!]
   })
-  const all = [...rows, [], legend(GROUP_LEGEND, signs, left)]
+  const all = [...rows, legend(GROUP_LEGEND, signs, clock)]
   if (all.length <= height) return all
   const rank = ({ phases }: Group): number =>
     LETTERS.findIndex(({ letter }) => phases.includes(letter))
   const shown = groups.toSorted((a, b) => rank(a) - rank(b)).slice(0, Math.max(1, height - 1))
   return [
     ...rows.filter((_, index) => shown.includes(groups[index]!)),
-    legend(GROUP_LEGEND, signs, left, groups.length - shown.length),
+    legend(GROUP_LEGEND, signs, clock, groups.length - shown.length),
   ]
 }
 
-/** Explains the symbols in use, and counts the rows that are left out. */
+/** Explains the symbols in use, counts the rows that are left out, and tells the time. */
 function legend(
   meanings: Readonly<Record<string, string>>,
   used: ReadonlySet<string>,
-  left: number,
+  clock: string,
   more = 0,
 ): Line {
   const shown = Object.entries(meanings).flatMap(([sign, meaning]) =>
     used.has(sign) ? [`${sign} ${meaning}`] : [],
   )
-  return [cut(more === 0 ? '' : `… ${more} more`, left - 1).padEnd(left), [shown.join(GAP), 'dim']]
+  const omitted = more === 0 ? [] : [`… ${more} more`]
+  return [GAP, [[...omitted, clock, ...shown].join(GAP), 'dim']]
 }

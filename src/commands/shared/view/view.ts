@@ -18,13 +18,16 @@ export interface View {
   /** The oldest version that an unfinished node runs, and the target version, such as `v1.33.4`. */
   readonly from?: string
   readonly to?: string
-  /** During an upgrade with listed steps. `to` is then the version of the current step. */
+  /** During an upgrade with steps. `to` is then the version of the current step. */
   readonly path?: PathProgress
   /** The ID and the kind of the rollout that is shown. Missing until it has begun. */
   readonly rollout?: string
   readonly kind?: RolloutSummary['kind']
   /** During a rollback: a node is still finishing the upgrade that is to be undone. */
   readonly stillUpgrading?: true
+  /** The Plans are complete, but the health check that follows the last node has not ended. */
+  readonly checkingHealth?: true
+  readonly chartWait?: ChartWait
   /** The last rollouts, oldest first. Missing when there are none. */
   readonly history?: readonly RolloutSummary[]
   /** The notices, the most important first. Never empty. */
@@ -50,6 +53,13 @@ export interface View {
    * there are none.
    */
   readonly skipped?: readonly SkippedNode[]
+}
+
+/** Between the last server and the first agent, which is `node`. `to` is missing while it lasts. */
+export interface ChartWait {
+  readonly node: string
+  readonly from: string
+  readonly to?: string
 }
 
 export interface PathProgress {
@@ -114,6 +124,8 @@ export type Topic =
   | 'Qualified'
   | 'Rollback'
   | 'NoRollback'
+  | 'Warning'
+  | 'NotifyFailed'
 
 export type ShownRole = 'control-plane' | 'etcd'
 
@@ -182,6 +194,8 @@ export interface NodeRow {
   readonly name: string
   readonly plan: string
   readonly wave?: string
+  /** What its kubelet reports, spelled as `from` and `to` are. */
+  readonly version?: string
   readonly phase: Phase
   /** What a pending node waits for, as one of BLOCKER_REASONS, and what ends the wait. */
   readonly reason?: string

@@ -24,7 +24,7 @@ test.each<[string, View['say']]>([
   ['many notices', [failure, ...Array.from({ length: 30 }, () => ({ text: 'Something else' }))]],
   ['a long notice', [{ ...failure, more: 'word '.repeat(300), log: 'fatal: no\n'.repeat(8) }]],
 ])('with %s, 24 lines show the command and the nodes that matter', (_, say) => {
-  const lines = drawStatus({ ...example, say }, { ...FORMAT, height: 23, mainNoticeFirst: true })
+  const lines = drawStatus({ ...example, say }, { ...FORMAT, height: 23 })
   expect(lines.length).toBeLessThanOrEqual(23)
   const text = lines.join('\n')
   expect(text).toContain('    drover retry server-plan\n')
@@ -61,7 +61,7 @@ test('in a large cluster, the group with the failure stays on the screen', () =>
     nodes: ['a', 'b', 'c'],
     phases: i === 19 ? 'DDF' : 'DDD',
   }))
-  const lines = drawStatus({ ...example, groups }, { ...FORMAT, height: 23, mainNoticeFirst: true })
+  const lines = drawStatus({ ...example, groups }, { ...FORMAT, height: 23 })
   expect(lines.slice(21)).toEqual([
     expect.stringMatching(/^zone-19 /),
     expect.stringMatching(/^… \d+ more/),

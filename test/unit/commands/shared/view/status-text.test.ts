@@ -30,7 +30,7 @@ test('a short rollout is given in seconds', () => {
 })
 
 test('a sentence that comes first', () => {
-  const lines = drawStatus(example, { ...look, mainNoticeFirst: true })
+  const lines = drawStatus(example, { ...look })
   expect(lines.slice(2, 4)).toEqual([
     '! Needs manual action, 9 min so far                Once unblocked, done in 9 min',
     '  agent-1 cannot be drained: ledger has only one pod',
@@ -193,7 +193,6 @@ describe('whatever is in the cluster', () => {
       width: fc.integer({ min: 40, max: 200 }),
       color: fc.boolean(),
       unicode: fc.boolean(),
-      mainNoticeFirst: fc.boolean(),
     })
     fc.assert(
       fc.property(view, looks, (drawn, random) => {

@@ -1,0 +1,108 @@
+/** What the terminal, a pipe and the page say about a view. Routine notices are only in the JSON. */
+import type { ComponentHealth } from '../../../api/plan/status.ts'
+import { formatTime } from '../../../base/clock.ts'
+import { headlineOf, HEADLINES, nodesOf, stageOf } from './headline.ts'
+import { mergeOutages } from './merge-outages.ts'
+import { withoutRepeatedWaits } from './notices.ts'
+import type { Group, NodeRow, Notice, View } from './view.ts'
+
+export interface ShownView {
+  /** Its nodes are not marked for routine waits. */
+  readonly view: View
+  /** Gets a headline. Missing while the rollout simply proceeds. */
+  readonly main: Notice | undefined
+  readonly others: readonly Notice[]
+  /** What Drover is doing, if no row shows that. */
+  readonly activity: string | undefined
+}
+
+/** Any budget refuses the next eviction until the last pod's replacement is Ready. */
+const REPLACEMENT_MS = 30_000
+
+/** An update of a chart or a workload has ten minutes, and usually takes less than two. */
+const DISTANT_DEADLINE_MS = 480_000
+
+export function shownView(view: View): ShownView {
+  const all = withoutRepeatedWaits(mergeOutages(view))
+  const notices = all.filter((notice) => !isRoutineNotice(notice, view))
+  const mainIndex = notices.findIndex((notice) => notice === all[0] || notice.topic === undefined)
+  const distinct = withoutRepeatedCommands(notices)
+  return {
+    view: withoutReplacementWaits(view),
+    main: distinct[mainIndex],
+    others: distinct.filter((_, index) => index !== mainIndex),
+    activity: activityOf(view),
+  }
+}
+
+export function isRoutineNotice(notice: Notice, view: View): boolean {
+  const { topic, situation } = notice
+  if (topic === 'Rollback' || topic === 'Protected' || situation === 'ServerUpgrading') return true
+  if (topic === 'Settling') return isSettlingAsUsual(view)
+  const headline = headlineOf(notice, view)
+  if (headline === HEADLINES.progressing || headline === HEADLINES.checking) return true
+  return awaitsReplacement(notice, view)
+}
+
+function awaitsReplacement(notice: Notice, view: View): boolean {
+  const { blockedBy = '', since } = notice
+  if (headlineOf(notice, view) !== HEADLINES.drain || since === undefined) return false
+  const waitedMs = Date.parse(view.now) - Date.parse(since)
+  return blockedBy.startsWith('PodDisruptionBudget/') && waitedMs < REPLACEMENT_MS
+}
+
+function isSettlingAsUsual(view: View): boolean {
+  const isUsual = ({ name, reason, deadline }: ComponentHealth): boolean => {
+    if (reason === 'AwaitingCharts' || deadline === undefined) return true
+    if (reason === 'Flapping' || /^(?:Node|Pod)\//.test(name)) return false
+    return Date.parse(deadline) - Date.parse(view.now) > DISTANT_DEADLINE_MS
+  }
+  const settling = view.plans
+    .flatMap(({ health }) => health?.components ?? [])
+    .filter(({ state }) => state === 'Settling')
+  return stageOf(view) !== 'Done' && settling.every(isUsual)
+}
+
+function activityOf(view: View): string | undefined {
+  const { say, nodes = [], nodeCounts, chartWait } = view
+  if (say[0].situation === 'Unreachable') return undefined
+  if (stageOf(view) === 'CheckingHealth') return "All nodes are done. Checking the cluster's health"
+  if (nodeCounts.inFlight > 0) return undefined
+  if (chartWait !== undefined && chartWait.to === undefined)
+    return 'Waiting for charts and their pods before the agents begin'
+  if (nodes.some(({ reason }) => reason === 'ClusterSettling'))
+    return "Checking the cluster's health before the next node"
+  return undefined
+}
+
+/** One retry or one edit may resolve several notices. The most important one shows it. */
+function withoutRepeatedCommands(notices: readonly Notice[]): Notice[] {
+  const shown = new Set<string>()
+  return notices.map((notice) => {
+    const run = notice.run?.filter(([, command]) => !shown.has(command))
+    for (const [, command] of run ?? []) shown.add(command)
+    return run === undefined ? notice : { ...notice, run }
+  })
+}
+
+function withoutReplacementWaits(view: View): View {
+  const waits = view.say.filter((notice) => awaitsReplacement(notice, view))
+  if (waits.length === 0) return view
+  const waiting = new Set(waits.filter(({ reason }) => reason === 'DrainBlocked').flatMap(nodesOf))
+  const plainRow = (row: NodeRow): NodeRow =>
+    waiting.has(row.name)
+      ? { ...row, steps: row.steps.filter(([what]) => what !== 'DrainBlocked') }
+      : row
+  const plainGroup = (group: Group): Group => ({
+    ...group,
+    phases: group.nodes.map((name, at) => (waiting.has(name) ? 'W' : group.phases[at])).join(''),
+  })
+  const { nodes, groups, end, say, now } = view
+  const isOnlyWait = waits.includes(say[0]) && end && 'after' in end && end.after === 'that'
+  return {
+    ...view,
+    ...(nodes && { nodes: nodes.map(plainRow) }),
+    ...(groups && { groups: groups.map(plainGroup) }),
+    ...(isOnlyWait && { end: { at: formatTime(Date.parse(now) + end.minutes * 60_000) } }),
+  }
+}
