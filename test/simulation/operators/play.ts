@@ -1,10 +1,18 @@
 /**
- * One seed: an operator runs 5 to 15 commands. The invariants compare what each command says with
- * the machines, and share no code with the controller.
+ * One seed: an operator runs 5 to 15 commands, and on a healthy cluster a last upgrade that meets a
+ * strict budget. The invariants compare what each command says with the machines, and share no
+ * code with the controller.
  */
 import { MINUTE } from '../../support/time.ts'
 import type { SeedResult } from '../seed-series.ts'
 import { awaitProgress, recommendedBy, takeOfferedOverride, unblockAsAdvised } from './advice.ts'
+import {
+  changeBudgetAsAdvised,
+  deployWithStrictBudget,
+  isReadyForPatch,
+  isStoppedByBudget,
+  upgradeToGoodPatch,
+} from './budgets.ts'
 import { chooseCommand } from './choices.ts'
 import { createOperatedCluster, describeMachines, type OperatedCluster } from './cluster.ts'
 import {
@@ -110,6 +118,20 @@ async function operate(play: Play): Promise<void> {
   }
   await awaitRest(cluster)
   await checkCluster(play)
+  if (violations.length === 0 && isReadyForPatch(cluster)) await upgradePastBudget(play)
+}
+
+async function upgradePastBudget(play: Play): Promise<void> {
+  const { cluster } = play
+  const workload = await deployWithStrictBudget(cluster)
+  const upgrade = upgradeToGoodPatch(cluster)
+  const first = await runAndCheck(play, upgrade)
+  if (!isStoppedByBudget(first)) return
+  if (!(await changeBudgetAsAdvised(cluster, workload, first)))
+    return report(play, 'advice', ['a budget stops the upgrade, and no remedy is printed'])
+  play.exercised.push('budget advice followed')
+  if (isStoppedByBudget(await runAndCheck(play, upgrade)))
+    report(play, 'advice', ['the budget still stops the upgrade after the recommended change'])
 }
 
 /** @param outcome of a `drover upgrade` that has just ended */

@@ -17,6 +17,7 @@ const REQUIRED = [
   'resume exit 0',
   'backup named',
   'advice followed',
+  'budget advice followed',
 ]
 
 export const OPERATOR_SERIES: SeedSeries = {
