@@ -49,9 +49,12 @@ test('help lists the commands', async () => {
 
 test('every command listed can be loaded', async () => {
   for (const command of ['explain', 'view', 'pause', 'rehearse', 'uninstall', 'sandbox', 'demo']) {
+    const examples = ['explain', 'pause'].includes(command)
+      ? `Examples:\n(  \\$ drover ${command} .*\n)+\n`
+      : ''
     expect([command, await start([command, '--help']).ended]).toEqual([
       command,
-      { code: 0, out: expect.stringMatching(/^usage: drover/im), err: '' },
+      { code: 0, out: expect.stringMatching(`^${examples}usage: drover ${command}`), err: '' },
     ])
   }
 })
