@@ -2,9 +2,8 @@
 import { DroverError } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
-import { INSTALL_DEFAULTS, type Settings } from '../../base/settings.ts'
+import type { Settings } from '../../base/settings.ts'
 import {
-  readLeaderDefaults,
   requireSupportedKubernetes,
   withLeaderDefaults,
 } from '../../controller/public/installation.ts'
@@ -14,6 +13,8 @@ import { type Client, createClient } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { amountsOf, type Resources } from '../../kube/objects/placement.ts'
 import type { Node } from '../../kube/objects/types.ts'
+import type { NodeView } from '../../rollout/public/state.ts'
+import { readAssumedSettings } from '../shared/cluster/assumed-settings.ts'
 import { attempt, failureOf, ifAbsent, valuesOf } from '../shared/cluster/attempt.ts'
 import { listNodes, listPlans, listPolicies } from '../shared/cluster/read.ts'
 import { clusterStateOf } from '../shared/cluster/state.ts'
@@ -23,8 +24,8 @@ import {
   plannedUpgrade,
   versionsOf,
 } from '../shared/planning/checked-upgrade.ts'
+import { recordedRollouts } from '../shared/view/current-rollout.ts'
 import { checkCharts } from './add-ons.ts'
-import { awaitsInstall } from './before-install.ts'
 import { checkCrds } from './bundled-crds.ts'
 import { checkCertificates } from './certificates.ts'
 import { checkDrains } from './drains.ts'
@@ -55,16 +56,32 @@ import { wayBackOf } from './way-back.ts'
 /** `/version` needs no etcd, so a healthy API server answers at once. */
 const CONTACT_TIMEOUT_MS = 10_000
 
-/**
- * A read that fails ends only the checks that need it.
- * @throws when the API server is unreachable or rejects the credentials, or the signal's reason
- */
-export async function checkCluster(
+/** The result, and what its screen says beyond the JSON. */
+export interface Inspection {
+  readonly result: CheckResult
+  readonly nodes: readonly NodeView[]
+  readonly isBeforeInstall: boolean
+  /** No node needs the target. */
+  readonly isUpToDate: boolean
+}
+
+export const checkCluster = async (
   process: Process,
   settings: Settings,
   options: CheckOptions,
   signal: AbortSignal,
-): Promise<CheckResult> {
+): Promise<CheckResult> => (await inspectCluster(process, settings, options, signal)).result
+
+/**
+ * A read that fails ends only the checks that need it.
+ * @throws when the API server is unreachable or rejects the credentials, or the signal's reason
+ */
+export async function inspectCluster(
+  process: Process,
+  settings: Settings,
+  options: CheckOptions,
+  signal: AbortSignal,
+): Promise<Inspection> {
   const client = createClient(process, { signal })
   const unsupported = await contact(client, signal)
   // Alone and first: beside the pods of a large cluster, the memory for both would add up.
@@ -73,10 +90,11 @@ export async function checkCluster(
     checkCharts(client, process.clock),
     checkRemovedApis(client, options.to),
   ])
-  const isBeforeInstall = await awaitsInstall(client, settings)
-  const assumed = isBeforeInstall ? { ...settings, ...INSTALL_DEFAULTS } : settings
-  const { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, defaults, unread } =
-    await readState(process, client, assumed)
+  const assumed = await readAssumedSettings(client, settings)
+  const isBeforeInstall = assumed.controller !== 'Drover'
+  const isDefaultKnown = assumed.unread === undefined
+  const { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, unread } =
+    await readState(process, client, assumed.settings)
   const upgrade = nodes.ok && nodes.value.length > 0 ? plannedUpgrade(cluster, options) : undefined
   const withNodes = async (
     check: (of: CheckedUpgrade) => CheckOutcome | Promise<CheckOutcome>,
@@ -87,13 +105,18 @@ export async function checkCluster(
   const steps = upgrade === undefined ? [] : stepsOf(upgrade, cluster, options)
   const forEachStep = (check: (of: CheckedUpgrade) => CheckOutcome): Promise<CheckOutcome> =>
     withNodes(() => mergedOutcome(steps.map(check)))
-  const protection = await checkProtection(client, upgrade, {
-    isDefaultKnown: defaults.ok,
-    isBeforeInstall,
-  })
+  const protection = await checkProtection(client, upgrade, { isDefaultKnown, isBeforeInstall })
+  const checkBackup = async (byDrover: CheckedUpgrade): Promise<CheckOutcome> => {
+    // SUC may carry out this upgrade, and takes no backup.
+    const mayBeSuc = assumed.controller === 'Suc' || (isBeforeInstall && cluster.plans.length > 0)
+    const of = mayBeSuc
+      ? plannedUpgrade({ ...cluster, settings: withLeaderDefaults(settings, undefined) }, options)
+      : byDrover
+    return checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)
+  }
   const [version, snapshot, drain, crds, workloads, certs, [charts, apis]] = await Promise.all([
     forEachStep((of) => checkVersionPath(of, cluster.plans)),
-    withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
+    withNodes(checkBackup),
     withNodes((of) => checkDrains(client, of, allocatable, protection.facts)),
     independent.then(([charts]) =>
       checkCrds(client, process.clock, steps, charts.failed, options.kubectl),
@@ -103,8 +126,9 @@ export async function checkCluster(
     independent,
   ])
   signal.throwIfAborted()
+  const history = recordedRollouts(cluster.plans, cluster.nodes)
   const wayBack = upgrade && wayBackOf(upgrade, charts.names)
-  const rollback = upgrade && checkRollback(upgrade, wayBack, failureOf(defaults), isBeforeInstall)
+  const rollback = upgrade && checkRollback(upgrade, wayBack, assumed.unread, isBeforeInstall)
   const {
     findings: found,
     passed,
@@ -117,7 +141,7 @@ export async function checkCluster(
     rollback: rollback ?? {},
     nodes: await withNodes((of) => checkNodes(of, pressures)),
     cgroups: upgrade === undefined ? {} : checkCgroups(upgrade),
-    risks: await withNodes(() => checkRisks(steps, charts.names, options)),
+    risks: await withNodes(() => checkRisks(steps, charts.names, history, options)),
     drain,
     protection,
     charts,
@@ -126,7 +150,7 @@ export async function checkCluster(
     workloads,
     apis,
     plans: await withNodes((of) => ({ ...checkPlans(cluster.plans, of), notChecked: unread })),
-    policies: upgrade === undefined ? {} : checkPolicies(upgrade, defaults.ok),
+    policies: upgrade === undefined ? {} : checkPolicies(upgrade, isDefaultKnown),
     support: upgrade === undefined ? {} : checkEndOfLife(upgrade),
     certs,
   })
@@ -135,7 +159,7 @@ export async function checkCluster(
     versionsOf(cluster.nodes).map((running) => running.distribution),
   )
   const hasErrors = findings.some(({ severity }) => severity === 'error')
-  return {
+  const result: CheckResult = {
     verdict: hasErrors ? 'NotReady' : upgrade === undefined ? 'Unknown' : 'Ready',
     ...(options.to === undefined ? {} : { target: options.to.text }),
     ...(distribution === undefined || another !== undefined ? {} : { distribution }),
@@ -146,6 +170,8 @@ export async function checkCluster(
     wayBack,
     protection: protection.statement,
   }
+  const isUpToDate = options.to !== undefined && upgrade?.pending.size === 0
+  return { result, nodes: cluster.nodes, isBeforeInstall, isUpToDate }
 }
 
 /** The first request, which ends the check if the API server cannot be used at all. */
@@ -180,7 +206,7 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     if (hasDatastoreEndpoint(raw)) withEndpoint.add(view.name)
     return view
   }
-  const [nodes, staticPods, plans, policies, defaults] = await Promise.all([
+  const [nodes, staticPods, plans, policies] = await Promise.all([
     attempt('nodes', listNodes(client, reduceNode)),
     attempt(
       'the pods of the control plane',
@@ -188,10 +214,9 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     ),
     attempt('Plans', ifAbsent(listPlans(client, settings.namespace), [])),
     attempt('RolloutPolicies', listPolicies(client, settings.namespace)),
-    attempt("the controller's Lease", readLeaderDefaults(client, settings)),
   ])
   const cluster = clusterStateOf({
-    settings: withLeaderDefaults(settings, defaults.ok ? defaults.value : undefined),
+    settings,
     now: { wall: clock.wall(), mono: clock.mono() },
     plans: valuesOf(plans),
     policies: valuesOf(policies),
@@ -199,7 +224,7 @@ async function readState({ clock }: Process, client: Client, settings: Settings)
     staticPods: valuesOf(staticPods),
   })
   const unread = failureOf(plans, policies)
-  return { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, defaults, unread }
+  return { cluster, nodes, pressures, allocatable, withEndpoint, staticPods, unread }
 }
 
 const RANK: Readonly<Record<Severity, number>> = { error: 0, warning: 1, info: 2 }
@@ -224,8 +249,8 @@ const EXPECTED: ReadonlySet<Finding['code']> = new Set([
 const forRollback = (findings: readonly Finding[]): readonly Finding[] =>
   findings
     .filter(({ code }) => !EXPECTED.has(code))
-    // A rollback has no choice of minor version.
-    .filter(({ code }) => code !== 'EndOfLife')
+    // A rollback has no choice of release.
+    .filter(({ code }) => code !== 'EndOfLife' && code !== 'ReleaseFailedBefore')
     .map(
       (finding): Finding =>
         AWAITED.has(finding.code) ? { ...finding, severity: 'warning' } : finding,

@@ -15,6 +15,7 @@ export const CHECK_DEFINITION = {
   ],
   flags: [
     TO_FLAG,
+    flag('--verbose', 'Also show what passed, the code of each finding, and all fixes.'),
     flag(
       '--list-images',
       "Check nothing, and print the images that Drover itself needs for that version, one per line. The release's own images are in its image list.",

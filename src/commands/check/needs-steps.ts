@@ -5,15 +5,17 @@ import type { CheckResult, Finding } from './result.ts'
 /** Each node repeats these for a skipped minor version. `drover upgrade` checks them per step. */
 const OF_SKIPPING: readonly Finding['code'][] = ['SkippedMinor', 'EtcdTooOld', 'VersionSkew']
 
-const TAKE_STEPS =
-  'Upgrade one minor version at a time. This command checks the steps, and asks before it takes them.'
+const TAKE_STEPS = 'Upgrade one minor version at a time. The command below does that.'
+
+export const isStepsError = ({ code, severity }: Finding): boolean =>
+  severity === 'error' && (code === 'SkippedMinor' || code === 'EtcdTooOld')
 
 /** @param command how a printed command begins */
 export function withStepsSaidOnce(result: CheckResult, command: string): CheckResult {
   const { target, findings } = result
   const errors = findings.filter(({ severity }) => severity === 'error')
   const skipped = errors.find(({ code }) => code === 'SkippedMinor')
-  const first = skipped ?? errors.find(({ code }) => code === 'EtcdTooOld')
+  const first = skipped ?? errors.find(isStepsError)
   if (target === undefined || first === undefined) return result
 
   const codes = skipped === undefined ? [first.code] : OF_SKIPPING
@@ -23,5 +25,5 @@ export function withStepsSaidOnce(result: CheckResult, command: string): CheckRe
     skipped === undefined
       ? { ...first, commands: [upgrade] }
       : { ...first, fix: TAKE_STEPS, commands: [`${upgrade} --step-through-minors`] }
-  return { ...result, findings: [...findings.filter((finding) => !repeated.has(finding)), once] }
+  return { ...result, findings: [once, ...findings.filter((finding) => !repeated.has(finding))] }
 }

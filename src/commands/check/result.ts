@@ -63,6 +63,7 @@ export const FINDING_CODES = [
   'OptionRejected',
   'KnownRisk',
   'RisksUnknown',
+  'ReleaseFailedBefore',
   'BudgetNeverAllows',
   'BudgetsOverlap',
   'BudgetSyncFailed',

@@ -16,6 +16,8 @@ import {
   type CheckOptions,
   nodeRef,
 } from '../shared/planning/checked-upgrade.ts'
+import type { Rollouts } from '../shared/view/current-rollout.ts'
+import { earlierFailure } from './earlier-failure.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { mergedOutcome, releaseOrderProblems } from './steps.ts'
 import { NO_TARGET } from './versions.ts'
@@ -24,12 +26,14 @@ import { NO_TARGET } from './versions.ts'
 export function checkRisks(
   steps: readonly CheckedUpgrade[],
   charts: readonly string[] | undefined,
+  history: Rollouts,
   options: CheckOptions,
 ): CheckOutcome {
   const outcome = mergedOutcome(steps.map((step, index) => risksOfStep(step, index === 0, charts)))
   const ofReleases = [
     ...releaseOrderProblems(steps),
     ...steps.flatMap(privateRelease),
+    ...steps.flatMap((step) => earlierFailure(step, history)),
     ...unlistedIngress(options, charts),
   ]
   return { ...outcome, problems: [...(outcome.problems ?? []), ...ofReleases] }

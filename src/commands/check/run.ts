@@ -2,17 +2,20 @@
 import type { Version } from '../../api/releases/version.ts'
 import { type CommandLine, UsageError } from '../../cli/command-line.ts'
 import { isFleet, openSession, type Session } from '../../cli/connect.ts'
-import { EXIT_TROUBLE, serialize } from '../../cli/output.ts'
+import { EXIT_TROUBLE, outputFormat, serialize } from '../../cli/output.ts'
 import { ownTerminal, print, type Terminal } from '../../cli/terminal/terminal.ts'
+import { writeStyledLines } from '../../cli/terminal/write-lines.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { readDescription } from '../install/read-shipped.ts'
 import { availableText } from '../shared/planning/available.ts'
 import { readReleaseSource, type ReleaseSource } from '../shared/planning/release-source.ts'
 import { parseWanted, resolveWanted, type Wanted } from '../shared/planning/wanted.ts'
-import { checkCluster } from './check.ts'
+import { inspectCluster, type Inspection } from './check.ts'
 import type { CheckFlag } from './definition.ts'
+import { concernFormat } from './draw-concerns.ts'
 import { withStepsSaidOnce } from './needs-steps.ts'
 import type { CheckResult } from './result.ts'
+import { drawCheckScreen } from './screen.ts'
 import { checkText } from './text.ts'
 
 const EXIT_CODES = { Ready: 0, Unknown: 1, NotReady: EXIT_TROUBLE } as const
@@ -22,8 +25,13 @@ export async function run(line: CommandLine<CheckFlag>, signal: AbortSignal): Pr
   const wanted = given === undefined ? undefined : parseWanted(given)
   if (line.flags['list-images']) return runListImages(line, wanted, signal)
   if (await isFleet(line)) {
+    if (line.flags['verbose']) throw new UsageError('flag --verbose works on one cluster at a time')
     const { checkFleet } = await import('./fleet.ts')
-    return checkFleet(line, (session) => checkFor(wanted, session, signal), signal)
+    const checkMember = async (member: Session<CheckFlag>): Promise<CheckResult> => {
+      const { result } = await checkFor(wanted, member, signal)
+      return outputFormat(line) === 'text' ? withStepsSaidOnce(result, member.command) : result
+    }
+    return checkFleet(line, checkMember, signal)
   }
   const session = await openSession(line, signal)
   try {
@@ -54,17 +62,22 @@ async function runListImages(
 export async function check(
   session: Session<CheckFlag>,
   wanted: Wanted | undefined,
-  { stdout, isInteractive }: Terminal,
+  { stdout, env, isInteractive }: Terminal,
   signal: AbortSignal,
 ): Promise<number> {
-  const { output } = session
+  const { output, cluster, command, flags } = session
   const listsVersions = wanted === undefined && output === 'text' && isInteractive
-  const [result, versions] = await Promise.all([
+  const [inspection, offers] = await Promise.all([
     checkFor(wanted, session, signal),
     listsVersions ? nextVersions(session, signal) : [],
   ])
+  const { result } = inspection
   if (output !== 'text') stdout.write(await serialize(output, result))
-  else print(stdout, checkText(withStepsSaidOnce(result, session.command), versions))
+  else if (flags['verbose']) print(stdout, checkText(withStepsSaidOnce(result, command), offers))
+  else {
+    const screen = { ...inspection, cluster, command, offers }
+    writeStyledLines(stdout, drawCheckScreen(screen, concernFormat(stdout, env)))
+  }
   return EXIT_CODES[result.verdict]
 }
 
@@ -87,10 +100,10 @@ async function checkFor(
   wanted: Wanted | undefined,
   session: Session<CheckFlag>,
   signal: AbortSignal,
-): Promise<CheckResult> {
+): Promise<Inspection> {
   const { process, settings, kubectl } = session
   const to = wanted && (await versionFor(wanted, session, signal))
-  return checkCluster(process, settings, { to, kubectl }, signal)
+  return inspectCluster(process, settings, { to, kubectl }, signal)
 }
 
 async function nextVersions(

@@ -5,6 +5,8 @@ import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession } from '../../cli/connect.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
 import { EXIT_TROUBLE, printResult } from '../../cli/output.ts'
+import { createClient } from '../../kube/client/client.ts'
+import { readAssumedSettings } from '../shared/cluster/assumed-settings.ts'
 import { isIncomplete, rehearse } from '../shared/rehearsal/rehearse.ts'
 import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
 import { rehearsalText } from '../shared/rehearsal/text.ts'
@@ -18,7 +20,9 @@ export async function run(line: CommandLine<RehearseFlag>, signal: AbortSignal):
   const planned = await requireManifests(line, signal)
   const session = await openSession(line, signal)
   try {
-    const { settings, positionals } = session
+    const { positionals } = session
+    const client = createClient(session.process, { signal })
+    const { settings } = await readAssumedSettings(client, session.settings)
     const snapshot = await readSnapshot(
       session.process,
       settings,

@@ -25,6 +25,7 @@ const ANNOTATION_PATCHES_IN_PLACE = 'drover.io/patches-in-place'
 
 /** Undefined where the leader has published nothing, which means Off and Report. */
 interface LeaderDefaults {
+  readonly hasLease: boolean
   readonly supervise: Settings['supervise'] | undefined
   readonly workloads: Settings['workloads'] | undefined
   readonly checksImages: boolean
@@ -74,6 +75,7 @@ export async function readLeaderDefaults(
   const published = <Mode extends string>(annotation: string, modes: readonly Mode[]) =>
     modes.find((mode) => annotationsOf(lease)[annotation] === `${mode} ${holder}`)
   return {
+    hasLease: lease !== undefined,
     supervise: published(ANNOTATION_SUPERVISE, SUPERVISE_MODES),
     workloads: published(ANNOTATION_WORKLOADS, WORKLOAD_MODES),
     checksImages: published(ANNOTATION_CHECKS_IMAGES, ['true']) !== undefined,

@@ -22,7 +22,7 @@ test(
   () =>
     withCluster({ release: previousMinor, parts: ['founder'] }, async (cluster) => {
       const server = cluster.machine('server-1')
-      const check = (to: string) => cluster.drover('check', '--to', to).exitsWith(3)
+      const check = (to: string) => cluster.drover('check', '--to', to, '--verbose').exitsWith(3)
       const configure = async (...options: string[]): Promise<void> => {
         await server.on('mkdir', '-p', '/etc/rancher/rke2/config.yaml.d')
         const text = JSON.stringify({ 'kube-controller-manager-arg': options })

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
+import { planCRD } from '../../../src/api/plan/crd.ts'
 import type { CheckResult } from '../../../src/commands/check/result.ts'
 import { found } from '../../support/check/kit.ts'
 import { snapshotDefinition } from '../../../src/sandbox/etcd-snapshots.ts'
@@ -98,5 +99,16 @@ group('before Drover is installed', () => {
     const result = await check(NOBODY, NEW)
     expect(result).toMatchObject({ code: 1, verdict: 'Unknown', passed: [], findings: [] })
     expect(result.notChecked).toHaveLength(13)
+  }, 60_000)
+
+  test('check asks for a snapshot where SUC may do the upgrade', async () => {
+    await cluster.apply(snapshotDefinition, planCRD)
+    await cluster.until('Plans are served', () =>
+      cluster.api.get('/apis/upgrade.cattle.io/v1').then(
+        () => true,
+        () => false,
+      ),
+    )
+    expect(found(await check(CHECKER, NEW), 'snapshot')).toEqual(['warning NoRecentEtcdSnapshot'])
   }, 60_000)
 })

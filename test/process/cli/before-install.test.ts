@@ -61,10 +61,16 @@ describe.each(['without CRDs and namespace', 'with the Plan CRD of SUC'])('%s', 
     )
   }, 60_000)
 
+  test("a fleet's table counts a target that needs steps as one error", async () => {
+    const args = ['check', '--to', 'v1.36.1+rke2r1', '--context', '*']
+    expect((await drover(...args)).stdout).toMatch(/ Not ready +1 .*cannot go/)
+    expect((await drover(...args, '-o', 'json')).stdout).toMatch(/SkippedMinor[^]*EtcdTooOld/)
+  }, 60_000)
+
   test('check exits with 0 or 3, and prints only data with -o json', async () => {
     const ready = await drover('check', '--to', '1.33.4-rke2r1')
     expect([ready.code, ready.stderr]).toEqual([0, ''])
-    expect(ready.stdout).toMatch(/\nReady for the upgrade to v1\.33\.4\+rke2r1.*\n$/)
+    expect(ready.stdout).toMatch(/\nReady.*\nNext: drover install\nThen: drover upgrade .*\n$/)
     const refused = await drover('check', '--to', 'v1.33.2+rke2r1', '-o', 'json')
     expect([refused.code, refused.stderr]).toEqual([3, ''])
     expect(JSON.parse(refused.stdout)).toMatchObject({ verdict: 'NotReady', distribution: 'rke2' })

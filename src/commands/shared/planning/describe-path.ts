@@ -1,7 +1,7 @@
 /** What `drover upgrade` says about its steps, and about revisions without an image. */
 import { ANNOTATION_PATH } from '../../../api/names.ts'
 import { prepares, skippedEtcd } from '../../../api/releases/etcd-version.ts'
-import { compareVersions, toReleaseForm } from '../../../api/releases/version.ts'
+import { compareVersions, toReleaseForm, type Version } from '../../../api/releases/version.ts'
 import type { PathRelease } from '../../../api/state/upgrade-path.ts'
 import { serverVersions } from '../../../rollout/public/decisions.ts'
 import { isLabeledServer, type PlanView } from '../../../rollout/public/state.ts'
@@ -14,18 +14,31 @@ import { isBehind } from './target.ts'
 export const stepsAhead = (proposal: UpgradeProposal, { nodes }: Inventory): PathRelease[] =>
   remainingSteps(proposal.target.path?.steps ?? [], proposal, nodes)
 
+const oldestServerRelease = ({ nodes }: Inventory): Version | undefined =>
+  serverVersions(nodes.filter(isLabeledServer)).toSorted(compareVersions)[0]
+
+/** Undefined for an ordinary step to the next minor version. */
+export function purposeOfStep(
+  step: PathRelease,
+  { target }: UpgradeProposal,
+  inventory: Inventory,
+): string | undefined {
+  const servers = inventory.nodes.filter(isLabeledServer)
+  if (!servers.some((server) => isBehind(server, step))) return 'the agents catch up'
+  const from = oldestServerRelease(inventory)
+  const risk = from && skippedEtcd(from, target.version)
+  const isPatch = step.version.minor === from?.minor
+  return risk && isPatch && prepares(risk, step.version) ? 'for etcd' : undefined
+}
+
 /** One line for each step. Empty if there is only one. */
 export function upgradePathText(proposal: UpgradeProposal, inventory: Inventory): string[] {
   const steps = stepsAhead(proposal, inventory)
   if (steps.length === 0) return []
-  const servers = inventory.nodes.filter(isLabeledServer)
-  const [from] = serverVersions(servers).toSorted(compareVersions)
+  const from = oldestServerRelease(inventory)
   const describe = (step: PathRelease): string => {
-    const { text } = step.version
-    if (!servers.some((server) => isBehind(server, step))) return `${text} (the agents catch up)`
-    const risk = from && skippedEtcd(from, proposal.target.version)
-    const isPatch = step.version.minor === from?.minor
-    return risk && isPatch && prepares(risk, step.version) ? `${text} (for etcd)` : text
+    const purpose = purposeOfStep(step, proposal, inventory)
+    return purpose === undefined ? step.version.text : `${step.version.text} (${purpose})`
   }
   const lines = [...steps.map(describe), proposal.target.version.text]
   return [

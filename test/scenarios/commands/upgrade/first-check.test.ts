@@ -2,11 +2,22 @@
 import { expect, test } from '@jest/globals'
 import { withStepsSaidOnce } from '../../../../src/commands/check/needs-steps.ts'
 import { checkText } from '../../../../src/commands/check/text.ts'
+import { loadProgram } from '../../../compatibility/behavior/program.ts'
 import { check, found } from '../../../support/check/kit.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { NEW } from '../../../support/controller/harness.ts'
 import { PROTECT } from '../../../support/controller/supervision-kit.ts'
-import { createCluster, idle } from './harness.ts'
+import { root } from '../../../support/root.ts'
+import { type Cluster, createCluster, idle, USER } from './harness.ts'
+
+async function rehearsalExitCode(cluster: Cluster): Promise<number> {
+  const { sandbox } = cluster
+  const plans = await cluster.run(`--to ${NEW} --dry-run -o json`)
+  const program = await loadProgram(root)
+  const cli = sandbox.process('drover-cli', USER)
+  const rehearsal = program.runCommand(cli, 'rehearse -f - --exit-code', plans.out)
+  return (await sandbox.finish(rehearsal)).exitCode
+}
 
 test.each([
   [{ minAvailable: 1 }, 'Ready', 0],
@@ -16,6 +27,7 @@ test.each([
   const cluster = await createCluster({ installed: false, cluster: { workloads } })
   const before = await check(cluster, { to: NEW })
   expect((await cluster.run(`--to ${NEW} --dry-run`)).code).toBe(code)
+  expect(await rehearsalExitCode(cluster)).toBe(code)
   cluster.controller('drover-1', PROTECT)
   await idle(cluster, 1)
 

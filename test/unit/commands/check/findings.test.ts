@@ -5,6 +5,7 @@ import { TransportError } from '../../../../src/base/errors.ts'
 import type { Request, Response } from '../../../../src/base/process.ts'
 import { type CheckResult, FINDING_CODES } from '../../../../src/commands/check/result.ts'
 import { parseTarget } from '../../../../src/commands/shared/planning/parse-target.ts'
+import { drawCheckScreen } from '../../../../src/commands/check/screen.ts'
 import { checkText } from '../../../../src/commands/check/text.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
 import { documentedKeys, keysOf } from '../../../support/docs/json-keys.ts'
@@ -282,13 +283,23 @@ describe('nodes', () => {
 
   test('a thousand bad nodes fit on a screen, and are all in the result', async () => {
     const bad = Array.from({ length: 1000 }, (_, i) => agent(`a${i}`, down()))
-    const result = await checkWith({
-      '/leases/system-upgrade-controller': { status: 404, body: {} },
-      '/nodes': [...servers(), ...bad],
-    })
+    const result = await checkWith({ '/nodes': [...servers(), ...bad] })
+    const screen = drawCheckScreen(
+      {
+        result,
+        nodes: [],
+        isBeforeInstall: false,
+        isUpToDate: false,
+        cluster: 'prod',
+        command: 'drover',
+        offers: [],
+      },
+      { width: 80, color: false },
+    )
     expect(result.findings).toHaveLength(1000)
     expect(checkText(result)).toContain('  - and 995 more; use -o json to list all')
-    expect(checkText(result).length).toBeLessThan(25)
+    expect(screen.join('\n')).toContain('(and 997 more)')
+    expect(screen.length).toBeLessThan(24)
   })
 
   test('text from the cluster cannot control the terminal', async () => {
