@@ -2,7 +2,7 @@
  * The reconcile loop: gather the state of the cluster, decide, act. It runs on every change, and
  * when a timer is due.
  */
-import { TEST_EVENT } from '../api/policy/notify.ts'
+import { type PostResult, TEST_EVENT } from '../api/policy/notify.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
@@ -97,6 +97,10 @@ export async function runLoop({
     pruned,
     ended: wake,
   })
+  const posted = (webhook: string, result: PostResult): void => {
+    leaderCache.lastPosts.set(webhook, result)
+    wake()
+  }
   const notifier = createNotifier({
     process,
     client,
@@ -104,6 +108,7 @@ export async function runLoop({
     metrics,
     notified: leaderCache.notified,
     closed: wake,
+    posted,
     signal,
   })
   const tester = createWebhookTester({
@@ -111,6 +116,7 @@ export async function runLoop({
     client,
     tested: leaderCache.tested,
     finished: wake,
+    posted,
     signal,
   })
   const updateMetrics = createRolloutMetrics(metrics, clock)

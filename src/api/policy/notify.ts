@@ -41,6 +41,25 @@ export type Destination =
   | { readonly kind: 'url'; readonly url: string }
   | { readonly kind: 'secret'; readonly name: string; readonly key: string }
 
+export const destinationName = (to: Destination): string =>
+  to.kind === 'url' ? `url ${to.url}` : `secret ${to.name} ${to.key}`
+
+/** Identifies a webhook in the leader's memory. It may contain the URL, so it is never shown. */
+export const webhookKey = (policyUID: string, to: Destination): string =>
+  `${policyUID} ${destinationName(to)}`
+
+/** The type of the policy's condition that exists while the webhook `spec.notify[index]` fails. */
+export const failingWebhookType = (index: number): string => `Webhook${index}Failing`
+
+/** How one attempt to send a notification ended. `why` never contains the URL. */
+export type PostResult =
+  | { readonly kind: 'sent' }
+  | {
+      readonly kind: 'refused' | 'failed'
+      readonly why: string
+      readonly afterMs?: number | undefined
+    }
+
 /** A webhook and the events that are sent to it. */
 export interface NotifySpec {
   readonly to: Destination

@@ -3,7 +3,7 @@
  * retried until it is accepted, rejected, too old, or no longer needed.
  */
 import pLimit from 'p-limit'
-import type { Destination } from '../../api/policy/notify.ts'
+import { destinationName, webhookKey } from '../../api/policy/notify.ts'
 import { type Backoff, createBackoff } from '../../kube/client/backoff.ts'
 import type { EventRecorder } from '../../kube/client/events.ts'
 import type { Metrics } from '../../observability/metrics.ts'
@@ -124,7 +124,7 @@ export function createNotifier(options: NotifierOptions): Notifier {
         for (const target of notice.to) {
           const key = keyOf(notice.message.id, target)
           if (deliveries.has(key)) continue
-          const name = `${notice.policy.uid} ${nameOf(target)}`
+          const name = webhookKey(notice.policy.uid, target)
           let webhook = webhooks.get(name)
           const idle = webhook === undefined
           if (webhook === undefined) {
@@ -180,8 +180,5 @@ function reportFailure(
   })
 }
 
-const nameOf = (to: Destination): string =>
-  to.kind === 'url' ? `url ${to.url}` : `secret ${to.name} ${to.key}`
-
 /** With the format, so that a corrected format applies to messages that are still being retried. */
-const keyOf = (id: string, to: WebhookTarget): string => `${id} ${to.format} ${nameOf(to)}`
+const keyOf = (id: string, to: WebhookTarget): string => `${id} ${to.format} ${destinationName(to)}`

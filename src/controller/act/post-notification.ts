@@ -3,7 +3,7 @@
  * be a secret, and an error may quote it.
  */
 import { bodyOf } from '../../api/messages/notify-formats.ts'
-import { type Destination, isWebURL } from '../../api/policy/notify.ts'
+import { type Destination, isWebURL, type PostResult, webhookKey } from '../../api/policy/notify.ts'
 import { codeOf, TransportError } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
@@ -21,18 +21,22 @@ export interface Sender {
   readonly process: Process
   readonly client: Client
   readonly signal: AbortSignal
+  /** Called after each attempt, with the `webhookKey`. */
+  readonly posted?: (webhook: string, result: PostResult) => void
 }
-
-export type PostResult =
-  | { readonly kind: 'sent' }
-  | {
-      readonly kind: 'refused' | 'failed'
-      readonly why: string
-      readonly afterMs?: number | undefined
-    }
 
 /** Never rejects. */
 export async function postNotification(
+  sender: Sender,
+  notification: Notification,
+  target: WebhookTarget,
+): Promise<PostResult> {
+  const result = await post(sender, notification, target)
+  sender.posted?.(webhookKey(notification.policy.uid, target), result)
+  return result
+}
+
+async function post(
   sender: Sender,
   { message, summary, policy }: Notification,
   target: WebhookTarget,

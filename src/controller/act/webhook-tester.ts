@@ -3,10 +3,10 @@
  * ahead of the notifications that are queued for it.
  */
 import pLimit from 'p-limit'
-import type { WebhookResult } from '../../api/policy/notify.ts'
+import type { PostResult, WebhookResult } from '../../api/policy/notify.ts'
 import type { Notification, WebhookTarget } from '../../rollout/reconcile/decision.ts'
 import type { Notifier } from './notifier.ts'
-import { postNotification, type PostResult, type Sender } from './post-notification.ts'
+import { postNotification, type Sender } from './post-notification.ts'
 
 /** Enough for all webhooks of one policy. */
 const MAX_CONCURRENT_REQUESTS = 10

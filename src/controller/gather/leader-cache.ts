@@ -2,7 +2,8 @@
  * The state that a leader keeps in memory between reconciles. A new leader starts without it, so
  * correctness must not depend on it.
  */
-import type { WebhookResult } from '../../api/policy/notify.ts'
+import { type PostResult, webhookKey, type WebhookResult } from '../../api/policy/notify.ts'
+import type { PolicyView } from '../../api/policy/policy.ts'
 import type { Blocker } from '../../api/reasons/reasons.ts'
 import type {
   ClusterState,
@@ -28,6 +29,8 @@ export interface LeaderCache {
   readonly notified: Set<string>
   /** Results of test notifications, by ID. The webhook tester maintains them. */
   readonly tested: Map<string, readonly WebhookResult[]>
+  /** The latest attempt for each webhook, by `webhookKey`. */
+  readonly lastPosts: Map<string, PostResult>
   /** Keys of answers that are outdated, whatever their age. */
   readonly expired: Set<string>
   /** Emptied when the CRDs have been installed again. */
@@ -50,6 +53,7 @@ export function createLeaderCache(): LeaderCache {
     confirmed: new Set(),
     notified: new Set(),
     tested: new Map(),
+    lastPosts: new Map(),
     expired: new Set(),
     prunedFields: new Set(),
   }
@@ -73,7 +77,7 @@ export function expireDrains(
 export function updateLeaderCache(
   leaderCache: LeaderCache,
   decision: Decision,
-  { now, nodes, plans }: ClusterState,
+  { now, nodes, plans, policies = [] }: ClusterState,
 ): void {
   for (const key of leaderCache.since.keys())
     if (!decision.timers.has(key)) leaderCache.since.delete(key)
@@ -106,4 +110,10 @@ export function updateLeaderCache(
       leaderCache.confirmed.delete(key)
   }
   if (leaderCache.evictions.size > 10_000) leaderCache.evictions.clear()
+  const webhooks = new Set(policies.flatMap(webhooksOf))
+  for (const key of leaderCache.lastPosts.keys())
+    if (!webhooks.has(key)) leaderCache.lastPosts.delete(key)
 }
+
+const webhooksOf = (view: PolicyView): readonly string[] =>
+  view.ok ? view.policy.spec.notify.map(({ to }) => webhookKey(view.policy.metadata.uid, to)) : []

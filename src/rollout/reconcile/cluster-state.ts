@@ -7,7 +7,7 @@ import type { PlanCondition } from '../../api/plan/status.ts'
 import type { Bundle } from '../../api/pods/bundle.ts'
 import type { PayloadResult } from '../../api/pods/payload-result.ts'
 import type { ProbeResult } from '../../api/pods/probe.ts'
-import type { WebhookResult } from '../../api/policy/notify.ts'
+import type { PostResult, WebhookResult } from '../../api/policy/notify.ts'
 import type { PolicyView } from '../../api/policy/policy.ts'
 import type { Blocker } from '../../api/reasons/reasons.ts'
 import type { ParsedPlanState } from '../../api/state/memory.ts'
@@ -307,6 +307,8 @@ export interface Observed {
   readonly notified: ReadonlySet<string>
   /** Results of test notifications, by ID. */
   readonly tested?: ReadonlyMap<string, readonly WebhookResult[]>
+  /** This leader's latest attempt for each webhook, by `webhookKey`. */
+  readonly lastPosts?: ReadonlyMap<string, PostResult>
   /** The fields of a Plan's status that the installed CRD does not store. */
   readonly prunedFields?: ReadonlySet<string>
 }

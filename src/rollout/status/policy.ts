@@ -17,6 +17,7 @@ import type { Moment } from '../reconcile/cluster-state.ts'
 import { policyEvent } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
+import { failingWebhooks } from './failing-webhooks.ts'
 import { testWebhooks } from './notification-test.ts'
 
 /** Longest list of Plans in the status. */
@@ -31,8 +32,10 @@ export function reportPolicies(reconcile: Reconcile): void {
     if (namespace !== settings.namespace) continue
     if (view.ok) warnOnce(view.policy, rollouts, reconcile)
     const notificationTest = testWebhooks(view, reconcile)
+    const usability = policyStatus(view, rollouts, reconcile.now)
     const status: PolicyStatus = {
-      ...policyStatus(view, rollouts, reconcile.now),
+      ...usability,
+      conditions: [...usability.conditions, ...failingWebhooks(view, reconcile)],
       ...(notificationTest === undefined ? {} : { notificationTest }),
     }
     if (JSON.stringify(status) === JSON.stringify(view.status)) continue

@@ -198,6 +198,8 @@ const TOPICS = Object.keys({
   Qualified: 0,
   Rollback: 0,
   NoRollback: 0,
+  Warning: 0,
+  NotifyFailed: 0,
 } satisfies Record<Topic, 0>) as Topic[]
 
 test('each topic has the headline of the terminal', async () => {

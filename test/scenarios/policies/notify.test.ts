@@ -1,11 +1,17 @@
 /** Webhooks of a policy: the messages that they receive, and that no rollout waits for them. */
 import { expect } from '@jest/globals'
+import { ANNOTATION_TEST_NOTIFICATION, policiesPath } from '../../../src/api/names.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { TransportError } from '../../../src/base/errors.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { OutsideResponse } from '../../../src/base/process.ts'
+import { follow } from '../../../src/commands/shared/view/follow.ts'
+import { outcomeOf } from '../../../src/commands/shared/view/outcome.ts'
+import { drawStatus } from '../../../src/commands/shared/view/status-text.ts'
+import { createClient } from '../../../src/kube/client/client.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
+import { settingsFor } from '../../support/controller/harness.ts'
 import { agents, story, type Story } from '../../support/controller/story.ts'
 import { rolloutPolicy } from '../../support/policy.ts'
 import { MINUTE, SECOND } from '../../support/time.ts'
@@ -303,3 +309,42 @@ notifyStory(
     ])
   },
 )
+
+async function statusOf({ sandbox }: Story) {
+  const end = new AbortController()
+  const process = sandbox.process('laptop', 'admin')
+  const client = createClient(process, { signal: end.signal })
+  const prefixes = { command: 'drover', kubectl: 'kubectl' }
+  const options = { settings: settingsFor(), plans: [], prefixes }
+  const view = (await sandbox.finish(follow(process, client, options, end.signal))).view()
+  end.abort()
+  return { view, text: drawStatus(view, { width: 200, color: false }).join('\n') }
+}
+
+for (const [until, answer, patch] of [
+  ['a retry succeeds', 503, {}],
+  ['a test succeeds', 404, { metadata: { annotations: { [ANNOTATION_TEST_NOTIFICATION]: '1' } } }],
+  ['its URL is changed', 404, { spec: { notify: [{ url: `${HOOK}-2` }] } }],
+] as const)
+  notifyStory(`the status shows a failing webhook until ${until}`, async (s, receiver) => {
+    receiver.answer = answer
+    await s.begin()
+    await s.apply(policy({ notify: [{ url: HOOK }] }))
+    await s.apply(agents({ concurrency: 3 }))
+    await s.until('complete', () => complete(s))
+    await s.wait(MINUTE)
+    s.crash()
+    await s.begin('drover-2')
+    await s.wait(2 * MINUTE)
+
+    const { view, text } = await statusOf(s)
+    expect(text).toContain(`the webhook of RolloutPolicy told fail: HTTP status ${answer}`)
+    expect(text).toContain('drover test-notify told')
+    expect(JSON.stringify(view)).not.toMatch(/hooks\.slack|secret-token/)
+    expect(outcomeOf(view)).toBe('complete')
+
+    receiver.answer = 200
+    await s.patch(`${policiesPath('system-upgrade')}/told`, patch)
+    await s.wait(6 * MINUTE)
+    expect((await statusOf(s)).text).not.toContain('webhook')
+  })

@@ -32,6 +32,7 @@ import {
   summarizeRollout,
   withEarlierSteps,
 } from './current-rollout.ts'
+import { deliveryNotices } from './delivery-notices.ts'
 import { type Estimate, isDown, leftOutOf, scheduleOf } from './estimate.ts'
 import { isHealthProblem, nodesOf } from './headline.ts'
 import { type HealthInput, healthNotices } from './health.ts'
@@ -128,6 +129,7 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
       { command: prefixes.command, allPlans: reconcile.rollouts.size, inPlace },
     ),
     ...nodeWarnings(own, nodes),
+    ...deliveryNotices(policies ?? [], prefixes.command),
   ]
   const endUnknown = open.length > 0 && isHealthProblem(say[0])
   const keys = new Set(open.map(({ view }) => view.key))
