@@ -128,6 +128,8 @@ const STATUS: Complete<View> = {
   end,
   rollout: '',
   stillUpgrading: true,
+  checkingHealth: true,
+  chartWait: { node: '', from: '', to: '' },
   path: { target: '', step: 1, steps: 2 },
   kind: 'Rollback',
   history: [

@@ -141,6 +141,9 @@ describe('drain.onTimeout', () => {
       await s.begin()
       await s.apply(policy({ timeout: '2m', onTimeout: 'Proceed' }))
       await s.apply(agents({ drain: { force: true } }))
+      await s.until('a record notes it', () =>
+        AGENTS.some((node) => JSON.stringify(s.node(node)).includes('DrainIncomplete')),
+      )
       await s.until('all is done', () => s.complete('agents'))
       expect(s.events('DrainIncomplete').length).toBeGreaterThan(0)
       atRest(s)

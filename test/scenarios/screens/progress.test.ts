@@ -17,8 +17,11 @@ const framesOf = ({ out }: Run): string[][] =>
     .map((frame) => rowsAfter(frame.slice(0, frame.indexOf('\u001b[J'))))
     .filter((rows) => rows.length > 0)
 
-const firstWith = (frames: string[][], pattern: RegExp): string[] =>
-  frames.find((rows) => pattern.test(rows.join('\n'))) ?? [`no frame matches ${pattern}`]
+function firstWith(frames: string[][], pattern: RegExp): string[] {
+  const found = frames.find((rows) => pattern.test(rows.join('\n')))
+  if (found === undefined) throw new Error(`no frame matches ${pattern}`)
+  return found
+}
 
 async function frameOf(cluster: Cluster, command: string, pattern: RegExp): Promise<string[]> {
   const run = cluster.start(`${command} --yes`, TERMINAL)
@@ -30,12 +33,11 @@ async function frameOf(cluster: Cluster, command: string, pattern: RegExp): Prom
 
 test('8 nodes: no row moves in a whole upgrade', async () => {
   const cluster = await supervisedCluster({ cluster: { servers: 3, agents: 5 } })
-  const frames = framesOf(await cluster.run(`--to ${NEW} --concurrency 2 --yes`, TERMINAL))
+  const frames = framesOf(await cluster.run(`--to ${NEW} --agent-concurrency 2 --yes`, TERMINAL))
 
   expectScreen('progress/8-server', firstWith(frames, /1 of 8.*Upgrading/s))
-  expectScreen('progress/8-charts', firstWith(frames, /Waiting for charts/))
   expectScreen('progress/8-agents', firstWith(frames, /5 of 8.*Verifying/s))
-  expectScreen('progress/8-health-check', frames.at(-1) ?? [])
+  expectScreen('progress/8-health-check', firstWith(frames, /All nodes are done/))
   const places = frames.map((rows) =>
     rows.flatMap((row, line) => (/^. \w+-\d {2}/.test(row) ? `${line}${row.slice(1, 10)}` : [])),
   )
@@ -47,7 +49,17 @@ test('8 nodes: no row moves in a whole upgrade', async () => {
 test('300 nodes', async () => {
   const cluster = await supervisedCluster({ cluster: { servers: 3, agents: 297 } })
 
-  expectScreen('progress/300', await frameOf(cluster, `--to ${NEW} --concurrency 100`, /1 of 300/))
+  expectScreen(
+    'progress/300',
+    await frameOf(cluster, `--to ${NEW} --agent-concurrency 100`, /in progress/),
+  )
+})
+
+test('the wait for charts is labeled, also afterward', async () => {
+  const frames = framesOf(await (await supervisedCluster()).run(`--to ${NEW} --yes`, TERMINAL))
+
+  expectScreen('progress/charts', firstWith(frames, /Waiting for charts/))
+  expectScreen('progress/after-charts', firstWith(frames, /2 of 3.*Upgrading/s))
 })
 
 test('a pipe', async () => {

@@ -1,6 +1,7 @@
 /** What `drover status --watch` and `drover view` show, with the settings of a first installation. */
 import { afterEach, expect, test } from '@jest/globals'
 import { follow } from '../../../src/commands/shared/view/follow.ts'
+import { stageOf } from '../../../src/commands/shared/view/headline.ts'
 import { changes } from '../../../src/commands/shared/view/status-changes.ts'
 import { drawStatus } from '../../../src/commands/shared/view/status-text.ts'
 import type { View } from '../../../src/commands/shared/view/view.ts'
@@ -10,6 +11,7 @@ import { rolloutPolicy } from '../../support/policy.ts'
 import { MINUTE } from '../../support/time.ts'
 import { type Cluster, idle } from '../commands/upgrade/harness.ts'
 import { supervisedCluster } from '../commands/upgrade/rollback-kit.ts'
+import { clusterAt } from '../commands/upgrade/steps-kit.ts'
 
 const watches: AbortController[] = []
 
@@ -44,6 +46,7 @@ test('phases follow the machines and never go back, and Done follows the health 
   const run = cluster.start(`--to ${NEW} --yes`)
   const drained = new Set<string>()
   const wrong: string[] = []
+  const secondsIn: Record<string, number> = {}
 
   for (let second = 0; run.code === undefined && second < 1800; second++) {
     await cluster.wait(() => false, 1000)
@@ -51,15 +54,43 @@ test('phases follow the machines and never go back, and Done follows the health 
       const isReplaced = cluster.sandbox.machines
         .get(name)!
         .timeline.some(({ what }) => what === 'replaced')
+      const isBack = cluster.node(name).status.nodeInfo.kubeletVersion === NEW
+      if (isBack && phase === 'Upgrading') wrong.push(`${name} is back`)
       if (phase === 'Draining') drained.add(name)
       if (phase === 'Preflight' && drained.has(name)) wrong.push(`${name} went back`)
       if (isReplaced && ['Preflight', 'Draining'].includes(phase)) wrong.push(`${name} lags`)
     }
-    if (run.code === undefined && run.out.includes('Done: All')) wrong.push('done too early')
+    const stage = stageOf(view())
+    secondsIn[stage] = (secondsIn[stage] ?? 0) + 1
   }
 
   expect([run.code, wrong]).toEqual([0, []])
-  expect(run.out).toMatch(/Checking the cluster's health.*Done: All 5 nodes/s)
+  expect(secondsIn['CheckingHealth']).toBeGreaterThanOrEqual(89)
+  // The command polls, and so ends a moment later.
+  expect(secondsIn['Done']).toBeLessThanOrEqual(5)
+})
+
+test('the steps that a policy chooses are counted too', async () => {
+  const cluster = await clusterAt('v1.34.5+rke2r1', { create: supervisedCluster })
+  await cluster.apply(rolloutPolicy({ versionPath: { stepThroughMinors: true } }))
+
+  const { out } = await cluster.run('--to v1.36.5+rke2r1 --step-through-minors --yes')
+
+  expect(out.match(/(?<=\d {2}prod, ).*(?=, \d of 2 nodes)/g)).toEqual([
+    'v1.34.5 to v1.35.9, step 1 of 2 to v1.36.5',
+    'v1.35.9 to v1.36.5, step 2 of 2',
+  ])
+})
+
+test('a patch in place promises nothing about drains', async () => {
+  const cluster = await supervisedCluster()
+  await cluster.run(`--to ${NEW} --in-place --yes --no-wait`)
+  await idle(cluster, 1)
+
+  const { say, plans } = (await watching(cluster))()
+
+  expect(plans.map(({ workloads }) => workloads)).toEqual(['Protect', 'Protect'])
+  expect(say.map(({ topic }) => topic)).not.toContain('Protected')
 })
 
 test('a path that waits shows its step, the next start of a node, and the wait once', async () => {

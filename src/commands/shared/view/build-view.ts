@@ -93,11 +93,14 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
   const unreadable = plans.filter((view) => view.plan === undefined && view.namespace === namespace)
   const notices = planNotices([...unreadable, ...open.map(({ view }) => view)], sources)
   const finished = open.length + unreadable.length === 0
-  const versions = versionsOf(
-    read.map(({ view }) => view),
-    rows,
-    byName,
-  )
+  const pathOf = ({ key }: ReadPlan): View['path'] => {
+    const ofPlan = reconcile.rollouts.get(key)
+    return ofPlan && pathProgressOf(ofPlan, recorded)
+  }
+  const stepping = open.map(({ view }) => view).find(pathOf)
+  const path = stepping && pathOf(stepping)
+  // Under a policy, the agents' Plan reports the final target until the servers have a step.
+  const versions = versionsOf(stepping ? [stepping] : read.map(({ view }) => view), rows, byName)
   // Plans may have different versions, and need not install Kubernetes.
   const allRunTarget = [...letters.keys()].every(
     (name) => compareToTarget(byName.get(name)?.kubeletVersion ?? '', versions.to ?? '') === 0,
@@ -152,9 +155,6 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
         : schedule?.expected.get(`${namespace}/${row.plan} ${row.name}`)
     return expected === undefined ? row : { ...row, expected }
   }
-  const [path] = open
-    .flatMap(({ view }) => reconcile.rollouts.get(view.key) ?? [])
-    .flatMap((ofPlan) => pathProgressOf(ofPlan, recorded) ?? [])
   const servers = new Set(nodes.filter(isServer).map(({ name }) => name))
   const chartWait = chartWaitOf(
     rows.filter(({ name }) => servers.has(name)),

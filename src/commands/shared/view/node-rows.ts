@@ -171,7 +171,8 @@ function stateOf(
     steps.push(...recorded)
     const [what, at] = steps.at(-1) ?? []
     const now = entry?.reason === undefined || isRoutine(entry.reason) ? phase : entry.reason
-    if (since !== undefined && at !== undefined && now !== what && since >= at)
+    const isReported = now !== phase || phase === entry?.phase
+    if (isReported && since !== undefined && at !== undefined && now !== what && since >= at)
       steps.push([now, since])
   }
   return {

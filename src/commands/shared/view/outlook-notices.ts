@@ -64,7 +64,7 @@ export function outlookNotices(
 ): Notice[] {
   const all = plans.flatMap((view) => {
     const outlook = outlookOf(view)
-    return [aboutHealth, aboutWorkloads, aboutChannel, aboutUpcoming, aboutRollback]
+    return [aboutHealth, aboutWorkloads, aboutNetwork, aboutChannel, aboutUpcoming, aboutRollback]
       .flatMap((about) => about(outlook, view))
       .filter(({ topic }) => topic !== 'Protected' || !inPlace.includes(view))
       .map((statement) => ({ ...statement, plan: view.name }))
@@ -190,12 +190,26 @@ function aboutWorkloads(outlook: Outlook, { plan: { spec, status } }: ReadPlan):
     const more = 'It keeps running until a new pod is Ready. To stop it sooner, delete it.'
     found.push({ topic: 'NotReturned', text, more })
   }
-  const unchecked = uncheckedNetwork(status)
-  if (unchecked !== undefined) found.push({ topic: 'HealthUnknown', text: unchecked })
   const willDrain = spec.drain !== undefined && !hasCompleteCondition(status.conditions)
   if (outlook.workloads === 'Protect' && willDrain)
     found.push({ topic: 'Protected', text: 'drains wait for the workloads that they move' })
   return found
+}
+
+/** Each cause once, however many nodes and Plans have it. The Plan's condition names the nodes. */
+function aboutNetwork(_outlook: Outlook, { plan, state }: ReadPlan): Statement[] {
+  const reported = uncheckedNetwork(plan.status)
+  if (reported === undefined) return []
+  const probe = state.ok ? state.memory?.probe : undefined
+  if (probe === undefined) return [{ topic: 'HealthUnknown', text: reported }]
+  const { unchecked = [], afterCharts } = probe
+  const causes = new Set(unchecked.map(({ message }) => message))
+  if (afterCharts?.state === 'Done' && afterCharts.unchecked !== undefined)
+    causes.add(afterCharts.unchecked)
+  return [...causes].map((cause) => ({
+    topic: 'HealthUnknown',
+    text: `the pod network was not checked in full: ${cause}`,
+  }))
 }
 
 function aboutChannel(

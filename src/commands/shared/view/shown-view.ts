@@ -19,7 +19,7 @@ export interface ShownView {
 /** Any budget refuses the next eviction until the last pod's replacement is Ready. */
 const REPLACEMENT_MS = 30_000
 
-/** An update of a chart or a workload has ten minutes, and usually takes less than two. */
+/** A chart or a workload has ten minutes, and usually needs less than two. A node has five. */
 const DISTANT_DEADLINE_MS = 480_000
 
 export function shownView(view: View): ShownView {
@@ -41,6 +41,8 @@ export function isRoutineNotice(notice: Notice, view: View): boolean {
   if (topic === 'Settling') return isSettlingAsUsual(view)
   const headline = headlineOf(notice, view)
   if (headline === HEADLINES.progressing || headline === HEADLINES.checking) return true
+  // A restart has one Plan, whose agents wait for its servers.
+  if (view.kind === 'Restart' && notice.reason === 'AheadOfServers') return notice.stalled !== true
   return awaitsReplacement(notice, view)
 }
 
@@ -52,9 +54,9 @@ function awaitsReplacement(notice: Notice, view: View): boolean {
 }
 
 function isSettlingAsUsual(view: View): boolean {
-  const isUsual = ({ name, reason, deadline }: ComponentHealth): boolean => {
+  const isUsual = ({ reason, deadline }: ComponentHealth): boolean => {
     if (reason === 'AwaitingCharts' || deadline === undefined) return true
-    if (reason === 'Flapping' || /^(?:Node|Pod)\//.test(name)) return false
+    if (reason === 'Flapping') return false
     return Date.parse(deadline) - Date.parse(view.now) > DISTANT_DEADLINE_MS
   }
   const settling = view.plans

@@ -5,8 +5,6 @@
 export type Interval = readonly [from: number, to: number]
 
 interface Axis {
-  /** The periods that are drawn to scale. */
-  readonly parts: readonly Interval[]
   /** The column reserved for `now`. Undefined when the rollout is complete. */
   readonly now: number | undefined
   /** The columns of an interval before or after now, with an exclusive end. Never empty. */
@@ -53,7 +51,6 @@ export function foldedAxis(
   }
   const line = now === undefined ? undefined : clamp(position(now), 1, width - 2)
   return {
-    parts,
     now: line,
     columns([from, to], side) {
       const after = side === 'after' && line !== undefined

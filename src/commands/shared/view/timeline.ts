@@ -57,6 +57,7 @@ const LETTERS = [
 const NAMES = 0.3
 /** Enough for the usual notes, so that the tracks keep their width. */
 const NOTE_WIDTH = 18
+const MIN_GROUP_WIDTH = 7
 const MAX_VERSION_WIDTH = 20
 const MIN_WIDTH_FOR_VERSIONS = 60
 const GAP = '  '
@@ -94,7 +95,7 @@ export function drawTimeline(
 type Layout = 'WithHeadings' | 'RowsOnly'
 
 /** The usual two Plans, for servers and for agents, need no names. */
-const needsHeadings = ({ plans, nodes = [], nodeCounts }: View): boolean =>
+export const needsHeadings = ({ plans, nodes = [], nodeCounts }: View): boolean =>
   plans.length > 2 || nodes.length > nodeCounts.selected || plans.some(({ waves }) => waves)
 
 const clockOf = ({ now }: View, times: TimeFormat): string =>
@@ -209,7 +210,9 @@ function drawNodes(
   })
   const more = nodes.length - shown.length
   const drains = nodes.some(({ steps }) => steps.some(([what]) => what === 'Draining'))
-  const before = drains ? 'draining' : 'preparing'
+  // Upgrades without a drain begin with Preflight.
+  const skipsDrains = nodes.some(({ steps }) => steps[0]?.[0] === 'Preflight' && steps.length > 1)
+  const before = drains && !skipsDrains ? 'draining' : 'preparing'
   const meanings = { '-': before, '=': phaseInWords('Upgrading', view).toLowerCase(), ...LEGEND }
   const body = layout === 'RowsOnly' ? rowsOf(rows) : lines
   return [...body, legend(meanings, signs, clockOf(view, times), more)]
@@ -250,7 +253,10 @@ const intervalOf = ([from, to]: readonly [string, string]): Interval => [
   Date.parse(to),
 ]
 
-function headlineOfNode({ name, plan, phase, skipped, endedBy }: NodeRow, view: View): Headline {
+export function headlineOfNode(
+  { name, plan, phase, skipped, endedBy }: NodeRow,
+  view: View,
+): Headline {
   const notice = view.say.find(
     (each) =>
       nodesOf(each).includes(name) && (each.plan ?? plan) === plan && !isRoutineNotice(each, view),
@@ -266,7 +272,7 @@ function headlineOfNode({ name, plan, phase, skipped, endedBy }: NodeRow, view: 
 }
 
 /** The text at the end of a row: the duration, the current phase, or the expected start. */
-function noteOn(
+export function noteOn(
   { phase, steps, expected, skipped, reason = '' }: NodeRow,
   view: View,
   times: TimeFormat,
@@ -278,9 +284,9 @@ function noteOn(
       ? ''
       : formatSpan(Date.parse(last[1]) - Date.parse(first[1]))
   }
-  // A node's time counts from its claim, like its track, unless it is blocked or has failed.
+  // The start of a phase that only the node shows is not known yet.
   const [lastStep = '', lastSince] = steps.at(-1) ?? []
-  const since = phase === 'Failed' || !(lastStep in SIGNS) ? lastSince : steps[0]?.[1]
+  const since = lastStep === phase || !(lastStep in SIGNS) ? lastSince : undefined
   if (phase !== 'Pending')
     return since === undefined
       ? phaseInWords(phase, view)
@@ -327,7 +333,9 @@ function drawGroups(
   )
   const signs = new Set<string>()
   const rows = groups.map(({ phases }, index): Line => {
-    const length = Math.ceil((phases.length * room) / maxLength)
+    // Each of a few servers keeps its column beside hundreds of agents.
+    const toScale = Math.ceil((phases.length * room) / maxLength)
+    const length = Math.max(toScale, Math.min(phases.length, MIN_GROUP_WIDTH))
     const track = Array.from({ length }, (_, column): Piece => {
       const share = phases.slice(
         Math.floor((column * phases.length) / length),

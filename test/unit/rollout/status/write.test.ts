@@ -77,6 +77,17 @@ test('what only people read is written a little later, and nothing when nothing 
   )
 })
 
+test.each([
+  ['DrainBlocked', 2000],
+  ['Draining', settings.statusDelayMs],
+])('the end of the blocker %s is written after %i ms', (reason, ms) => {
+  const blocked = (view: KnownPlan) => {
+    const nodeStatuses = [{ name: 'a', phase: 'Draining', reason }]
+    return { ...view, plan: { ...view.plan, status: { ...view.plan.status, nodeStatuses } } }
+  }
+  expect(writtenAfter((name, view) => taken(view, name), 20, blocked)).toBe(ms)
+})
+
 test('an edit of the Plan is observed at once', () => {
   const edit = (view: KnownPlan) => ({
     ...view,

@@ -21,7 +21,13 @@ const outage: Notice = {
 }
 
 test.each<[string, View['say']]>([
-  ['many notices', [failure, ...Array.from({ length: 30 }, () => ({ text: 'Something else' }))]],
+  [
+    'many notices',
+    [
+      failure,
+      ...Array.from({ length: 30 }, () => ({ topic: 'Warning', text: 'Something else' }) as const),
+    ],
+  ],
   ['a long notice', [{ ...failure, more: 'word '.repeat(300), log: 'fatal: no\n'.repeat(8) }]],
 ])('with %s, 24 lines show the command and the nodes that matter', (_, say) => {
   const lines = drawStatus({ ...example, say }, { ...FORMAT, height: 23 })
@@ -62,8 +68,8 @@ test('in a large cluster, the group with the failure stays on the screen', () =>
     phases: i === 19 ? 'DDF' : 'DDD',
   }))
   const lines = drawStatus({ ...example, groups }, { ...FORMAT, height: 23 })
-  expect(lines.slice(21)).toEqual([
+  expect(lines.filter((line) => /zone-19|more/.test(line))).toEqual([
     expect.stringMatching(/^zone-19 /),
-    expect.stringMatching(/^… \d+ more/),
+    expect.stringMatching(/^ {2}… \d+ more/),
   ])
 })

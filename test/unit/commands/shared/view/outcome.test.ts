@@ -223,7 +223,7 @@ test('a Plan that only cordons is not shown as draining', () => {
   const alone = view([cordons], [claimed('a', cordons)])
   expect(`${text(alone)}${changes(undefined, alone).join()}`).not.toMatch(/drain/i)
   const both = view([cordons, drains], [claimed('a', cordons), claimed('b', drains)])
-  expect(text(both)).toContain('- preparing or draining')
+  expect(text(both)).toMatch(/> a .* Preflight.*> b .* Draining/s)
 })
 
 test('nodes are said to run the version only if all do', () => {

@@ -134,10 +134,11 @@ test('a withdrawn release has its remedy once', () => {
 test('a watch prints a release once, and again when its start moves', () => {
   const [idle, saturday, sunday] = [{}, SATURDAY, SUNDAY].map((one) => view(complete('a', one)))
   expect(changes(idle, saturday!, 'UTC')).toEqual([
-    `2026-03-02 12:00:00  Upcoming release: ${NEXT} first seen 28 Feb 09:00; starts Sat 21:00. Start it now: kubectl drover start`,
+    `2026-03-02 12:00:00  Upcoming release: ${NEXT} first seen 28 Feb 09:00; starts Sat 21:00`,
+    '2026-03-02 12:00:00    Start it now: kubectl drover start',
   ])
   expect(changes(saturday, saturday!, 'UTC')).toEqual([])
-  expect(changes(saturday, sunday!, 'UTC')).toEqual([expect.stringContaining('starts Sun 09:00')])
+  expect(changes(saturday, sunday!, 'UTC')[0]).toContain('starts Sun 09:00')
 })
 
 test('a soak is no rollout in progress, and ends with the last Plan', () => {

@@ -110,7 +110,7 @@ describe('the view', () => {
     expect(rowOf(shown, 'plain')?.skipped).toBeUndefined()
     expect(rowOf(shown, 'plain')?.message).not.toContain('odd')
     expect(drawn(shown)).toMatch(new RegExp(`^[!…] odd .* ${reasonInWords(reason)}$`, 'm'))
-    expect(drawn(shown)).toContain(`odd is skipped (${reason}): `)
+    expect(drawn(shown)).toContain('odd is skipped: ')
   })
 
   test('gives no node the message of another one', () => {
@@ -184,7 +184,7 @@ describe('the view', () => {
       },
     ]
     expect(view(rolledOut({ nodeStatuses }), [aNode('a')]).nodes).toEqual([
-      { name: 'a', plan: 'p', phase: 'Pending', steps: [] },
+      { name: 'a', plan: 'p', version: 'v1.33.3', phase: 'Pending', steps: [] },
     ])
   })
 
@@ -242,7 +242,7 @@ describe('the view', () => {
       message,
     })
     expect(drawn(shown).replace(/\n +/g, ' ')).toContain(message)
-    expect(drawn(shown, 24)).toContain('Also skipped: 27 NodeHeld')
+    expect(drawn(shown, 24)).toContain('Also skipped: 27 on hold')
     expect(changes(view(plan, nodes), shown).at(-1)).toContain(`${name}: skipped (NodeHeld)`)
   })
 })

@@ -14,9 +14,12 @@ const withNode = (view: View, name: string, change: Partial<NodeRow>): View => (
 test('at first, where the rollout stands', () => {
   expect(since(undefined, example)).toEqual([
     '2026-12-17 02:57:00  prod-eu1, v1.33.4 to v1.33.5, 5 of 8 nodes done',
-    '2026-12-17 02:57:00  Needs manual action: agent-1 cannot be drained: ledger has only one pod. Its PodDisruptionBudget requires one healthy pod at all times. The upgrade of agent-5 continues in the meantime. Once unblocked, done in 9 min. Add a replica: kubectl -n default scale deployment/ledger --replicas=2',
-    '2026-12-17 02:57:00  agent-plan/agent-1: DrainBlocked',
-    '2026-12-17 02:57:00  agent-plan/agent-5: Upgrading',
+    '2026-12-17 02:57:00  agent-1: Draining',
+    '2026-12-17 02:57:00  agent-5: Upgrading',
+    '2026-12-17 02:57:00  Needs manual action: agent-1 cannot be drained: ledger has only one pod',
+    '2026-12-17 02:57:00    Its PodDisruptionBudget requires one healthy pod at all times. The upgrade of agent-5 continues in the meantime.',
+    '2026-12-17 02:57:00    Add a replica: kubectl -n default scale deployment/ledger --replicas=2',
+    '2026-12-17 02:57:00  Once unblocked, done in 9 min',
   ])
 })
 
@@ -29,10 +32,7 @@ test('later, only what is new', () => {
     end: { at: '2026-12-17T02:07:00Z' },
   }
   const drains = withNode(going, 'agent-1', { steps: [['Draining', '2026-12-17T01:57:30Z']] })
-  expect(since(example, drains)).toEqual([
-    '2026-12-17 02:58:00  Progressing: 5 of 8 nodes upgraded, 2 in progress. Done at about 03:07.',
-    '2026-12-17 02:58:00  agent-plan/agent-1: Draining',
-  ])
+  expect(since(example, drains)).toEqual(['2026-12-17 02:58:00  The rollout continues'])
   // Numbers in a text are no news.
   expect(
     since(drains, { ...drains, say: [{ text: '6 of 8 nodes upgraded, 1 in progress' }] }),
@@ -42,7 +42,7 @@ test('later, only what is new', () => {
     ['Done', '2026-12-17T01:58:00Z'],
   ] as const
   expect(since(drains, withNode(drains, 'agent-5', { phase: 'Done', steps }))).toEqual([
-    '2026-12-17 02:58:00  agent-plan/agent-5: Done after 7 min, 5 of 8 nodes done',
+    '2026-12-17 02:58:00  agent-5: Done after 7 min, 5 of 8 nodes done',
   ])
 })
 
@@ -65,7 +65,7 @@ test('a new version is one line, not one for each node that waits again', () => 
   }
   expect(since(states.done, next)).toEqual([
     '2026-12-17 07:40:00  prod-eu1, v1.33.5 to v1.33.6, 0 of 8 nodes done',
-    '2026-12-17 07:40:00  Progressing: 0 of 8 nodes upgraded. After approval, done in 30 min.',
+    '2026-12-17 07:40:00  After approval, done in 30 min',
   ])
 })
 
@@ -74,7 +74,7 @@ test('of many nodes, those that changed', () => {
   const fleet = {
     ...states.fleet,
     now: '2026-12-17T02:40:00Z',
-    groups: [...states.fleet.groups!, group],
+    groups: [group],
   }
   const groups = fleet.groups.with(-1, { ...group, phases: 'DDW' })
   expect(since(fleet, { ...fleet, groups })).toEqual([
@@ -85,10 +85,13 @@ test('of many nodes, those that changed', () => {
 
 test('a message cannot forge a line', () => {
   const say = [
-    { text: 'held\n2026-12-17 03:00:00  Done: All 8 nodes run v1.33.5\u001b[2K' },
+    {
+      endedBy: 'person',
+      text: 'held\n2026-12-17 03:00:00  Done: All 8 nodes run v1.33.5\u001b[2K',
+    },
   ] as const
   const lines = since(undefined, { ...example, say })
-  expect(lines).toHaveLength(4)
+  expect(lines).toHaveLength(5)
   expect(lines.join('')).not.toMatch(/\p{Cc}/u)
 })
 
@@ -97,7 +100,6 @@ test('one suggested command does not run into the next', () => {
     ['Retry', 'drover retry p'],
     ['Show the logs', 'drover logs a'],
   ] as const
-  expect(since(undefined, { ...example, say: [{ text: 'It failed', run }] })[1]).toMatch(
-    / Retry: drover retry p; Show the logs: drover logs a$/,
-  )
+  const lines = since(undefined, { ...example, say: [{ failed: true, text: 'It failed', run }] })
+  expect(lines.join('\n')).toMatch(/ Retry: drover retry p\n.* Show the logs: drover logs a\n/)
 })

@@ -26,44 +26,31 @@ test('each state looks as in terminal.txt', () => {
 test('a short rollout is given in seconds', () => {
   const done = states['done']!
   const end = { at: done.now, minutes: 0, seconds: 20 }
-  expect(drawStatus({ ...done, end }, look).join('\n')).toMatch(/Done at .*, after 20 s/)
-})
-
-test('a sentence that comes first', () => {
-  const lines = drawStatus(example, { ...look })
-  expect(lines.slice(2, 4)).toEqual([
-    '! Needs manual action, 9 min so far                Once unblocked, done in 9 min',
-    '  agent-1 cannot be drained: ledger has only one pod',
-  ])
-  expect(lines.toSorted()).toEqual(
-    drawStatus(example, look)
-      .filter((line) => !line.startsWith('──'))
-      .toSorted(),
-  )
+  expect(drawStatus({ ...done, end }, look).join('\n')).toMatch(/done at .*, after 20 s/)
 })
 
 test('colours repeat what signs and words say', () => {
   const lines = drawStatus(example, { ...look, color: true })
   expect(lines.map((line) => line.replaceAll(ESCAPES, ''))).toEqual(drawStatus(example, look))
   expect(lines.find((line) => line.includes('Needs manual'))).toContain(
-    `${ESCAPE}[33m! Needs manual action, 9 min so far${ESCAPE}[0m `,
+    `${ESCAPE}[33m! Needs manual action, 9 min so far${ESCAPE}[0m`,
   )
 })
 
 test('without UTF-8, all signs are ASCII', () => {
   const [heading, ...lines] = drawStatus(states.failed, { ...look, unicode: false })
   expect(heading).toMatch(/^prod-eu1 {2}v1\.33\.3 > v1\.33\.4 /)
-  expect(lines).toContainEqual(expect.stringMatching(/^x server-\d +-=+x+\|\.+ +Failed, 5 min$/))
+  expect(lines).toContainEqual(expect.stringMatching(/^x server-\d +=+x+\|\.+ +Failed, 5 min$/))
   expect(lines.join('')).toMatch(/^[ -~]*$/)
 })
 
 test('long names lose what they have in common, then their middle', () => {
   const named = (rename: (name: string) => string): string[] => {
     const nodes = example.nodes!.map((node) => ({ ...node, name: rename(node.name) }))
-    return drawStatus({ ...example, nodes }, look).slice(4, 6)
+    return drawStatus({ ...example, nodes }, look).slice(2, 4)
   }
   expect(named((name) => `${name}.eu-central-1.compute.internal`)).toEqual(
-    drawStatus(example, look).slice(4, 6),
+    drawStatus(example, look).slice(2, 4),
   )
   expect(named((name) => `${'a'.repeat(200)}-${name}`).map((line) => line.slice(0, 28))).toEqual([
     '✓ aaaaaaaaaaaa…aa-server-3  ',
@@ -85,24 +72,16 @@ test('nobody knows yet when it ends, and nothing is known about the past', () =>
     { ...view, say: [{ text: 'No Plan selects a node' }], nodeCounts, plans: [], nodes: [] },
     look,
   )
-  expect(empty.slice(2).join('\n')).toBe(
-    `${'─'.repeat(80)}\n· Nothing to do\n  No Plan selects a node`,
-  )
+  expect(empty.slice(2).join('\n')).toBe('· Nothing to do\n  No Plan selects a node')
 })
 
-test('what comes within a minute is so many seconds away', () => {
-  const nodes = example.nodes!.map(({ expected: _expected, ...node }) =>
-    node.phase === 'Pending'
-      ? { ...node, expected: ['2026-12-17T01:57:10Z', '2026-12-17T01:57:40Z'] as const }
-      : { ...node, steps: [] },
-  )
-  const lines = drawStatus(
-    { ...example, nodes, say: [{ text: 'On its way' }], end: { at: '2026-12-17T01:57:40Z' } },
-    look,
-  )
-  expect(lines.at(-2)).toMatch(/^> Progressing +Done in about 40 s$/)
-  expect(lines.find((line) => line.includes('agent-3'))).toMatch(/ in 10 s$/)
-  expect(lines[2]).toMatch(/now.* \+40 s$/)
+test.each([
+  ['2026-12-17T01:57:40Z', 'under 1 min left'],
+  ['2026-12-17T02:27:00Z', 'about 30 min left'],
+  ['2026-12-17T09:00:00Z', 'Ends at about 10:00'],
+])('an end at %s is shown as "%s"', (at, words) => {
+  const lines = drawStatus({ ...example, say: [{ text: 'On its way' }], end: { at } }, look)
+  expect(lines.filter((line) => /left|Ends/.test(line))).toEqual([expect.stringContaining(words)])
 })
 
 describe('whatever is in the cluster', () => {
@@ -259,7 +238,9 @@ describe('a command that is broken into lines', () => {
 test('of a long log, the error is shown, and no word is cut', () => {
   const error = `time="2026-01-01T00:00:00Z" level=fatal msg="${'preparing server: '.repeat(30)}permission denied"`
   const log = [error, ...Array.from({ length: 19 }, (_, index) => `+ step ${index}`)].join('\n')
-  const text = drawStatus({ ...example, say: [{ text: 'Failed', log }] }, look).join('\n')
+  const text = drawStatus({ ...example, say: [{ failed: true, text: 'Failed', log }] }, look).join(
+    '\n',
+  )
   const shown = text.slice(text.indexOf('fatal msg='), text.indexOf('+ step')).trim().split(/\s+/)
   expect(new Set(shown)).toEqual(
     new Set(['fatal', 'msg="preparing', 'preparing', 'server:', '…', 'permission', 'denied"']),
