@@ -90,7 +90,7 @@ const PACKAGES: Readonly<Record<string, Rules>> = {
   'commands/payload': command('payload'),
   'commands/rehearse': command('commands/validate'),
   'commands/report': command('commands/history', 'commands/install'),
-  'commands/restart': command('commands/check'),
+  'commands/restart': command('commands/check', 'commands/upgrade'),
   'commands/rollback': command('commands/check', 'commands/upgrade', 'payload/rollback'),
   'commands/sandbox': command('commands/install', 'commands/payload', 'payload', 'sandbox'),
   'commands/uninstall': command('commands/install'),

@@ -15,3 +15,14 @@ export function shortVersion(version: string, beside: readonly string[] = []): s
     .some((other) => other !== release && other.startsWith(`${short}+`))
   return isAmbiguous ? release : short
 }
+
+/** Not the value of a flag or an annotation, which must stay exact. */
+const RELEASE_IN_PROSE = /(?<=^|[ (])(?<!--[a-z]+ )v\d+\.\d+\.\d+\+(?:rke2r|k3s)\d+(?![\w-])/g
+
+export const releasesNamedIn = (text: string): string[] => text.match(RELEASE_IN_PROSE) ?? []
+
+/** Applies `shortVersion` within a sentence. */
+export function shortenReleases(text: string, beside: readonly string[] = []): string {
+  const all = [...beside, ...releasesNamedIn(text)]
+  return text.replace(RELEASE_IN_PROSE, (release) => shortVersion(release, all))
+}

@@ -31,6 +31,12 @@ export function ownTerminal(): Terminal {
 export const clusterName = ({ cluster = 'the cluster', server }: Session): string =>
   server === undefined ? cluster : `${cluster} (${withoutPassword(server)})`
 
+/** With the address only if the name does not tell the cluster from others. */
+export const briefClusterName = (session: Session): string =>
+  session.cluster === undefined || session.cluster === 'default'
+    ? clusterName(session)
+    : session.cluster
+
 /** Commands are not wrapped, so that they can be copied. */
 export const bullets = (sentences: readonly string[]): string[] =>
   sentences.flatMap((sentence) =>

@@ -27,15 +27,6 @@ export function checkText(result: CheckResult, versions: Block = [], what = 'upg
   return [...paragraphs(blocks), verdictText(result, what)]
 }
 
-export const problemsText = (problems: readonly CheckProblem[]): string[] =>
-  findingBlocks(problems, ['warning', 'error']).flat()
-
-/** Only what the verdict counts. */
-export const concernsText = (result: CheckResult): string[] => [
-  ...problemsText(result.findings),
-  ...indented('Not checked:', [...new Set(result.notChecked.map(({ check }) => check))].join(', ')),
-]
-
 type Block = readonly string[]
 
 const paragraphs = (blocks: readonly Block[]): string[] =>
@@ -51,14 +42,14 @@ function findingBlocks(
   )
 }
 
-export const rollbackSentences = ({ rollback, wayBack }: CheckResult): string[] => [
+const rollbackSentences = ({ rollback, wayBack }: CheckResult): string[] => [
   ...rollback.map(({ message, fix }) =>
     [endSentence(capitalize(message)), fix ?? []].flat().join(' '),
   ),
   ...(wayBack?.messages ?? []),
 ]
 
-export function protectionSentences({ protection }: CheckResult): string[] {
+function protectionSentences({ protection }: CheckResult): string[] {
   if (protection === undefined) return []
   const sentence = endSentence(capitalize(protection.message))
   return [protection.mode === 'Protect' ? sentence : `${sentence} ${protection.fix}`]
@@ -103,7 +94,7 @@ function indented(label: string, text: string): readonly string[] {
   )
 }
 
-export function verdictText(
+function verdictText(
   { verdict, target, findings, notChecked }: CheckResult,
   what = 'upgrade',
 ): string {

@@ -1,5 +1,7 @@
 /** What the confirmation of a restart says. */
+import { OPERATIONS } from '../../api/plan/operations.ts'
 import { plural, upToFive } from '../../base/text.ts'
+import type { LabeledRow } from '../../cli/terminal/rows.ts'
 import {
   hasCompleteCondition,
   isLabeledServer,
@@ -7,8 +9,12 @@ import {
   isTrustedEtcdMember,
   type NodeView,
 } from '../../rollout/public/state.ts'
-import { drainText } from '../shared/execution/describe.ts'
+import type { Concern } from '../check/draw-concerns.ts'
+import { type Consequences, drainText } from '../shared/execution/describe.ts'
+import { changingNodesRows } from '../shared/execution/describe-nodes.ts'
 import type { Inventory } from '../shared/planning/inventory.ts'
+import { asConcerns, type Confirmation } from '../upgrade/confirmation.ts'
+import type { RestartPreview } from './preview.ts'
 import type { RestartProposal } from './propose.ts'
 
 const namesOf = (nodes: readonly NodeView[]): string => upToFive(nodes.map(({ name }) => name))
@@ -23,32 +29,56 @@ export function restartedNodesText({ nodes }: RestartProposal): string[] {
     .map(([role, members]) => `  ${plural(members.length, role)}: ${namesOf(members)}`)
 }
 
-export function restartConsequences(proposal: RestartProposal, inventory: Inventory): string[] {
+export function restartConfirmation(
+  proposal: RestartProposal,
+  inventory: Inventory,
+  preview: RestartPreview,
+  findings: readonly Concern[],
+): Confirmation {
+  const { plan, nodes } = proposal
+  const pods = plan.spec.drain === undefined ? 'cordon only' : 'drain'
+  const names: LabeledRow[] = nodes.length < inventory.nodes.length ? [['', namesOf(nodes)]] : []
+  const consequences = asConcerns(restartConsequences(proposal, inventory))
+  return {
+    operation: OPERATIONS.restart,
+    path: [],
+    rows: [
+      ...changingNodesRows([{ plan, nodes, pods }], inventory.nodes),
+      ...names,
+      ...preview.rows,
+    ],
+    concerns: [...consequences, ...preview.concerns, ...findings],
+  }
+}
+
+function restartConsequences(proposal: RestartProposal, inventory: Inventory): Consequences {
   const { plan, previous, rules, nodes, leftOut } = proposal
-  const sentences = [
-    'The service restarts on one node at a time, servers first, with the configuration that is on that machine by then. The first failure stops the restart.',
-    plan.spec.drain === undefined
-      ? 'Each node is cordoned, but not drained. Its pods keep running, and may be unready for a moment.'
-      : ['Each node is drained first.', ...drainText([proposal])].join(' '),
-    'Drover takes no backup, and cannot put an earlier configuration back. If a node does not start, you must repair it on the machine.',
+  const notes = [
+    'Each service restarts with the configuration that is on its machine by then.',
+    ...(plan.spec.drain === undefined
+      ? ['Pods keep running, and may be unready for a moment.']
+      : drainText([proposal])),
+  ]
+  const risks = [
+    'Drover takes no backup, and cannot put an earlier configuration back. If a node does not start, the restart stops, and you must repair that machine.',
   ]
   if (interruptsApi(nodes, inventory))
-    sentences.push(
+    risks.push(
       'The cluster has too few servers to keep the Kubernetes API available while one of them is down.',
     )
   if (rules.policy !== undefined)
-    sentences.push(
+    notes.push(
       `RolloutPolicy ${rules.policy.name} applies, except for its waves and their approvals, its release rules and its tolerance of failures.`,
     )
   if (plan.spec.window !== undefined)
-    sentences.push('The window of the Plans that upgrade these nodes applies.')
+    notes.push('The window of the Plans that upgrade these nodes applies.')
   if (leftOut.length > 0)
-    sentences.push(
+    notes.push(
       `These nodes are excluded by their label, or are not Linux machines with RKE2 or K3s: ${namesOf(leftOut)}.`,
     )
   if (previous !== undefined && !hasCompleteCondition(previous.status.conditions))
-    sentences.push('This replaces the last restart, which has stopped, and starts over.')
-  return sentences
+    notes.push('This replaces the last restart, which has stopped, and starts over.')
+  return { notes, risks }
 }
 
 function interruptsApi(restarted: readonly NodeView[], { nodes }: Inventory): boolean {

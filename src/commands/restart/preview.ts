@@ -1,5 +1,8 @@
 /** Rehearses the Plan that `drover restart` would write, which runs the controller's guards. */
+import { OPERATIONS } from '../../api/plan/operations.ts'
+import { RESTART_PLAN } from '../../api/state/restart.ts'
 import { messageOf } from '../../base/errors.ts'
+import { shellCommand } from '../../base/shell.ts'
 import type { Session } from '../../cli/connect.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
 import { type ClusterState, isIntended, keyOfPlan } from '../../rollout/public/state.ts'
@@ -8,12 +11,13 @@ import { isIncomplete, type Rehearsal, rehearse } from '../shared/rehearsal/rehe
 import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
 import { rehearsalSummary } from '../shared/rehearsal/text.ts'
 import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
+import { forecastConcerns, forecastRows } from '../upgrade/forecast.ts'
+import type { Preview } from '../upgrade/preview.ts'
 import type { RestartFlag } from './definition.ts'
 import { restartManifest, type RestartProposal } from './propose.ts'
 
-interface RestartPreview {
+export interface RestartPreview extends Pick<Preview, 'details' | 'rows' | 'concerns'> {
   readonly verdict: 'Passed' | 'Failed'
-  readonly lines: readonly string[]
 }
 
 /** Stricter than for an upgrade: a node that is down now would be restarted whenever it returns. */
@@ -22,7 +26,7 @@ const leavesNodesBehind = (rehearsal: Rehearsal): boolean =>
   rehearsal.blockers.some(({ reason }) => !isIntended(reason) && reason !== 'AheadOfServers')
 
 export async function previewRestart(
-  { process, settings }: Session<RestartFlag>,
+  { process, settings, command }: Session<RestartFlag>,
   proposal: RestartProposal,
   signal: AbortSignal,
 ): Promise<RestartPreview> {
@@ -32,10 +36,13 @@ export async function previewRestart(
     const rehearsal = await withDefaultSignals(() => rehearse(snapshot, [keyOfPlan(proposal.plan)]))
     return {
       verdict: needsManualAction(rehearsal) || leavesNodesBehind(rehearsal) ? 'Failed' : 'Passed',
-      lines: rehearsalSummary(rehearsal, 'restart'),
+      details: [...rehearsalSummary(rehearsal, 'restart'), ''],
+      rows: forecastRows(rehearsal, shellCommand(command, ['start', RESTART_PLAN])),
+      concerns: forecastConcerns(rehearsal, OPERATIONS.restart),
     }
   } catch (error) {
     signal.throwIfAborted()
-    return { verdict: 'Failed', lines: [`Cannot rehearse the restart: ${messageOf(error)}`] }
+    const text = `Cannot rehearse the restart: ${messageOf(error)}`
+    return { verdict: 'Failed', details: [], rows: [], concerns: [{ kind: 'Error', text }] }
   }
 }

@@ -5,10 +5,10 @@ import { shellCommand } from '../../base/shell.ts'
 import { type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
 import { serializeObjects } from '../../cli/output.ts'
-import { bullets, clusterName, ownTerminal, type Terminal } from '../../cli/terminal/terminal.ts'
+import { clusterName, ownTerminal, type Terminal } from '../../cli/terminal/terminal.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { refusalToLoseObjects } from '../check/bundled-crds.ts'
-import { problemsText } from '../check/text.ts'
+import { findingConcerns } from '../check/concerns.ts'
 import {
   carryOut,
   type OperationContext,
@@ -22,9 +22,10 @@ import { requireController } from '../shared/execution/refusals.ts'
 import { timeoutIn } from '../shared/execution/timeout.ts'
 import { cannotRestart } from '../shared/planning/error.ts'
 import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
+import { confirmationQuestion, showConfirmation } from '../upgrade/confirmation.ts'
 import { checkCrdsOfRestart } from './bundled-crds.ts'
 import type { RestartFlag } from './definition.ts'
-import { restartConsequences, restartedNodesText } from './describe.ts'
+import { restartConfirmation, restartedNodesText } from './describe.ts'
 import { matchingUIDs } from './matching-nodes.ts'
 import { previewRestart } from './preview.ts'
 import {
@@ -116,22 +117,23 @@ async function previewAndRestart(context: RestartContext): Promise<UpgradeResult
   const { session, proposal, inventory, signal } = context
   const { flags, settings } = session
   const problems = await checkCrdsOfRestart(session, proposal, inventory, signal)
+  const concerns = findingConcerns(problems)
   const refusal = refusalToLoseObjects(problems)
   if (refusal !== undefined) {
-    printText(context, problemsText(problems))
+    showConfirmation(context, { operation: OPERATIONS.restart, path: [], rows: [], concerns })
     return { outcome: 'CheckFailed', message: refusal }
   }
-  printText(context, ['Rehearsing the restart.'])
+  printText(context, ['Rehearsing the restart.', ''])
   const preview = await previewRestart(session, proposal, signal)
-  printText(context, [
-    `Restart of ${clusterName(session)}, in namespace ${settings.namespace}:`,
-    ...restartedNodesText(proposal),
-    '',
-    ...bullets(restartConsequences(proposal, inventory)),
-    '',
-    ...preview.lines,
-    ...problemsText(problems),
-  ])
+  if (flags['dry-run'])
+    printText(context, [
+      ...preview.details,
+      `Plan ${RESTART_PLAN} of ${clusterName(session)}, in namespace ${settings.namespace}:`,
+      ...restartedNodesText(proposal),
+      '',
+    ])
+  const confirmation = restartConfirmation(proposal, inventory, preview, concerns)
+  showConfirmation(context, confirmation)
   if (preview.verdict === 'Failed' && !flags['ignore-check-errors'])
     return {
       outcome: 'CheckFailed',
@@ -139,10 +141,10 @@ async function previewAndRestart(context: RestartContext): Promise<UpgradeResult
         'The rehearsal did not pass, so nothing was changed. Fix that, leave nodes out with --selector, or add --ignore-check-errors to restart each node once it is no longer blocked.',
     }
   if (flags['dry-run']) return { outcome: 'Started', message: 'Dry run. Nothing was changed.' }
-  return carryOut(context, procedureOf(context))
+  return carryOut(context, procedureOf(context, confirmationQuestion(confirmation, session)))
 }
 
-function procedureOf(context: RestartContext): Procedure<RestartProposal> {
+function procedureOf(context: RestartContext, question: string): Procedure<RestartProposal> {
   const { session, wish, proposal, signal } = context
   const { process, settings, command } = session
   const abort = shellCommand(command, ['abort', RESTART_PLAN])
@@ -160,6 +162,7 @@ function procedureOf(context: RestartContext): Procedure<RestartProposal> {
     operation: OPERATIONS.restart,
     proposal,
     plans: [RESTART_PLAN],
+    question,
     hasWrites: true,
     proposeAgain: (inventory) => proposeRestart(inventory, wish, settings, session),
     fingerprintOf,

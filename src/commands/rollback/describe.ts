@@ -1,17 +1,32 @@
 /** The text that `drover rollback` shows before it asks. */
 import { ANNOTATION_PAUSED, ANNOTATION_ROLLBACK } from '../../api/names.ts'
+import { OPERATIONS } from '../../api/plan/operations.ts'
 import type { Prefixes } from '../../api/reasons/advice.ts'
 import { compareVersionTexts } from '../../api/releases/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { plural, upToFive } from '../../base/text.ts'
 import { keepsMinorVersion, runsOrInstallsBadRelease } from '../../rollout/public/drains.ts'
-import { isServer, keyOfPlan, releaseToUndo } from '../../rollout/public/state.ts'
-import { disruptionText, isPaused, settingsText, unreadText } from '../shared/execution/describe.ts'
+import { isServer, keyOfPlan, type NodeView, releaseToUndo } from '../../rollout/public/state.ts'
+import {
+  type Consequences,
+  disruptionOf,
+  drainSetting,
+  isPaused,
+  settingsText,
+  unreadText,
+} from '../shared/execution/describe.ts'
+import {
+  type ChangingNodes,
+  changingNodesRows,
+  settingRows,
+} from '../shared/execution/describe-nodes.ts'
 import { manualRollbackText, skippedText } from '../shared/execution/rollback-ending.ts'
 import { willPatchInPlace } from '../shared/planning/in-place.ts'
 import type { Inventory } from '../shared/planning/inventory.ts'
 import { nodesInProgress, type PlanChange, writesOf } from '../shared/planning/propose.ts'
 import { missingAnnotations } from '../shared/planning/target.ts'
+import { asConcerns, type Confirmation } from '../upgrade/confirmation.ts'
+import type { Preview } from '../upgrade/preview.ts'
 import type { RollbackProposal } from './propose.ts'
 import { spreadingPlans } from './stop.ts'
 
@@ -36,7 +51,7 @@ function drainsOnlyIfSafe(change: PlanChange, proposal: RollbackProposal): boole
   )
 }
 
-/** Two lines for each Plan. */
+/** Two lines for each Plan, for a dry run. */
 export function rollbackChangesText(proposal: RollbackProposal): string[] {
   const { from, to } = proposal.target.rollback
   return proposal.changes.flatMap((change) => {
@@ -55,12 +70,57 @@ export function rollbackChangesText(proposal: RollbackProposal): string[] {
   })
 }
 
-/** What the user may not expect, as sentences. */
+const lagsBehind = ({ kubeletVersion }: NodeView, { target }: RollbackProposal): boolean =>
+  compareVersionTexts(kubeletVersion, target.version.text) === -1
+
+export function rollbackConfirmation(
+  proposal: RollbackProposal,
+  inventory: Inventory,
+  prefixes: Prefixes,
+  preview: Preview,
+): Confirmation {
+  const { changes, target } = proposal
+  const changing = changes.map(
+    (change): ChangingNodes => ({
+      plan: change.plan,
+      nodes: [
+        ...new Set([
+          ...nodesGoingBack(change, proposal),
+          ...nodesInProgress([change]),
+          ...change.nodes.filter((node) => lagsBehind(node, proposal)),
+        ]),
+      ],
+      pods: drainsOnlyIfSafe(change, proposal)
+        ? 'drain only if safe'
+        : drainSetting(change, target),
+    }),
+  )
+  const consequences = rollbackConsequences(proposal, inventory, prefixes)
+  return {
+    operation: OPERATIONS.rollback,
+    path: [target.rollback.from.text, target.rollback.to.text],
+    rows: [
+      ...changingNodesRows(changing, inventory.nodes),
+      ...settingRows(proposal),
+      ...preview.rows,
+    ],
+    concerns: [...asConcerns(consequences), ...preview.concerns],
+    needsFullVersions: changing
+      .flatMap(({ nodes }) => nodes)
+      .some(({ ready }) => ready === 'Unknown'),
+  }
+}
+
+type Sentence = readonly [applies: boolean, text: string]
+
+const applicable = (sentences: readonly Sentence[]): string[] =>
+  sentences.flatMap(([applies, text]) => (applies ? text : []))
+
 export function rollbackConsequences(
   proposal: RollbackProposal,
   inventory: Inventory,
   { command }: Prefixes,
-): string[] {
+): Consequences {
   const { changes, target, leftOut } = proposal
   const { from, to, includesOlder, inWindow, skipsGates } = target.rollback
   const changing = changes.map((change) => ({ ...change, nodes: nodesGoingBack(change, proposal) }))
@@ -76,19 +136,13 @@ export function rollbackConsequences(
   const { skipped = [], isUnrecorded } = target
   const behind = changes
     .flatMap((change) => change.nodes)
-    .flatMap(({ name, kubeletVersion }) =>
-      compareVersionTexts(kubeletVersion, to.text) === -1 ? name : [],
-    )
+    .flatMap((node) => (lagsBehind(node, proposal) ? node.name : []))
   const continuing = spreadingPlans(proposal)
     .filter((plan) => !changes.some((change) => change.plan === plan))
     .map(({ metadata }) => metadata.name)
   const hasWindows = changes.some(({ plan, rules }) => plan.spec.window || rules.windows.length > 0)
   const hasPolicy = changes.some(({ rules }) => rules.policy !== undefined)
-  const sentences: readonly (readonly [applies: boolean, text: string])[] = [
-    [
-      nodes.length > 0,
-      'RKE2 and K3s do not promise that a downgrade works. The older charts are installed again. They undo no migration of data, and Helm deletes what only the newer ones contain.',
-    ],
+  const notes: readonly Sentence[] = [
     [
       nodes.length + behind.length + busy.length + skipped.length + leftOut.length === 0,
       `No node runs ${from.text}, so only the Plans are set back.`,
@@ -105,17 +159,6 @@ export function rollbackConsequences(
       behind.length > 0,
       `These nodes lag behind, and are upgraded to ${to.text}: ${upToFive(behind)}.`,
     ],
-    [
-      continuing.length > 0,
-      `The other Plans can still upgrade nodes. Stop them with: ${shellCommand(command, ['pause', ...continuing])}`,
-    ],
-    [isUnrecorded === true, `No record shows that this cluster has run ${to.text}.`],
-    [
-      unready.length > 0,
-      `These nodes are not Ready, but their kubelets report: ${upToFive(unready)}. They go first in their Plans, and are not drained unless they change their minor version or must reboot.`,
-    ],
-    [down.length > 0, `${manualRollbackText(down, target.rollback)}.`],
-    [skipped.length > 0, `${skippedText(skipped)}.`],
     [busy.length > 0, `An upgrade Job is still running on ${upToFive(busy)}. It finishes first.`],
     [
       followers.length > 0,
@@ -133,23 +176,41 @@ export function rollbackConsequences(
         ? 'It does not wait for degraded health, soaks, approvals or gates.'
         : 'It does not wait for degraded health, soaks or approvals. Gates around each node apply, unless you add --skip-gates.',
     ],
+  ]
+  const risks: readonly Sentence[] = [
+    [
+      continuing.length > 0,
+      `The other Plans can still upgrade nodes. Stop them with: ${shellCommand(command, ['pause', ...continuing])}`,
+    ],
+    [isUnrecorded === true, `No record shows that this cluster has run ${to.text}.`],
+    [
+      unready.length > 0,
+      `These nodes are not Ready, but their kubelets report: ${upToFive(unready)}. They go first in their Plans, and are not drained unless they change their minor version or must reboot.`,
+    ],
+    [down.length > 0, `${manualRollbackText(down, target.rollback)}.`],
+    [skipped.length > 0, `${skippedText(skipped)}.`],
     [
       leftOut.length > 0,
       `These nodes keep ${from.text}, because none of these Plans selects them: ${upToFive(leftOut.map(({ name }) => name))}.`,
     ],
+    [
+      nodes.length > 0,
+      'RKE2 and K3s do not promise that a downgrade works. The older charts undo no migration of data, and Helm deletes what only the newer ones contain.',
+    ],
   ]
-  return [
-    ...sentences.flatMap(([applies, text]) => (applies ? text : [])),
-    ...(nodes.length === 0
-      ? []
-      : disruptionText({ changes: changing, target }, inventory, nodes.some(isServer))),
-    ...changes.flatMap(({ plan }) =>
-      isPaused(plan) && missingAnnotations(plan, target)[ANNOTATION_PAUSED] !== null
-        ? `Plan ${plan.metadata.name} stays paused until you run: ${shellCommand(command, ['resume', plan.metadata.name])}`
-        : [],
-    ),
-    ...unreadText(inventory),
-  ]
+  const disruption =
+    nodes.length === 0
+      ? { notes: [], risks: [] }
+      : disruptionOf({ changes: changing, target }, inventory, nodes.some(isServer))
+  const paused = changes.flatMap(({ plan }) =>
+    isPaused(plan) && missingAnnotations(plan, target)[ANNOTATION_PAUSED] !== null
+      ? `Plan ${plan.metadata.name} stays paused until you run: ${shellCommand(command, ['resume', plan.metadata.name])}`
+      : [],
+  )
+  return {
+    notes: [...applicable(notes), ...disruption.notes],
+    risks: [...unreadText(inventory), ...paused, ...disruption.risks, ...applicable(risks)],
+  }
 }
 
 /** The change to commit, for Plans that a tool applies. */

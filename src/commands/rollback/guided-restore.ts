@@ -5,7 +5,7 @@ import { messageOf } from '../../base/errors.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { upToFive } from '../../base/text.ts'
 import { type SavedFile, saveNewFile } from '../../cli/terminal/save-file.ts'
-import { bullets, clusterName } from '../../cli/terminal/terminal.ts'
+import { briefClusterName, bullets, clusterName } from '../../cli/terminal/terminal.ts'
 import { writeLines } from '../../cli/terminal/write-lines.ts'
 import { createClient } from '../../kube/client/client.ts'
 import {
@@ -62,8 +62,9 @@ async function confirmStop(context: RollbackContext, plans: readonly Plan[]): Pr
     '',
   ])
   if (session.flags['yes']) return true
+  const question = `Stop the rollout in ${briefClusterName(session)}?`
   // A script that only reads the steps has no terminal, and must still get them.
-  const isConfirmed = await terminal.confirm(signal).catch(() => false)
+  const isConfirmed = await terminal.confirm(signal, question).catch(() => false)
   signal.throwIfAborted()
   return isConfirmed
 }

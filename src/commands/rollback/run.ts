@@ -3,7 +3,7 @@ import type { Version } from '../../api/releases/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
-import { bullets, clusterName, ownTerminal, type Terminal } from '../../cli/terminal/terminal.ts'
+import { ownTerminal, type Terminal } from '../../cli/terminal/terminal.ts'
 import { writeLines } from '../../cli/terminal/write-lines.ts'
 import { createClient } from '../../kube/client/client.ts'
 import {
@@ -15,6 +15,7 @@ import {
   type UpgradeResult,
   writeAndWatch,
 } from '../shared/execution/carry-out.ts'
+import { plansHeading } from '../shared/execution/describe.ts'
 import {
   ownedWrites,
   requireInstalled,
@@ -29,9 +30,10 @@ import { type UpgradeProposal, writesOf } from '../shared/planning/propose.ts'
 import { releaseSourceOf } from '../shared/planning/release-source.ts'
 import { distributionOf, resolveTarget } from '../shared/planning/target.ts'
 import { resolveWanted } from '../shared/planning/wanted.ts'
-import { previewUpgrade } from '../upgrade/preview.ts'
+import { confirmationQuestion, showConfirmation } from '../upgrade/confirmation.ts'
+import { NO_PREVIEW, previewUpgrade } from '../upgrade/preview.ts'
 import type { RollbackFlag } from './definition.ts'
-import { rollbackChangesText, rollbackConsequences, sourceChangeText } from './describe.ts'
+import { rollbackChangesText, rollbackConfirmation, sourceChangeText } from './describe.ts'
 import { readRollbackFlags, type RollbackFlags } from './flags.ts'
 import { adviceToStop, type RollbackContext, showRestore, stopRollout } from './guided-restore.ts'
 import { decidingNodes } from './odd-workers.ts'
@@ -183,19 +185,19 @@ async function carryOut(context: RollbackContext): Promise<UpgradeResult> {
   const isOwned = ownedWrites(proposal).length > 0
   const needsPreview = isDryRun || writesOf(proposal).length > 0
   if (!isDryRun && !isOwned) await dryRunWrites(client, proposal)
-  if (needsPreview) printText(context, ['Checking the cluster and rehearsing the rollback.'])
-  const preview = needsPreview ? await previewUpgrade(session, proposal, signal) : undefined
-  const refusal = preview?.refusal
-  if (preview !== undefined && (isDryRun || refusal !== undefined))
-    printText(context, ['', ...preview.details])
-  if (refusal !== undefined) return { outcome: 'CheckFailed', message: refusal }
-  printText(context, [
-    `Rollback of ${clusterName(session)} from ${from.text} to ${to.text}, in namespace ${settings.namespace}:`,
-    ...rollbackChangesText(proposal),
-    '',
-    ...bullets(rollbackConsequences(proposal, inventory, session)),
-    ...(preview?.summary ?? []),
-  ])
+  if (needsPreview) printText(context, ['Checking and rehearsing.', ''])
+  const preview = needsPreview
+    ? await previewUpgrade(session, proposal, inventory, signal)
+    : NO_PREVIEW
+  const { details, refusal } = preview
+  if (isDryRun)
+    printText(context, [...details, plansHeading(session), ...rollbackChangesText(proposal), ''])
+  const confirmation = rollbackConfirmation(proposal, inventory, session, preview)
+  if (refusal !== undefined) {
+    showConfirmation(context, { ...confirmation, rows: [], concerns: refusal.concerns })
+    return { outcome: 'CheckFailed', message: refusal.message }
+  }
+  showConfirmation(context, confirmation)
   if (isOwned) {
     // Not wrapped, because a line break would change the YAML.
     writeLines(textOutput(context), sourceChangeText(proposal))
@@ -203,5 +205,5 @@ async function carryOut(context: RollbackContext): Promise<UpgradeResult> {
     return { outcome: 'ManagedElsewhere', message }
   }
   if (isDryRun) return { outcome: 'Started', message: 'Dry run. Nothing was changed.' }
-  return writeAndWatch(context)
+  return writeAndWatch(context, confirmationQuestion(confirmation, session))
 }

@@ -3,47 +3,67 @@ import { OPERATIONS } from '../../api/plan/operations.ts'
 import { refusesRelease } from '../../api/reasons/reasons.ts'
 import type { PathRelease } from '../../api/state/upgrade-path.ts'
 import { messageOf } from '../../base/errors.ts'
+import { upToFive } from '../../base/text.ts'
 import type { Session } from '../../cli/connect.ts'
 import { withDefaultSignals } from '../../cli/default-signals.ts'
-import { bullets } from '../../cli/terminal/terminal.ts'
+import type { LabeledRow } from '../../cli/terminal/rows.ts'
 import {
   type ClusterState,
   cordonIsOurs,
+  isLabeledServer,
   type PlanView,
   recordOf,
 } from '../../rollout/public/state.ts'
 import { refusalToLoseObjects } from '../check/bundled-crds.ts'
 import { checkCluster } from '../check/check.ts'
-import type { CheckResult } from '../check/result.ts'
 import {
-  checkText,
-  concernsText,
-  protectionSentences,
-  rollbackSentences,
-  verdictText,
-} from '../check/text.ts'
-import { cannotStart, needsManualAction } from '../shared/execution/blocked.ts'
+  findingConcerns,
+  isOneWayUpgrade,
+  rollbackConcerns,
+  uncheckedConcerns,
+} from '../check/concerns.ts'
+import type { Concern } from '../check/draw-concerns.ts'
+import type { CheckResult } from '../check/result.ts'
+import { checkText } from '../check/text.ts'
+import { needsManualAction } from '../shared/execution/blocked.ts'
 import { stepsText } from '../shared/execution/describe.ts'
 import type { RolloutFlag } from '../shared/execution/flags.ts'
 import { manifestOf } from '../shared/execution/manifests.ts'
 import { refusalFor } from '../shared/planning/error.ts'
-import { drainsAnyNode, willPatchInPlace } from '../shared/planning/in-place.ts'
+import type { Inventory } from '../shared/planning/inventory.ts'
 import { nodesInProgress, type UpgradeProposal } from '../shared/planning/propose.ts'
 import { missingAnnotations, type Target } from '../shared/planning/target.ts'
-import { type Rehearsal, rehearse } from '../shared/rehearsal/rehearse.ts'
+import { isIncomplete, rehearse } from '../shared/rehearsal/rehearse.ts'
 import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
-import { rehearsalSummary, rehearsalText } from '../shared/rehearsal/text.ts'
+import { rehearsalText } from '../shared/rehearsal/text.ts'
 import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
+import { forecastConcerns, forecastRows } from './forecast.ts'
 import { concurrencySuggestion } from './suggest-concurrency.ts'
 import { inPlaceSuggestion } from './suggest-in-place.ts'
 
 export interface Preview {
-  /** The whole check and rehearsal, for a dry run or a refusal. */
+  /** The whole check and rehearsal, for a dry run. */
   readonly details: readonly string[]
-  /** The end of the confirmation. The check's verdict comes last, where it stays on the screen. */
-  readonly summary: readonly string[]
+  /** These three are part of the confirmation. */
+  readonly rows: readonly LabeledRow[]
+  readonly concerns: readonly Concern[]
+  readonly isOneWay: boolean
   /** Why the upgrade must not start. */
-  readonly refusal: string | undefined
+  readonly refusal: PreviewRefusal | undefined
+}
+
+interface PreviewRefusal {
+  readonly message: string
+  readonly concerns: readonly Concern[]
+}
+
+/** For a rollout that has begun, where the check would report the nodes that it restarts. */
+export const NO_PREVIEW: Preview = {
+  details: [],
+  rows: [],
+  concerns: [],
+  isOneWay: false,
+  refusal: undefined,
 }
 
 /** Does not offer --ignore-check-errors, with which the rollout would only stall. */
@@ -78,15 +98,17 @@ function withoutLifted(
 }
 
 export async function previewUpgrade(
-  { process, settings, flags, kubectl }: Session<RolloutFlag>,
+  { process, settings, flags, command, kubectl }: Session<RolloutFlag>,
   { changes, target }: UpgradeProposal,
+  inventory: Inventory,
   signal: AbortSignal,
   steps: readonly PathRelease[] = [],
 ): Promise<Preview> {
   const isForced = flags['ignore-check-errors'] === true
   const isDryRun = flags['dry-run'] === true
   const isRollback = target.rollback !== undefined
-  const { name: what, words } = isRollback ? OPERATIONS.rollback : OPERATIONS.upgrade
+  const operation = isRollback ? OPERATIONS.rollback : OPERATIONS.upgrade
+  const { name: what, words } = operation
   const refuse = (problem: string): string | undefined =>
     isForced
       ? undefined
@@ -108,42 +130,15 @@ export async function previewUpgrade(
     refusalToLoseObjects(checked.findings) ??
     (isForced ? undefined : refusalOfController(checked, steps)) ??
     (checked.verdict === 'Ready' ? undefined : refuse('The check did not pass'))
-  // A rollback may skip its drains. How to turn protection on is in the details.
-  const isProtected = checked.protection?.mode === 'Protect' && !isRollback
-  const keepsAllPods =
-    changes.some((change) => willPatchInPlace(change, target)) && !drainsAnyNode(changes, target)
-  const suggestion = bullets(inPlaceSuggestion({ changes, target }, checked.findings))
-  const previewWith = (
-    whole: readonly string[],
-    brief: readonly string[],
-    rehearsal?: Rehearsal,
-  ): Preview => ({
-    details: [...checkText(checked, [], what), '', ...(whole.length === 0 ? [] : [...whole, ''])],
-    summary: [
-      ...bullets([
-        ...(steps.length > 0 ? [] : stepsText(changes, rehearsal)),
-        ...(isProtected && !keepsAllPods ? protectionSentences(checked) : []),
-        ...rollbackSentences(checked),
-      ]),
-      '',
-      ...brief,
-      '',
-      ...concernsText(checked),
-      ...suggestion,
-      checked.verdict === 'Ready' && rehearsal !== undefined && cannotStart(rehearsal)
-        ? `The check found no errors, but the ${what} cannot start while it is blocked.`
-        : verdictText(checked, what),
-    ],
-    refusal: failure,
-  })
-  if (failure !== undefined && !isDryRun) return previewWith(suggestion, [])
+  const ofCheck = previewOfCheck(checked, { changes, target }, inventory, failure)
+  if (failure !== undefined && !isDryRun) return ofCheck
   const snapshot = await readSnapshot(process, settings, amend, signal).catch((error: unknown) => {
     signal.throwIfAborted()
     return `cannot rehearse the ${what}: ${messageOf(error)}`
   })
   if (typeof snapshot === 'string') {
     if (isForced || failure !== undefined)
-      return previewWith([`Warning: ${snapshot}`], [`Warning: ${snapshot}`])
+      return { ...ofCheck, concerns: [{ kind: 'Risk', text: snapshot }, ...ofCheck.concerns] }
     throw refusalFor(target)(
       snapshot,
       `Nothing was changed. Fix that, or add --ignore-check-errors to ${words.verb} without a rehearsal`,
@@ -164,9 +159,53 @@ export async function previewUpgrade(
     .flatMap(({ nodes }) => nodes)
     .filter((node) => cordonIsOurs(node) && keys.includes(recordOf(node).cordon?.plan ?? ''))
     .map(({ name }) => name)
-  const brief = [...rehearsalSummary(rehearsal, 'upgrade', cordoned), ...bullets(faster)]
+  const released = cordoned.filter((name) => !rehearsal.upgrades.some(({ node }) => node === name))
+  const uncordons: LabeledRow[] =
+    released.length === 0 || isIncomplete(rehearsal)
+      ? []
+      : [['Cordon', `${upToFive(released)} will be uncordoned`]]
+  // A rollback waits for a window only on request.
+  const startCommand = isRollback ? undefined : `${command} start`
+  const forecast = forecastConcerns(rehearsal, operation)
+  const policySteps = steps.length > 0 ? [] : stepsText(changes, rehearsal)
+  const concerns = [...policySteps.map(asNote), ...ofCheck.concerns, ...forecast]
   return {
-    ...previewWith(rehearsalText(rehearsal, cordoned), brief, rehearsal),
-    refusal: failure ?? blocked,
+    details: [...ofCheck.details, ...rehearsalText(rehearsal, cordoned), ''],
+    rows: [...uncordons, ...forecastRows(rehearsal, startCommand), ...faster],
+    concerns,
+    isOneWay: ofCheck.isOneWay,
+    refusal: ofCheck.refusal ?? refusalWith(blocked, concerns),
+  }
+}
+
+const asNote = (text: string): Concern => ({ kind: 'Note', text })
+
+const refusalWith = (
+  message: string | undefined,
+  concerns: readonly Concern[],
+): PreviewRefusal | undefined => (message === undefined ? undefined : { message, concerns })
+
+function previewOfCheck(
+  checked: CheckResult,
+  proposal: Pick<UpgradeProposal, 'changes' | 'target'>,
+  { nodes }: Inventory,
+  failure: string | undefined,
+): Preview {
+  const { version, rollback } = proposal.target
+  const versions = [version.text, ...new Set(nodes.map(({ kubeletVersion }) => kubeletVersion))]
+  const findings = [
+    ...inPlaceSuggestion(proposal, checked.findings).map(asNote),
+    ...findingConcerns(checked.findings, { versions }),
+  ]
+  return {
+    details: [...checkText(checked, [], rollback === undefined ? 'upgrade' : 'rollback'), ''],
+    rows: [],
+    concerns: [
+      ...uncheckedConcerns(checked, 'NamesOnly'),
+      ...findings,
+      ...rollbackConcerns(checked, nodes.filter(isLabeledServer).length),
+    ],
+    isOneWay: isOneWayUpgrade(checked),
+    refusal: refusalWith(failure, [...uncheckedConcerns(checked), ...findings]),
   }
 }

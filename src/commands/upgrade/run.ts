@@ -1,20 +1,18 @@
 /** `drover upgrade`: checks, rehearses, asks, writes the Plans and watches. */
 import { DroverError } from '../../base/errors.ts'
-import { INSTALL_DEFAULTS } from '../../base/settings.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
 import { outputFormat } from '../../cli/output.ts'
 import { endSentence } from '../../cli/terminal/format.ts'
 import {
   bullets,
-  clusterName,
   ownTerminal,
   print as printTo,
   type Terminal,
 } from '../../cli/terminal/terminal.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { verdictOfPlans } from '../../rollout/public/state.ts'
-import { awaitsInstall } from '../check/before-install.ts'
+import { readAssumedSettings } from '../shared/cluster/assumed-settings.ts'
 import {
   printPlans,
   printText,
@@ -23,7 +21,7 @@ import {
   type UpgradeResult,
   writeAndWatch,
 } from '../shared/execution/carry-out.ts'
-import { changesText, consequences, omissions } from '../shared/execution/describe.ts'
+import { changesText, omissions, plansHeading } from '../shared/execution/describe.ts'
 import {
   requireController,
   requireEditable,
@@ -49,11 +47,13 @@ import {
 } from '../shared/planning/target.ts'
 import { capitalize } from '../shared/view/notices.ts'
 import { type ChosenTarget, findUpgradeTarget } from './choose-target.ts'
+import { confirmationQuestion, showConfirmation } from './confirmation.ts'
 import type { UpgradeFlag } from './definition.ts'
+import { upgradeConfirmation } from './describe.ts'
 import { readUpgradeFlags, type UpgradeRequest } from './flags.ts'
 import { readImageLists } from './image-lists.ts'
 import { orNamedRevision } from './named-revision.ts'
-import { previewUpgrade } from './preview.ts'
+import { NO_PREVIEW, type Preview, previewUpgrade } from './preview.ts'
 
 const EXIT_USAGE = 2
 
@@ -135,7 +135,6 @@ async function carryOutAndReport(
 }
 
 async function carryOut(context: UpgradeContext, chosen: ChosenTarget): Promise<UpgradeResult> {
-  const { route } = chosen
   const { session, proposal, inventory, signal } = context
   const { process, settings, flags } = session
   const { target } = proposal
@@ -168,37 +167,46 @@ async function carryOut(context: UpgradeContext, chosen: ChosenTarget): Promise<
   if (controller === 'Running' && steps.length > 0)
     await requireStepsSupported(client, settings, session)
   if (hasWrites && !dryRun) await dryRunWrites(client, proposal)
-  if (hasWrites || dryRun) printText(context, ['Checking the cluster and rehearsing the upgrade.'])
-  const isBeforeInstall = controller === 'Missing' && (await awaitsInstall(client, settings))
-  const assumed = isBeforeInstall ? { ...settings, ...INSTALL_DEFAULTS } : settings
-  // Without writes the rollout has begun, and the check would report the nodes that it restarts.
-  const preview =
-    hasWrites || dryRun
-      ? await previewUpgrade({ ...session, settings: assumed }, proposal, signal, steps)
-      : undefined
-  const failure: UpgradeResult | undefined =
-    preview?.refusal === undefined
-      ? undefined
-      : {
-          outcome: 'CheckFailed',
-          message: route.is === 'Refused' ? `Nothing was changed. ${route.why}` : preview.refusal,
-        }
-  if (preview !== undefined && (dryRun || failure !== undefined))
-    printText(context, ['', ...preview.details])
-  if (failure !== undefined && !dryRun) {
-    printText(context, upgradePathText(proposal, inventory))
-    return failure
+  if (!hasWrites && !dryRun) return confirmUpgrade(context, chosen, NO_PREVIEW)
+  printText(context, ['Checking and rehearsing.', ''])
+  const assumed =
+    controller === 'Missing' ? (await readAssumedSettings(client, settings)).settings : settings
+  const preview = await previewUpgrade(
+    { ...session, settings: assumed },
+    proposal,
+    inventory,
+    signal,
+    steps,
+  )
+  return confirmUpgrade(context, chosen, preview)
+}
+
+async function confirmUpgrade(
+  context: UpgradeContext,
+  chosen: ChosenTarget,
+  preview: Preview,
+): Promise<UpgradeResult> {
+  const { session, proposal, inventory } = context
+  const { route } = chosen
+  const { refusal } = preview
+  const isDryRun = session.flags['dry-run'] === true
+  if (isDryRun)
+    printText(context, [
+      ...preview.details,
+      plansHeading(session),
+      ...changesText(proposal),
+      ...upgradePathText(proposal, inventory),
+      '',
+    ])
+  const confirmation = upgradeConfirmation(context, preview)
+  if (refusal === undefined || isDryRun) showConfirmation(context, confirmation)
+  else showConfirmation(context, { ...confirmation, rows: [], concerns: refusal.concerns })
+  if (refusal !== undefined) {
+    const message = route.is === 'Refused' ? `Nothing was changed. ${route.why}` : refusal.message
+    return { outcome: 'CheckFailed', message }
   }
-  printText(context, [
-    `Upgrade of ${clusterName(session)} to ${target.version.text}, in namespace ${settings.namespace}:`,
-    ...changesText(proposal),
-    ...upgradePathText(proposal, inventory),
-    '',
-    ...bullets(consequences(proposal, inventory, session)),
-    ...(preview?.summary ?? []),
-  ])
-  if (dryRun) return failure ?? { outcome: 'Started', message: dryRunText(chosen) }
-  return writeAndWatch(context)
+  if (isDryRun) return { outcome: 'Started', message: dryRunText(chosen) }
+  return writeAndWatch(context, confirmationQuestion(confirmation, session))
 }
 
 function dryRunText({ consent }: ChosenTarget): string {

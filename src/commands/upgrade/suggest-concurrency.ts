@@ -1,9 +1,10 @@
 /** Says what upgrading more agents at once would save in a long rollout. */
+import type { LabeledRow } from '../../cli/terminal/rows.ts'
+import { formatSpan } from '../../cli/terminal/time-format.ts'
 import { isServer, type PlanView } from '../../rollout/public/state.ts'
 import type { PlanChange } from '../shared/planning/propose.ts'
 import { isIncomplete, type Rehearsal, rehearsedEnd } from '../shared/rehearsal/rehearse.ts'
 import type { Snapshot } from '../shared/rehearsal/snapshot.ts'
-import { roughDuration } from '../shared/rehearsal/text.ts'
 
 const LONG_MS = 3_600_000
 const LEAST_SAVING_MS = 600_000
@@ -13,7 +14,7 @@ export function concurrencySuggestion(
   changes: readonly PlanChange[],
   snapshot: Snapshot,
   rehearsal: Rehearsal,
-): string[] {
+): LabeledRow[] {
   const { fromMs, end } = rehearsal
   if (end === undefined || end.atMs - fromMs <= LONG_MS || isIncomplete(rehearsal)) return []
   const [slowest] = changes.filter(canBeRaised).toSorted((a, b) => turnsOf(b) - turnsOf(a))
@@ -28,14 +29,11 @@ export function concurrencySuggestion(
   const endMs = rehearsedEnd({ ...snapshot, state: { ...snapshot.state, plans } }, rehearsal)
   if (endMs === undefined || end.atMs - endMs < LEAST_SAVING_MS) return []
 
-  const how =
+  const setting =
     slowest.action === 'create'
-      ? `add --agent-concurrency ${concurrency}`
-      : `set spec.concurrency of Plan ${name}`
-  const saving = roughDuration(end.atMs - endMs)
-  return [
-    `Upgrading ${concurrency} agents at a time would save about ${saving}. If your workloads can spare that many nodes, ${how}.`,
-  ]
+      ? `--agent-concurrency ${concurrency}`
+      : `spec.concurrency ${concurrency} in ${name}`
+  return [['Faster', `${setting} saves ${formatSpan(end.atMs - endMs)}, capacity permitting`]]
 }
 
 const concurrencyOf = ({ plan }: PlanChange): number => plan.spec.concurrency ?? 0

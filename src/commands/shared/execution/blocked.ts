@@ -1,7 +1,7 @@
 /** Decides whether a rehearsal is a reason not to start. */
 import { hasCause } from '../../../api/reasons/reasons.ts'
 import { isIntended } from '../../../rollout/public/state.ts'
-import { isIncomplete, type Rehearsal } from '../rehearsal/rehearse.ts'
+import type { Rehearsal } from '../rehearsal/rehearse.ts'
 
 /**
  * Returns true if the rollout would stop for manual action that no operator has asked for. A
@@ -14,6 +14,3 @@ export function needsManualAction({ blockers }: Rehearsal): boolean {
     ? blockers.length > 0
     : causes.some(({ reason, endedBy }) => endedBy === 'person' && !isIntended(reason))
 }
-
-export const cannotStart = (rehearsal: Rehearsal): boolean =>
-  isIncomplete(rehearsal) && rehearsal.end === undefined

@@ -212,7 +212,7 @@ async function confirmAndWrite<Proposal>(
   const { session, terminal, signal } = context
   const { process, settings, flags } = session
   printText(context, [''])
-  if (!flags['yes'] && !(await terminal.confirm(signal))) return false
+  if (!flags['yes'] && !(await terminal.confirm(signal, procedure.question))) return false
   // The question may have been on the screen for hours.
   const inventory = await readInventory(createClient(process, { signal }), settings.namespace)
   const current = procedure.proposeAgain(inventory)

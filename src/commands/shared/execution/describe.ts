@@ -12,11 +12,14 @@ import {
 import { isAborted } from '../../../api/state/abort.ts'
 import { shellCommand } from '../../../base/shell.ts'
 import { plural, upToFive } from '../../../base/text.ts'
+import type { Session } from '../../../cli/connect.ts'
+import { clusterName } from '../../../cli/terminal/terminal.ts'
 import { formatMs } from '../../../kube/objects/duration.ts'
 import { hasCompleteCondition, isServer, isVirtual } from '../../../rollout/public/state.ts'
 import { deletesLocalData } from '../../../suc/drain.ts'
 import {
   pathInManifestsText,
+  purposeOfStep,
   revisionsText,
   soakText,
   stepsAhead,
@@ -35,9 +38,19 @@ import {
 } from '../planning/target.ts'
 import type { Rehearsal } from '../rehearsal/rehearse.ts'
 import { imageCheckText, registryText } from './describe-images.ts'
+import type { PodHandling } from './describe-nodes.ts'
 import { ownedWrites } from './refusals.ts'
 
-/** Two lines for each Plan. */
+/** What the operator may not expect, as sentences. */
+export interface Consequences {
+  readonly notes: readonly string[]
+  readonly risks: readonly string[]
+}
+
+export const plansHeading = (session: Session): string =>
+  `Plans of ${clusterName(session)}, in namespace ${session.settings.namespace}:`
+
+/** Two lines for each Plan, for a dry run. */
 export function changesText({ changes, target }: UpgradeProposal): string[] {
   const to = targetText(targetField(target))
   return changes.flatMap((change) => {
@@ -78,7 +91,7 @@ export function settingsText(change: PlanChange, target: Target): string[] {
   ]
 }
 
-function drainSetting(change: PlanChange, target: Target): string {
+export function drainSetting(change: PlanChange, target: Target): PodHandling {
   const { drain, cordon } = change.plan.spec
   if (drain === undefined) return cordon === true ? 'cordon only' : 'no cordon'
   if (!willPatchInPlace(change, target)) return 'drain'
@@ -101,47 +114,77 @@ function podsText(changes: readonly PlanChange[], target: Target): string[] {
 }
 
 /** What happens to pods and to the API. */
-export function disruptionText(
+export function disruptionOf(
   { changes, target }: Pick<UpgradeProposal, 'changes' | 'target'>,
   { nodes }: Inventory,
   restartsServers: boolean,
-): string[] {
+): Consequences {
   const apiServers = nodes.filter(({ windows, controlPlane }) => !windows && controlPlane)
-  return [
-    ...(nodes.length === 1
-      ? ['The only node is not drained, because its pods could not run elsewhere.']
-      : podsText(changes, target)),
-    ...(restartsServers && apiServers.length === 1
-      ? ['The Kubernetes API is unavailable while the only server restarts.']
-      : []),
-  ]
+  return {
+    notes:
+      nodes.length === 1
+        ? ['The only node is not drained, because its pods could not run elsewhere.']
+        : podsText(changes, target),
+    risks:
+      restartsServers && apiServers.length === 1
+        ? ['The Kubernetes API is unavailable while the only server restarts.']
+        : [],
+  }
 }
 
-/** What the user may not expect, as sentences. */
+const FOLLOWS_CHANNEL =
+  'From now on, Drover installs every new release of this channel without asking, including new minor versions if the channel moves to one. To stop that, run this command with --to.'
+
 export function consequences(
   proposal: UpgradeProposal,
   inventory: Inventory,
   prefixes: Prefixes,
-): string[] {
+): Consequences {
   const { changes, target } = proposal
-  const staysBehind = changes.some(({ rules }) => rules.release.minorsBehind > 0)
-  return [
-    ...(isSetBack(proposal, inventory)
-      ? [`All nodes run ${target.version.text}, so only the Plans are set back.`]
-      : disruptionText(proposal, inventory, true)),
-    ...(target.channel === undefined
-      ? []
-      : [
-          `The channel ${staysBehind ? 'leads to' : 'names'} ${target.version.text} now. From now on, Drover installs every new release of this channel without asking, including new minor versions if the channel moves to one. To stop that, run this command with --to.`,
-        ]),
-    ...revisionsText(proposal, inventory),
-    ...soakText(proposal, inventory),
-    ...registryText(proposal, inventory),
-    ...imageCheckText(proposal, inventory),
-    ...new Set(changes.flatMap((change) => aboutRelease(change, proposal))),
-    ...changes.flatMap((change) => aboutPlan(change, proposal, inventory, prefixes)),
-    ...omissions(proposal, inventory),
-  ]
+  const setBack = `All nodes run ${target.version.text}, so only the Plans are set back.`
+  const disruption = isSetBack(proposal, inventory)
+    ? { notes: [setBack], risks: [] }
+    : disruptionOf(proposal, inventory, true)
+  return {
+    notes: [
+      ...disruption.notes,
+      ...stepReasons(proposal, inventory),
+      ...revisionsText(proposal, inventory),
+      ...soakText(proposal, inventory),
+      ...registryText(proposal, inventory),
+      ...imageCheckText(proposal, inventory),
+      ...new Set(changes.flatMap((change) => aboutRelease(change, proposal))),
+    ],
+    risks: [
+      ...saidOnce(changes.map((change) => aboutPlan(change, proposal, inventory, prefixes))),
+      ...omissions(proposal, inventory),
+      ...disruption.risks,
+      ...(target.channel === undefined ? [] : [FOLLOWS_CHANNEL]),
+    ],
+  }
+}
+
+/** A step for each minor version needs no explanation. */
+const stepReasons = (proposal: UpgradeProposal, inventory: Inventory): string[] =>
+  stepsAhead(proposal, inventory).flatMap((step) => {
+    const purpose = purposeOfStep(step, proposal, inventory)
+    return purpose === undefined ? [] : `An extra step installs ${step.version.text} (${purpose}).`
+  })
+
+interface PlanRemark {
+  readonly text: string
+  /** Replaces the text if it is true of all Plans. */
+  readonly ofAllPlans: string | undefined
+}
+
+function saidOnce(byPlan: readonly (readonly PlanRemark[])[]): string[] {
+  const isShared = (sentence: string): boolean =>
+    byPlan.length > 1 &&
+    byPlan.every((remarks) => remarks.some(({ ofAllPlans }) => ofAllPlans === sentence))
+  const sentences = byPlan
+    .flat()
+    .map(({ text, ofAllPlans = text }) => (isShared(ofAllPlans) ? ofAllPlans : text))
+  return [...new Set(sentences)]
 }
 
 /** The releases that a policy takes on the way to the target. Empty if there is only one step. */
@@ -202,17 +245,16 @@ export const notesOnManifests = (proposal: UpgradeProposal, inventory: Inventory
 
 export function drainText(changes: readonly Pick<PlanChange, 'plan' | 'nodes'>[]): string[] {
   const drains = changes.flatMap(({ plan, nodes }) => (nodes.length > 0 && plan.spec.drain) || [])
-  if (drains.length === 0) return []
   const losses = [
-    ...(drains.some(deletesLocalData) ? ['Data in their emptyDir volumes is lost.'] : []),
-    ...(drains.some(({ force }) => force === true)
-      ? ['Pods without a controller are deleted and not recreated.']
-      : []),
+    ...(drains.some(deletesLocalData) ? ['emptyDir data'] : []),
+    ...(drains.some(({ force }) => force === true) ? ['pods without a controller'] : []),
+  ]
+  return [
+    ...(losses.length > 0 ? [`Drains delete ${losses.join(' and ')}.`] : []),
     ...(drains.some(({ disableEviction }) => disableEviction === true)
       ? ['PodDisruptionBudgets are ignored (drain.disableEviction).']
       : []),
   ]
-  return [["A drain evicts the node's pods.", ...losses].join(' ')]
 }
 
 function aboutPlan(
@@ -220,7 +262,7 @@ function aboutPlan(
   proposal: UpgradeProposal,
   inventory: Inventory,
   { command }: Prefixes,
-): string[] {
+): PlanRemark[] {
   const { action, plan, rules, nodes } = change
   const { target } = proposal
   const { policies, hasServiceAccount } = inventory
@@ -236,7 +278,7 @@ function aboutPlan(
   const tolerated = (spec.tolerations ?? []).flatMap(({ key = '' }) =>
     nodes.some(({ taints }) => taints.some((taint) => taint.key === key)) ? key : [],
   )
-  const sentences: readonly (readonly [applies: boolean, text: string])[] = [
+  const sentences: readonly (readonly [applies: boolean, text: string, ofAllPlans?: string])[] = [
     [
       isPaused(plan) || (wasAborted && !isRetargeted),
       `Plan ${name} stays ${wasAborted && !isRetargeted ? 'aborted' : 'paused'} until you run: ${shellCommand(command, ['resume', name])}`,
@@ -250,6 +292,7 @@ function aboutPlan(
     [
       isRetargeted && isUnfinished && !wasAborted,
       `Plan ${name} has not finished its rollout of ${toReleaseForm(status.latestVersion)}, which this one replaces.`,
+      `The unfinished rollout of ${toReleaseForm(status.latestVersion)} is replaced by this one.`,
     ],
     [
       isRetargeted && failed > 0 && nodes.some((node) => isBehind(node, target)),
@@ -258,10 +301,12 @@ function aboutPlan(
     [
       action === 'update' && spec.version === undefined && target.channel === undefined,
       `Plan ${name} will no longer follow its channel.`,
+      'The Plans will no longer follow their channel.',
     ],
     [
       action === 'update' && 'kubectl.kubernetes.io/last-applied-configuration' in annotations,
       `Plan ${name} was applied with kubectl. Update its file too, or applying it again will undo this change.`,
+      'The Plans were applied with kubectl. Update their files too, or applying them again will undo this change.',
     ],
     [
       action === 'create' && tolerated.length > 0,
@@ -270,6 +315,7 @@ function aboutPlan(
     [
       action === 'create' && policies.length > 0 && rules.policy === undefined && !rules.problem,
       `No RolloutPolicy applies to the new Plan ${name}.`,
+      'No RolloutPolicy applies to the new Plans.',
     ],
     [
       action === 'create' && !hasServiceAccount && !spec.prepare && !nodes.every(isServer),
@@ -280,7 +326,7 @@ function aboutPlan(
       `Plan ${name} checks each machine only after the cordon. To check before, use its upgrade image in spec.prepare, as docs/reference/payload.md shows.`,
     ],
   ]
-  return sentences.flatMap(([applies, text]) => (applies ? text : []))
+  return sentences.flatMap(([applies, text, ofAllPlans]) => (applies ? { text, ofAllPlans } : []))
 }
 
 /** Nodes and Plans that are left alone, and what could not be read. */

@@ -38,12 +38,11 @@ export function rehearsalText(
 /** When the rollout ends, and what delays it. */
 export function rehearsalSummary(
   rehearsal: Rehearsal,
-  operation: OperationName = 'upgrade',
-  cordoned: readonly string[] = [],
+  operation: OperationName,
 ): readonly string[] {
   const releases = (rehearsal.releases ?? []).filter(({ message }) => message !== undefined)
   return [
-    ...outcomeText(rehearsal, operation, cordoned),
+    ...outcomeText(rehearsal, operation, []),
     ...releaseSections({ ...rehearsal, releases }),
     ...waitSections(rehearsal),
   ]
@@ -52,16 +51,15 @@ export function rehearsalSummary(
 const section = (title: string, items: readonly string[]): string[] =>
   items.length === 0 ? [] : ['', title, ...items.flatMap(bullet)]
 
-const releaseSections = ({ releases = [], channelErrors = [] }: Rehearsal): string[] => [
-  ...section('Releases', releaseLines(releases)),
-  ...section(
-    'Channels that could not be read',
-    channelErrors.map(
-      (error) =>
-        `${error}. The simulation uses only the releases that the controller has recorded.`,
-    ),
-  ),
+const releaseSections = (rehearsal: Rehearsal): string[] => [
+  ...section('Releases', releaseLines(rehearsal.releases ?? [])),
+  ...section('Channels that could not be read', unreadChannels(rehearsal)),
 ]
+
+export const unreadChannels = ({ channelErrors = [] }: Rehearsal): string[] =>
+  channelErrors.map(
+    (error) => `${error}. The simulation uses only the releases that the controller has recorded.`,
+  )
 
 function tableText({ upgrades }: Rehearsal): string[] {
   if (upgrades.length === 0) return []
@@ -136,7 +134,7 @@ function outcomeText(
   cordoned: readonly string[],
 ): readonly string[] {
   const { done } = OPERATIONS[operation].words
-  const { fromMs, end, left, blockers } = rehearsal
+  const { fromMs, end } = rehearsal
   const estimate = (subject: string): string[] =>
     end === undefined
       ? []
@@ -146,18 +144,26 @@ function outcomeText(
         ]
   if (!isIncomplete(rehearsal))
     return end === undefined ? idleText(cordoned) : estimate('Estimated')
-  const count = new Set(left.flatMap(({ names }) => names)).size
-  const plans = new Set([...left, ...blockers].map(({ plan }) => plan))
   return [
-    count === 0
-      ? 'Blocked: a Plan is invalid.'
-      : `Blocked: ${nodeCount(count)} will not be ${done}.`,
-    ...[...plans].flatMap((plan) => causesOf(plan, rehearsal)).flatMap(bullet),
+    blockedHeadline(rehearsal, operation),
+    ...blockedCauses(rehearsal).flatMap(bullet),
     '',
     ...(end === undefined
       ? [`No node will be ${done}.`]
       : estimate(`The other ${operation}s are estimated`)),
   ]
+}
+
+export function blockedHeadline({ left }: Rehearsal, operation: OperationName): string {
+  const count = new Set(left.flatMap(({ names }) => names)).size
+  return count === 0
+    ? 'Blocked: a Plan is invalid.'
+    : `Blocked: ${nodeCount(count)} will not be ${OPERATIONS[operation].words.done}.`
+}
+
+export function blockedCauses(rehearsal: Rehearsal): string[] {
+  const plans = new Set([...rehearsal.left, ...rehearsal.blockers].map(({ plan }) => plan))
+  return [...plans].flatMap((plan) => causesOf(plan, rehearsal))
 }
 
 /** Plans share a line if it says the same. */
@@ -249,7 +255,7 @@ function formatMinute(ms: number): string {
 const withMinutes = (message: string): string => replaceTimes(message, formatMinute)
 
 /** Such as `2 h 5 min`. */
-export function roughDuration(ms: number): string {
+function roughDuration(ms: number): string {
   const minutes = Math.round(ms / 60_000)
   if (minutes === 0) return `${Math.max(0, Math.round(ms / 1000))} s`
   const [days, hours] = [Math.floor(minutes / 1440), Math.floor((minutes % 1440) / 60)]

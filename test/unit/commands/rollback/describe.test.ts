@@ -20,7 +20,12 @@ import {
 function consequences(facts: ClusterFacts, plans: string[] = []): string {
   const inventory = inventoryOf(facts)
   const prefixes = { command: 'drover', kubectl: 'kubectl' }
-  return rollbackConsequences(proposalFor(inventory, { plans }), inventory, prefixes).join('\n')
+  const { notes, risks } = rollbackConsequences(
+    proposalFor(inventory, { plans }),
+    inventory,
+    prefixes,
+  )
+  return [...notes, ...risks].join('\n')
 }
 
 test.each<[PlanFacts, string, boolean]>([
