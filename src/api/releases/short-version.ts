@@ -17,7 +17,7 @@ export function shortVersion(version: string, beside: readonly string[] = []): s
 }
 
 /** Not the value of a flag or an annotation, which must stay exact. */
-const RELEASE_IN_PROSE = /(?<=^|[ (])(?<!--[a-z]+ )v\d+\.\d+\.\d+\+(?:rke2r|k3s)\d+(?![\w-])/g
+const RELEASE_IN_PROSE = /(?<=^|[ (])(?<!--[a-z]+ )v\d+\.\d+\.\d+\+(?:rke2r|k3s)\d+(?![\w+-]|\.\w)/g
 
 export const releasesNamedIn = (text: string): string[] => text.match(RELEASE_IN_PROSE) ?? []
 

@@ -1,5 +1,8 @@
 /** Everything that `upgrade`, `rollback` and `restart` print, up to their question. */
 import { describe, expect, test } from '@jest/globals'
+import { OPERATIONS } from '../../../src/api/plan/operations.ts'
+import type { Session } from '../../../src/cli/connect.ts'
+import { confirmationQuestion } from '../../../src/commands/upgrade/confirmation.ts'
 import { expectRecorded, expectScreen, rowsAfter } from '../../support/cli/screens.ts'
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
 import { rolloutPolicy } from '../../support/policy.ts'
@@ -119,4 +122,14 @@ test.each([
   ['restart-drain', 'restart --drain -l kubernetes.io/hostname=agent-2'],
 ])('%s', async (name, args) => {
   await expectQuestion(name, await clusterWith(), args)
+})
+
+test.each([
+  ['prod', 'prod'],
+  ['default', 'default (https://10.0.0.1:6443)'],
+])('the question calls the context %s "%s"', (cluster, name) => {
+  const session = { cluster, server: 'https://10.0.0.1:6443' } as Session
+  const confirmation = { operation: OPERATIONS.restart, path: [], rows: [], concerns: [] }
+
+  expect(confirmationQuestion(confirmation, session)).toBe(`Restart ${name}?`)
 })
