@@ -2,7 +2,7 @@
 import { OFF_UNTIL_INSTALLED } from '../../api/messages/rollback.ts'
 import { CGROUP_V1 } from '../../api/releases/known-risks.ts'
 import { type BundledCrdReason, reasonsAgainst } from '../../api/releases/reversibility.ts'
-import { shortVersion } from '../../api/releases/short-version.ts'
+import { releasesNamedIn, shortenReleases } from '../../api/releases/short-version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import type { Concern } from './draw-concerns.ts'
 import type { CheckProblem, CheckResult, Severity } from './result.ts'
@@ -17,15 +17,8 @@ const KINDS: Readonly<Record<Severity, Concern['kind']>> = {
 /** With more, the fixes differ only in the object that they name. */
 const MAX_FIXES_PER_CODE = 5
 
-/** Not the value of a flag or an annotation, which must stay exact. */
-const RELEASE_IN_PROSE = /(?<=^|[ (])(?<!--[a-z]+ )v\d+\.\d+\.\d+\+(?:rke2r|k3s)\d+(?![\w-])/g
-
-function shortMessage({ message, fix }: CheckProblem, versions: readonly string[]): string {
-  const named = `${message} ${fix}`.match(RELEASE_IN_PROSE) ?? []
-  return message.replace(RELEASE_IN_PROSE, (release) =>
-    shortVersion(release, [...versions, ...named]),
-  )
-}
+const shortMessage = ({ message, fix }: CheckProblem, versions: readonly string[]): string =>
+  shortenReleases(message, [...versions, ...releasesNamedIn(fix)])
 
 interface FindingOptions {
   readonly severities?: readonly Severity[]

@@ -6,7 +6,13 @@ import { compareVersionTexts } from '../../api/releases/version.ts'
 import { shellCommand } from '../../base/shell.ts'
 import { plural, upToFive } from '../../base/text.ts'
 import { keepsMinorVersion, runsOrInstallsBadRelease } from '../../rollout/public/drains.ts'
-import { isServer, keyOfPlan, type NodeView, releaseToUndo } from '../../rollout/public/state.ts'
+import {
+  cordonIsOurs,
+  isServer,
+  keyOfPlan,
+  type NodeView,
+  releaseToUndo,
+} from '../../rollout/public/state.ts'
 import {
   type Consequences,
   disruptionOf,
@@ -141,11 +147,14 @@ export function rollbackConsequences(
     .filter((plan) => !changes.some((change) => change.plan === plan))
     .map(({ metadata }) => metadata.name)
   const hasWindows = changes.some(({ plan, rules }) => plan.spec.window || rules.windows.length > 0)
+  const hasCordons = changes.some((change) => change.nodes.some(cordonIsOurs))
   const hasPolicy = changes.some(({ rules }) => rules.policy !== undefined)
   const notes: readonly Sentence[] = [
     [
       nodes.length + behind.length + busy.length + skipped.length + leftOut.length === 0,
-      `No node runs ${from.text}, so only the Plans are set back.`,
+      hasCordons
+        ? `No node runs ${from.text}, so this cancels its rollout.`
+        : `No node runs ${from.text}, so only the Plans are set back.`,
     ],
     [
       changes.some((change) => drainsOnlyIfSafe(change, proposal)),

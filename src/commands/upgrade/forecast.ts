@@ -11,6 +11,7 @@ import { blockedCauses, blockedHeadline, unreadChannels } from '../shared/rehear
 /** A shorter delay is the controller's own preparation. */
 const MIN_DELAY_MS = 60_000
 const MAX_WAITS = 3
+const HOUR_MS = 3_600_000
 
 const SKIPPED_BY_START: ReadonlySet<string> = new Set([
   'OutsideWindow',
@@ -39,9 +40,13 @@ export function forecastRows(rehearsal: Rehearsal, startCommand: string | undefi
       rows.push(['Sooner', `confirm, then run: ${startCommand}`])
   }
   const scope = isIncomplete(rehearsal) ? ', without the blocked nodes' : ''
-  rows.push(['Takes', `about ${formatSpan(end.atMs - startMs)}${scope}`])
+  rows.push(['Takes', `about ${estimatedSpan(end.atMs - startMs)}${scope}`])
   return [...rows, ...waitRows(otherStops, rehearsal)]
 }
+
+/** After a few hours, minutes would suggest a precision that no estimate has. */
+export const estimatedSpan = (ms: number): string =>
+  formatSpan(ms < 3 * HOUR_MS ? ms : Math.round(ms / HOUR_MS) * HOUR_MS)
 
 function timeText(at: number, { fromMs }: Rehearsal): string {
   const format = timeFormatAt(fromMs)
@@ -64,7 +69,12 @@ function waitRows(stops: readonly Halt[], rehearsal: Rehearsal): LabeledRow[] {
 const withTimes = (text: string, rehearsal: Rehearsal): string =>
   replaceTimes(text, (at) => timeText(at, rehearsal))
 
-export function forecastConcerns(rehearsal: Rehearsal, { name }: Operation): Concern[] {
+/** @param shown what the check has found, which is not repeated */
+export function forecastConcerns(
+  rehearsal: Rehearsal,
+  { name }: Operation,
+  shown: readonly Concern[] = [],
+): Concern[] {
   const passedOver = new Set(rehearsal.releases?.flatMap(({ message }) => message ?? []))
   const concerns = [
     ...[...passedOver].map((text): Concern => ({ kind: 'Note', text: withTimes(text, rehearsal) })),
@@ -73,6 +83,7 @@ export function forecastConcerns(rehearsal: Rehearsal, { name }: Operation): Con
   if (!isIncomplete(rehearsal)) return concerns
   const never = rehearsal.end === undefined ? ` The ${name} cannot start while it is blocked.` : ''
   const text = `${blockedHeadline(rehearsal, name)}${never}`
+  const isNew = (cause: string): boolean => !shown.some((concern) => cause.endsWith(concern.text))
   const kind = needsManualAction(rehearsal) ? 'Error' : 'Risk'
-  return [...concerns, { kind, text, details: blockedCauses(rehearsal) }]
+  return [...concerns, { kind, text, details: blockedCauses(rehearsal).filter(isNew) }]
 }

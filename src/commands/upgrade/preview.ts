@@ -166,7 +166,7 @@ export async function previewUpgrade(
       : [['Cordon', `${upToFive(released)} will be uncordoned`]]
   // A rollback waits for a window only on request.
   const startCommand = isRollback ? undefined : `${command} start`
-  const forecast = forecastConcerns(rehearsal, operation)
+  const forecast = forecastConcerns(rehearsal, operation, ofCheck.concerns)
   const policySteps = steps.length > 0 ? [] : stepsText(changes, rehearsal)
   const concerns = [...policySteps.map(asNote), ...ofCheck.concerns, ...forecast]
   return {
@@ -193,19 +193,19 @@ function previewOfCheck(
 ): Preview {
   const { version, rollback } = proposal.target
   const versions = [version.text, ...new Set(nodes.map(({ kubeletVersion }) => kubeletVersion))]
+  const servers = nodes.filter(isLabeledServer).length
+  // The confirmation has a sentence of its own about the only server.
+  const problems = checked.findings.filter(({ code }) => servers > 1 || code !== 'EtcdNotRedundant')
   const findings = [
+    ...uncheckedConcerns(checked, checked.verdict === 'Unknown' ? 'WithCauses' : 'NamesOnly'),
     ...inPlaceSuggestion(proposal, checked.findings).map(asNote),
-    ...findingConcerns(checked.findings, { versions }),
+    ...findingConcerns(problems, { versions }),
   ]
   return {
     details: [...checkText(checked, [], rollback === undefined ? 'upgrade' : 'rollback'), ''],
     rows: [],
-    concerns: [
-      ...uncheckedConcerns(checked, 'NamesOnly'),
-      ...findings,
-      ...rollbackConcerns(checked, nodes.filter(isLabeledServer).length),
-    ],
+    concerns: [...findings, ...rollbackConcerns(checked, servers)],
     isOneWay: isOneWayUpgrade(checked),
-    refusal: refusalWith(failure, [...uncheckedConcerns(checked), ...findings]),
+    refusal: refusalWith(failure, findings),
   }
 }

@@ -1,10 +1,10 @@
 /** Says what upgrading more agents at once would save in a long rollout. */
 import type { LabeledRow } from '../../cli/terminal/rows.ts'
-import { formatSpan } from '../../cli/terminal/time-format.ts'
 import { isServer, type PlanView } from '../../rollout/public/state.ts'
 import type { PlanChange } from '../shared/planning/propose.ts'
 import { isIncomplete, type Rehearsal, rehearsedEnd } from '../shared/rehearsal/rehearse.ts'
 import type { Snapshot } from '../shared/rehearsal/snapshot.ts'
+import { estimatedSpan } from './forecast.ts'
 
 const LONG_MS = 3_600_000
 const LEAST_SAVING_MS = 600_000
@@ -33,7 +33,7 @@ export function concurrencySuggestion(
     slowest.action === 'create'
       ? `--agent-concurrency ${concurrency}`
       : `spec.concurrency ${concurrency} in ${name}`
-  return [['Faster', `${setting} saves ${formatSpan(end.atMs - endMs)}, capacity permitting`]]
+  return [['Faster', `${setting} saves ${estimatedSpan(end.atMs - endMs)}, capacity permitting`]]
 }
 
 const concurrencyOf = ({ plan }: PlanChange): number => plan.spec.concurrency ?? 0

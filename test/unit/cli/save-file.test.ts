@@ -50,6 +50,9 @@ test('a write that fails halfway leaves no part of the text, and keeps the earli
     encoding: 'utf8',
   })
 
-  expect(JSON.parse(printed)).toEqual({ state: 'Failed', message: expect.stringContaining('EFBIG') })
+  expect(JSON.parse(printed)).toEqual({
+    state: 'Failed',
+    message: expect.stringContaining('EFBIG'),
+  })
   expect(readdirSync(folder)).toEqual(['setup.sh'])
 })

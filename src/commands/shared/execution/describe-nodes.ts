@@ -43,6 +43,7 @@ function groupsOf(
 ): { readonly count: string; readonly how: string }[] {
   const hasRole = (node: NodeView): boolean => isServer(node) === (role === 'server')
   const total = all.filter(hasRole).length
+  const isAlone = changing.flatMap(({ nodes }) => nodes).length === 1
   const withRole = changing
     .map((part) => ({ ...part, nodes: part.nodes.filter(hasRole) }))
     .filter(({ nodes }) => nodes.length > 0)
@@ -50,10 +51,10 @@ function groupsOf(
     const { size } = new Set(parts.flatMap(({ nodes }) => nodes))
     // Servers take turns, whatever their Plans allow.
     const atOnce = role === 'server' ? 1 : Math.min(size, slotsOf(parts))
-    const pace = `${atOnce === 1 ? 'one' : atOnce} at a time`
+    const pace = isAlone ? '' : `${atOnce === 1 ? 'one' : atOnce} at a time; `
     return {
       count: size === total ? plural(size, role) : `${size} of ${plural(total, role)}`,
-      how: all.length === 1 ? 'not drained' : `${pace}; ${POD_HANDLING[pods]}`,
+      how: all.length === 1 ? 'not drained' : `${pace}${POD_HANDLING[pods]}`,
     }
   })
 }
