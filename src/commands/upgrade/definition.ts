@@ -16,7 +16,7 @@ export const UPGRADE_DEFINITION = {
   ],
   usage: ['upgrade [--to VERSION]', 'upgrade --channel CHANNEL'],
   description: [
-    'Checks the cluster, rehearses the upgrade, shows the Plans that it will create or update, asks for confirmation, and watches the rollout. A cluster that cannot go directly to the version takes all the steps that it needs. Exits with code 3 if the check finds an error or the rollout cannot finish. Does not edit Plans that Rancher or a GitOps tool manages. On a terminal, it lists the next versions if you name none, and offers to install a missing controller. See docs/reference/upgrade.md for details.',
+    'Checks the cluster, rehearses the upgrade, shows its risks, asks for confirmation, creates or updates the Plans, and watches the rollout. A cluster that cannot go directly to the version takes all the steps that it needs. Exits with code 3 if the check finds an error or the rollout cannot finish. Does not edit Plans that Rancher or a GitOps tool manages. On a terminal, it lists the next versions if you name none, and offers to install a missing controller. See docs/reference/upgrade.md for details.',
   ],
   flags: [
     TO_FLAG,

@@ -195,7 +195,9 @@ function previewOfCheck(
   const versions = [version.text, ...new Set(nodes.map(({ kubeletVersion }) => kubeletVersion))]
   const servers = nodes.filter(isLabeledServer).length
   // The confirmation has a sentence of its own about the only server.
-  const problems = checked.findings.filter(({ code }) => servers > 1 || code !== 'EtcdNotRedundant')
+  const problems = checked.findings.filter(
+    ({ code }) => servers !== 1 || code !== 'EtcdNotRedundant',
+  )
   const findings = [
     ...uncheckedConcerns(checked, checked.verdict === 'Unknown' ? 'WithCauses' : 'NamesOnly'),
     ...inPlaceSuggestion(proposal, checked.findings).map(asNote),
