@@ -241,6 +241,8 @@ const needingOperator = ({ skipped = [] }: View): string =>
 
 const isOutdated = (then: View, now: View): boolean =>
   then.to !== now.to ||
+  // Among few nodes, one that ends early moves the end noticeably.
+  (now.groups === undefined && then.nodeCounts.done !== now.nodeCounts.done) ||
   rolloutStateOf(then) !== rolloutStateOf(now) ||
   needingOperator(then) !== needingOperator(now)
 

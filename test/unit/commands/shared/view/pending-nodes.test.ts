@@ -243,7 +243,7 @@ describe('the view', () => {
     })
     expect(drawn(shown).replace(/\n +/g, ' ')).toContain(message)
     expect(drawn(shown, 24)).toContain('Also skipped: 27 on hold')
-    expect(changes(view(plan, nodes), shown).at(-1)).toContain(`${name}: skipped (NodeHeld)`)
+    expect(changes(view(plan, nodes), shown).at(-1)).toContain(`${name}: Skipped (on hold)`)
   })
 })
 
