@@ -21,7 +21,7 @@ import {
   unfinishedPlans,
   workOn,
 } from '../../../rollout/public/state.ts'
-import { chartWaitOf, isCheckingHealth } from './cluster-waits.ts'
+import { findChartGap, isCheckingHealth } from './cluster-waits.ts'
 import {
   involvesAny,
   isAfterCompletion,
@@ -156,7 +156,7 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
     return expected === undefined ? row : { ...row, expected }
   }
   const servers = new Set(nodes.filter(isServer).map(({ name }) => name))
-  const chartWait = chartWaitOf(
+  const chartWait = findChartGap(
     rows.filter(({ name }) => servers.has(name)),
     rows.filter(({ name }) => !servers.has(name)),
     own,

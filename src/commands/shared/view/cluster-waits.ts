@@ -1,7 +1,7 @@
 /** The parts of a rollout in which Drover observes the cluster, and no node is in progress. */
 import { verdictOfPlans } from '../../../rollout/public/state.ts'
 import type { ReadPlan } from './node-rows.ts'
-import type { ChartWait, NodeRow } from './view.ts'
+import type { ChartGap, NodeRow } from './view.ts'
 
 /** Nothing records the cause of a past gap. A longer one may have been a pause or a window. */
 const USUAL_CHART_WAIT_MS = { min: 5_000, max: 180_000 }
@@ -17,11 +17,11 @@ export function isCheckingHealth(views: readonly ReadPlan[], now: number): boole
   return Math.abs(now - Math.max(...completions)) < verdictOfPlans(plans).finalAfterMs
 }
 
-export function chartWaitOf(
+export function findChartGap(
   servers: readonly NodeRow[],
   agents: readonly NodeRow[],
   plans: readonly ReadPlan[],
-): ChartWait | undefined {
+): ChartGap | undefined {
   if (servers.some(({ phase }) => phase !== 'Done')) return undefined
   const ends = servers.flatMap(({ steps }) => steps.at(-1)?.[1] ?? [])
   const from = ends.toSorted().at(-1)

@@ -27,7 +27,7 @@ export interface View {
   readonly stillUpgrading?: true
   /** The Plans are complete, but the health check that follows the last node has not ended. */
   readonly checkingHealth?: true
-  readonly chartWait?: ChartWait
+  readonly chartWait?: ChartGap
   /** The last rollouts, oldest first. Missing when there are none. */
   readonly history?: readonly RolloutSummary[]
   /** The notices, the most important first. Never empty. */
@@ -56,7 +56,7 @@ export interface View {
 }
 
 /** Between the last server and the first agent, which is `node`. `to` is missing while it lasts. */
-export interface ChartWait {
+export interface ChartGap {
   readonly node: string
   readonly from: string
   readonly to?: string
