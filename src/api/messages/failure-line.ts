@@ -2,7 +2,7 @@
 import { lastErrorOf, shortenLine } from '../../base/log-excerpt.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import type { OperationName } from '../plan/operations.ts'
-import { runsExactly } from '../releases/version.ts'
+import { runsExactly, toReleaseForm } from '../releases/version.ts'
 import type { FailureRecord } from '../state/record.ts'
 
 export const MAX_CAUSE_LENGTH = 512
@@ -39,6 +39,23 @@ function presentState({ node: { ready, kubeletVersion }, failure }: FailureFacts
   return runsExactly(kubeletVersion, failure.target)
     ? `has rolled back, but last reported ${kubeletVersion}`
     : `is back on ${kubeletVersion}`
+}
+
+/** For a screen, which shows the node's state apart from these. */
+export function failureParts({ node, failure, operation }: FailureFacts): {
+  summary: string
+  cause: string
+} {
+  const target = toReleaseForm(failure.target)
+  // Payloads of all releases put these words around the cause. Any other text stays whole.
+  const notStarted = `${target} failed to start: `
+  const cause = failureCause(failure).replace(
+    `; rolled back to ${failure.from}, which is running`,
+    '',
+  )
+  return cause.startsWith(notStarted)
+    ? { summary: `${target} did not start on ${node.name}`, cause: cause.slice(notStarted.length) }
+    : { summary: `the ${operation} of ${node.name} failed`, cause }
 }
 
 /** One line of limited length, although a kubelet can write any text in the record. */

@@ -19,6 +19,8 @@ export interface CommandTemplate {
   readonly namespace?: string
   readonly operands: readonly string[]
   readonly flags: Flags
+  /** It names no Plan, and acts on those that upgrade Kubernetes. */
+  readonly onlyForUpgrades?: true
 }
 
 export const drover = (operands: readonly string[], flags: Flags = {}): CommandTemplate => ({
@@ -43,6 +45,10 @@ export const EDIT = kubectlIn('{namespace}', ['edit', 'plan', '{plan}'])
 export const LIST_POLICIES = kubectlIn('{namespace}', ['get', 'rolloutpolicies'])
 export const RETRY = drover(['retry', '{plan}'])
 export const ROLLBACK = drover(['rollback'])
+export const START_NOW = {
+  run: ['Start it now', { ...drover(['start']), onlyForUpgrades: true }],
+  rollbackFirst: 'Never',
+} as const
 export const EXPLAIN = drover(['explain', 'node', '{node}'])
 export const EXCLUDE_NODE = kubectl(
   ['label', 'node', '{node}', 'plan.upgrade.cattle.io/{plan}=disabled'],

@@ -5,6 +5,7 @@
  */
 import { inNamespace, shellCommand } from '../../base/shell.ts'
 import type { OperationName } from '../plan/operations.ts'
+import { RESTART_PLAN } from '../state/restart.ts'
 import { type AdviceTemplate, type CommandTemplate, ROLLBACK } from './advice-template.ts'
 import { type Blocker, traitsOf } from './reasons.ts'
 
@@ -45,6 +46,8 @@ interface Names {
   readonly canUndo?: boolean
   /** The node has put its previous release back, or the release has broken its pod network. */
   readonly wasHarmed?: boolean
+  /** No node has the release, so a rollback only ends the rollout and lifts its cordon. */
+  readonly onlyCordonRemains?: boolean
   /** Defaults to an upgrade. */
   readonly operation?: OperationName
 }
@@ -52,6 +55,12 @@ interface Names {
 export const undoAdvice = (command: string): readonly [what: string, command: string] => [
   'Undo the upgrade',
   shellCommand(command, ROLLBACK.operands),
+]
+
+/** Upgrades wait until a restart has finished, or is aborted. */
+export const abortRestartAdvice = (command: string): readonly [what: string, command: string] => [
+  'Give up the restart',
+  shellCommand(command, ['abort', RESTART_PLAN]),
 ]
 
 function templateFor(
@@ -119,12 +128,14 @@ export function adviceFor(
   }
   const summary =
     text !== undefined && hasValues(text, values) ? { text: fillIn(text, values) } : {}
+  if (suggestion?.[1].onlyForUpgrades === true && names.canUndo !== true) return summary
   const command = suggestion && commandOf(suggestion[1], values, prefixes)
   if (command === undefined || suggestion === undefined) return summary
   const run = [suggestion[0], command] as const
   const isBadRelease =
     rollbackFirst === 'Always' || (rollbackFirst === 'IfNodeHarmed' && names.wasHarmed === true)
-  return names.canUndo === true && isBadRelease
-    ? { ...summary, run: undoAdvice(prefixes.command), otherwise: run }
-    : { ...summary, run }
+  if (names.canUndo !== true || !isBadRelease) return { ...summary, run }
+  const [undo, rollback] = undoAdvice(prefixes.command)
+  const effect = names.onlyCordonRemains === true ? 'Cancel and uncordon' : undo
+  return { ...summary, run: [effect, rollback], otherwise: run }
 }

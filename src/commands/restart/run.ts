@@ -1,7 +1,6 @@
 /** `drover restart`: rehearses, asks, writes the Plan and watches. */
 import { OPERATIONS } from '../../api/plan/operations.ts'
 import { RESTART_PLAN } from '../../api/state/restart.ts'
-import { shellCommand } from '../../base/shell.ts'
 import { type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
 import { openSession, type Session } from '../../cli/connect.ts'
 import { serializeObjects } from '../../cli/output.ts'
@@ -146,18 +145,7 @@ async function previewAndRestart(context: RestartContext): Promise<UpgradeResult
 
 function procedureOf(context: RestartContext, question: string): Procedure<RestartProposal> {
   const { session, wish, proposal, signal } = context
-  const { process, settings, command } = session
-  const abort = shellCommand(command, ['abort', RESTART_PLAN])
-  const continues = [
-    'The restart continues in the cluster.',
-    `Follow it with: ${command} status --watch`,
-    `Stop it with: ${abort}`,
-  ].join('\n')
-  const repair = [
-    'No further node is restarted. Drover cannot put an earlier configuration back, so correct the cause on every node that has it. If the node is down, also restart its service on the machine.',
-    `Then continue with: ${shellCommand(command, ['retry', RESTART_PLAN])}`,
-    `Or give up, so that upgrades can run, with: ${abort}`,
-  ].join('\n')
+  const { process, settings } = session
   return {
     operation: OPERATIONS.restart,
     proposal,
@@ -167,18 +155,8 @@ function procedureOf(context: RestartContext, question: string): Procedure<Resta
     proposeAgain: (inventory) => proposeRestart(inventory, wish, settings, session),
     fingerprintOf,
     refuse: cannotRestart,
-    async write(client, current) {
-      await writeRestart(client, current)
-      printText(context, [`Plan ${RESTART_PLAN} ${actionOf(current)}d.`])
-    },
+    write: writeRestart,
     watch: (options) => watchRestart(process, { ...options, proposal }, signal),
-    continues,
-    adviceAfter: () => ({
-      Interrupted: `\n${continues}`,
-      TimedOut: `\n${continues}`,
-      Stalled: `\nFor what it waits for, run: ${command} status`,
-      Failed: `\n${repair}`,
-    }),
   }
 }
 

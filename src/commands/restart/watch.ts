@@ -4,16 +4,14 @@ import type { Process } from '../../base/process.ts'
 import { plural } from '../../base/text.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { aftermathOf } from '../shared/execution/aftermath.ts'
+import { type Ending, NO_CONTROLLER_MS, type PendingEnding } from '../shared/execution/ending.ts'
+import { troubleOf } from '../shared/execution/trouble.ts'
 import {
-  type Ending,
   isRolloutOver,
   isUnseen,
-  NO_CONTROLLER_MS,
-  type PendingEnding,
   readWatchedPlans,
   type RolloutObserver,
   startFollowing,
-  troubleOf,
   type WatchOptions,
   watchRollout,
 } from '../shared/execution/watch.ts'
@@ -33,6 +31,7 @@ const REPLACED: PendingEnding = {
 const UNREAD: PendingEnding = {
   outcome: 'Stalled',
   message: `The controller did not read the Plan within ${NO_CONTROLLER_MS / 60_000} minutes`,
+  waitsFor: 'Controller',
   afterMs: NO_CONTROLLER_MS,
 }
 
@@ -76,7 +75,6 @@ function completion(plan: Plan, { nodes }: RestartProposal): PendingEnding {
     const message = `Only ${done} of ${plural(nodes.length, 'node')} are known to have restarted. The others were deleted, replaced or excluded, or an older controller has taken over`
     return { outcome: 'Incomplete', message, afterMs: 0 }
   }
-  const { notes: _notes, sentences, ...aftermath } = aftermathOf([plan])
-  const message = [`Restarted and verified ${plural(done, 'node')}`, ...sentences].join('. ')
-  return { outcome: 'Upgraded', message, ...aftermath }
+  const message = `Restarted and verified ${plural(done, 'node')}`
+  return { outcome: 'Upgraded', message, ...aftermathOf([plan]) }
 }

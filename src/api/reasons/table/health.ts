@@ -12,7 +12,7 @@ export const HEALTH_REASONS = {
     recheck: 'None',
     message: 'Shown',
     advice: {
-      text: 'Part of the cluster broke during the rollout of Plan {plan}',
+      text: 'Part of the cluster broke during the rollout',
       run: ['Repair it, or continue anyway', RETRY],
       rollbackFirst: 'Always',
     },

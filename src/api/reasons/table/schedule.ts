@@ -1,5 +1,5 @@
 /** Reasons about when nodes are upgraded, and in which order. ../traits.ts explains the fields. */
-import { drover } from '../advice-template.ts'
+import { drover, START_NOW } from '../advice-template.ts'
 import type { Traits } from '../traits.ts'
 
 export const SCHEDULE_REASONS = {
@@ -21,7 +21,7 @@ export const SCHEDULE_REASONS = {
     release: 'Any',
     recheck: 'FromPlan',
     message: 'RepeatsAdvice',
-    advice: { text: 'The maintenance window is closed until {retryAt}' },
+    advice: { text: 'The maintenance window is closed until {retryAt}', ...START_NOW },
   },
   WindowTooShort: {
     endedBy: 'time',
@@ -31,7 +31,10 @@ export const SCHEDULE_REASONS = {
     release: 'Any',
     recheck: 'FromPlan',
     message: 'Shown',
-    advice: { text: 'Too little time is left in this maintenance window; waiting until {retryAt}' },
+    advice: {
+      text: 'Too little time is left in this maintenance window; waiting until {retryAt}',
+      ...START_NOW,
+    },
   },
   WaitingForPlan: {
     endedBy: 'cluster',

@@ -1,23 +1,25 @@
 /** What `drover upgrade` says about the cluster once all nodes are upgraded, and when it says it. */
+import { ANNOTATION_MEMORY } from '../../../api/names.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
-import type { ComponentHealth, MissingWorkload } from '../../../api/plan/status.ts'
+import { parseMemory } from '../../../api/state/memory.ts'
 import { componentsSummary } from '../../../rollout/public/decisions.ts'
 import { verdictOfPlans } from '../../../rollout/public/state.ts'
 import { missingApplications, uncheckedNetwork } from '../view/outlook.ts'
+import type { Ending, EndingRemark } from './ending.ts'
 
-export interface Aftermath {
+interface Aftermath
+  extends Required<
+    Pick<
+      Ending,
+      'remarks' | 'healthCheck' | 'unhealthy' | 'workloadsNotReturned' | 'failsProtection'
+    >
+  > {
   /** How long after the last node the result is final, as things are. */
   readonly afterMs: number
-  /** Shown until then. */
-  readonly notes: readonly string[]
-  /** Without final periods. */
-  readonly sentences: readonly string[]
-  /** What is worse than before the upgrade. */
-  readonly unhealthy: readonly ComponentHealth[]
-  readonly workloadsNotReturned: readonly MissingWorkload[]
-  /** A Plan that protects workloads finds the cluster degraded, or several of them crashing. */
-  readonly failsProtection: boolean
 }
+
+const remarksOf = (kind: EndingRemark['kind'], texts: readonly string[]): EndingRemark[] =>
+  [...new Set(texts)].map((text) => ({ kind, text }))
 
 const onePerName = <T extends { readonly name: string }>(all: readonly T[]): readonly T[] => [
   ...new Map(all.map((found) => [found.name, found])).values(),
@@ -30,31 +32,49 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
   const settling = unhealthy.filter(({ state }) => state === 'Settling')
   const { damage, finalAfterMs } = verdictOfPlans(plans)
   const unchecked = reports.find(({ message }) => message !== undefined)
-  const warnings = [
-    ...damage.map(({ message }) => `the cluster is degraded: ${message}`),
-    ...(settling.length === 0
-      ? []
-      : [`the cluster has not settled: ${componentsSummary(settling)}`]),
-  ]
-  if (warnings.length === 0 && unchecked?.message !== undefined) warnings.push(unchecked.message)
+  const warnings =
+    settling.length === 0 ? [] : [`the cluster has not settled: ${componentsSummary(settling)}`]
+  if (damage.length + warnings.length === 0 && unchecked?.message !== undefined)
+    warnings.push(unchecked.message)
   const missing = onePerName(plans.flatMap(({ status }) => missingApplications(status)))
   if (missing.length > 0)
-    warnings.push(`some workloads have not returned: ${componentsSummary(missing)}`)
-  const sentences = [
-    ...warnings.map((warning) => `Warning: ${warning}`),
-    ...plans.flatMap(({ status }) => uncheckedNetwork(status) ?? []).map((gap) => `Note: ${gap}`),
-    ...(damage.length === 0 ? soaksOf(plans).slice(0, 1) : []),
+    warnings.push(`some workloads lack more pods than before: ${componentsSummary(missing)}`)
+  const remarks = [
+    ...remarksOf(
+      'Damage',
+      damage.map(({ message }) => message),
+    ),
+    ...remarksOf('Warning', warnings),
+    ...remarksOf('Unchecked', networkGaps(plans)),
+    ...remarksOf('Note', damage.length === 0 ? soaksOf(plans).slice(0, 1) : []),
   ]
+  const isHealthy =
+    damage.length + warnings.length + unhealthy.length === 0 &&
+    reports.every(({ state }) => state === 'Healthy')
+  const finding = isHealthy ? 'Passed' : 'HasFindings'
   return {
     afterMs: finalAfterMs,
-    notes: finalAfterMs === 0 ? [] : ["All nodes are done. Checking the cluster's health"],
-    sentences,
+    remarks,
+    healthCheck: reports.length === 0 ? 'NotMade' : finding,
     unhealthy,
     workloadsNotReturned: onePerName(
       plans.flatMap(({ status }) => status.workloadsNotReturned ?? []),
     ),
     failsProtection: damage.some(({ failsProtection }) => failsProtection),
   }
+}
+
+/** Each Plan names its own nodes, which `status` shows. Their reasons are usually the same. */
+function networkGaps(plans: readonly Plan[]): string[] {
+  const reported = plans.flatMap(({ status }) => uncheckedNetwork(status) ?? [])
+  const reasons = plans.flatMap(({ metadata }) => {
+    const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
+    const { unchecked = [], afterCharts } = (state.ok && state.memory?.probe) || {}
+    const last = afterCharts?.state === 'Done' ? afterCharts.unchecked : undefined
+    return [...unchecked.map(({ message }) => message), ...(last === undefined ? [] : [last])]
+  })
+  if (reported.length < 2 || reasons.length === 0) return reported
+  return [`the pod network was not checked in full: ${[...new Set(reasons)].join('; ')}`]
 }
 
 /** A soak may take days, so the command reports it instead of waiting for it. */

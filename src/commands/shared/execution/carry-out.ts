@@ -1,29 +1,35 @@
 /** What `drover upgrade`, `rollback` and `restart` share: asking, writing the Plans and watching. */
 import { type Operation, OPERATIONS } from '../../../api/plan/operations.ts'
 import type { MissingWorkload } from '../../../api/plan/status.ts'
-import { undoAdvice } from '../../../api/reasons/advice.ts'
-import { RESTART_PLAN } from '../../../api/state/restart.ts'
+import { withDeadline } from '../../../base/abort.ts'
 import type { DroverError } from '../../../base/errors.ts'
-import { stripControlCharacters } from '../../../base/plain-text.ts'
-import { shellCommand } from '../../../base/shell.ts'
 import { withoutPassword } from '../../../base/url.ts'
 import type { Session } from '../../../cli/connect.ts'
 import { EXIT_TROUBLE, serialize, serializeObjects } from '../../../cli/output.ts'
-import { endSentence } from '../../../cli/terminal/format.ts'
 import { bullets, print as printTo, type Terminal } from '../../../cli/terminal/terminal.ts'
 import type { Output } from '../../../cli/terminal/write-lines.ts'
 import { type Client, createClient } from '../../../kube/client/client.ts'
+import { readNodes } from '../cluster/read.ts'
 import { refusalFor } from '../planning/error.ts'
 import { willPatchInPlace } from '../planning/in-place.ts'
 import { type Inventory, readInventory } from '../planning/inventory.ts'
 import { type UpgradeProposal, writesOf } from '../planning/propose.ts'
-import { notYetDone } from '../view/headline.ts'
-import { openScreen } from '../view/screen.ts'
+import { nodeStatesOf } from '../view/node-states.ts'
+import type { Summary } from '../view/summary.ts'
 import type { View } from '../view/view.ts'
 import { notesOnManifests } from './describe.ts'
+import {
+  type EndingFacts,
+  endsDegraded,
+  type ReleaseChange,
+  releaseChangeOf,
+} from './ending-facts.ts'
+import { describeEnding } from './ending-summary.ts'
+import type { Ending } from './ending.ts'
 import type { RolloutFlag } from './flags.ts'
 import { manifestForGit } from './manifests.ts'
-import { type Ending, type WatchOptions, watchUpgrade } from './watch.ts'
+import { openProgress, printSummary } from './rollout-screen.ts'
+import { ROLLOUT_CONTINUES, type WatchOptions, watchUpgrade } from './watch.ts'
 import { writePlans } from './write.ts'
 
 /** The keys are the values of `outcome` in the JSON output. */
@@ -51,6 +57,8 @@ export const UPGRADE_EXIT_CODES = {
 export interface UpgradeResult extends Pick<Ending, 'unhealthy' | 'workloadsNotReturned'> {
   readonly outcome: keyof typeof UPGRADE_EXIT_CODES
   readonly message: string
+  /** What the screen shows in place of `message`. */
+  readonly summary?: Summary
   /** Further members of the JSON output. */
   readonly data?: object
 }
@@ -83,8 +91,14 @@ export async function printOutcome(
   result: UpgradeResult,
   data: object,
 ): Promise<number> {
-  const { output } = screen.session
-  printText(screen, [...(result.outcome === 'UpToDate' ? [] : ['']), ...result.message.split('\n')])
+  const { output, process } = screen.session
+  if (result.summary !== undefined)
+    printSummary(textOutput(screen), screen.terminal.env, result.summary, process.clock.wall())
+  else
+    printText(screen, [
+      ...(result.outcome === 'UpToDate' ? [] : ['']),
+      ...result.message.split('\n'),
+    ])
   if (output !== 'text') screen.terminal.stdout.write(await serialize(output, data))
   return UPGRADE_EXIT_CODES[result.outcome]
 }
@@ -138,8 +152,6 @@ export async function printPlans(
 
 export type OperationContext = Pick<UpgradeContext, 'session' | 'terminal' | 'signal' | 'timeoutMs'>
 
-type Advice = Partial<Record<Ending['outcome'], string>>
-
 /** The parts of `carryOut` that depend on the Plans that a command proposes. */
 export interface Procedure<Proposal> {
   readonly operation: Operation
@@ -156,10 +168,8 @@ export interface Procedure<Proposal> {
   readonly requireWritable?: (proposal: Proposal, inventory: Inventory) => void
   readonly write: (client: Client, proposal: Proposal) => Promise<void>
   readonly watch: (options: Omit<WatchOptions, 'target'>) => Promise<Ending>
-  /** For an operator who does not watch to the end. */
-  readonly continues: string
-  /** What follows the ending's message. */
-  readonly adviceAfter: (ending: Ending, lastView: View | undefined) => Advice
+  /** Missing for a restart. */
+  readonly change?: ReleaseChange
 }
 
 /** Call this when the changes are on the screen. */
@@ -167,39 +177,53 @@ export async function carryOut<Proposal>(
   context: OperationContext,
   procedure: Procedure<Proposal>,
 ): Promise<UpgradeResult> {
-  const { session, timeoutMs } = context
-  const { flags, settings, cluster } = session
-  const { operation, plans } = procedure
+  const { session } = context
+  const { operation, plans, change } = procedure
   if (procedure.hasWrites && !(await confirmAndWrite(context, procedure)))
     return { outcome: 'Declined', message: 'Nothing was changed.' }
-  if (flags['no-wait']) return { outcome: 'Started', message: procedure.continues }
-  printText(context, ['', 'Watching the rollout. Ctrl-C stops watching, but not the rollout.'])
-  const { onProgress, showEnd, lastView } = openProgress(context)
-  const ending = await procedure.watch({
-    settings,
-    cluster,
-    prefixes: session,
-    plans,
-    timeoutMs,
-    onProgress,
-  })
-  if (ending.outcome === 'Upgraded') showEnd()
-  const advice = procedure.adviceAfter(ending, lastView())[ending.outcome] ?? ''
+  const { ending, view } = await watchToEnd(context, procedure)
+  const outcome = finalOutcome(ending, operation)
+  const isCancellation = outcome === 'RolledBack' && change?.from === undefined
+  const showsNodes =
+    isCancellation || UPGRADE_EXIT_CODES[outcome] === EXIT_TROUBLE || outcome === 'TimedOut'
+  const nodes = showsNodes ? await readNodeStates(context) : []
   return {
-    outcome: finalOutcome(ending, operation),
+    outcome,
     data: ending.version === undefined ? {} : { version: ending.version.text },
     unhealthy: ending.unhealthy ?? [],
-    workloadsNotReturned: ending.workloadsNotReturned ?? notReturnedIn(lastView()),
-    message: `${endSentence(stripControlCharacters(ending.message))}${advice}`,
+    workloadsNotReturned: ending.workloadsNotReturned ?? notReturnedIn(view),
+    ...describeEnding({ session, operation, plans, change, ending, view, nodes }),
   }
 }
 
-function finalOutcome(
-  { outcome, failsProtection }: Ending,
-  operation: Operation,
-): UpgradeResult['outcome'] {
-  if (outcome !== 'Upgraded') return outcome
-  return failsProtection === true && !operation.repairs ? 'Degraded' : operation.success
+async function watchToEnd<Proposal>(
+  context: OperationContext,
+  { plans, watch }: Procedure<Proposal>,
+): Promise<Pick<EndingFacts, 'ending' | 'view'>> {
+  const { session, terminal, timeoutMs } = context
+  const { flags, settings, cluster } = session
+  if (flags['no-wait'])
+    return { ending: { outcome: 'Started', message: ROLLOUT_CONTINUES }, view: undefined }
+  printText(context, ['Watching the rollout. Ctrl-C stops watching, but not the rollout.'])
+  const { onProgress, close } = openProgress(textOutput(context), terminal.env)
+  const ending = await watch({ settings, cluster, prefixes: session, plans, timeoutMs, onProgress })
+  return { ending, view: close() }
+}
+
+const LAST_READ_MS = 10_000
+
+/** The view may be missing or old, as when no controller runs or the API server is down. */
+const readNodeStates = ({
+  session: { process },
+  signal,
+}: OperationContext): Promise<EndingFacts['nodes']> =>
+  withDeadline(process.clock, LAST_READ_MS, signal, (until) =>
+    readNodes(createClient(process, { signal: until })),
+  ).then(nodeStatesOf, () => 'Unreadable' as const)
+
+function finalOutcome(ending: Ending, operation: Operation): UpgradeResult['outcome'] {
+  if (ending.outcome !== 'Upgraded') return ending.outcome
+  return endsDegraded(ending, operation) ? 'Degraded' : operation.success
 }
 
 const notReturnedIn = (view: View | undefined): readonly MissingWorkload[] =>
@@ -228,54 +252,12 @@ async function confirmAndWrite<Proposal>(
   return true
 }
 
-interface ProgressScreen extends Pick<WatchOptions, 'onProgress'> {
-  /** Only this says "Done", because the health check follows the last node. */
-  readonly showEnd: () => void
-  readonly lastView: () => View | undefined
-}
-
-function openProgress(context: Screen): ProgressScreen {
-  const show = openScreen(textOutput(context), context.terminal.env)
-  let shown: View | undefined
-  let noted = ''
-  return {
-    onProgress(view, notes) {
-      shown = view ?? shown
-      if (shown !== undefined) show(notYetDone(shown), notes)
-      else if (notes.join() !== noted) printText(context, notes)
-      noted = notes.join()
-    },
-    showEnd() {
-      if (shown !== undefined) show(shown)
-    },
-    lastView: () => shown,
-  }
-}
-
 /** Carries out an upgrade or a rollback. */
 export function writeAndWatch(context: UpgradeContext, question?: string): Promise<UpgradeResult> {
   const { session, proposal, proposeAgain, requireWritable, signal } = context
-  const { command } = session
   const { target } = proposal
   const operation = target.rollback === undefined ? OPERATIONS.upgrade : OPERATIONS.rollback
   const plans = proposal.changes.map(({ plan }) => plan.metadata.name)
-  const follow = `Follow it with: ${command} status --watch`
-  const continues = `The rollout continues in the cluster.\n${follow}\nPause it with: ${shellCommand(command, ['pause', ...plans])}`
-  const undo = operation.repairs ? '' : `\nTo undo the upgrade, run: ${command} rollback`
-  function adviceAfter({ unhealthy = [], failsProtection }: Ending, lastView?: View): Advice {
-    const offeredUndo = offersRollback(lastView, command) ? undo : ''
-    // The Plans may only be waiting behind a restart that has failed.
-    const failedPlan = lastView?.say.find(({ failed }) => failed === true)?.plan
-    const undoFailure = failedPlan === RESTART_PLAN ? '' : undo
-    return {
-      Interrupted: ` ${continues}`,
-      TimedOut: ` ${continues}${offeredUndo}`,
-      Scheduled: `\n${follow}\nStart it now with: ${shellCommand(command, ['start'], { '--version': target.version.text })}`,
-      Failed: `${undoFailure}\nFor details and other options, run: ${command} status`,
-      Stalled: `\nThe rollout continues once that is resolved. ${follow}${offeredUndo}`,
-      Upgraded: unhealthy.length > 0 || failsProtection === true ? undo : '',
-    }
-  }
   return carryOut(context, {
     operation,
     proposal,
@@ -286,20 +268,27 @@ export function writeAndWatch(context: UpgradeContext, question?: string): Promi
     fingerprintOf,
     refuse: refusalFor(target),
     requireWritable,
-    write: (client, current) =>
-      writePlans(client, current, ({ action, plan }) =>
-        printText(context, [`Plan ${plan.metadata.name} ${action}d.`]),
-      ),
+    write: (client, current) => writeQuietly(context, client, current),
     watch: (options) => watchUpgrade(session.process, { ...options, target }, signal),
-    continues,
-    adviceAfter,
+    change: releaseChangeOf(proposal),
   })
 }
 
-function offersRollback(view: View | undefined, command: string): boolean {
-  const [, undo] = undoAdvice(command)
-  const offers = view?.say.flatMap(({ run = [] }) => run) ?? []
-  return offers.some(([, offered]) => offered === undo)
+/** Which Plans were written matters only if the others were not. */
+async function writeQuietly(
+  screen: Screen,
+  client: Client,
+  proposal: UpgradeProposal,
+): Promise<void> {
+  const written: string[] = []
+  try {
+    await writePlans(client, proposal, ({ action, plan }) =>
+      written.push(`Plan ${plan.metadata.name} ${action}d.`),
+    )
+  } catch (error) {
+    printText(screen, written)
+    throw error
+  }
 }
 
 const fingerprintOf = ({ changes, target }: UpgradeProposal): string =>

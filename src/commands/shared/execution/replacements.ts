@@ -36,7 +36,7 @@ export function replacementsText(plans: readonly Plan[]): string[] {
   const note = (chosen: Version, taken: Version = chosen): string[] =>
     taken === chosen
       ? []
-      : [`Note: the registry had no upgrade image for ${chosen.text}, so Drover took ${taken.text}`]
+      : [`the registry had no upgrade image for ${chosen.text}, so Drover took ${taken.text}`]
   const retry = `To try it again, run this command with --to ${path.target.version.text}`
   return [
     ...path.steps

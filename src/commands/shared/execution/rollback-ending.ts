@@ -7,6 +7,7 @@ import { releaseUndoneBy, type RollbackStep } from '../../../api/state/rollback-
 import { upToFive } from '../../../base/text.ts'
 import { type NodeView, recordOf } from '../../../rollout/public/state.ts'
 import type { SkippedWorker, Target } from '../planning/target.ts'
+import type { PendingEnding } from './ending.ts'
 
 const AT_REST: ReadonlySet<string> = new Set(['Pending', 'Failed', 'Done'])
 
@@ -18,7 +19,10 @@ const NOT_READY_MS = 600_000
 const namesOf = (nodes: readonly NodeView[]): string => upToFive(nodes.map(({ name }) => name))
 
 /** The user has seen which nodes the Plans leave out, and may have named only the agents' Plan. */
-export function rolledBackText(nodes: readonly NodeView[], step: RollbackStep): string {
+export function rollbackResult(
+  nodes: readonly NodeView[],
+  step: RollbackStep,
+): Pick<PendingEnding, 'message' | 'hasExceptions'> {
   const { from, to } = step
   const others = nodes.filter(({ kubeletVersion }) => !runsExactly(kubeletVersion, to.text))
   const bad = others.filter(({ kubeletVersion }) => runsExactly(kubeletVersion, from.text))
@@ -39,15 +43,11 @@ export function rolledBackText(nodes: readonly NodeView[], step: RollbackStep): 
   const exceptions = groups.flatMap(([text, found]) =>
     found.length === 0 ? [] : `${text}: ${namesOf(found)}`,
   )
-  return exceptions.length === 0
-    ? `The cluster is back at ${to.text}`
-    : [`The nodes of the Plans are back at ${to.text}`, ...exceptions].join('. ')
-}
-
-interface PartialResult {
-  readonly outcome: 'Incomplete' | 'Stalled'
-  readonly message: string
-  readonly afterMs: number
+  const message =
+    exceptions.length === 0
+      ? `The cluster is back at ${to.text}`
+      : [`The nodes of the Plans are back at ${to.text}`, ...exceptions].join('. ')
+  return { message, hasExceptions: exceptions.length > 0 }
 }
 
 /**
@@ -57,7 +57,7 @@ interface PartialResult {
 export function nodesBeyondRollback(
   plans: readonly Plan[],
   { rollback, skipped = [], unverified = [] }: Target,
-): PartialResult | undefined {
+): PendingEnding | undefined {
   const total = (count: keyof NodeCounts): number =>
     plans.reduce((sum, { status }) => sum + (status.nodeCounts?.[count] ?? 0), 0)
   const unfinished = total('selected') - total('done')
@@ -75,8 +75,9 @@ export function nodesBeyondRollback(
     .filter(({ name, reason }) => reason === 'NodeNotReady' && unverified.includes(name))
     .map(({ name }) => name)
   if (down.length === 0) return undefined
-  const message = `The rollback is stalled. ${manualRollbackText(down, rollback)}`
-  return { outcome: 'Stalled', message, afterMs: NOT_READY_MS }
+  const cause = manualRollbackText(down, rollback)
+  const message = `The rollback is stalled. ${cause}`
+  return { outcome: 'Stalled', message, cause, waitsFor: 'ManualRollback', afterMs: NOT_READY_MS }
 }
 
 export const skippedText = (skipped: readonly SkippedWorker[]): string =>

@@ -1,18 +1,14 @@
 /** Watches the rollout until it has ended, or cannot continue without manual action. */
 import { ANNOTATION_MEMORY, plansPath } from '../../../api/names.ts'
-import type { OperationName } from '../../../api/plan/operations.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
-import type { ComponentHealth, MissingWorkload } from '../../../api/plan/status.ts'
 import { isSameVersion } from '../../../api/policy/release.ts'
 import {
   compareToTarget,
   compareVersionTexts,
   toReleaseForm,
-  type Version,
 } from '../../../api/releases/version.ts'
 import { parseMemory, type PlanState } from '../../../api/state/memory.ts'
 import type { RollbackRequest } from '../../../api/state/rollback-request.ts'
-import { isAtListedStep } from '../../../api/state/upgrade-path.ts'
 import { linkedController } from '../../../base/abort.ts'
 import { CommandError, messageOf, TransportError } from '../../../base/errors.ts'
 import type { Process } from '../../../base/process.ts'
@@ -27,7 +23,6 @@ import {
   isVirtual,
   isWorking,
   verdictOfPlans,
-  type VerdictState,
   waitsOnPurpose,
 } from '../../../rollout/public/state.ts'
 import { readNodes } from '../cluster/read.ts'
@@ -37,31 +32,11 @@ import { type ClusterFollower, follow, type FollowOptions } from '../view/follow
 import { VERDICT, type ViewWithVerdict } from '../view/outcome.ts'
 import type { View } from '../view/view.ts'
 import { aftermathOf } from './aftermath.ts'
+import { type Ending, LASTING_TROUBLE_MS, NO_CONTROLLER_MS, type PendingEnding } from './ending.ts'
 import { isWithdrawnIn, postponedIn } from './postponed.ts'
 import { replacementsText, withReplacement } from './replacements.ts'
-import { nodesBeyondRollback, rolledBackText } from './rollback-ending.ts'
-
-export interface Ending {
-  readonly outcome:
-    | 'Upgraded'
-    | 'Scheduled'
-    | 'Incomplete'
-    | 'Failed'
-    | 'Stalled'
-    | 'Aborted'
-    | 'Superseded'
-    | 'TimedOut'
-    | 'Interrupted'
-  /** A sentence without a final period. */
-  readonly message: string
-  /** With `Upgraded`: the target, or the revision that has replaced it. */
-  readonly version?: Version
-  /** With `Upgraded`: what is worse than before. */
-  readonly unhealthy?: readonly ComponentHealth[]
-  readonly workloadsNotReturned?: readonly MissingWorkload[]
-  /** With `Upgraded`: see Aftermath. */
-  readonly failsProtection?: boolean
-}
+import { nodesBeyondRollback, rollbackResult } from './rollback-ending.ts'
+import { troubleOf } from './trouble.ts'
 
 export interface WatchOptions extends FollowOptions {
   readonly target: Target
@@ -70,22 +45,13 @@ export interface WatchOptions extends FollowOptions {
   readonly onProgress: (view: View | undefined, notes: readonly string[]) => void
 }
 
+export const ROLLOUT_CONTINUES = 'The rollout continues in the cluster'
+
 const POLL_MS = 2_000
-/** Trouble must last this long, so that a pause between two nodes is not taken for the end. */
-const SETTLE_MS = 10_000
-/** Several times the longest handover between two replicas. */
-export const NO_CONTROLLER_MS = 300_000
-/** Long enough for a registry's hiccup. The controller reports a stall only after hours. */
-const NO_IMAGE_MS = 600_000
 /** Four times the default interval at which the controller polls a channel. */
 const CHANNEL_MS = 3_600_000
 /** Longer than the restart of a cluster's only server, including a rollback. */
 const UNREACHABLE_MS = 1_800_000
-
-/** An ending that becomes final once it has lasted for `afterMs`. */
-export interface PendingEnding extends Ending {
-  readonly afterMs: number
-}
 
 export interface RolloutObserver {
   /** Reads the cluster once. Undefined while the rollout continues. */
@@ -123,10 +89,13 @@ export async function watchRollout(
       end.signal,
     )
   } catch (error) {
-    if (signal.aborted) return { outcome: 'Interrupted', message: 'Stopped watching' }
+    if (signal.aborted)
+      return { outcome: 'Interrupted', message: `Stopped watching. ${ROLLOUT_CONTINUES}` }
     // The time limit is for the nodes. It only shortens the wait for the cluster to settle.
-    if (end.signal.aborted && latest?.outcome === 'Upgraded') return latest
-    if (end.signal.aborted) return { outcome: 'TimedOut', message: 'Timed out while watching' }
+    if (end.signal.aborted && latest?.outcome === 'Upgraded')
+      return latest.healthCheck === 'Passed' ? { ...latest, healthCheck: 'CutShort' } : latest
+    if (end.signal.aborted)
+      return { outcome: 'TimedOut', message: `Timed out while watching. ${ROLLOUT_CONTINUES}` }
     throw error
   } finally {
     unlink()
@@ -170,19 +139,21 @@ function observeUpgrade(
     const view = follower.view()
     const isComplete = isRolloutOver(plans, view)
     ofNodes = isComplete ? (ofNodes ?? (await verifyNodes(client, reached))) : undefined
+    onProgress(view, [])
     if (ofNodes?.outcome !== 'Upgraded') {
-      onProgress(view, [])
       const beyond = nodesBeyondRollback(plans, target)
       if (beyond?.outcome === 'Incomplete') return beyond
       const trouble = troubleOf(plans, view, rollback === undefined ? 'upgrade' : 'rollback')
       const wasAskedToWait = options.timeoutMs !== undefined || plans.some(waitsOnPurpose)
       return ofNodes ?? trouble ?? (wasAskedToWait ? undefined : beyond)
     }
-    const { notes, sentences, ...aftermath } = aftermathOf(plans)
-    onProgress(view, notes)
+    const aftermath = aftermathOf(plans)
     const replaced = rollback === undefined ? replacementsText(plans) : []
-    const message = [ofNodes.message, ...replaced, ...sentences].join('. ')
-    return { ...ofNodes, ...aftermath, message, version: reached.version }
+    const remarks = [
+      ...replaced.map((text) => ({ kind: 'Note', text }) as const),
+      ...aftermath.remarks,
+    ]
+    return { ...ofNodes, ...aftermath, remarks, version: reached.version }
   }
   return { look, follower: () => follower }
 }
@@ -279,7 +250,9 @@ function editedPlan(
     gone === undefined
       ? edited && `Plan ${edited.metadata.name} was changed to ${targetText(edited.spec)}`
       : `Plan ${gone} was deleted or cannot be parsed`
-  return message === undefined ? undefined : { outcome: 'Superseded', message, afterMs: SETTLE_MS }
+  return message === undefined
+    ? undefined
+    : { outcome: 'Superseded', message, afterMs: LASTING_TROUBLE_MS }
 }
 
 const isDone = ({ status }: Plan): boolean => hasCompleteCondition(status.conditions)
@@ -291,7 +264,7 @@ export const isUnseen = ({ metadata, status }: Plan): boolean =>
 function withdrawal(plans: readonly Plan[], { version }: Target): PendingEnding {
   const isStopped = plans.some(({ status }) => status.leadingHold?.reason === 'ReleaseWithdrawn')
   const message = `The channel has withdrawn ${version.text}, so no more nodes are upgraded to it`
-  return { outcome: isStopped ? 'Stalled' : 'Superseded', message, afterMs: SETTLE_MS }
+  return { outcome: isStopped ? 'Stalled' : 'Superseded', message, afterMs: LASTING_TROUBLE_MS }
 }
 
 /** A release may wait for weeks under the policy, while the Plans are complete at an older one. */
@@ -304,7 +277,12 @@ function delayOf(plans: readonly Plan[], target: Target): PendingEnding | undefi
       : startsAt !== undefined || isAwaited(reason)
         ? (['Scheduled', "waits under the RolloutPolicy's spec.release"] as const)
         : (['Stalled', 'is stalled'] as const)
-  return { outcome, message: `The upgrade ${state}: ${message}`, afterMs: SETTLE_MS }
+  return {
+    outcome,
+    message: `The upgrade ${state}: ${message}`,
+    cause: message ?? state,
+    afterMs: LASTING_TROUBLE_MS,
+  }
 }
 
 function storedRequest({ metadata }: Plan): PlanState['rollback'] {
@@ -323,6 +301,7 @@ function waitForRequest(
   return {
     outcome: 'Stalled',
     afterMs: NO_CONTROLLER_MS,
+    waitsFor: 'Controller',
     note: 'Waiting for the controller to read the Plans',
     message: `The controller did not begin the rollback within ${NO_CONTROLLER_MS / 60_000} minutes. It may be down, or older than this command`,
   }
@@ -335,11 +314,12 @@ function overtaken(plans: readonly Plan[], request: RollbackRequest): PendingEnd
     .map(({ status }) => toReleaseForm(status.latestVersion))
     .find((version) => compareVersionTexts(version, request.from.text) === 1)
   if (next === undefined || stored.some((entry) => entry?.value !== request.value)) return undefined
-  const afterMs = SETTLE_MS
+  const afterMs = LASTING_TROUBLE_MS
   return stored.every((entry) => entry?.phase === 'Served')
     ? {
         outcome: 'Upgraded',
         afterMs,
+        hasExceptions: true,
         message: `No node of the Plans runs ${request.from.text} any more. They now install ${next} from their channel`,
       }
     : {
@@ -367,6 +347,7 @@ function waitForController(
   return {
     outcome: 'Stalled',
     afterMs,
+    waitsFor: 'Controller',
     note: `Waiting for the controller to ${what}`,
     message: `The controller did not ${what} within ${afterMs / 60_000} minutes`,
   }
@@ -376,14 +357,15 @@ function waitForController(
 async function verifyNodes(client: Client, target: Target): Promise<PendingEnding> {
   const nodes = (await readNodes(client)).filter((node) => !isVirtual(node))
   if (target.rollback !== undefined)
-    return { outcome: 'Upgraded', message: rolledBackText(nodes, target.rollback), afterMs: 0 }
+    return { outcome: 'Upgraded', ...rollbackResult(nodes, target.rollback), afterMs: 0 }
   const behind = nodes.filter((node) => isBehind(node, target))
   const namesOf = (windows: boolean): string =>
     upToFive(behind.flatMap((node) => (node.windows === windows ? node.name : [])))
   const { text } = target.version
   if (namesOf(false) !== '') {
     const message = `The Plans are complete, but these nodes do not run ${text}: ${namesOf(false)}`
-    return { outcome: 'Incomplete', message, afterMs: 0 }
+    const leftOut = behind.find(({ windows }) => !windows)?.name
+    return { outcome: 'Incomplete', message, leftOut, afterMs: 0 }
   }
   const windows = behind.length === 0 ? '' : `, except for the Windows nodes ${namesOf(true)}`
   const ahead = nodes.flatMap(({ name, kubeletVersion }) =>
@@ -393,6 +375,7 @@ async function verifyNodes(client: Client, target: Target): Promise<PendingEndin
   return {
     outcome: 'Upgraded',
     message: `The cluster is upgraded to ${text}${windows}${newer}`,
+    hasExceptions: behind.length + ahead.length > 0,
     afterMs: 0,
   }
 }
@@ -400,69 +383,3 @@ async function verifyNodes(client: Client, target: Target): Promise<PendingEndin
 /** The last screen must show the end too, and its watches may lag behind the Plans. */
 export const isRolloutOver = (plans: readonly Plan[], view: ViewWithVerdict): boolean =>
   areNodesDone(verdictOfPlans(plans)) && areNodesDone(view[VERDICT])
-
-const TROUBLE_WORDS = {
-  Failed: 'has failed',
-  Aborted: 'was aborted',
-  Stalled: 'is stalled',
-} as const
-
-/** How the command ends once the rollout has halted. */
-const TROUBLE: Readonly<Record<VerdictState, keyof typeof TROUBLE_WORDS | undefined>> = {
-  Failed: 'Failed',
-  Unreadable: 'Stalled',
-  Aborted: 'Aborted',
-  Stalled: 'Stalled',
-  NodeLost: 'Stalled',
-  Held: 'Stalled',
-  Unreported: undefined,
-  Paused: undefined,
-  NamespaceHeld: undefined,
-  AwaitingApproval: undefined,
-  Running: undefined,
-  Waiting: undefined,
-  Starting: undefined,
-  Degraded: undefined,
-  Complete: undefined,
-  Abandoned: 'Aborted',
-}
-
-export function troubleOf(
-  plans: readonly Plan[],
-  view: ViewWithVerdict,
-  what: OperationName,
-): PendingEnding | undefined {
-  if (view.say.some(({ situation }) => situation === 'NoController' || situation === 'NoLeader'))
-    return {
-      outcome: 'Stalled',
-      message: `The ${what} is stalled: no controller is the leader`,
-      afterMs: NO_CONTROLLER_MS,
-    }
-  if (plans.some(isWorking)) return undefined
-  const { isHalted, why } = verdictOfPlans(plans)
-  // The view also knows the Plans that these wait for.
-  const outcome = TROUBLE[view[VERDICT].is]
-  if (!isHalted || why === undefined || outcome === undefined) return missingImage(plans)
-  const failure = view.say.find(({ failed }) => failed === true)
-  if (outcome === 'Failed' && failure !== undefined)
-    return { outcome, message: failure.text, afterMs: SETTLE_MS }
-  return {
-    outcome,
-    message: `The ${what} ${TROUBLE_WORDS[outcome]}. Plan ${why.plan}: ${why.message}`,
-    afterMs: SETTLE_MS,
-  }
-}
-
-/** A version that does not exist shows only as an image that cannot be pulled. */
-function missingImage(plans: readonly Plan[]): PendingEnding | undefined {
-  const plan = plans.find(({ status }) => status.leadingHold?.reason === 'ImageUnavailable')
-  if (plan === undefined) return undefined
-  const advice = isAtListedStep(plan)
-    ? 'Add that image to the registry, or run this command with other steps in --via'
-    : 'If the version is mistyped or has no public image, run this command with the full name of another release, or the Plans will install it if it is ever released'
-  return {
-    outcome: 'Stalled',
-    message: `The upgrade is stalled: ${plan.status.leadingHold?.message}. ${advice}`,
-    afterMs: NO_IMAGE_MS,
-  }
-}

@@ -103,8 +103,6 @@ export function headlineOf(
   return STAGES[stageOf(view)]
 }
 
-export const notYetDone = (view: View): View => ({ ...view, checkingHealth: true })
-
 /** During a rollback, a node may still be finishing the upgrade. */
 const operationIn = ({ kind, stillUpgrading }: View): Operation =>
   stillUpgrading === true ? OPERATIONS.upgrade : operationOfKind(kind)

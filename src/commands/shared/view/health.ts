@@ -131,7 +131,11 @@ function noticeOn(
   const { command } = input.prefixes ?? pluginPrefixes(input.settings.namespace)
   const isDown = situation === 'ServerDown' || node.ready !== 'True'
   const wait = isDown ? waitAdvice(node, plan, input.now) : undefined
-  const last = status?.message === undefined ? undefined : `Last status: ${status.message}`
+  // A failure has a notice of its own.
+  const last =
+    status?.message === undefined || status.phase === 'Failed'
+      ? undefined
+      : `Last status: ${status.message}`
   const next =
     failsAt === undefined
       ? undefined

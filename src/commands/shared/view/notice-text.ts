@@ -1,18 +1,19 @@
 /** Draws one notice: its headline, text, log and commands. */
-import { excerptOf, severityOf, shortenLine } from '../../../base/log-excerpt.ts'
 import { endSentence, type Piece, wrap } from '../../../cli/terminal/format.ts'
 import { formatSpan, type TimeFormat } from '../../../cli/terminal/time-format.ts'
-import { breakCommand } from '../../../cli/terminal/wrap-command.ts'
+import { failureSummary } from './failure-summary.ts'
 import type { Block, MainNotice, OtherNotice } from './fit-notices.ts'
 import { headlineOf, headlineWords } from './headline.ts'
+import { drawCommandRows, drawSummary } from './summary.ts'
 import type { Notice, View } from './view.ts'
 
 type Line = readonly Piece[]
 
-const LOG_LINES = 8
-/** Lines on the screen for one line of the log, and for the details of a notice. */
-const LOG_LINE_HEIGHT = 3
+/** A watch shows the headline and the beginning of the cause on a terminal of any height. */
+const KEPT_HEIGHT = 3
 const DETAILS_HEIGHT = 16
+
+const hasLines = (block: Block): boolean => block.length > 0
 
 export function drawMainNotice(
   notice: Notice,
@@ -20,6 +21,16 @@ export function drawMainNotice(
   times: TimeFormat,
   width: number,
 ): MainNotice {
+  const failure = failureSummary(notice, view)
+  if (failure !== undefined) {
+    const { cause, states, commands } = drawSummary(failure, times, width)
+    return {
+      summary: cause.slice(0, KEPT_HEIGHT),
+      details: cause.slice(KEPT_HEIGHT),
+      log: [],
+      commands: [states, commands].filter(hasLines),
+    }
+  }
   const headline = headlineOf(notice, view)
   const title: Piece = [
     `${headline.sign} ${headlineWords(notice, view)}${durationNote(notice, view)}`,
@@ -33,8 +44,8 @@ export function drawMainNotice(
   return {
     summary,
     details: details.map((text): Line => ['  ', text]),
-    log: drawLog(notice.log ?? '', width),
-    commands: drawCommands(notice, width),
+    log: [],
+    commands: [drawCommandRows(notice.run ?? [], width)].filter(hasLines),
   }
 }
 
@@ -45,45 +56,26 @@ export function drawNotice(
   width: number,
 ): OtherNotice {
   const { sign, style } = headlineOf(notice, view)
+  const failure = failureSummary(notice, view)
+  if (failure !== undefined) {
+    const { cause, states, commands } = drawSummary(failure, times, width)
+    // Each failure knows the state of all nodes.
+    const isFirst = view.say.find((other) => other.failure !== undefined)?.node === notice.node
+    return { whole: [...cause, ...(isFirst ? states : []), ...commands], oneLine: cause[0] ?? [] }
+  }
   const text =
     notice.more === undefined ? notice.text : `${endSentence(notice.text)} ${notice.more}`
   const [first = '', ...rest] = wrap(times.local(text), width - 2, DETAILS_HEIGHT)
   const whole: Block = [
     [[sign, style], ` ${first}`],
     ...rest.map((line) => [`  ${line}`]),
-    ...drawCommands(notice, width).flat(),
+    ...drawCommandRows(notice.run ?? [], width),
   ]
   const [brief = ''] = wrap(times.local(notice.text), width - 2, 1)
   return { whole, oneLine: [[sign, style], ` ${brief}`] }
 }
 
-/**
- * The most important lines of the log, without the times and levels that the service puts before
- * its messages.
- */
-function drawLog(log: string, width: number): Line[] {
-  const lines = excerptOf(log, { lines: LOG_LINES })
-    .split('\n')
-    .filter((line) => line.trim() !== '')
-  return lines.flatMap((line) => {
-    const style = severityOf(line) === 'other' ? 'dim' : 'red'
-    // Wrapping between words leaves room unused, so the line may take up to twice its height.
-    const shown = shortenLine(
-      line.replace(/^time="[^"]*" level=/, ''),
-      LOG_LINE_HEIGHT * (width - 4),
-    )
-    return wrap(shown, width - 4, 2 * LOG_LINE_HEIGHT).map((text): Line => ['    ', [text, style]])
-  })
-}
-
-function drawCommands({ run = [] }: Notice, width: number): Block[] {
-  return run.map(([what, command]) => [
-    ...wrap(`${what}:`, width - 2).map((text) => [`  ${text}`]),
-    ...breakCommand(command, width).map((text) => [text]),
-  ])
-}
-
-function durationNote({ retryAt, since }: Notice, { now }: View): string {
+export function durationNote({ retryAt, since }: Notice, { now }: View): string {
   const left = retryAt === undefined ? 0 : Date.parse(retryAt) - Date.parse(now)
   if (left > 0) return `, ${formatSpan(left)} left`
   return since === undefined ? '' : `, ${formatSpan(Date.parse(now) - Date.parse(since))} so far`

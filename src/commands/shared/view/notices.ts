@@ -2,13 +2,15 @@
 import {
   clusterLabel,
   failureCause,
+  type FailureFacts,
   failureLine,
+  failureParts,
   inCluster,
 } from '../../../api/messages/failure-line.ts'
 import { ANNOTATION_PAUSED } from '../../../api/names.ts'
 import { operationOnNode } from '../../../api/plan/operations.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
-import { adviceFor, type Prefixes } from '../../../api/reasons/advice.ts'
+import { abortRestartAdvice, adviceFor, type Prefixes } from '../../../api/reasons/advice.ts'
 import {
   BLOCKER_REASONS,
   type BlockerReason,
@@ -18,7 +20,7 @@ import {
   isRoutine,
   traitsOf,
 } from '../../../api/reasons/reasons.ts'
-import { toReleaseForm } from '../../../api/releases/version.ts'
+import { runsExactly, toReleaseForm } from '../../../api/releases/version.ts'
 import type { FailureRecord } from '../../../api/state/record.ts'
 import { canUndo } from '../../../api/state/rollback-request.ts'
 import { shellCommand } from '../../../base/shell.ts'
@@ -34,7 +36,8 @@ import {
   workOn,
 } from '../../../rollout/public/state.ts'
 import { isBehindRecord } from './node-rows.ts'
-import { machineCommands } from './repair-advice.ts'
+import { nodeStatesOf } from './node-states.ts'
+import { logCommands, machineCommands } from './repair-advice.ts'
 import { isStop, type Stops } from './stops.ts'
 import type { Notice, View } from './view.ts'
 
@@ -114,11 +117,17 @@ export function withoutRepeatedWaits([first, ...others]: View['say']): View['say
   const wordsOf = ({ text, more, run, node }: Notice): string =>
     JSON.stringify([text, more, run, node])
   const words = [first, ...others].map(wordsOf)
+  // The failure itself says that the rollout has stopped.
+  const followsFromFailure = ({ reason, plan }: Notice): boolean =>
+    reason === 'MaxFailuresExceeded' &&
+    [first, ...others].some((other) => other.failure !== undefined && other.plan === plan)
   return [
     first,
-    ...others.filter(
-      (notice, index) => notice.reason === undefined || words.indexOf(wordsOf(notice)) > index,
-    ),
+    ...others
+      .filter(
+        (notice, index) => notice.reason === undefined || words.indexOf(wordsOf(notice)) > index,
+      )
+      .filter((notice) => !followsFromFailure(notice)),
   ]
 }
 
@@ -198,31 +207,38 @@ function noticeOf(
     from: concerned?.kubeletVersion,
     target: plan.status.latestVersion,
   })
-  const names = { namespace, plan: name, node, canUndo: canUndo(plan), wasHarmed, operation }
+  const onlyCordonRemains =
+    wasHarmed &&
+    concerned?.unschedulable === true &&
+    ![...nodes.values()].some(({ kubeletVersion }) =>
+      runsExactly(kubeletVersion, plan.status.latestVersion),
+    )
+  const names = {
+    namespace,
+    plan: name,
+    node,
+    canUndo: canUndo(plan),
+    wasHarmed,
+    onlyCordonRemains,
+    operation,
+  }
   const advice = adviceFor({ ...details, reason, endedBy }, names, prefixes)
   const failed = reason === 'PreviousFailure'
   const past =
     isAboutFailure(blocker) && view ? recordOf(view).past?.[`${namespace}/${name}`] : undefined
-  const heading =
-    view === undefined || past === undefined
-      ? advice.text
-      : failureLine({ node: view, failure: past, operation, retryAt: blocker.retryAt })
+  const facts = view && past && { node: view, failure: past, operation, retryAt: blocker.retryAt }
+  const heading = facts === undefined ? advice.text : failureLine(facts)
   const cause =
     reason === 'AwaitingApproval' && wave !== undefined
       ? `wave "${wave}" is done`
       : causeOf(blocker, plan, view, past)
   const isLate = stalled && endedBy !== 'person'
+  const isDown = (failed || isLate) && view !== undefined && view.ready !== 'True'
   const run = [
-    ...(failed && view !== undefined && view.ready !== 'True' ? machineCommands(view, plan) : []),
+    ...(isDown ? machineCommands(view, plan) : []),
     ...[advice.run, advice.otherwise].filter((command) => command !== undefined),
-    ...(node === undefined || past === undefined || past.reason === 'DrainTimeout'
-      ? []
-      : [
-          [
-            'Show the logs',
-            shellCommand(prefixes.command, ['logs', node], { '--plan': name }),
-          ] as const,
-        ]),
+    ...(failed && operation === 'restart' ? [abortRestartAdvice(prefixes.command)] : []),
+    ...(facts === undefined ? [] : logCommands(facts.node, facts.failure, name, prefixes)),
     ...(isLate
       ? [['Details', shellCommand(prefixes.command, ['explain', 'plan', name])] as const]
       : []),
@@ -233,11 +249,26 @@ function noticeOf(
     plan: name,
     ...(node !== undefined && concernsItsNode(blocker, plan) ? { node } : {}),
     ...(failed ? { failed } : {}),
+    ...(facts && { failure: failureFields(facts, nodes) }),
     ...(isLate ? { stalled: true } : {}),
     text: heading ?? (node === undefined ? `Plan ${name}: ${message}` : capitalize(message)),
     ...(heading === undefined || cause === '' ? {} : { more: endSentence(capitalize(cause)) }),
     ...(past?.log === undefined ? {} : { log: past.log }),
     ...(run.length === 0 ? {} : { run }),
+  }
+}
+
+function failureFields(
+  facts: FailureFacts,
+  nodes: NoticeContext['nodes'],
+): NonNullable<Notice['failure']> {
+  const { target, machine = 'Changed' } = facts.failure
+  return {
+    ...failureParts(facts),
+    operation: facts.operation,
+    target: toReleaseForm(target),
+    machine,
+    nodes: nodeStatesOf(nodes.values()),
   }
 }
 

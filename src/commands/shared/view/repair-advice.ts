@@ -2,7 +2,10 @@
 import { disabledIn } from '../../../api/messages/rollback.ts'
 import type { Plan } from '../../../api/plan/plan.ts'
 import { DEFAULT_MAX_WAIT_MS, runsOwnPayload } from '../../../api/policy/supervision.ts'
+import type { Prefixes } from '../../../api/reasons/advice.ts'
+import type { FailureRecord } from '../../../api/state/record.ts'
 import { formatTime } from '../../../base/clock.ts'
+import { shellCommand } from '../../../base/shell.ts'
 import { isServer, type NodeView, recordOf } from '../../../rollout/public/state.ts'
 import { defaultUnitOf } from './unreachable.ts'
 import type { Notice } from './view.ts'
@@ -59,12 +62,27 @@ export function machineCommands(node: NodeView, plan?: Plan): NonNullable<Notice
     return [
       [`On ${node.name}, see what failed`, 'cat /var/lib/drover/restart.json'],
       log,
-      [
-        `On ${node.name}, correct the configuration, then run`,
-        `systemctl restart ${defaultUnitOf(node)}`,
-      ],
+      [`On ${node.name}, fix the cause, then`, `systemctl restart ${defaultUnitOf(node)}`],
     ]
   if (kind === 'Absent' || !isServer(node)) return [log]
   const purpose = kind === 'Started' ? 'see whether to wait' : 'see how to repair it'
   return [log, [`On ${node.name}, ${purpose}`, 'cat /var/lib/drover/rollback.txt']]
+}
+
+/** Empty if no Job has run, or its log is neither recorded nor within reach. */
+export function logCommands(
+  node: NodeView,
+  { reason, log }: FailureRecord,
+  plan: string,
+  { command }: Prefixes,
+): NonNullable<Notice['run']> {
+  if (reason === 'DrainTimeout' || (node.ready === 'Unknown' && log === undefined)) return []
+  const { work, past = {} } = recordOf(node)
+  const isOnlyPlan = work === undefined && Object.keys(past).length === 1
+  return [
+    [
+      'Show the logs',
+      shellCommand(command, ['logs', node.name], isOnlyPlan ? {} : { '--plan': plan }),
+    ],
+  ]
 }

@@ -2,10 +2,12 @@
  * The state of a cluster's rollouts, as `drover status -o json` prints it. The terminal and the
  * page draw this and nothing else. All keys are released names. Times are RFC 3339, in UTC.
  */
+import type { OperationName } from '../../../api/plan/operations.ts'
 import type { NodeCounts } from '../../../api/plan/status.ts'
 import type { EndedBy } from '../../../api/reasons/reasons.ts'
 import type { RolloutRecord } from '../../../api/state/history.ts'
 import type { Phase } from '../../../rollout/public/state.ts'
+import type { NodesInState } from './node-states.ts'
 import type { Outlook } from './outlook.ts'
 
 export interface View {
@@ -147,6 +149,17 @@ export interface Notice {
   readonly endedBy?: EndedBy
   /** The upgrade of `node` failed. */
   readonly failed?: true
+  /** The last failed attempt on `node`, also if another will follow. `text` has it as a sentence. */
+  readonly failure?: {
+    readonly summary: string
+    readonly cause: string
+    readonly operation: OperationName
+    readonly target: string
+    /** What the attempt has left behind: `Unchanged`, `RolledBack` or `Changed`. */
+    readonly machine: string
+    /** All nodes of the cluster, as they are now. */
+    readonly nodes: readonly NodesInState[]
+  }
   /** The Plan's condition Stalled is True, because this wait has lasted too long. */
   readonly stalled?: true
   /** The Plan that is blocked. Missing with `situation`, and in the summary. */

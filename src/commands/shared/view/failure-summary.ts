@@ -1,0 +1,81 @@
+/** A node's failure, as the end of a command, `status` and the page show it. */
+import { lastErrorOf, quoteLogLine, severityOf } from '../../../base/log-excerpt.ts'
+import { parseLogLine } from '../../../base/log-line.ts'
+import { endSentence } from '../../../cli/terminal/format.ts'
+import type { LabeledRow } from '../../../cli/terminal/rows.ts'
+import { nodeStateRows } from './node-states.ts'
+import { capitalize } from './notices.ts'
+import { type Summary, withShortVersions } from './summary.ts'
+import type { Notice, View } from './view.ts'
+
+const MAX_LOG_LINE = 220
+/** A cause may quote a line without its middle, so only the line's end is compared. */
+const COMPARED_END = 40
+
+const NO_WAY_BACK =
+  'Drover cannot put an earlier configuration back, so correct the cause on every node that has it'
+
+/** Undefined if the notice is not about a failed attempt. */
+export function failureSummary(notice: Notice, view: View): Summary | undefined {
+  const { failure, log = '', run = [] } = notice
+  if (failure === undefined) return undefined
+  const { summary, cause, operation, target, nodes } = failure
+  const details = [
+    capitalize(cause),
+    outageOf(notice, view),
+    // Only the controller's message says under which conditions a lost node is retried.
+    notice.endedBy === 'cluster' ? (notice.more ?? '') : '',
+    operation === 'restart' && failure.machine !== 'Unchanged' ? NO_WAY_BACK : '',
+  ]
+  const whole: Summary = {
+    sign: notice.failed === true ? '✗' : '!',
+    headline: aboutCluster(view.cluster, summary),
+    details: details.filter((text) => text !== '').map(endSentence),
+    log: decisiveLine(log, cause),
+    states: [...nodeStateRows(nodes), ...whatFollows(notice, view)],
+    commands: run,
+  }
+  return withShortVersions(whole, [target])
+}
+
+/** RKE2 and K3s call the context of every cluster `default`, which names nothing. */
+export const ownNameOf = (cluster: string | undefined): string | undefined =>
+  cluster === 'default' ? undefined : cluster
+
+/** The names of programs and kinds keep their capital. */
+const FIRST_WORD = /^(?!Drover|Plan|Rancher|Kubernetes|Helm|Job|Deployment)[A-Z][a-z]* /
+
+export const aboutCluster = (cluster: string | undefined, text: string): string =>
+  ownNameOf(cluster) === undefined
+    ? capitalize(text)
+    : `${cluster}: ${text.replace(FIRST_WORD, (word) => word.toLowerCase())}`
+
+/** The node's row does not show what is wrong on a machine that responds. */
+function outageOf({ node }: Notice, { say }: View): string {
+  const outage = say.find(
+    (other) =>
+      other.node === node && (other.situation === 'ServerDown' || other.situation === 'NodeDown'),
+  )
+  return outage?.ready === 'Unknown' ? '' : (outage?.more ?? '')
+}
+
+export function whatFollows({ failure, retryAt, endedBy, plan }: Notice, view: View): LabeledRow[] {
+  const label = capitalize(failure?.operation ?? 'rollout')
+  if (endedBy !== 'person')
+    return retryAt === undefined ? [] : [[label, `tries again at ${retryAt}`]]
+  const { concurrency = 0, nodeCounts } = view.plans.find(({ name }) => name === plan) ?? {}
+  // A failed node keeps its slot.
+  const hasNoSlot = nodeCounts !== undefined && nodeCounts.failed >= concurrency
+  const isAtLimit = view.say.some(
+    (other) => other.plan === plan && other.reason === 'MaxFailuresExceeded',
+  )
+  const hasStopped = (hasNoSlot || isAtLimit) && view.nodeCounts.inFlight === 0
+  return hasStopped ? [[label, 'has stopped']] : []
+}
+
+function decisiveLine(log: string, cause: string): string | undefined {
+  const line = log.split('\n').findLast((text) => severityOf(text) === 'fatal') ?? lastErrorOf(log)
+  const { level, message, error = message } = parseLogLine(line)
+  if (level === 'information' || cause.includes(error.slice(-COMPARED_END))) return undefined
+  return quoteLogLine(line, MAX_LOG_LINE)
+}
