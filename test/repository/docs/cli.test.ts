@@ -111,6 +111,16 @@ const STATUS: Complete<View> = {
       ready: 'False',
       roles: [],
       failsAt: '',
+      failure: {
+        summary: '',
+        cause: '',
+        operation: 'upgrade',
+        target: '',
+        machine: '',
+        nodes: [
+          { names: [], count: 1, version: '', ready: 'True', cordoned: true, attempt: 'None' },
+        ],
+      },
       failed: true,
       stalled: true,
       plan: '',

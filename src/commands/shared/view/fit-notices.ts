@@ -9,7 +9,6 @@ export interface MainNotice {
   /** The headline and the first sentence. */
   readonly summary: Block
   readonly details: Block
-  readonly log: Block
   readonly commands: readonly Block[]
 }
 
@@ -28,9 +27,7 @@ export function fitNotices(
   others: readonly OtherNotice[],
   height: number,
 ): readonly [Block, ...Block[]] {
-  const spaced = [main.log, ...main.commands].flatMap((part) =>
-    part.length === 0 ? [] : [[], ...part],
-  )
+  const spaced = main.commands.flatMap((part) => [[], ...part])
   const wholeMain = [...main.summary, ...main.details, ...spaced]
   const whole = [wholeMain, ...others.map((other) => other.whole)] as const
   return heightOf(whole) <= height ? whole : [shortened(main, others, height)]
@@ -49,8 +46,6 @@ function shortened(main: MainNotice, others: readonly OtherNotice[], height: num
   const takeWhole = (block: Block): Block => (block.length <= room ? take(block) : [])
   const secondCommand = takeWhole(moreCommands[0] ?? [])
   const details = take(main.details)
-  // A log ends with its error.
-  const log = take(main.log.toReversed()).toReversed()
   const lastCommands = moreCommands.slice(1).flatMap(takeWhole)
   const listed = take(others.map(({ oneLine }) => oneLine))
   const unlisted = others.length - listed.length
@@ -58,7 +53,6 @@ function shortened(main: MainNotice, others: readonly OtherNotice[], height: num
   return [
     ...main.summary,
     ...details,
-    ...log,
     ...firstCommand,
     ...secondCommand,
     ...lastCommands,

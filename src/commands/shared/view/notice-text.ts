@@ -27,7 +27,6 @@ export function drawMainNotice(
     return {
       summary: cause.slice(0, KEPT_HEIGHT),
       details: cause.slice(KEPT_HEIGHT),
-      log: [],
       commands: [states, commands].filter(hasLines),
     }
   }
@@ -44,7 +43,6 @@ export function drawMainNotice(
   return {
     summary,
     details: details.map((text): Line => ['  ', text]),
-    log: [],
     commands: [drawCommandRows(notice.run ?? [], width)].filter(hasLines),
   }
 }

@@ -4,6 +4,7 @@
  */
 import { stripControlCharacters } from '../../../base/plain-text.ts'
 import { formatSpan, type TimeFormat, timeFormatAt } from '../../../cli/terminal/time-format.ts'
+import { failureSummary } from './failure-summary.ts'
 import { countText, endText, timeLeft, titleParts } from './heading.ts'
 import { headlineOf, HEADLINES, headlineWords, phaseInWords, reasonInWords } from './headline.ts'
 import { type ShownView, shownView } from './shown-view.ts'
@@ -50,13 +51,21 @@ function noticeChanges(old: ShownView | undefined, shown: ShownView, times: Time
   const known = new Set(old && noticesIn(old).map((notice) => keyOf(notice, old.view)))
   const lines = noticesIn(shown)
     .filter((notice) => !known.has(keyOf(notice, view)))
-    .flatMap((notice) => [
-      times.local(`${headlineWords(notice, view)}: ${notice.text}`),
-      ...(notice.more ? [`  ${times.local(notice.more)}`] : []),
-      ...(notice.run ?? []).map(([what, command]) => `  ${what}: ${command}`),
-    ])
+    .flatMap((notice) => noticeLines(notice, view, times))
   const isUnblocked = old?.main?.endedBy !== undefined && shown.main === undefined
   return isUnblocked ? ['The rollout continues', ...lines] : lines
+}
+
+function noticeLines(notice: Notice, view: View, times: TimeFormat): string[] {
+  const failure = failureSummary(notice, view)
+  const { headline = notice.text, details = [notice.more], log, states = [] } = failure ?? {}
+  const labeled = ([label, text]: readonly [string, string]): string => `${label}: ${text}`
+  const facts = [...details, log, ...states.map(labeled)].map((text = '') => times.local(text))
+  const below = [...facts, ...(notice.run ?? []).map(labeled)].filter((text) => text !== '')
+  return [
+    times.local(`${headlineWords(notice, view)}: ${headline}`),
+    ...below.map((text) => `  ${text}`),
+  ]
 }
 
 function nodeChanges(before: View | undefined, after: View): string[] {

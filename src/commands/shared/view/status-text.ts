@@ -44,7 +44,7 @@ const SKIPPED_ON_SCREEN = 3
 /** Rows never take these lines, so that a passing remark does not displace one. */
 const REMARK_HEIGHT = 3
 
-const NO_MAIN_NOTICE: MainNotice = { summary: [], details: [], log: [], commands: [] }
+const NO_MAIN_NOTICE: MainNotice = { summary: [], details: [], commands: [] }
 
 const hasLines = (block: Block): boolean => block.length > 0
 
