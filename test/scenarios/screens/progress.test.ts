@@ -15,7 +15,7 @@ const framesOf = ({ out }: Run): string[][] =>
     .split('\r')
     .slice(1)
     .map((frame) => rowsAfter(frame.slice(0, frame.indexOf('\u001b[J'))))
-    .filter((rows) => rows.length > 0)
+    .filter(([heading = '']) => heading.includes('nodes done'))
 
 function firstWith(frames: string[][], pattern: RegExp): string[] {
   const found = frames.find((rows) => pattern.test(rows.join('\n')))

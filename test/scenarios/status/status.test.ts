@@ -226,7 +226,6 @@ story(
       run: [
         [`On ${say[0].node}, read the log`, 'journalctl -u rke2-server -n 100'],
         ['Fix the node, then retry', 'drover retry server-plan'],
-        ['Show the logs', `drover logs ${say[0].node} --plan server-plan`],
       ],
     })
     expect(nodes?.find(({ name }) => name === say[0].node)?.phase).toBe('Failed')
@@ -255,7 +254,7 @@ story(
         .map(({ name }) => name)
       expect(forecast?.toSorted()).toEqual(['agent-1', 'agent-3'])
       expect(endText(view, timeFormatAt(Date.parse(view.now)))).toMatch(
-        value === null ? /^Done .*, 1 node left out$/ : /^Once unblocked, .*, 1 node left out$/,
+        value === null ? /^Ends at .*, 1 node left out$/ : /^Once unblocked, .*, 1 node left out$/,
       )
     }
   },

@@ -33,7 +33,7 @@ test.each<[string, View['say']]>([
   const lines = drawStatus({ ...example, say }, { ...FORMAT, height: 23 })
   expect(lines.length).toBeLessThanOrEqual(23)
   const text = lines.join('\n')
-  expect(text).toContain('    drover retry server-plan\n')
+  expect(text).toContain('  Retry  drover retry server-plan\n')
   expect(text).toContain('"drover status" shows everything')
   expect(text.match(/(?<=^. )\w+-\d(?= {2})/gm)).toEqual([node, 'agent-1', 'agent-5'])
 })

@@ -205,7 +205,7 @@ test('one retry for several failed nodes is printed once', () => {
 
 test('a node is marked as failed only under the Plan that failed', () => {
   const patch = plan(failed('a'), {}, 'os-patch')
-  const rows = text(view([patch, plan()], [aFailed(patch, 'a')])).match(/^. a /gm)
+  const rows = text(view([patch, plan()], [aFailed(patch, 'a')])).match(/^\S a /gm)
   expect(rows).toEqual(['✗ a ', '· a '])
 })
 

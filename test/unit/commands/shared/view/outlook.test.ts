@@ -71,13 +71,13 @@ test('Plans share the line about a release only if it starts at the same time', 
   const about = (shown: View) => drawn(shown).filter((line) => /first seen|drover start/.test(line))
   expect(about(view(complete('a', SATURDAY), complete('b', SATURDAY)))).toEqual([
     `… ${NEXT} first seen 28 Feb 10:00; starts Sat 22:00`,
-    '    kubectl drover start',
+    '  Start it now  kubectl drover start',
   ])
   expect(about(view(complete('a', SATURDAY), complete('b', SUNDAY)))).toEqual([
     `… Plan a: ${NEXT} first seen 28 Feb 10:00; starts Sat 22:00`,
-    '    kubectl drover start a',
+    '  Start it now  kubectl drover start a',
     `… Plan b: ${NEXT} first seen 28 Feb 10:00; starts Sun 10:00`,
-    '    kubectl drover start b',
+    '  Start it now  kubectl drover start b',
   ])
 })
 
@@ -191,15 +191,14 @@ test('a degraded cluster comes first, also when the Plans are complete', () => {
   expect([shown[VERDICT].is, hasTrouble(shown), shown.say.length]).toEqual(['Degraded', true, 2])
   expect(
     drawn(shown)
-      .slice(-6)
+      .slice(-5)
       .map((line) => line.trim()),
   ).toEqual([
     '! Cluster degraded, 1 h so far',
     `The cluster is degraded with ${NEW}`,
     'No pod of DaemonSet ingress is available.',
     '',
-    'Undo the upgrade:',
-    'kubectl drover rollback',
+    'Undo the upgrade  kubectl drover rollback',
   ])
 })
 

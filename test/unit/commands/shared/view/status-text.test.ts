@@ -40,7 +40,9 @@ test('colours repeat what signs and words say', () => {
 test('without UTF-8, all signs are ASCII', () => {
   const [heading, ...lines] = drawStatus(states.failed, { ...look, unicode: false })
   expect(heading).toMatch(/^prod-eu1 {2}v1\.33\.3 > v1\.33\.4 /)
-  expect(lines).toContainEqual(expect.stringMatching(/^x server-\d +=+x+\|\.+ +Failed, 5 min$/))
+  expect(lines).toContainEqual(
+    expect.stringMatching(/^x server-\d +v1\.33\.3 +=+x+\|\.+ +Failed, 5 min$/),
+  )
   expect(lines.join('')).toMatch(/^[ -~]*$/)
 })
 
@@ -238,13 +240,9 @@ describe('a command that is broken into lines', () => {
 test('of a long log, the error is shown, and no word is cut', () => {
   const error = `time="2026-01-01T00:00:00Z" level=fatal msg="${'preparing server: '.repeat(30)}permission denied"`
   const log = [error, ...Array.from({ length: 19 }, (_, index) => `+ step ${index}`)].join('\n')
-  const text = drawStatus({ ...example, say: [{ failed: true, text: 'Failed', log }] }, look).join(
-    '\n',
-  )
-  const shown = text.slice(text.indexOf('fatal msg='), text.indexOf('+ step')).trim().split(/\s+/)
-  expect(new Set(shown)).toEqual(
-    new Set(['fatal', 'msg="preparing', 'preparing', 'server:', '…', 'permission', 'denied"']),
-  )
+  const text = drawStatus({ ...example, say: [{ ...states.failed.say[0], log }] }, look).join('\n')
+  const shown = /preparing server.*denied/s.exec(text)?.[0].split(/\s+/)
+  expect(new Set(shown)).toEqual(new Set(['preparing', 'server:', '…', 'permission', 'denied']))
 })
 
 test('a text that is too long ends between two words', () => {
