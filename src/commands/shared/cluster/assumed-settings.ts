@@ -3,8 +3,8 @@ import { PLAN_PATH_PREFIX } from '../../../api/names.ts'
 import { INSTALL_DEFAULTS, type Settings } from '../../../base/settings.ts'
 import { readLeaderDefaults, withLeaderDefaults } from '../../../controller/public/installation.ts'
 import type { Client } from '../../../kube/client/client.ts'
-import { isInstalled } from '../view/leader.ts'
 import { attempt, failureOf } from './attempt.ts'
+import { isInstalled } from './installed.ts'
 
 export interface AssumedSettings {
   /** The leader's, or before an installation those that `drover install` sets. */

@@ -10,13 +10,11 @@ import { PROTECT } from '../../../support/controller/supervision-kit.ts'
 import { root } from '../../../support/root.ts'
 import { type Cluster, createCluster, idle, USER } from './harness.ts'
 
-async function rehearsalExitCode(cluster: Cluster): Promise<number> {
-  const { sandbox } = cluster
-  const plans = await cluster.run(`--to ${NEW} --dry-run -o json`)
-  const program = await loadProgram(root)
-  const cli = sandbox.process('drover-cli', USER)
-  const rehearsal = program.runCommand(cli, 'rehearse -f - --exit-code', plans.out)
-  return (await sandbox.finish(rehearsal)).exitCode
+const loaded = loadProgram(root)
+
+async function drover({ sandbox }: Cluster, line: string, stdin = '') {
+  const program = await loaded
+  return sandbox.finish(program.runCommand(sandbox.process('drover-cli', USER), line, stdin))
 }
 
 test.each([
@@ -27,7 +25,8 @@ test.each([
   const cluster = await createCluster({ installed: false, cluster: { workloads } })
   const before = await check(cluster, { to: NEW })
   expect((await cluster.run(`--to ${NEW} --dry-run`)).code).toBe(code)
-  expect(await rehearsalExitCode(cluster)).toBe(code)
+  const plans = await cluster.run(`--to ${NEW} --dry-run -o json`)
+  expect((await drover(cluster, 'rehearse -f - --exit-code', plans.out)).exitCode).toBe(code)
   cluster.controller('drover-1', PROTECT)
   await idle(cluster, 1)
 
@@ -50,4 +49,12 @@ test('a target that needs steps is one error in the text, with its command', asy
     values: { to },
     flags: { 'step-through-minors': true },
   })
+})
+
+test("it is one error in a fleet's table too, and one for each server in JSON", async () => {
+  const cluster = await createCluster({ cluster: { servers: 3 } })
+  const line = 'check --to v1.36.1+rke2r1 --context *'
+
+  expect((await drover(cluster, line)).stdout).toMatch(/ Not ready +1 .*cannot go/)
+  expect((await drover(cluster, `${line} -o json`)).stdout.match(/SkippedMinor/g)).toHaveLength(3)
 })
