@@ -8,11 +8,6 @@ const DAY_MS = 24 * HOUR_MS
 export interface TimeFormat {
   /** `22:00` within half a day, `Sat 22:00` in the next days, otherwise `12 Dec 22:00`. */
   clock(at: number): string
-  /**
-   * The time remaining, such as `40 s`, if it is less than a minute. `clock` has no seconds, so it
-   * would be useless then.
-   */
-  soon(at: number): string | undefined
   /** ` UTC` when that is the reader's time zone, as it is in a pod; otherwise empty. */
   readonly zone: string
   /** Formats the RFC 3339 timestamps within a text as `clock` does. */
@@ -46,7 +41,6 @@ export function timeFormatAt(now: number, timeZone?: string): TimeFormat {
   }
   return {
     clock,
-    soon: (at) => (at > now && at - now < MINUTE_MS ? formatSpan(at - now) : undefined),
     zone: time.resolvedOptions().timeZone === 'UTC' ? ' UTC' : '',
     local: (text) => replaceTimes(text, clock),
   }
