@@ -28,6 +28,7 @@ import {
   keyOfPlan,
   type NodeView,
 } from '../../../rollout/public/state.ts'
+import { isInstalled } from '../cluster/installed.ts'
 import { cannotRollBack, cannotUpgrade } from '../planning/error.ts'
 import type { Inventory } from '../planning/inventory.ts'
 import type { NewPlanOptions } from '../planning/new-plans.ts'
@@ -39,7 +40,7 @@ import {
   writesOf,
 } from '../planning/propose.ts'
 import { isBehind, type Target } from '../planning/target.ts'
-import { createLeaderCheck, isInstalled, listReplicasCommand } from '../view/leader.ts'
+import { createLeaderCheck, listReplicasCommand } from '../view/leader.ts'
 
 /** @throws DroverError `CannotRollBack` */
 export function requireNotManagedByRancher(
