@@ -1,7 +1,7 @@
 /**
  * Checks whether a controller holds the Lease. Without a leader, the Plans' status is not updated.
  */
-import { LABEL_CONTROLLER, LABEL_PLAN, LABEL_ROLE, POLICY_PATH_PREFIX } from '../../../api/names.ts'
+import { LABEL_CONTROLLER } from '../../../api/names.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Settings } from '../../../base/settings.ts'
 import { inNamespace, shellCommand } from '../../../base/shell.ts'
@@ -12,12 +12,8 @@ import { isNotFound } from '../../../kube/client/api-error.ts'
 import type { Client } from '../../../kube/client/client.ts'
 import { leasePath } from '../../../kube/client/lease.ts'
 import type { Pod } from '../../../kube/objects/types.ts'
+import { listControllerPods } from '../cluster/installed.ts'
 import type { Notice } from './view.ts'
-
-const DROVER_LABEL = 'app.kubernetes.io/name=drover'
-
-/** Finds the controller under Rancher's chart too. The pods of Jobs have the same label. */
-const CONTROLLER_LABEL = `${LABEL_CONTROLLER},!${LABEL_PLAN},!${LABEL_ROLE}`
 
 /** After this long without a renewal, no replica is about to take over unless one is Ready. */
 const ABANDONED_MS = 300_000
@@ -91,7 +87,7 @@ export function createLeaderCheck(
     const { lease, ageMs, stale } = seen
     if (isHeld(lease) && !stale) return undefined
     grace = 'None'
-    const replicas = await listReplicas(client, namespace)
+    const replicas = await listControllerPods(client, namespace)
     const ready = replicas.filter(isReady).length
     // A Ready replica would have taken over long ago, so the time is probably that of a snapshot.
     const isRestored = ready > 0 && clock.wall() - Date.parse(lease.renewTime ?? '') > ABANDONED_MS
@@ -128,15 +124,6 @@ export function createLeaderCheck(
   }
 }
 
-/**
- * False if the cluster has neither the RolloutPolicy CRD, which SUC lacks, nor a pod of Drover.
- * True if that cannot be read.
- */
-export async function isInstalled(client: Client, namespace: string): Promise<boolean> {
-  const lacksCrd = await client.get(POLICY_PATH_PREFIX).then(() => false, isNotFound)
-  return !lacksCrd || (await listReplicas(client, namespace, DROVER_LABEL)).length > 0
-}
-
 export const listReplicasCommand = (kubectl: string, namespace: string): string =>
   shellCommand(inNamespace(kubectl, namespace), ['get', 'pods'], { '-l': LABEL_CONTROLLER })
 
@@ -171,20 +158,6 @@ async function readLease(client: Client, path: string): Promise<LeaseSpec> {
     if (isNotFound(error)) return {}
     throw error
   }
-}
-
-/** Empty if the caller is not allowed to list pods. The Lease alone decides in that case. */
-async function listReplicas(
-  client: Client,
-  namespace: string,
-  labelSelector = CONTROLLER_LABEL,
-): Promise<Pod[]> {
-  const list = await client
-    .list(`/api/v1/namespaces/${namespace}/pods`, { query: { labelSelector } })
-    .catch(() => undefined)
-  return ((list?.items ?? []) as readonly Pod[]).filter(
-    ({ metadata }) => metadata?.deletionTimestamp === undefined,
-  )
 }
 
 const isReady = ({ status }: Pod): boolean =>

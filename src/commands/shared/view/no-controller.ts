@@ -3,7 +3,8 @@ import type { Session } from '../../../cli/connect.ts'
 import { widthOf, wrapMessage } from '../../../cli/terminal/wrap-message.ts'
 import { writeLines } from '../../../cli/terminal/write-lines.ts'
 import { createClient } from '../../../kube/client/client.ts'
-import { createLeaderCheck, isInstalled } from './leader.ts'
+import { isInstalled } from '../cluster/installed.ts'
+import { createLeaderCheck } from './leader.ts'
 
 const TAKEOVER_MS = 2_000
 
