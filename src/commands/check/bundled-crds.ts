@@ -115,7 +115,7 @@ export async function crdProblems(
 /** --ignore-check-errors does not lift it, because an older controller would carry the step out. */
 export const refusalToLoseObjects = (problems: readonly CheckProblem[]): string | undefined =>
   problems.some(({ code, severity }) => code === 'CrdsAtRisk' && severity === 'error')
-    ? 'Helm could delete your objects, so nothing was changed. Apply the fix for CrdsAtRisk, and run this command again.'
+    ? 'Helm could delete your objects, so nothing was changed. Apply the fix for the CRDs, and run this command again.'
     : undefined
 
 /** Any rollback comes here, so a user who may not list CRDs is not refused. */
