@@ -49,13 +49,19 @@ export function failureParts({ node, failure, operation }: FailureFacts): {
   const target = toReleaseForm(failure.target)
   // Payloads of all releases put these words around the cause. Any other text stays whole.
   const notStarted = `${target} failed to start: `
-  const cause = failureCause(failure).replace(
+  const cause = causeWithRemedy(failure).replace(
     `; rolled back to ${failure.from}, which is running`,
     '',
   )
   return cause.startsWith(notStarted)
     ? { summary: `${target} did not start on ${node.name}`, cause: cause.slice(notStarted.length) }
     : { summary: `the ${operation} of ${node.name} failed`, cause }
+}
+
+/** Where the controller's message quotes the cause, what follows there is its remedy. */
+function causeWithRemedy(failure: FailureRecord): string {
+  const start = failure.cause ? failure.message.indexOf(failure.cause) : -1
+  return failureCause(start === -1 ? failure : { ...failure, cause: failure.message.slice(start) })
 }
 
 /** One line of limited length, although a kubelet can write any text in the record. */

@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals'
 import { whenAborted } from '../../../src/base/abort.ts'
 import { pause } from '../../../src/sandbox/timers.ts'
 import { expectRecorded, ROWS } from '../../support/cli/screens.ts'
-import { NEW, OLD } from '../../support/controller/harness.ts'
+import { NEW, OLD, serverPlan } from '../../support/controller/harness.ts'
 import { PROTECT } from '../../support/controller/supervision-kit.ts'
 import { MINUTE } from '../../support/time.ts'
 import { type Cluster, createCluster, idle, policy } from '../commands/upgrade/harness.ts'
@@ -99,9 +99,11 @@ test('a disk is full', async () => {
 
 test('the first node fails its preflight', async () => {
   const cluster = await clusterWith(1, 1)
-  machine(cluster, 'server-1').trouble.payload = {
-    refusal: 'only 80 MB are free in /var/lib/rancher',
+  const prepare = {
+    image: 'busybox',
+    command: ['sh', '-c', 'echo the last backup is too old; exit 7'],
   }
+  await cluster.apply(serverPlan({ prepare }))
   await expectFailure('preflight', cluster)
   await expectRollbackWorks(cluster)
 })

@@ -177,6 +177,19 @@ async function goesBack(s: Story): Promise<void> {
 
 const CASES: readonly Case[] = [
   {
+    in: ['OutsideWindow', 'WindowTooShort'],
+    command: 'drover start',
+    async before(s) {
+      const inThreeDays = new Date(s.sandbox.clock.wall() + 72 * HOUR).getUTCDay()
+      await s.apply(
+        rolloutPolicy({ windows: [{ start: `0 1 * * ${inThreeDays}`, duration: '4h' }] }),
+      )
+      await s.apply(plan())
+      await waitsFor(s, 'OutsideWindow')
+    },
+    after: (s) => completes(s),
+  },
+  {
     in: [CONTROLS, 'ReleasePending'],
     command: 'drover start',
     before: waitForAge,

@@ -43,11 +43,9 @@ export function rollbackResult(
   const exceptions = groups.flatMap(([text, found]) =>
     found.length === 0 ? [] : `${text}: ${namesOf(found)}`,
   )
-  const message =
-    exceptions.length === 0
-      ? `The cluster is back at ${to.text}`
-      : [`The nodes of the Plans are back at ${to.text}`, ...exceptions].join('. ')
-  return { message, hasExceptions: exceptions.length > 0 }
+  if (exceptions.length === 0) return { message: `The cluster is back at ${to.text}` }
+  const message = [`The nodes of the Plans are back at ${to.text}`, ...exceptions].join('. ')
+  return { message, hasExceptions: true }
 }
 
 /**

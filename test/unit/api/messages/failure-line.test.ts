@@ -1,5 +1,9 @@
 import { expect, test } from '@jest/globals'
-import { failureCause, failureLine } from '../../../../src/api/messages/failure-line.ts'
+import {
+  failureCause,
+  failureLine,
+  failureParts,
+} from '../../../../src/api/messages/failure-line.ts'
 import { aFailure, aNode, aPlan, NEW, OLD } from '../../../support/rollout/build.ts'
 
 const failure = (more: Parameters<typeof aFailure>[1]) =>
@@ -25,4 +29,28 @@ test.each([
   [{ cause: 'two\nlines' }, 'two lines'],
 ])('the cause of %j is "%s"', (more, cause) => {
   expect(failureCause(failure(more))).toBe(cause)
+})
+
+test.each([
+  [
+    { cause: `${NEW} failed to start: bad flag; rolled back to ${OLD}, which is running; see x` },
+    `${NEW} did not start on a`,
+    'bad flag; see x',
+  ],
+  [
+    { cause: `${NEW} failed to start: bad flag; ${OLD} was restored, but is down` },
+    `${NEW} did not start on a`,
+    `bad flag; ${OLD} was restored, but is down`,
+  ],
+  [
+    { cause: 'no space', message: 'its Job said: no space; free some' },
+    'the upgrade of a failed',
+    'no space; free some',
+  ],
+])('a screen splits %j', (more, summary, cause) => {
+  const past = failure({ from: OLD, target: NEW, ...more })
+  expect(failureParts({ node: aNode('a'), failure: past, operation: 'upgrade' })).toEqual({
+    summary,
+    cause,
+  })
 })

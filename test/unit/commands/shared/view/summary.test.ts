@@ -1,0 +1,27 @@
+import { expect, test } from '@jest/globals'
+import { nodeStateRows, nodeStatesOf } from '../../../../../src/commands/shared/view/node-states.ts'
+import { withShortVersions } from '../../../../../src/commands/shared/view/summary.ts'
+import { aNode, OLD } from '../../../../support/rollout/build.ts'
+
+test.each([
+  ['on v1.33.4+rke2r1 (v1.33.3+k3s1)', 'on v1.33.4 (v1.33.3)'],
+  ['add --to v1.33.4+rke2r1', 'add --to v1.33.4+rke2r1'],
+  ['see /data/v1.33.4+rke2r1', 'see /data/v1.33.4+rke2r1'],
+  ['on v1.34.1+rke2r1', 'on v1.34.1+rke2r1'],
+])('beside v1.34.1+rke2r2, "%s" is shown as "%s"', (headline, shown) => {
+  const summary = { sign: '✓', headline, details: [], states: [], commands: [] } as const
+  expect(withShortVersions(summary, ['v1.34.1+rke2r2']).headline).toBe(shown)
+})
+
+test('many nodes in one state share a row, and those that are down come first', () => {
+  const cordoned = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) =>
+    aNode(name, { unschedulable: true }),
+  )
+  const nodes = [...cordoned, aNode('y'), aNode('z', { ready: 'False' })]
+
+  expect(nodeStateRows(nodeStatesOf(nodes))).toEqual([
+    ['z', `on ${OLD}, NOT READY, not cordoned`],
+    ['6 nodes', `on ${OLD}, Ready, cordoned: a, b, c, d, e, …`],
+    ['1 other', `on ${OLD}, Ready, not cordoned`],
+  ])
+})
