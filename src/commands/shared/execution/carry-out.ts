@@ -15,7 +15,7 @@ import { willPatchInPlace } from '../planning/in-place.ts'
 import { type Inventory, readInventory } from '../planning/inventory.ts'
 import { type UpgradeProposal, writesOf } from '../planning/propose.ts'
 import { nodeStatesOf } from '../view/node-states.ts'
-import type { Summary } from '../view/summary.ts'
+import type { ScreenSummary } from '../view/summary.ts'
 import type { View } from '../view/view.ts'
 import { notesOnManifests } from './describe.ts'
 import {
@@ -58,7 +58,7 @@ export interface UpgradeResult extends Pick<Ending, 'unhealthy' | 'workloadsNotR
   readonly outcome: keyof typeof UPGRADE_EXIT_CODES
   readonly message: string
   /** What the screen shows in place of `message`. */
-  readonly summary?: Summary
+  readonly summary?: ScreenSummary
   /** Further members of the JSON output. */
   readonly data?: object
 }

@@ -12,7 +12,7 @@ import { capitalize, withoutRepeatedWaits } from '../view/notices.ts'
 import { isRoutineNotice } from '../view/shown-view.ts'
 import {
   type SignedText,
-  type Summary,
+  type ScreenSummary,
   type SummarySign,
   withShortVersions,
 } from '../view/summary.ts'
@@ -21,7 +21,7 @@ import type { Ending, EndingRemark } from './ending.ts'
 import { type EndingFacts, endsDegraded } from './ending-facts.ts'
 import { furtherCommands, nextCommands } from './next-commands.ts'
 
-type Account = Pick<Summary, 'sign' | 'headline' | 'details' | 'log' | 'warnings'>
+type Account = Pick<ScreenSummary, 'sign' | 'headline' | 'details' | 'log' | 'warnings'>
 type Unfinished = Exclude<Ending['outcome'], 'Upgraded'>
 
 interface OutcomeWords {
@@ -53,12 +53,12 @@ const REMARKS: Readonly<Record<EndingRemark['kind'], { sign: SummarySign; label:
 
 const MAX_OTHER_NOTICES = 3
 
-export function describeEnding(facts: EndingFacts): { message: string; summary: Summary } {
+export function describeEnding(facts: EndingFacts): { message: string; summary: ScreenSummary } {
   const { ending, change } = facts
   const { outcome, remarks = [] } = ending
   const cause = causeOf(facts)
   const next = nextCommands(facts, cause)
-  const summary: Summary = {
+  const summary: ScreenSummary = {
     ...(outcome === 'Upgraded' ? resultOf(facts) : accountOf(facts, outcome, cause)),
     states: statesOf(facts),
     commands: [...next, ...furtherCommands(facts, next)],

@@ -4,7 +4,7 @@ import { print, type Terminal } from '../../../cli/terminal/terminal.ts'
 import { timeFormatAt } from '../../../cli/terminal/time-format.ts'
 import { type Output, writeStyledLines } from '../../../cli/terminal/write-lines.ts'
 import { isLive, openFrames, openScreen, terminalFormatOf } from '../view/screen.ts'
-import { drawSummary, type Summary } from '../view/summary.ts'
+import { drawScreenSummary, type ScreenSummary } from '../view/summary.ts'
 import type { View } from '../view/view.ts'
 import type { WatchOptions } from './watch.ts'
 
@@ -44,12 +44,17 @@ const UNLIMITED = Number.POSITIVE_INFINITY
 export function printSummary(
   output: Output,
   env: Terminal['env'],
-  summary: Summary,
+  summary: ScreenSummary,
   now: number,
 ): void {
   const format = terminalFormatOf(output, env)
   const width = output.isTTY === true ? format.width : UNLIMITED
-  const { cause, states, commands } = drawSummary(summary, timeFormatAt(now), width, UNLIMITED)
+  const { cause, states, commands } = drawScreenSummary(
+    summary,
+    timeFormatAt(now),
+    width,
+    UNLIMITED,
+  )
   const lines = [cause, states, commands].flatMap((block) =>
     block.length === 0 ? [] : [[], ...block],
   )

@@ -5,7 +5,7 @@ import { endSentence } from '../../../cli/terminal/format.ts'
 import type { LabeledRow } from '../../../cli/terminal/rows.ts'
 import { nodeStateRows } from './node-states.ts'
 import { capitalize } from './notices.ts'
-import { type Summary, withShortVersions } from './summary.ts'
+import { type ScreenSummary, withShortVersions } from './summary.ts'
 import type { Notice, View } from './view.ts'
 
 const MAX_LOG_LINE = 220
@@ -16,7 +16,7 @@ const NO_WAY_BACK =
   'Drover cannot put an earlier configuration back, so correct the cause on every node that has it'
 
 /** Undefined if the notice is not about a failed attempt. */
-export function failureSummary(notice: Notice, view: View): Summary | undefined {
+export function failureSummary(notice: Notice, view: View): ScreenSummary | undefined {
   const { failure, log = '', run = [] } = notice
   if (failure === undefined) return undefined
   const { summary, cause, operation, target, nodes } = failure
@@ -27,7 +27,7 @@ export function failureSummary(notice: Notice, view: View): Summary | undefined 
     notice.endedBy === 'cluster' ? (notice.more ?? '') : '',
     operation === 'restart' && failure.machine !== 'Unchanged' ? NO_WAY_BACK : '',
   ]
-  const whole: Summary = {
+  const whole: ScreenSummary = {
     sign: notice.failed === true ? '✗' : '!',
     headline: aboutCluster(view.cluster, summary),
     details: details.filter((text) => text !== '').map(endSentence),

@@ -4,7 +4,7 @@ import { formatSpan, type TimeFormat } from '../../../cli/terminal/time-format.t
 import { failureSummary } from './failure-summary.ts'
 import type { Block, MainNotice, OtherNotice } from './fit-notices.ts'
 import { headlineOf, headlineWords } from './headline.ts'
-import { drawCommandRows, drawSummary } from './summary.ts'
+import { drawCommandRows, drawScreenSummary } from './summary.ts'
 import type { Notice, View } from './view.ts'
 
 type Line = readonly Piece[]
@@ -23,7 +23,7 @@ export function drawMainNotice(
 ): MainNotice {
   const failure = failureSummary(notice, view)
   if (failure !== undefined) {
-    const { cause, states, commands } = drawSummary(failure, times, width)
+    const { cause, states, commands } = drawScreenSummary(failure, times, width)
     return {
       summary: cause.slice(0, KEPT_HEIGHT),
       details: cause.slice(KEPT_HEIGHT),
@@ -56,7 +56,7 @@ export function drawNotice(
   const { sign, style } = headlineOf(notice, view)
   const failure = failureSummary(notice, view)
   if (failure !== undefined) {
-    const { cause, states, commands } = drawSummary(failure, times, width)
+    const { cause, states, commands } = drawScreenSummary(failure, times, width)
     // Each failure knows the state of all nodes.
     const isFirst = view.say.find((other) => other.failure !== undefined)?.node === notice.node
     return { whole: [...cause, ...(isFirst ? states : []), ...commands], oneLine: cause[0] ?? [] }

@@ -17,7 +17,7 @@ const SIGN_STYLES = {
 export type SummarySign = keyof typeof SIGN_STYLES
 export type SignedText = readonly [sign: SummarySign, text: string]
 
-export interface Summary {
+export interface ScreenSummary {
   readonly sign: SummarySign
   readonly headline: string
   readonly details: readonly string[]
@@ -34,7 +34,10 @@ type Lines = (readonly Piece[])[]
 const RELEASE_IN_PROSE = /(?<=^|[ (])(?<!--[\w-]+ )v\d+\.\d+\.\d+\+(?:rke2r|k3s)\d+(?![\w-])/g
 
 /** @param beside further versions that the reader has in mind */
-export function withShortVersions(summary: Summary, beside: readonly string[]): Summary {
+export function withShortVersions(
+  summary: ScreenSummary,
+  beside: readonly string[],
+): ScreenSummary {
   const { headline, details, warnings = [], states } = summary
   const prose = [headline, ...details, ...warnings.flat(), ...states.flat()].join(' ')
   const versions = [...beside, ...(prose.match(RELEASE_IN_PROSE) ?? [])]
@@ -55,8 +58,8 @@ const PARAGRAPH_HEIGHT = 16
  * @param width infinite for a pipe, which gets each fact on one line
  * @param commandWidth infinite unless the lines are redrawn, so that a command stays one line
  */
-export function drawSummary(
-  summary: Summary,
+export function drawScreenSummary(
+  summary: ScreenSummary,
   times: TimeFormat,
   width: number,
   commandWidth = width,
