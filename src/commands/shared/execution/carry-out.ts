@@ -160,7 +160,7 @@ export interface Procedure<Proposal> {
   /** False if the Plans are already as proposed, and are only watched. */
   readonly hasWrites: boolean
   /** What the operator is asked before the Plans are written. */
-  readonly question?: string | undefined
+  readonly question: string
   readonly proposeAgain: (inventory: Inventory) => Proposal
   /** Covers what the operator has confirmed. */
   readonly fingerprintOf: (proposal: Proposal) => string
@@ -253,7 +253,7 @@ async function confirmAndWrite<Proposal>(
 }
 
 /** Carries out an upgrade or a rollback. */
-export function writeAndWatch(context: UpgradeContext, question?: string): Promise<UpgradeResult> {
+export function writeAndWatch(context: UpgradeContext, question: string): Promise<UpgradeResult> {
   const { session, proposal, proposeAgain, requireWritable, signal } = context
   const { target } = proposal
   const operation = target.rollback === undefined ? OPERATIONS.upgrade : OPERATIONS.rollback
