@@ -41,6 +41,7 @@ export function restartConfirmation(
   const consequences = asConcerns(restartConsequences(proposal, inventory))
   return {
     operation: OPERATIONS.restart,
+    subject: (cluster) => `Restart ${plural(nodes.length, 'node')} of ${cluster}`,
     path: [],
     rows: [
       ...changingNodesRows([{ plan, nodes, pods }], inventory.nodes),

@@ -101,10 +101,17 @@ export function rollbackConfirmation(
         : drainSetting(change, target),
     }),
   )
+  const { from, to } = target.rollback
+  const onlyCancels =
+    changing.every(({ nodes }) => nodes.length === 0) &&
+    !inventory.nodes.some((node) => runsOrInstallsBadRelease(node, target.rollback))
   const consequences = rollbackConsequences(proposal, inventory, prefixes)
   return {
     operation: OPERATIONS.rollback,
-    path: [target.rollback.from.text, target.rollback.to.text],
+    subject: onlyCancels
+      ? (cluster) => `Cancel the upgrade of ${cluster} to ${from.text}`
+      : undefined,
+    path: onlyCancels ? [] : [from.text, to.text],
     rows: [
       ...changingNodesRows(changing, inventory.nodes),
       ...settingRows(proposal),
@@ -153,7 +160,7 @@ export function rollbackConsequences(
     [
       nodes.length + behind.length + busy.length + skipped.length + leftOut.length === 0,
       hasCordons
-        ? `No node runs ${from.text}, so this cancels its rollout.`
+        ? `No node runs ${from.text}. The Plans are set back to ${to.text}.`
         : `No node runs ${from.text}, so only the Plans are set back.`,
     ],
     [

@@ -1,6 +1,7 @@
 /** The screen that `drover upgrade`, `rollback` and `restart` show before they ask. */
 import type { Operation } from '../../api/plan/operations.ts'
 import { releasesNamedIn, shortenReleases } from '../../api/releases/short-version.ts'
+import { plural } from '../../base/text.ts'
 import type { Session } from '../../cli/connect.ts'
 import { renderLine } from '../../cli/terminal/format.ts'
 import { type LabeledRow, labeledRows } from '../../cli/terminal/rows.ts'
@@ -14,6 +15,8 @@ import { capitalize } from '../shared/view/notices.ts'
 
 export interface Confirmation {
   readonly operation: Operation
+  /** Replaces the operation's verb and the cluster's name, in the title and the question. */
+  readonly subject?: ((cluster: string) => string) | undefined
   /** From the current release to the target. Empty if no release changes. */
   readonly path: readonly string[]
   readonly rows: readonly LabeledRow[]
@@ -42,8 +45,10 @@ function withVersionsOf(confirmation: Confirmation, sentence: string): string {
   return shortenReleases(sentence, [...path, ...named])
 }
 
-const subjectOf = ({ operation }: Confirmation, session: Session): string =>
-  `${capitalize(operation.words.verb)} ${briefClusterName(session)}`
+function subjectOf({ operation, subject }: Confirmation, session: Session): string {
+  const cluster = briefClusterName(session)
+  return subject?.(cluster) ?? `${capitalize(operation.words.verb)} ${cluster}`
+}
 
 export function showConfirmation(context: OperationContext, confirmation: Confirmation): void {
   const { path, rows, concerns } = confirmation
@@ -69,8 +74,13 @@ export function showConfirmation(context: OperationContext, confirmation: Confir
 
 /** It repeats the title, which a long list of risks may have pushed off the screen. */
 export function confirmationQuestion(confirmation: Confirmation, session: Session): string {
-  const target = confirmation.path.at(-1)
-  const to = target === undefined ? '' : ` to ${withVersionsOf(confirmation, target)}`
-  const oneWay = confirmation.isOneWay === true ? ', one-way' : ''
-  return `${subjectOf(confirmation, session)}${to}${oneWay}?`
+  const { path, concerns, isOneWay } = confirmation
+  const subject = subjectOf(confirmation, session)
+  const errors = concerns.filter(({ kind }) => kind === 'Error').length
+  const parts = [
+    path.length === 0 ? subject : `${subject} to ${path.at(-1)}`,
+    ...(isOneWay === true ? ['one-way'] : []),
+    ...(errors > 0 ? [`despite ${plural(errors, 'error')}`] : []),
+  ]
+  return `${withVersionsOf(confirmation, parts.join(', '))}?`
 }
