@@ -1,6 +1,7 @@
 /** A cluster of real RKE2 or K3s, with Drover installed in it. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { shellQuote } from '../../../src/base/shell.ts'
 import type { Node, Pod } from '../../../src/kube/objects/types.ts'
 import { FOLDER_VARIABLE, type Layout, layout } from '../nodes/layout.ts'
 import { createBridge } from '../nodes/network.ts'
@@ -58,6 +59,8 @@ export interface RealCluster {
   apply(object: object): Promise<void>
   /** Starts the installed command, and shows its output. */
   drover(...args: readonly string[]): RunningCommand
+  /** The terminal has 80×24 characters. Needs util-linux's script. */
+  droverOnTerminal(args: readonly string[], onOutput: (text: string) => void): RunningCommand
 }
 
 /** Starts a cluster, plays the scenario, and removes the cluster whatever the result. */
@@ -124,6 +127,7 @@ function clusterOf(
   signal: AbortSignal,
 ): RealCluster {
   const options: CommandOptions = { kubeconfig: join(paths.folder, 'kubeconfig'), signal }
+  const drover = join(npmPrefix(paths), 'bin/drover')
   const kubectl = (args: readonly string[], input = ''): Promise<string> =>
     runCommand('kubectl', ['--request-timeout=20s', ...args], { ...options, input }).exitsWith(0)
   return {
@@ -149,7 +153,12 @@ function clusterOf(
     drover(...args) {
       note(`$ drover ${args.join(' ')}`)
       const onOutput = (text: string): void => void process.stderr.write(text)
-      return runCommand(join(npmPrefix(paths), 'bin/drover'), args, { ...options, onOutput })
+      return runCommand(drover, args, { ...options, onOutput })
+    },
+    droverOnTerminal(args, onOutput) {
+      note(`$ drover ${args.join(' ')}`)
+      const line = `stty cols 80 rows 24; TERM=xterm ${[drover, ...args].map(shellQuote).join(' ')}`
+      return runCommand('script', ['-qec', line, '/dev/null'], { ...options, onOutput })
     },
   }
 }
