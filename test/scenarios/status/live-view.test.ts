@@ -76,10 +76,20 @@ test('the steps that a policy chooses are counted too', async () => {
 
   const { out } = await cluster.run('--to v1.36.5+rke2r1 --step-through-minors --yes')
 
-  expect(out.match(/(?<=\d {2}prod, ).*(?=, \d of 2 nodes)/g)).toEqual([
+  expect(out.match(/(?<=\d {2}prod, ).*(?=, 0 of 2 nodes)/g)).toEqual([
     'v1.34.5 to v1.35.9, step 1 of 2 to v1.36.5',
     'v1.35.9 to v1.36.5, step 2 of 2',
   ])
+  expect(out).not.toMatch(/Waiting for the cluster|unblocked/)
+})
+
+test('a healthy path announces no wait', async () => {
+  const cluster = await supervisedCluster({ cluster: { version: 'v1.34.5+rke2r1' } })
+
+  const { code, out } = await cluster.run('--to v1.36.5+rke2r1 --via v1.35.9+rke2r1 --yes')
+
+  expect(code).toBe(0)
+  expect(out).not.toMatch(/Waiting for the cluster|unblocked/)
 })
 
 test('a patch in place promises nothing about drains', async () => {

@@ -42,7 +42,7 @@ import { urgencyOf } from './notices.ts'
 import { observedVerdict, VERDICT, type ViewWithVerdict } from './outcome.ts'
 import { outlookOf } from './outlook.ts'
 import { outlookNotices } from './outlook-notices.ts'
-import { pathProgressOf } from './path-progress.ts'
+import { atStepOfFirst, pathProgressOf } from './path-progress.ts'
 import { reconcileOf } from './pending-nodes.ts'
 import { outdatedNotices, pausesOf, planNotices, withAwaitedPlans } from './plan-notices.ts'
 import { withoutCommands } from './unreachable.ts'
@@ -81,10 +81,15 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
   const inNamespace = reconcile.cluster.plans.filter((view) => view.namespace === namespace)
   const recorded = recordedRollouts(inNamespace, nodes)
   const rollout = mainRolloutOf(own, recorded, now)
-  const read = own
+  const pathOf = ({ key }: ReadPlan): View['path'] => {
+    const ofPlan = reconcile.rollouts.get(key)
+    return ofPlan && pathProgressOf(ofPlan, recorded)
+  }
+  const inOrder = own
     .map((view) => ({ view, rows: rowsOf(view, reconcile, recorded) }))
     .map((plan) => ({ ...plan, order: planOrder(plan, byName) }))
     .toSorted((a, b) => a.order - b.order || a.view.name.localeCompare(b.view.name))
+  const read = atStepOfFirst(inOrder, pathOf)
   const rows = read.flatMap((plan) => plan.rows)
   const letters = lettersOf(rows)
   const nodeCounts = countsOf([...letters.values()])
@@ -93,10 +98,6 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
   const unreadable = plans.filter((view) => view.plan === undefined && view.namespace === namespace)
   const notices = planNotices([...unreadable, ...open.map(({ view }) => view)], sources)
   const finished = open.length + unreadable.length === 0
-  const pathOf = ({ key }: ReadPlan): View['path'] => {
-    const ofPlan = reconcile.rollouts.get(key)
-    return ofPlan && pathProgressOf(ofPlan, recorded)
-  }
   const stepping = open.map(({ view }) => view).find(pathOf)
   const path = stepping && pathOf(stepping)
   // Under a policy, the agents' Plan reports the final target until the servers have a step.

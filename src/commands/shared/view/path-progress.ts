@@ -5,7 +5,8 @@ import { parseRelease } from '../../../api/state/rollback-request.ts'
 import { canFollow, pathOf } from '../../../api/state/upgrade-path.ts'
 import type { Rollout } from '../../../rollout/public/state.ts'
 import { currentRolloutOf, type Rollouts, withEarlierSteps } from './current-rollout.ts'
-import type { PathProgress } from './view.ts'
+import type { ReadPlan } from './node-rows.ts'
+import type { NodeRow, PathProgress } from './view.ts'
 
 export const pathProgressOf = (rollout: Rollout, recorded: Rollouts): PathProgress | undefined =>
   listedProgress(rollout.plan) ?? policyProgress(rollout, recorded)
@@ -36,4 +37,25 @@ function policyProgress(
   const step = earlier.length + 1
   const steps = step + Math.max(0, minorsBetween(current, target))
   return steps === 1 ? undefined : { target: target.text, step, steps }
+}
+
+interface PlanWithRows {
+  readonly view: ReadPlan
+  readonly rows: readonly NodeRow[]
+}
+
+/** Under a policy, the agents' Plan keeps its finished step while the servers take the next one. */
+export function atStepOfFirst(
+  plans: readonly PlanWithRows[],
+  progressOf: (view: ReadPlan) => PathProgress | undefined,
+): readonly PlanWithRows[] {
+  const current = plans[0] && progressOf(plans[0].view)
+  if (current === undefined) return plans
+  const reopened = (row: NodeRow): NodeRow =>
+    row.phase === 'Done' ? { ...row, phase: 'Pending', steps: [] } : row
+  return plans.map(({ view, rows }) => {
+    const own = progressOf(view)
+    const isBehind = own?.target === current.target && own.step < current.step
+    return { view, rows: isBehind ? rows.map(reopened) : rows }
+  })
 }

@@ -28,7 +28,7 @@ export function shownView(view: View): ShownView {
   const mainIndex = notices.findIndex((notice) => notice === all[0] || notice.topic === undefined)
   const distinct = withoutRepeatedCommands(notices)
   return {
-    view: withoutReplacementWaits(view),
+    view: withPlainEnd(withoutReplacementWaits(view)),
     main: distinct[mainIndex],
     others: distinct.filter((_, index) => index !== mainIndex),
     activity: activityOf(view),
@@ -41,9 +41,18 @@ export function isRoutineNotice(notice: Notice, view: View): boolean {
   if (topic === 'Settling') return isSettlingAsUsual(view)
   const headline = headlineOf(notice, view)
   if (headline === HEADLINES.progressing || headline === HEADLINES.checking) return true
+  return awaitsOtherRows(notice, view) || awaitsReplacement(notice, view)
+}
+
+/** Whatever delays the awaited nodes has its own notice. */
+function awaitsOtherRows({ reason, stalled }: Notice, { kind, nodeCounts, path }: View): boolean {
+  if (stalled === true) return false
+  const hasBegun = nodeCounts.done > 0 || (path?.step ?? 0) > 1
+  if (reason === 'Stepping') return nodeCounts.done < nodeCounts.selected && hasBegun
+  // Under a policy, the agents' Plan has another version until the servers have finished a step.
+  if (reason === 'WaitingForPlan') return path !== undefined
   // A restart has one Plan, whose agents wait for its servers.
-  if (view.kind === 'Restart' && notice.reason === 'AheadOfServers') return notice.stalled !== true
-  return awaitsReplacement(notice, view)
+  return kind === 'Restart' && reason === 'AheadOfServers'
 }
 
 function awaitsReplacement(notice: Notice, view: View): boolean {
@@ -99,12 +108,18 @@ function withoutReplacementWaits(view: View): View {
     ...group,
     phases: group.nodes.map((name, at) => (waiting.has(name) ? 'W' : group.phases[at])).join(''),
   })
-  const { nodes, groups, end, say, now } = view
-  const isOnlyWait = waits.includes(say[0]) && end && 'after' in end && end.after === 'that'
+  const { nodes, groups } = view
   return {
     ...view,
     ...(nodes && { nodes: nodes.map(plainRow) }),
     ...(groups && { groups: groups.map(plainGroup) }),
-    ...(isOnlyWait && { end: { at: formatTime(Date.parse(now) + end.minutes * 60_000) } }),
   }
+}
+
+/** "Once unblocked" would refer to a wait that is not shown. */
+function withPlainEnd(view: View): View {
+  const { end, say, now } = view
+  if (end === undefined || 'at' in end || end.after !== 'that') return view
+  if (!isRoutineNotice(say[0], view)) return view
+  return { ...view, end: { at: formatTime(Date.parse(now) + end.minutes * 60_000) } }
 }

@@ -74,6 +74,7 @@ function nodeChanges(before: View | undefined, after: View): string[] {
   const old = new Map(isComparable ? statesOf(before).map(({ key, state }) => [key, state]) : [])
   return statesOf(after)
     .filter(({ key, state }) => isNews(old.get(key), state))
+    .filter(({ state }) => state !== 'Pending' || before?.to === after.to)
     .map(({ label, state, steps }) =>
       state === 'Done'
         ? `${label}: Done${durationOf(steps)}, ${countText(after)}`
