@@ -112,7 +112,14 @@ test('a hook does not respond', async () => {
   const cluster = await clusterWith(1, 1)
   const after = [{ name: 'cmdb', ackAnnotation: 'example.com/ready', timeout: '2m' }]
   await cluster.apply(policy({ planNames: BOTH, hooks: { after } }))
-  await expectFailure('hook', cluster)
+  const run = await cluster.run(UPGRADE, ON_TERMINAL)
+  expectEnding('failure/hook', run, 3)
+  const [, key = '', value] =
+    /annotate node server-1 .*?([\w./]+)=([\w/]+)/.exec(
+      run.out.slice(run.out.lastIndexOf('annotate node')),
+    ) ?? []
+  await cluster.patch('/api/v1/nodes/server-1', { metadata: { annotations: { [key]: value } } })
+  expect(await cluster.wait(() => cluster.complete('server-plan'), 5 * MINUTE)).toBe(true)
 })
 
 test('applications crash on the new release', async () => {

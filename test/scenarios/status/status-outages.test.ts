@@ -183,7 +183,7 @@ for (const [name, sabotage] of Object.entries(BROKEN_UPGRADES))
       ).toEqual([node])
       expect(notice).toMatchObject({
         roles: ['control-plane', 'etcd'],
-        more: expect.stringContaining('Last status: '),
+        more: expect.stringContaining('as failed by'),
       })
       expect([
         view.end,

@@ -80,7 +80,7 @@ export const UPGRADE_REASONS = {
     message: 'Shown',
     advice: {
       text: 'An external hook for the {operation} of {node} did not respond in time',
-      run: ['See which hook', EXPLAIN],
+      run: ['Details', EXPLAIN],
       rollbackFirst: 'Never',
     },
   },

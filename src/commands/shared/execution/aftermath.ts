@@ -37,12 +37,14 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
   if (damage.length + warnings.length === 0 && unchecked?.message !== undefined)
     warnings.push(unchecked.message)
   const missing = onePerName(plans.flatMap(({ status }) => missingApplications(status)))
-  if (missing.length > 0)
+  const areCrashing = missing.length > 0 && damage.some(({ to }) => to === 'Applications')
+  const crashes = `new pods do not work on upgraded nodes. Now ${componentsSummary(missing)}`
+  if (missing.length > 0 && !areCrashing)
     warnings.push(`some workloads lack more pods than before: ${componentsSummary(missing)}`)
   const remarks = [
     ...remarksOf(
       'Damage',
-      damage.map(({ message }) => message),
+      damage.map(({ to, message }) => (to === 'Applications' && areCrashing ? crashes : message)),
     ),
     ...remarksOf('Warning', warnings),
     ...remarksOf('Unchecked', networkGaps(plans)),

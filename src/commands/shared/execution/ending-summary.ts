@@ -86,7 +86,7 @@ function statesOf({ nodes, ending, operation, view }: EndingFacts): LabeledRow[]
   if (notice?.failure !== undefined && view !== undefined)
     return [...rows, ...whatFollows(notice, view)]
   if (outcome !== 'Stalled') return rows
-  return [...rows, [operation.kind, 'is stalled, and continues once that is resolved']]
+  return [...rows, [operation.kind, 'stalled; continues when this is fixed']]
 }
 
 const noticesIn = (view: View | undefined): readonly Notice[] =>
@@ -145,10 +145,11 @@ function accountOf(facts: EndingFacts, outcome: Unfinished, cause: Notice | unde
     const details = cause.more === undefined ? [] : [cause.more]
     return { sign, headline: aboutCluster(session.cluster, cause.text), details, warnings }
   }
+  const why = facts.ending.waitsFor === 'Image' ? 'cannot pull its image' : state
   const target = change === undefined ? '' : ` to ${change.to.text}`
   return {
     sign,
-    headline: aboutCluster(session.cluster, `the ${operation.name}${target} ${state}`),
+    headline: aboutCluster(session.cluster, `the ${operation.name}${target} ${why}`),
     details: detailsOf(facts, cause).map((text) => endSentence(capitalize(text))),
     warnings,
   }
@@ -177,7 +178,12 @@ function resultOf(facts: EndingFacts): Account {
   )
   const others = noticesIn(view)
     .filter(isTrouble)
-    .filter((notice) => !own.some(([, text]) => text.startsWith(notice.text)))
+    .filter(
+      (notice) =>
+        !own.some(
+          ([, text]) => text.startsWith(notice.text) || text.endsWith(notice.more ?? notice.text),
+        ),
+    )
   const warnings = [
     ...own,
     ...warningsOf(others),

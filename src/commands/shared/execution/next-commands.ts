@@ -2,7 +2,9 @@
 import { abortRestartAdvice, undoAdvice } from '../../../api/reasons/advice.ts'
 import { shellCommand } from '../../../base/shell.ts'
 import type { LabeledRow } from '../../../cli/terminal/rows.ts'
+import { chartLogCommands } from '../view/blocker-facts.ts'
 import { listReplicasCommand } from '../view/leader.ts'
+import type { NodesInState } from '../view/node-states.ts'
 import type { Notice } from '../view/view.ts'
 import type { EndingFacts } from './ending-facts.ts'
 
@@ -11,9 +13,7 @@ export function nextCommands(facts: EndingFacts, cause: Notice | undefined): Lab
   const all = [...(cause?.run ?? []), ...commandsOfOutcome(facts)]
   return all
     .filter(([, command], index) => all.findIndex(([, other]) => other === command) === index)
-    .map((row) =>
-      row[1] === undo && mayNeedRestore(facts) ? ['Go back (may need a restore)', undo] : row,
-    )
+    .map((row) => (row[1] === undo ? [effectOfRollback(facts) ?? row[0], undo] : row))
 }
 
 /** Reports, and a way back that nothing calls for, are for the screen only. */
@@ -38,11 +38,17 @@ function cancellation({ session: { command }, change, view }: EndingFacts): Labe
   return ['Cancel it', shellCommand(command, ['rollback'], { '--to': change.from.text })]
 }
 
-function mayNeedRestore({ change, nodes }: EndingFacts): boolean {
-  if (change?.isOneWay !== true) return false
-  if (nodes === 'Unreadable' || nodes.length === 0) return true
-  return nodes.some(({ version, ready }) => version !== change.from?.text || ready !== 'True')
+/** Undefined if it simply undoes the upgrade. */
+function effectOfRollback({ nodes, change }: EndingFacts): string | undefined {
+  if (nodes === 'Unreadable' || !isUntouched(nodes, change))
+    return change?.isOneWay === true ? 'Go back (may need a restore)' : undefined
+  const isCordoned = nodes.some(({ cordoned, attempt }) => cordoned && attempt !== 'None')
+  return isCordoned ? 'Cancel and uncordon' : 'Cancel the upgrade'
 }
+
+const isUntouched = (nodes: readonly NodesInState[], change: EndingFacts['change']): boolean =>
+  nodes.length > 0 &&
+  nodes.every(({ version, ready }) => version === change?.from?.text && ready === 'True')
 
 function commandsOfOutcome(facts: EndingFacts): readonly LabeledRow[] {
   const { session, ending, operation, plans, change, view } = facts
@@ -71,8 +77,11 @@ function commandsOfOutcome(facts: EndingFacts): readonly LabeledRow[] {
         return [['Check its pods', listReplicasCommand(kubectl, settings.namespace)], follow]
       if (ending.waitsFor === 'Image' && undo.length > 0) return [cancellation(facts), follow]
       return [...offeredUndo, follow]
-    case 'Upgraded':
-      return ending.failsProtection === true || (ending.unhealthy ?? []).length > 0 ? undo : []
+    case 'Upgraded': {
+      const { failsProtection, unhealthy = [] } = ending
+      if (failsProtection !== true && unhealthy.length === 0) return []
+      return [...undo, ...chartLogCommands(unhealthy, session)]
+    }
     case 'Aborted':
     case 'Incomplete':
     case 'Superseded':

@@ -3,9 +3,10 @@ import { renderLine, wrap } from '../../../cli/terminal/format.ts'
 import { print, type Terminal } from '../../../cli/terminal/terminal.ts'
 import { timeFormatAt } from '../../../cli/terminal/time-format.ts'
 import { type Output, writeStyledLines } from '../../../cli/terminal/write-lines.ts'
+import { failureSummary } from '../view/failure-summary.ts'
 import { isLive, openFrames, openScreen, terminalFormatOf } from '../view/screen.ts'
 import { drawScreenSummary, type ScreenSummary } from '../view/summary.ts'
-import type { View } from '../view/view.ts'
+import type { Notice, View } from '../view/view.ts'
 import type { WatchOptions } from './watch.ts'
 
 interface ProgressScreen extends Pick<WatchOptions, 'onProgress'> {
@@ -28,8 +29,10 @@ export function openProgress(output: Output, env: Terminal['env']): ProgressScre
     onProgress(view, notes) {
       shown = view ?? shown
       showWithoutView(shown === undefined ? notes : [])
+      if (shown === undefined) return
+      const current = isLive(output, env) ? shown : withBriefFailures(shown)
       // Only the ending says "Done", because the health check follows the last node.
-      if (shown !== undefined) show({ ...shown, checkingHealth: true }, notes)
+      show({ ...current, checkingHealth: true }, notes)
     },
     close() {
       showWithoutView([])
@@ -37,6 +40,19 @@ export function openProgress(output: Output, env: Terminal['env']): ProgressScre
       return shown
     },
   }
+}
+
+/** A pipe keeps its lines, and the ending will give the state and the commands. */
+function withBriefFailures(view: View): View {
+  const { cluster: _cluster, ...unnamed } = view
+  function brief(notice: Notice): Notice {
+    const summary = notice.endedBy === 'person' ? failureSummary(notice, unnamed) : undefined
+    if (summary === undefined) return notice
+    const { failure: _failure, more: _more, run: _run, ...rest } = notice
+    return { ...rest, text: [summary.headline, ...summary.details.slice(0, 1)].join('. ') }
+  }
+  const [first, ...others] = view.say
+  return { ...view, say: [brief(first), ...others.map(brief)] }
 }
 
 const UNLIMITED = Number.POSITIVE_INFINITY

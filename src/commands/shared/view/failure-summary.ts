@@ -70,7 +70,7 @@ export function whatFollows({ failure, retryAt, endedBy, plan }: Notice, view: V
     (other) => other.plan === plan && other.reason === 'MaxFailuresExceeded',
   )
   const hasStopped = (hasNoSlot || isAtLimit) && view.nodeCounts.inFlight === 0
-  return hasStopped ? [[label, 'has stopped']] : []
+  return hasStopped ? [[label, 'stopped']] : []
 }
 
 function decisiveLine(log: string, cause: string): string | undefined {

@@ -131,9 +131,9 @@ function noticeOn(
   const { command } = input.prefixes ?? pluginPrefixes(input.settings.namespace)
   const isDown = situation === 'ServerDown' || node.ready !== 'True'
   const wait = isDown ? waitAdvice(node, plan, input.now) : undefined
-  // A failure has a notice of its own.
+  // A failure has a notice of its own, and the status of a silent node only says that it is silent.
   const last =
-    status?.message === undefined || status.phase === 'Failed'
+    status?.message === undefined || status.phase === 'Failed' || node.ready === 'Unknown'
       ? undefined
       : `Last status: ${status.message}`
   const next =
@@ -147,7 +147,9 @@ function noticeOn(
     endedBy: 'cluster',
     more: sentences([wait, ...known, last, next]),
     run: [
-      ...(situation === 'ServerDown' ? machineCommands(node, plan) : []),
+      ...(situation === 'ServerDown' || node.ready === 'Unknown'
+        ? machineCommands(node, plan)
+        : []),
       ['Details', shellCommand(command, ['explain', 'node', node.name])],
       ...(situation === 'NotUpgraded' || situation === 'Overdue'
         ? [['Show the logs', shellCommand(command, ['logs', node.name])] as const]
@@ -289,12 +291,8 @@ interface Outage {
 /** What is wrong with the node, or with the etcd or API server on it. */
 function outageOf(node: ObservedNode, staticPods: HealthInput['staticPods']): Outage | undefined {
   const { name, ready, notReady, notVoter } = node
-  if (ready === 'Unknown') {
-    const detail =
-      "The kubelet has stopped reporting the node's status (Ready=Unknown). " +
-      'Check the logs on the machine'
-    return { text: `${name} is not responding`, since: notReady?.since, detail }
-  }
+  if (ready === 'Unknown')
+    return { text: `${name} is not responding`, since: notReady?.since, detail: undefined }
   if (ready === 'False')
     return {
       text: `${name} is not Ready`,

@@ -35,6 +35,7 @@ import {
   wasHarmedByRelease,
   workOn,
 } from '../../../rollout/public/state.ts'
+import { degradationFacts, type HooksByTime, overdueHookFacts } from './blocker-facts.ts'
 import { isBehindRecord } from './node-rows.ts'
 import { nodeStatesOf } from './node-states.ts'
 import { logCommands, machineCommands } from './repair-advice.ts'
@@ -65,6 +66,7 @@ export interface NoticeContext {
   readonly waitsInVain: boolean
   /** The wave that needs approval, if one does. */
   readonly wave?: string | undefined
+  readonly hooks?: HooksByTime | undefined
 }
 
 /** What blocks the Plan or its nodes, the most urgent first. Routine waits are left out. */
@@ -120,7 +122,7 @@ export function withoutRepeatedWaits([first, ...others]: View['say']): View['say
   // The failure itself says that the rollout has stopped.
   const followsFromFailure = ({ reason, plan }: Notice): boolean =>
     reason === 'MaxFailuresExceeded' &&
-    [first, ...others].some((other) => other.failure !== undefined && other.plan === plan)
+    [first, ...others].some((other) => isAboutFailure(other) && other.plan === plan)
   return [
     first,
     ...others
@@ -193,7 +195,7 @@ const concernsItsNode = ({ reason, node, blockedBy }: StatusBlocker, plan: Plan)
 function noticeOf(
   blocker: StatusBlocker,
   plan: Plan,
-  { nodes, prefixes, wave }: NoticeContext,
+  { nodes, prefixes, wave, hooks }: NoticeContext,
   stalled: boolean,
 ): Notice {
   const { namespace, name } = plan.metadata
@@ -228,15 +230,18 @@ function noticeOf(
     isAboutFailure(blocker) && view ? recordOf(view).past?.[`${namespace}/${name}`] : undefined
   const facts = view && past && { node: view, failure: past, operation, retryAt: blocker.retryAt }
   const heading = facts === undefined ? advice.text : failureLine(facts)
+  const ofHook = reason === 'HookOverdue' ? overdueHookFacts(view, hooks, prefixes) : undefined
+  const known = reason === 'ClusterDegraded' ? degradationFacts(plan, prefixes) : ofHook
   const cause =
     reason === 'AwaitingApproval' && wave !== undefined
       ? `wave "${wave}" is done`
-      : causeOf(blocker, plan, view, past)
+      : (known?.cause ?? causeOf(blocker, plan, view, past))
   const isLate = stalled && endedBy !== 'person'
   const isDown = (failed || isLate) && view !== undefined && view.ready !== 'True'
   const run = [
     ...(isDown ? machineCommands(view, plan) : []),
     ...[advice.run, advice.otherwise].filter((command) => command !== undefined),
+    ...(known?.commands ?? []),
     ...(failed && operation === 'restart' ? [abortRestartAdvice(prefixes.command)] : []),
     ...(facts === undefined ? [] : logCommands(facts.node, facts.failure, name, prefixes)),
     ...(isLate

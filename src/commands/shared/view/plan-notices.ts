@@ -61,6 +61,7 @@ function noticesOfPlan(view: PlanView, { reconcile, nodes, prefixes }: Sources):
     prefixes,
     stops: stopsOf(rollout, reconcile),
     wave: rollout && waveToApprove(rollout, reconcile)?.wave,
+    hooks: rollout?.rules.hooks,
     waitsInVain: other?.status.latestVersion !== view.plan.status.latestVersion,
   })
 }
