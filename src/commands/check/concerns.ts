@@ -5,7 +5,7 @@ import { type BundledCrdReason, reasonsAgainst } from '../../api/releases/revers
 import { releasesNamedIn, shortenReleases } from '../../api/releases/short-version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import type { Concern } from './draw-concerns.ts'
-import type { CheckProblem, CheckResult, Severity } from './result.ts'
+import type { CheckName, CheckProblem, CheckResult, Severity } from './result.ts'
 import { NO_TARGET } from './versions.ts'
 
 const KINDS: Readonly<Record<Severity, Concern['kind']>> = {
@@ -56,15 +56,39 @@ function concernOfGroup(
   const more = group.length - shown.length
   const [text = '', ...details] = shown.map((problem) => {
     const message = shortMessage(problem, versions)
-    return more > 0 && problem === shown.at(-1) ? `${message} (and ${more} more)` : message
+    const isLast = problem === shown.at(-1)
+    return isLast && more > 0 ? `${message} (and ${more} more)` : message
   })
   return {
     kind: KINDS[first.severity],
     text,
     details,
+    isMessage: true,
     fix: first.severity === 'info' ? undefined : first.fix,
     commands: group.flatMap(({ commands = [] }) => commands),
   }
+}
+
+const SUBJECTS: Readonly<Record<CheckName, string>> = {
+  version: 'version path',
+  skew: 'version skew',
+  etcd: 'etcd',
+  snapshot: 'backups',
+  rollback: 'automatic rollback',
+  nodes: 'nodes',
+  cgroups: 'cgroups',
+  risks: 'known risks',
+  drain: 'drains',
+  protection: 'workload protection',
+  charts: 'bundled charts',
+  crds: 'bundled CRDs',
+  helm: 'Helm releases',
+  workloads: 'workloads',
+  apis: 'removed APIs',
+  plans: 'Plans',
+  policies: 'RolloutPolicies',
+  support: 'end of life',
+  certs: 'certificates',
 }
 
 const CGROUPS: Concern = {
@@ -79,11 +103,11 @@ export function uncheckedConcerns(
   const others = notChecked.filter(({ check }) => check !== 'cgroups')
   const byCause = groupedBy(others, ({ message }) => {
     if (detail === 'NamesOnly') return ''
-    return message.startsWith(NO_TARGET) ? ' without --to' : `: ${message}`
+    return message.startsWith(NO_TARGET) ? ' (these need --to)' : ` (${message})`
   })
   const concerns = [...byCause].map(([cause, notes]): Concern => {
-    const names = notes.map(({ check }) => check).join(', ')
-    return { kind: 'Unchecked', text: `${names} not checked${cause}` }
+    const names = notes.map(({ check }) => SUBJECTS[check]).join(', ')
+    return { kind: 'Unchecked', text: `Not checked: ${names}${cause}.` }
   })
   return others.length < notChecked.length ? [...concerns, CGROUPS] : concerns
 }
@@ -106,12 +130,12 @@ const withoutAutomaticRollback = ({ rollback, findings }: CheckResult): Concern[
   rollback
     .filter(({ automatic, fix }) => !automatic && fix !== OFF_UNTIL_INSTALLED.fix)
     .filter(({ message }) => !findings.some((finding) => finding.message === message))
-    .map(({ message, fix }) => ({ kind: 'Risk', text: message, fix }))
+    .map(({ message, fix }) => ({ kind: 'Risk', text: message, isMessage: true, fix }))
 
 const NEEDS_RESTORE: Concern = {
   kind: 'Risk',
   text: 'ONE-WAY. Going back needs a datastore restore, which loses later changes.',
-  details: ['A server that fails may need it too.'],
+  details: ['A server that fails may need a restore too.'],
 }
 
 function wayBackConcerns(result: CheckResult, servers: number): Concern[] {

@@ -107,12 +107,12 @@ function concernsOf(screen: CheckScreen, { examples, hasBackground, fixesOf }: D
 
   const concerns: Concern[] = []
   if (passed.length > 0)
-    concerns.push({ kind: 'Fine', text: `${plural(passed.length, 'check')} passed` })
+    concerns.push({ kind: 'Fine', text: `${plural(passed.length, 'check')} passed.` })
   if (isBeforeInstall) concerns.push(NOT_INSTALLED)
   if (hasBackground) concerns.push(...found('info'))
   concerns.push(...uncheckedConcerns(result, hasBackground ? 'WithCauses' : 'NamesOnly'))
   if (protection?.mode === 'Report')
-    concerns.push({ kind: 'Risk', text: protection.message, fix: protection.fix })
+    concerns.push({ kind: 'Risk', text: protection.message, isMessage: true, fix: protection.fix })
   const ofRollback = rollbackConcerns(result, nodes.filter(isLabeledServer).length)
   return [...concerns, ...found('warning'), ...ofRollback, ...found('error')].map((concern) =>
     fixesOf.includes(concern.kind) ? concern : { ...concern, fix: undefined, commands: [] },

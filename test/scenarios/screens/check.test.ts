@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { check } from '../../../src/commands/check/run.ts'
 import { parseWanted } from '../../../src/commands/shared/planning/wanted.ts'
-import { found, check as resultOf } from '../../support/check/kit.ts'
+import { answering, found, list, check as resultOf } from '../../support/check/kit.ts'
 import { lineOf } from '../../support/cli/line.ts'
 import { expectRecorded, expectScreen, rowsAfter } from '../../support/cli/screens.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
@@ -24,6 +24,12 @@ const [PATCH, MINOR, TWO_MINORS] = ['v1.34.4+rke2r1', 'v1.35.9+rke2r1', 'v1.36.5
 const OLD = 'v1.34.3+rke2r1'
 const STRICT = { name: 'shop', replicas: 2, maxUnavailable: 0 }
 
+/** The sandbox serves neither. */
+const asOnRealClusters = answering({
+  '/helmcharts': list({ metadata: { name: 'rke2-snapshot-controller-crd' } }),
+  '/metrics': { status: 200, body: 'apiserver_request_total 1\n' },
+})
+
 type Options = NonNullable<Parameters<typeof createCluster>[0]>
 
 const optionsWith = (cluster: Options['cluster'] = {}): Options => ({
@@ -35,9 +41,15 @@ async function runCheck({ sandbox }: Cluster, args: string[], isTTY = true, env 
   let out = ''
   const stdout = { write: (text: string) => (out += text), isTTY, columns: 80 }
   const line = lineOf('check', args)
+  const cli = sandbox.process('drover-cli', USER)
+  const transport: typeof cli.transport = {
+    send: async (request, signal) =>
+      asOnRealClusters(request) ?? cli.transport.send(request, signal),
+    watch: (request, signal) => cli.transport.watch(request, signal),
+  }
   const session = {
     ...line,
-    process: sandbox.process('drover-cli', USER),
+    process: { ...cli, transport },
     settings: settingsFor(),
     output: 'text' as const,
     cluster: 'prod',

@@ -12,10 +12,11 @@ const drawn = (...changes: Partial<CheckProblem>[]): string[] =>
   })
 
 test.each([
-  ['v1.34.4+rke2r1 follows v1.34.3+rke2r2', '! v1.34.4 follows v1.34.3'],
-  ['v1.34.4+rke2r2 follows v1.34.4+rke2r1', '! v1.34.4+rke2r2 follows v1.34.4+rke2r1'],
-  ['use --to v1.34.4+k3s2', '! use --to v1.34.4+k3s2'],
-  ['\u001b[2J\nReady', '! [2J Ready'],
+  ['v1.34.4+rke2r1 follows v1.34.3+rke2r2', '! v1.34.4 follows v1.34.3.'],
+  ['v1.34.4+rke2r2 follows v1.34.4+rke2r1', '! v1.34.4+rke2r2 follows v1.34.4+rke2r1.'],
+  ['use --to v1.34.4+k3s2', '! Use --to v1.34.4+k3s2.'],
+  ['etcd is down', '! etcd is down.'],
+  ['\u001b[2J\nReady', '! [2J Ready.'],
 ])('%j is drawn as %j', (message, line) => {
   expect(drawn({ message })[0]).toBe(line)
 })
@@ -23,7 +24,7 @@ test.each([
 test('many fixes that each name their node are shown once', () => {
   const each = Array.from({ length: 6 }, (_, index) => ({ fix: `Release a${index}.` }))
 
-  expect(drawn(...each)).toEqual(['! held (and 5 more)', '  Fix: Release a0.'])
+  expect(drawn(...each)).toEqual(['! Held (and 5 more).', '  Fix: Release a0.'])
 })
 
 test('a long command stays one line', () => {
