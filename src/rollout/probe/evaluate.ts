@@ -68,8 +68,8 @@ export function probeBaselineOf(
 function untried(wanted: readonly ProbeCheck[], { passed, failed }: ProbeResult): string[] {
   const missing = wanted.filter((check) => !passed.includes(check) && !failed.includes(check))
   if (missing.length === 0) return []
-  const lacking = missing.includes('DNS') ? 'DNS pod' : 'other node'
-  return [`no ${lacking} was available to check that pods ${activities(missing)}`]
+  if (missing.includes('DNS')) return ['no DNS pod was available']
+  return [`no other node was available to check that pods ${activities(missing)}`]
 }
 
 const uncheckedText = (gaps: readonly string[]): string | undefined =>

@@ -250,10 +250,11 @@ function explainTimeout(
   const { node, work } = started
   if (node.ready === 'Unknown') {
     const seconds = timeoutOf(started, reconcile) / 1000
+    const silence = seconds % 60 === 0 ? `${seconds / 60} min` : `${seconds} s`
     const operation = operationOnNode(started.rollout?.plan, work).name
     return {
       reason: 'NodeLost',
-      message: `node ${node.name} sent no heartbeat for ${seconds} s after the ${operation} started`,
+      message: `node ${node.name} sent no heartbeat for ${silence} after the ${operation} started`,
     }
   }
   if (node.ready === 'False')

@@ -184,6 +184,7 @@ const STATUS: Complete<View> = {
       expected: ['', ''],
     },
   ],
+  inProgress: [{ name: '', phase: 'Upgrading' }],
   groups: [{ name: '', nodes: [], phases: '' }],
   skipped: [node],
 }

@@ -186,6 +186,7 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
     plans: read.map(({ view, rows: ofPlan }) => planRow(view, ofPlan)),
     ...(rows.length > MAX_ROWS
       ? {
+          inProgress: rows.filter(isInProgress).map(({ name, phase }) => ({ name, phase })),
           groups: groupsOf(
             letters,
             byName,

@@ -36,10 +36,10 @@ export function timeLeft(view: View): string | undefined {
   return ms < 60_000 ? 'under 1 min left' : `about ${formatSpan(ms)} left`
 }
 
-/** When the last node was done, such as `at 16:57, after 3 min`. Undefined before that. */
+/** When the last node was done, such as `at 16:57, after 3 min`. Undefined until the health check ends. */
 export function timeTaken(view: View, times: TimeFormat): string | undefined {
   const { end } = view
-  if (stageOf(view) === 'InProgress' || end === undefined || 'after' in end) return undefined
+  if (stageOf(view) !== 'Done' || end === undefined || 'after' in end) return undefined
   const at = `at ${times.clock(Date.parse(end.at))}`
   if (end.minutes === undefined) return at
   return `${at}, after ${formatSpan(1000 * (end.seconds ?? 60 * end.minutes))}`

@@ -41,7 +41,7 @@ const SITUATIONS: Readonly<Record<Situation, Headline>> = {
 const TOPICS: Readonly<Record<Topic, Headline>> = {
   Degraded: { words: 'Cluster degraded', sign: '!', style: 'red' },
   Settling: { words: 'Cluster settling', sign: '…', style: 'yellow' },
-  HealthUnknown: { words: 'Not checked', sign: '?', style: undefined },
+  HealthUnknown: { words: 'Note', sign: '?', style: undefined },
   NotReturned: { words: 'Workloads lack pods', sign: '!', style: 'yellow' },
   Protected: { words: 'Workloads protected', sign: '·', style: undefined },
   RunsWithdrawn: { words: 'Release withdrawn', sign: '!', style: 'yellow' },

@@ -1,6 +1,7 @@
 /** What the terminal, a pipe and the page say about a view. Routine notices are only in the JSON. */
 import type { ComponentHealth } from '../../../api/plan/status.ts'
 import { formatTime } from '../../../base/clock.ts'
+import { formatSpan } from '../../../cli/terminal/time-format.ts'
 import { headlineOf, HEADLINES, nodesOf, stageOf } from './headline.ts'
 import { mergeOutages } from './merge-outages.ts'
 import { withoutRepeatedWaits } from './notices.ts'
@@ -27,12 +28,24 @@ export function shownView(view: View): ShownView {
   const notices = all.filter((notice) => !isRoutineNotice(notice, view))
   const mainIndex = notices.findIndex((notice) => notice === all[0] || notice.topic === undefined)
   const distinct = withoutRepeatedCommands(notices)
-  return {
+  return withEndInWait({
     view: withPlainEnd(withoutReplacementWaits(view)),
     main: distinct[mainIndex],
     others: distinct.filter((_, index) => index !== mainIndex),
     activity: activityOf(view),
-  }
+  })
+}
+
+/** A closed window and the time needed after it make one sentence. */
+function withEndInWait(shown: ShownView): ShownView {
+  const { main } = shown
+  const { end, ...view } = shown.view
+  if (main?.reason !== 'OutsideWindow' || main.retryAt === undefined) return shown
+  if (end === undefined || 'after' in end || view.leftOut !== undefined) return shown
+  const neededMs = Date.parse(end.at) - Date.parse(main.retryAt)
+  if (neededMs <= 0) return shown
+  const text = `${main.text}; then about ${formatSpan(neededMs)} to go`
+  return { ...shown, view, main: { ...main, text } }
 }
 
 export function isRoutineNotice(notice: Notice, view: View): boolean {

@@ -57,7 +57,9 @@ function noticeChanges(old: ShownView | undefined, shown: ShownView, times: Time
 }
 
 function noticeLines(notice: Notice, view: View, times: TimeFormat): string[] {
-  const failure = failureSummary(notice, view)
+  // The heading has named the cluster.
+  const { cluster: _cluster, ...withoutCluster } = view
+  const failure = failureSummary(notice, withoutCluster)
   const { headline = notice.text, details = [notice.more], log, states = [] } = failure ?? {}
   const labeled = ([label, text]: readonly [string, string]): string => `${label}: ${text}`
   const facts = [...details, log, ...states.map(labeled)].map((text = '') => times.local(text))

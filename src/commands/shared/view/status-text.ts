@@ -17,6 +17,7 @@ import { type TimeFormat, timeFormatAt } from '../../../cli/terminal/time-format
 import { type Block, fitNotices, heightOf, type MainNotice } from './fit-notices.ts'
 import { countText, endText, timeLeft, timeTaken, titleParts } from './heading.ts'
 import { HEADLINES } from './headline.ts'
+import { drawInProgress } from './in-progress.ts'
 import { drawMainNotice, drawNotice } from './notice-text.ts'
 import { type ShownView, shownView } from './shown-view.ts'
 import { drawSkipped } from './skipped-nodes.ts'
@@ -63,7 +64,9 @@ export function drawStatus(whole: View, format: StatusFormat): string[] {
   const forNotices = room - MIN_TIMELINE_HEIGHT - heightOf([remarks].filter(hasLines))
   const below = [remarks, ...drawNotices(shown, times, format, forNotices)].filter(hasLines)
   const rows = drawTimeline(view, times, width, room - Math.max(REMARK_HEIGHT, heightOf(below)))
-  return [heading, rows, ...below]
+  const unused = room - heightOf([rows, ...below])
+  const inProgress = drawInProgress(view, width).slice(0, Math.max(0, unused))
+  return [heading, rows, inProgress, ...below]
     .filter(hasLines)
     .flatMap((block, index) => (index === 0 ? block : [[], ...block]))
     .map((line) => renderLine(line, format))

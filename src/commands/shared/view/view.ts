@@ -50,6 +50,8 @@ export interface View {
   /** In upgrade order. With more than 40 rows, `groups` is set instead. */
   readonly nodes?: readonly NodeRow[]
   readonly groups?: readonly Group[]
+  /** With `groups`: the nodes in progress. */
+  readonly inProgress?: readonly Pick<NodeRow, 'name' | 'phase'>[]
   /**
    * All pending nodes that have a blocker of their own, also when there are `groups`. Missing when
    * there are none.

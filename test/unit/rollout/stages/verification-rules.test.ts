@@ -188,7 +188,7 @@ describe('a node that was not proven in time fails', () => {
     [
       'silent',
       { node: { ready: 'Unknown' } },
-      'NodeLost: node a sent no heartbeat for 900 s after the upgrade started',
+      'NodeLost: node a sent no heartbeat for 15 min after the upgrade started',
     ],
     [
       'not Ready',

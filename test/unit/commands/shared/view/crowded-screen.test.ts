@@ -73,3 +73,18 @@ test('in a large cluster, the group with the failure stays on the screen', () =>
     expect.stringMatching(/^ {2}… \d+ more/),
   ])
 })
+
+test('below groups, each phase names as many of its nodes as fit', () => {
+  const inProgress = Array.from({ length: 100 }, (_, i) => ({
+    name: `agent-${i}`,
+    phase: i === 0 ? ('Verifying' as const) : ('Draining' as const),
+  }))
+  const groups = [
+    { name: 'agents', nodes: inProgress.map(({ name }) => name), phases: 'W'.repeat(100) },
+  ]
+  const lines = drawStatus({ ...example, groups, inProgress }, { ...FORMAT, height: 23 })
+  expect(lines.filter((line) => line.startsWith('>'))).toEqual([
+    '> Draining      agent-1, agent-2, agent-3, agent-4, agent-5, agent-6 and 93 more',
+    '> Verifying     agent-0',
+  ])
+})
