@@ -4,6 +4,9 @@ import { readShippedFile } from '../../base/executable.ts'
 import { type Reply, serveHttp, textReply } from '../../base/http-server.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import type { Follower } from '../shared/view/follow.ts'
+import { createRowOrder } from '../shared/view/row-order.ts'
+import type { View } from '../shared/view/view.ts'
+import { pageViewOf } from './page-view.ts'
 
 export interface PageServer {
   readonly url: string
@@ -15,11 +18,20 @@ export type Site = (
   path: string,
 ) => { readonly script?: string } | { readonly json: unknown; readonly age?: number } | undefined
 
-/** A cluster's page at `/`, and its view at `/view.json`. */
+const rowOrders = new WeakMap<Follower, (view: View) => View>()
+
+function withStillRows(follower: Follower): View {
+  const inStillOrder = rowOrders.get(follower) ?? createRowOrder()
+  rowOrders.set(follower, inStillOrder)
+  return inStillOrder(follower.view())
+}
+
+/** A cluster's page at `/`, what it draws at `/page.json`, and the view for scripts at `/view.json`. */
 export function viewRoute(path: string, followerOf: () => Follower): ReturnType<Site> {
-  if (path !== '/view.json') return path === '/' ? {} : undefined
+  if (path !== '/view.json' && path !== '/page.json') return path === '/' ? {} : undefined
   const follower = followerOf()
-  return { json: follower.view(), age: Math.floor(follower.silentMs() / 1000) }
+  const json = path === '/view.json' ? follower.view() : pageViewOf(withStillRows(follower))
+  return { json, age: Math.floor(follower.silentMs() / 1000) }
 }
 
 /**

@@ -2,9 +2,15 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
-import { type PageServer, servePage } from '../../../src/commands/view/page-server.ts'
+import { follow, type Follower } from '../../../src/commands/shared/view/follow.ts'
+import { countText } from '../../../src/commands/shared/view/heading.ts'
+import { HEADLINES } from '../../../src/commands/shared/view/headline.ts'
+import { type PageServer, servePage, type Site, viewRoute } from '../../../src/commands/view/page-server.ts'
 import { drawStatus } from '../../../src/commands/shared/view/status-text.ts'
-import type { Situation, Topic, View } from '../../../src/commands/shared/view/view.ts'
+import type { Notice, View } from '../../../src/commands/shared/view/view.ts'
+import { createClient } from '../../../src/kube/client/client.ts'
+import { supervisedCluster } from '../../scenarios/commands/upgrade/rollback-kit.ts'
+import { NEW, OLD, settingsFor } from '../../support/controller/harness.ts'
 import { playDemo } from '../../support/demo.ts'
 import { example, states } from '../../support/view/states.ts'
 import { type Chromium, startChromium, type Tab } from './chromium.ts'
@@ -14,12 +20,15 @@ const PHONE = { width: 390 }
 const DESK = { width: 1440 }
 const ALL = { ...states, example }
 
+const watches = new AbortController()
+
 let chromium: Chromium
 let tab: Tab
 let server: PageServer
 let shown: View
 let silentMs: number
-const follower = { view: () => shown, silentMs: () => silentMs }
+let follower: Follower
+const site: Site = (path) => viewRoute(path, () => follower)
 
 beforeAll(async () => {
   chromium = startChromium()
@@ -28,20 +37,34 @@ beforeAll(async () => {
   await tab.send('Page.addScriptToEvaluateOnNewDocument', {
     source: 'const realNow = Date.now; let moved = 0; Date.now = () => realNow() + moved',
   })
-  server = await servePage(follower, 0)
+  server = await servePage(site, 0)
 })
 beforeEach(() => {
   silentMs = 0
 })
 afterAll(async () => {
+  watches.abort()
   await chromium.close()
   await server.close()
 })
 
 async function open(view: View, look: Parameters<Tab['open']>[1]): Promise<void> {
   shown = view
+  // The server remembers the order of each follower's rows.
+  follower = { view: () => shown, silentMs: () => silentMs }
   await tab.open(server.url, look)
   await tab.until("document.querySelector('.who')")
+}
+
+const texts = (query: string): Promise<string[]> =>
+  tab.evaluate(`[...document.querySelectorAll('${query}')].map((each) => each.textContent.trim())`)
+
+/** With `UPDATE_DOCS=1`, keeps a picture of the page for readers. */
+async function keepPicture(name: string, { width } = DESK): Promise<void> {
+  if (process.env['UPDATE_DOCS'] !== '1') return
+  const clip = { x: 0, y: 0, width, height: 900, scale: 1 }
+  const { data } = await tab.send<{ data: string }>('Page.captureScreenshot', { clip })
+  writeFileSync(join(FOLDER, 'pictures', `${name}.png`), Buffer.from(data, 'base64'))
 }
 
 const OWN_LINE = ['heading', 'image', 'button', 'DisclosureTriangle', 'StaticText', 'listitem']
@@ -79,11 +102,11 @@ const drawn = (): Promise<string[]> =>
         return look(box) + ' ' + percent(left) + '-' + percent(right)
       }).join(', ')
     }
-    const rows = [...document.querySelectorAll('summary')].map((row) => row.querySelector('.name').textContent + ': ' + boxes(row.querySelector('.track')))
+    const rows = [...document.querySelectorAll('#nodes summary')].map((row) => row.querySelector('.name').textContent + ': ' + boxes(row.querySelector('.track')))
     return ['band: ' + look(document.querySelector('#now')), 'bar: ' + boxes(document.querySelector('.bar')), ...rows]
   })()`)
 
-test("the demo's page says that nodes roll back, and is the README's picture", async () => {
+test("the demo's page has no notice during a drain, and is the README's picture", async () => {
   const { views } = await playDemo()
   const drainsLaterAgent = (view: View): boolean => {
     const text = drawStatus(view, { width: 80, color: false }).join('\n')
@@ -91,9 +114,7 @@ test("the demo's page says that nodes roll back, and is the README's picture", a
   }
   await open(views.findLast(drainsLaterAgent)!, DESK)
 
-  const text = await tab.evaluate<string>('document.body.innerText')
-  expect(text).toContain('is rolled back automatically')
-  expect(text).not.toContain('cannot roll back')
+  expect(await texts('.who, #also li')).toEqual(['Progressing'])
   if (process.env['UPDATE_DOCS'] !== '1') return
   const clip = { x: 0, y: 0, width: 1440, height: 620, scale: 0.8 }
   const { data } = await tab.send<{ data: string }>('Page.captureScreenshot', { clip })
@@ -107,18 +128,6 @@ test('each state says and draws what is in page.txt', async () => {
   for (const [name, view] of Object.entries(ALL)) {
     await open(view, DESK)
     const title = await tab.evaluate<string>('document.title')
-    // In the words of `drover status`.
-    const known = view.end === undefined ? '.who' : '.who, .end'
-    const words = await tab.evaluate<string[]>(
-      `[...document.querySelectorAll('${known}')].map(({ innerText }) => innerText.trim())`,
-    )
-    const terminal = drawStatus(view, {
-      width: 200,
-      color: false,
-      timeZone: 'Europe/Berlin',
-    }).join('\n')
-    expect(words).toHaveLength(view.end === undefined ? 1 : 2)
-    for (const text of words) expect(terminal).toContain(text.split('\n').slice(0, 2).join(' '))
     pages.push(
       [`=== ${name}: ${title}`, ...(await spoken()), '', ...(await drawn()), ''].join('\n'),
     )
@@ -138,78 +147,100 @@ test('each state says and draws what is in page.txt', async () => {
   expect(tab.complaints).toEqual([])
 })
 
-test('a path shows its step and target, and a wait that two Plans share once', async () => {
-  const [wait] = states.outsideWindow.say
-  const path = { target: 'v1.34.5+rke2r1', step: 1, steps: 2 }
-  await open({ ...states.outsideWindow, path, say: [wait, { ...wait, plan: 'other' }] }, DESK)
-
-  const textOf = (selector: string) =>
-    tab.evaluate<string>(`document.querySelector('${selector}').innerText`)
-  expect(await textOf('header')).toContain('step 1 of 2 to v1.34.5+rke2r1')
-  expect(await textOf('#also')).toBe('')
-})
-
-const SITUATIONS = Object.keys({
-  Unreachable: 0,
-  NoController: 0,
-  NoLeader: 0,
-  ServerDown: 0,
-  NodeDown: 0,
-  NotUpgraded: 0,
-  Overdue: 0,
-  ServerUpgrading: 0,
-} satisfies Record<Situation, 0>) as Situation[]
-
-test.each(SITUATIONS)(
-  '%s has the headline of the terminal, and no estimated end',
-  async (situation) => {
-    const { end: _end, ...rest } = example
-    const view: View = {
-      ...rest,
-      endUnknown: true,
-      say: [{ situation, node: 'server-1', text: 'server-1 is not responding' }],
-    }
-    await open(view, DESK)
-    const [who, end] = await tab.evaluate<string[]>(
-      "[...document.querySelectorAll('.who, .end')].map(({ innerText }) => innerText.trim())",
-    )
-    expect(drawStatus(view, { width: 80, color: false }).at(-2)).toMatch(
-      new RegExp(`^. ${who} +End unknown$`),
-    )
-    expect(end).toMatch(/^End\s+unknown/)
-    expect(await tab.evaluate("document.querySelector('#now').className")).not.toBe('going')
-    expect(await tab.evaluate(PALE)).toEqual([])
-  },
-)
-
-const TOPICS = Object.keys({
-  Degraded: 0,
-  Settling: 0,
-  HealthUnknown: 0,
-  NotReturned: 0,
-  Protected: 0,
-  RunsWithdrawn: 0,
-  RunsBlocked: 0,
-  ChannelSilent: 0,
-  NotStarting: 0,
-  Skipped: 0,
-  Upcoming: 0,
-  Soaking: 0,
-  Qualified: 0,
-  Rollback: 0,
-  NoRollback: 0,
-  Warning: 0,
-  NotifyFailed: 0,
-} satisfies Record<Topic, 0>) as Topic[]
-
-test('each topic has the headline of the terminal', async () => {
-  for (const topic of TOPICS) {
-    const view: View = { ...states.done, say: [{ topic, text: 'v1.35.7+rke2r1' }] }
-    await open(view, DESK)
-    const who = await tab.evaluate<string>("document.querySelector('.who').innerText.trim()")
-    expect(drawStatus(view, { width: 80, color: false }).at(-2)).toMatch(new RegExp(`^. ${who}  `))
+async function watchedCluster(version: string) {
+  const cluster = await supervisedCluster({ cluster: { servers: 3, agents: 5, version } })
+  const process = cluster.sandbox.process('laptop', 'admin')
+  const { signal } = watches
+  const prefixes = { command: 'drover', kubectl: 'kubectl' }
+  const options = { settings: settingsFor(), plans: [], cluster: 'prod', prefixes }
+  const watch = await cluster.sandbox.finish(
+    follow(process, createClient(process, { signal }), options, signal),
+  )
+  /** Lets the cluster run until the view is as wanted, and opens it. */
+  async function openWhen(isWanted: (view: View) => boolean): Promise<void> {
+    for (let polls = 0; polls < 1000 && !isWanted(watch.view()); polls++)
+      await cluster.wait(() => false, 5_000)
+    expect(isWanted(watch.view())).toBe(true)
+    await open(watch.view(), DESK)
     expect(await tab.evaluate(PALE)).toEqual([])
   }
+  return { cluster, openWhen }
+}
+
+test('a failure has a short headline, then its cause, the state of the nodes, and commands', async () => {
+  const { cluster, openWhen } = await watchedCluster(OLD)
+  cluster.sandbox.releases.set(NEW, 'crash')
+  await cluster.run(`--to ${NEW} --yes`)
+  await openWhen(({ say }) => say[0].failed === true)
+
+  await keepPicture('failure')
+  expect(await texts('h1, h1 + p, dd, #now code, #also li')).toEqual([
+    expect.stringMatching(/^v1.33.4 did not start on server-\d$/),
+    expect.stringContaining('simulated crash'),
+    expect.stringMatching(/^back on v1.33.3.*cordoned/),
+    expect.stringContaining('v1.33.3'),
+    'drover rollback',
+    expect.stringContaining('drover logs'),
+    expect.stringContaining('drover retry'),
+  ])
+  await open(shown, PHONE)
+  await keepPicture('failure-phone', PHONE)
+  expect(await tab.evaluate('document.documentElement.scrollWidth')).toBe(PHONE.width)
+})
+
+const ROW_PLACES = "[...document.querySelectorAll('#nodes summary')].map((row) => row.offsetTop)"
+
+test('a path shows its step and target, keeps its rows still, and is done after the health check', async () => {
+  const { cluster, openWhen } = await watchedCluster('v1.34.5+rke2r1')
+  await cluster.run('--to v1.36.5+rke2r1 --via v1.35.9+rke2r1 --yes --no-wait')
+
+  await openWhen(({ nodeCounts }) => nodeCounts.done === 5 && nodeCounts.inFlight > 0)
+  await keepPicture('path')
+  const places = await tab.evaluate(ROW_PLACES)
+  expect(await texts('header span')).toEqual(['v1.34.5 → v1.35.9, step 1 of 2 to v1.36.5'])
+  expect(new Set(await texts('.node small'))).toEqual(new Set(['v1.34.5', 'v1.35.9']))
+  expect(await texts('summary .charts')).toEqual(['waiting for charts'])
+  await open(shown, PHONE)
+  await keepPicture('path-phone', PHONE)
+
+  await openWhen(({ checkingHealth }) => checkingHealth === true)
+  expect(await texts('.who')).toEqual([HEADLINES.checking.words])
+  expect(await tab.evaluate(ROW_PLACES)).toEqual(places)
+
+  await openWhen(({ checkingHealth }) => checkingHealth === undefined)
+  await keepPicture('result')
+  expect(await texts('.who, h1')).toEqual(['Done', 'All 8 nodes run v1.36.5'])
+})
+
+test.each<[Omit<Notice, 'text'>, string, string]>([
+  [{ situation: 'ServerDown' }, 'Server down', 'down'],
+  [{ situation: 'NoController' }, 'Needs manual action', 'person'],
+  [{ situation: 'Overdue' }, 'Overdue', 'late'],
+  [{ topic: 'Degraded' }, 'Cluster degraded', 'down'],
+  [{ topic: 'NotifyFailed' }, 'Notifications failing', 'late'],
+  [{ topic: 'Skipped' }, 'Release skipped', 'idle'],
+])('%j is headed "%s", in a color that can be read', async (notice, words, tone) => {
+  const { end: _end, ...rest } = example
+  await open({ ...rest, endUnknown: true, say: [{ ...notice, text: 'What happened' }] }, DESK)
+
+  expect(await texts(`#now.${tone} :is(.who, h1, .end)`)).toEqual([
+    words,
+    'What happened',
+    '5 of 8 nodes done · End unknown',
+  ])
+  expect(await tab.evaluate(PALE)).toEqual([])
+})
+
+test.each([DESK, PHONE])('a passing wait is shown once, and moves no row: %j', async (look) => {
+  const { end: _end, ...rest } = example
+  await open({ ...rest, say: [{ text: '5 of 8 nodes upgraded' }] }, look)
+  const places = await tab.evaluate(ROW_PLACES)
+  const wait = { reason: 'NodeNotReady', endedBy: 'cluster', text: 'A node is away' } as const
+
+  await open({ ...example, say: [wait, { ...wait, plan: 'other' }] }, look)
+
+  expect(await texts('.who, #also li')).toEqual(['Waiting for the cluster', 'A node is away.'])
+  expect(await tab.evaluate(ROW_PLACES)).toEqual(places)
 })
 
 /** Texts whose contrast with what is behind them is lower than 4.5. */
@@ -281,10 +312,10 @@ test('HTML in names, messages, logs and commands stays text', async () => {
 
   expect(await tab.evaluate("document.querySelector('h1').textContent")).toBe(AWKWARD.say[0].text)
   expect(await tab.evaluate("document.querySelectorAll('img, .more b, h1 b').length")).toBe(0)
-  expect(await tab.evaluate("document.querySelectorAll('details').length")).toBe(8)
+  expect(await tab.evaluate("document.querySelectorAll('#nodes details').length")).toBe(8)
 })
 
-test('the keyboard copies a command and opens a row, which stays open and focused when the view changes', async () => {
+test('the keyboard copies a command and opens a row, which stays open, focused and in place when the view changes', async () => {
   await open(example, PHONE)
   await tab.press('Tab')
   await tab.press('Enter')
@@ -303,7 +334,7 @@ test('the keyboard copies a command and opens a row, which stays open and focuse
     example.say[0].text,
   ])
 
-  // The node comes first now.
+  // The node comes first in the view now.
   shown = {
     ...example,
     now: '2026-12-17T01:58:00Z',
@@ -311,9 +342,7 @@ test('the keyboard copies a command and opens a row, which stays open and focuse
   }
   await tab.until("document.querySelector('time').textContent === '02:58'")
 
-  expect(await tab.evaluate("document.querySelector('h2 ~ h2 + details').id")).toBe(
-    'node/agent-plan/agent-5',
-  )
+  expect(await texts('.name')).toEqual(example.nodes!.map(({ name }) => name))
   expect(await tab.evaluate(state)).toEqual(before)
 })
 
@@ -325,7 +354,7 @@ test('a page that gets no answer for a minute says so, until it gets one', async
   await server.close()
   await tab.evaluate('moved = 50_000')
   await new Promise((resolve) => setTimeout(resolve, 3_000))
-  expect(await tab.evaluate(HEADLINE)).toBe(states.fleet.say[0].text)
+  expect(await tab.evaluate(HEADLINE)).toBe(countText(states.fleet))
 
   await tab.evaluate('moved = 61_000')
   await tab.until(`/^No updates since .*\\d\\d:\\d\\d$/.test(${HEADLINE})`)
@@ -336,8 +365,8 @@ test('a page that gets no answer for a minute says so, until it gets one', async
     ),
   ).toMatch(/^grayscale\(1\).*drover view is not responding.*Last known status: \d+ of 43 nodes/)
 
-  server = await servePage(follower, port)
-  await tab.until(`${HEADLINE} === '${states.fleet.say[0].text}'`)
+  server = await servePage(site, port)
+  await tab.until(`${HEADLINE} === '${countText(states.fleet)}'`)
   expect(await tab.evaluate('getComputedStyle(document.body).filter')).toBe('none')
 })
 
@@ -374,7 +403,7 @@ test('a skipped node shows its reason in its row or on its tile, and the end say
     { ...states.fleet, groups: [{ name: 'agents', nodes: [name], phases: 'H' }], skipped: [held] },
     DESK,
   )
-  expect(await text('#also')).toContain(`${name} is skipped (NodeHeld). ${held.message}`)
+  expect(await text('#also')).toContain(`${name} is skipped. Node ${name} is on hold`)
   expect(
     await tab.evaluate<string>("document.querySelector('[role=listitem] .H').title"),
   ).toContain(held.message)
@@ -404,10 +433,6 @@ test('a rollback is named, and the history lists the newest rollout first, as te
     },
   ]
   await open({ ...example, say: [{ text: 'In progress' }], kind: 'Rollback', history }, PHONE)
-  const texts = (query: string) =>
-    tab.evaluate<string[]>(
-      `[...document.querySelectorAll('${query}')].map((each) => each.textContent.trim())`,
-    )
   expect(await texts('.who')).toEqual(['Rolling back'])
   expect(await texts('#history li span')).toEqual([
     `Rollback from ${bad} to ${good}, requested by ${requestedBy}`,

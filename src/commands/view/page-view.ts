@@ -1,0 +1,167 @@
+/** A view with the terminal's words added, so that page.html only lays them out. */
+import { formatTime } from '../../base/clock.ts'
+import type { LabeledRow } from '../../cli/terminal/rows.ts'
+import type { TimeFormat } from '../../cli/terminal/time-format.ts'
+import { failureSummary } from '../shared/view/failure-summary.ts'
+import { countText, endText, timeLeft, timeTaken, titleParts } from '../shared/view/heading.ts'
+import {
+  type Headline,
+  headlineOf,
+  HEADLINES,
+  headlineWords,
+  nodesOf,
+  phaseInWords,
+} from '../shared/view/headline.ts'
+import { durationNote } from '../shared/view/notice-text.ts'
+import { capitalize } from '../shared/view/notices.ts'
+import { shownView } from '../shared/view/shown-view.ts'
+import { headlineOfNode, needsHeadings, noteOn } from '../shared/view/timeline.ts'
+import type { NodeRow, Notice, View } from '../shared/view/view.ts'
+
+/** The CSS classes and icons of page.html. */
+type PageTone = 'failed' | 'down' | 'person' | 'late' | 'time' | 'cluster' | 'going' | 'done' | 'idle'
+
+interface PageNotice {
+  /** Includes the command, so that a Copy button never changes its meaning under the pointer. */
+  readonly id: string
+  readonly tone: PageTone
+  readonly words: string
+  readonly duration: string
+  readonly headline: string
+  readonly details: string
+  readonly logLine: string | undefined
+  readonly log: string | undefined
+  readonly states: readonly LabeledRow[]
+  readonly commands: readonly LabeledRow[]
+}
+
+interface PageRow extends NodeRow {
+  readonly tone: PageTone
+  readonly words: string
+  readonly note: string
+}
+
+export interface PageView extends Omit<View, 'nodes'> {
+  readonly title: string
+  readonly count: string
+  /** Above the rows. Its height stays the same while the rollout proceeds. */
+  readonly top: PageNotice
+  readonly progress: string
+  readonly below: readonly PageNotice[]
+  readonly nodes: readonly PageRow[] | undefined
+  readonly hasHeadings: boolean
+  /** The phase `Upgrading` in the words of this operation. */
+  readonly doing: string
+}
+
+/** The browser may be in another time zone, so it formats the times. */
+const UNFORMATTED: TimeFormat = {
+  clock: formatTime,
+  soon: () => undefined,
+  zone: '',
+  local: (text) => text,
+}
+
+const MAX_SKIPPED = 10
+
+export function pageViewOf(whole: View): PageView {
+  const { view, main, others, activity } = shownView(whole)
+  const count = countText(view)
+  const isMainOnTop = main !== undefined && !mayPassSoon(main, view)
+  const { more: _more, run: _run, ...headlineOnly } = main ?? { text: '' }
+  const top = isMainOnTop ? main : { ...headlineOnly, text: count }
+  const below = [
+    ...(activity === undefined ? [] : [{ text: activity }]),
+    ...(main === undefined || isMainOnTop ? [] : [main]),
+    ...others,
+    ...skippedTiles(view),
+  ]
+  return {
+    ...view,
+    title: titleParts(view).join(', '),
+    count,
+    top: { ...pageNotice(top, view), ...(!isMainOnTop && { id: 'count' }) },
+    progress: progressText(top, view),
+    below: below.map((notice) => pageNotice(notice, view)),
+    nodes: view.nodes?.map((row) => pageRow(row, view)),
+    hasHeadings: needsHeadings(view),
+    doing: phaseInWords('Upgrading', view),
+  }
+}
+
+/** Such waits come and go in a healthy rollout, and their text would move the rows. */
+function mayPassSoon(notice: Notice, view: View): boolean {
+  const headline = headlineOf(notice, view)
+  const isWait = headline === HEADLINES.cluster || headline === HEADLINES.drain
+  return isWait && notice.failure === undefined && view.nodeCounts.selected > 0
+}
+
+function progressText(top: Notice, view: View): string {
+  if (top.failure !== undefined || view.nodeCounts.selected === 0) return ''
+  const taken = timeTaken(view, UNFORMATTED)
+  if (taken !== undefined) return `The last node finished ${taken}`
+  const end = capitalize(timeLeft(view) ?? endText(view, UNFORMATTED))
+  return [countText(view), end].filter((part) => part !== '' && part !== top.text).join(' · ')
+}
+
+function pageNotice(notice: Notice, view: View): PageNotice {
+  const { situation, topic, reason, plan, node, release, text, more = '', log, run = [] } = notice
+  // The page's header names the cluster.
+  const { cluster: _cluster, ...unnamed } = view
+  const failure = failureSummary(notice, unnamed)
+  return {
+    id: ['say', situation ?? topic ?? reason, plan, node ?? release, run[0]?.[1]].join('/'),
+    tone: toneOfHeadline(headlineOf(notice, view)),
+    words: headlineWords(notice, view),
+    duration: durationNote(notice, view),
+    headline: failure?.headline ?? text,
+    details: failure?.details.join(' ') ?? more,
+    logLine: failure?.log,
+    log,
+    states: failure?.states ?? [],
+    commands: failure?.commands ?? run,
+  }
+}
+
+function pageRow(row: NodeRow, view: View): PageRow {
+  const headline = headlineOfNode(row, view)
+  return {
+    ...row,
+    tone: toneOfHeadline(headline),
+    words: headline.words || row.phase,
+    note: noteOn(row, view, UNFORMATTED),
+  }
+}
+
+const TONES_BY_SIGN: Readonly<Record<string, PageTone>> = {
+  '✗': 'failed',
+  '!': 'late',
+  '…': 'cluster',
+  '>': 'going',
+  '✓': 'done',
+}
+
+function toneOfHeadline(headline: Headline): PageTone {
+  if (headline === HEADLINES.person) return 'person'
+  if (headline === HEADLINES.time) return 'time'
+  if (headline.sign === '!' && headline.style === 'red') return 'down'
+  return TONES_BY_SIGN[headline.sign] ?? 'idle'
+}
+
+/** A row says why its node is skipped, but a tile has only a tooltip. */
+function skippedTiles({ groups, skipped = [], say }: View): Notice[] {
+  if (groups === undefined) return []
+  const announced = new Set(say.flatMap(nodesOf))
+  const byName = new Map(skipped.map((node) => [node.name, node]))
+  return [...byName.values()]
+    .filter(({ name }) => !announced.has(name))
+    .toSorted((a, b) => Number(b.endedBy === 'person') - Number(a.endedBy === 'person'))
+    .slice(0, MAX_SKIPPED)
+    .map(({ name, reason, endedBy, message }) => ({
+      node: name,
+      reason,
+      endedBy,
+      text: `${name} is skipped`,
+      more: capitalize(message),
+    }))
+}
