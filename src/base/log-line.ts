@@ -45,12 +45,19 @@ export const joinMultilineValues = (log: string): string =>
     (_match, value: string) => `=${JSON.stringify(value.trim().replaceAll(/\s+/g, ' '))}`,
   )
 
-export const parseLogLine = (line: string): ParsedLine =>
-  parseKlog(line) ??
-  parsePlainError(line) ??
-  parseLogrus(line) ??
-  parseJsonLine(line) ??
-  plain(line, 'unknown')
+/** The payload adds this to a line of its excerpt. */
+const REPETITIONS = / \(\d+ times\)$/
+
+export function parseLogLine(text: string): ParsedLine {
+  const line = text.replace(REPETITIONS, '')
+  return (
+    parseKlog(line) ??
+    parsePlainError(line) ??
+    parseLogrus(line) ??
+    parseJsonLine(line) ??
+    plain(line, 'unknown')
+  )
+}
 
 const plain = (message: string, level: LineLevel): ParsedLine => ({
   level,

@@ -19,7 +19,16 @@ import { headlineOfNode, needsHeadings, noteOn } from '../shared/view/timeline.t
 import type { NodeRow, Notice, View } from '../shared/view/view.ts'
 
 /** The CSS classes and icons of page.html. */
-type PageTone = 'failed' | 'down' | 'person' | 'late' | 'time' | 'cluster' | 'going' | 'done' | 'idle'
+type PageTone =
+  | 'failed'
+  | 'down'
+  | 'person'
+  | 'late'
+  | 'time'
+  | 'cluster'
+  | 'going'
+  | 'done'
+  | 'idle'
 
 interface PageNotice {
   /** Includes the command, so that a Copy button never changes its meaning under the pointer. */

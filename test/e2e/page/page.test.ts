@@ -5,7 +5,12 @@ import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
 import { follow, type Follower } from '../../../src/commands/shared/view/follow.ts'
 import { countText } from '../../../src/commands/shared/view/heading.ts'
 import { HEADLINES } from '../../../src/commands/shared/view/headline.ts'
-import { type PageServer, servePage, type Site, viewRoute } from '../../../src/commands/view/page-server.ts'
+import {
+  type PageServer,
+  servePage,
+  type Site,
+  viewRoute,
+} from '../../../src/commands/view/page-server.ts'
 import { drawStatus } from '../../../src/commands/shared/view/status-text.ts'
 import type { Notice, View } from '../../../src/commands/shared/view/view.ts'
 import { createClient } from '../../../src/kube/client/client.ts'

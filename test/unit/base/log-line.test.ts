@@ -19,6 +19,7 @@ test.each([
   ['TRAC[0030] dialing', 'information', 'dialing'],
   ['{"level":"dpanic","msg":"odd fields"}', 'error', 'odd fields'],
   ['enforcing level=privileged', 'unknown', 'enforcing level=privileged'],
+  ['level=fatal msg="no token" (5 times)', 'fatal', 'no token'],
   ['Stopped.', 'unknown', 'Stopped.'],
 ])('the level and statement of %s', (line, level, statement) => {
   const parsed = parseLogLine(line)
