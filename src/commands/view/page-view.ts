@@ -1,4 +1,5 @@
 /** A view with the terminal's words added, so that page.html only lays them out. */
+import { shortenReleases, shortVersion } from '../../api/releases/short-version.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { LabeledRow } from '../../cli/terminal/rows.ts'
 import type { TimeFormat } from '../../cli/terminal/time-format.ts'
@@ -16,7 +17,7 @@ import { durationNote } from '../shared/view/notice-text.ts'
 import { capitalize } from '../shared/view/notices.ts'
 import { shownView } from '../shared/view/shown-view.ts'
 import { headlineOfNode, needsHeadings, noteOn } from '../shared/view/timeline.ts'
-import type { NodeRow, Notice, View } from '../shared/view/view.ts'
+import type { NodeRow, Notice, RolloutSummary, View } from '../shared/view/view.ts'
 
 /** The CSS classes and icons of page.html. */
 type PageTone =
@@ -79,8 +80,9 @@ export function pageViewOf(whole: View): PageView {
   const isMainOnTop = main !== undefined && !mayPassSoon(main, view)
   const { more: _more, run: _run, ...headlineOnly } = main ?? { text: '' }
   const top = isMainOnTop ? main : { ...headlineOnly, text: count }
+  const isActivityOnTop = headlineOf(top, view) === HEADLINES.checking
   const below = [
-    ...(activity === undefined ? [] : [{ text: activity }]),
+    ...(activity === undefined || isActivityOnTop ? [] : [{ text: activity }]),
     ...(main === undefined || isMainOnTop ? [] : [main]),
     ...others,
     ...skippedTiles(view),
@@ -93,9 +95,20 @@ export function pageViewOf(whole: View): PageView {
     progress: progressText(top, view),
     below: below.map((notice) => pageNotice(notice, view)),
     nodes: view.nodes?.map((row) => pageRow(row, view)),
+    history: shortHistory(view),
     hasHeadings: needsHeadings(view),
     doing: phaseInWords('Upgrading', view),
   }
+}
+
+function shortHistory({ history = [] }: View): RolloutSummary[] {
+  const versions = history.flatMap(({ from, target }) => [...from, target])
+  const short = (version: string): string => shortVersion(version, versions)
+  return history.map((rollout) => ({
+    ...rollout,
+    from: rollout.from.map(short),
+    target: short(rollout.target),
+  }))
 }
 
 /** Such waits come and go in a healthy rollout, and their text would move the rows. */
@@ -106,7 +119,8 @@ function mayPassSoon(notice: Notice, view: View): boolean {
 }
 
 function progressText(top: Notice, view: View): string {
-  if (top.failure !== undefined || view.nodeCounts.selected === 0) return ''
+  const hasStopped = top.failure !== undefined && view.nodeCounts.inFlight === 0
+  if (hasStopped || view.nodeCounts.selected === 0) return ''
   const taken = timeTaken(view, UNFORMATTED)
   if (taken !== undefined) return `The last node finished ${taken}`
   const end = capitalize(timeLeft(view) ?? endText(view, UNFORMATTED))
@@ -118,12 +132,15 @@ function pageNotice(notice: Notice, view: View): PageNotice {
   // The page's header names the cluster.
   const { cluster: _cluster, ...unnamed } = view
   const failure = failureSummary(notice, unnamed)
+  const headline = headlineOf(notice, view)
+  // Other notices may be about a release that differs only in its revision.
+  const sentence = headline === HEADLINES.done ? shortenReleases(text) : text
   return {
     id: ['say', situation ?? topic ?? reason, plan, node ?? release, run[0]?.[1]].join('/'),
-    tone: toneOfHeadline(headlineOf(notice, view)),
+    tone: toneOfHeadline(headline),
     words: headlineWords(notice, view),
     duration: durationNote(notice, view),
-    headline: failure?.headline ?? text,
+    headline: failure?.headline ?? sentence,
     details: failure?.details.join(' ') ?? more,
     logLine: failure?.log,
     log,

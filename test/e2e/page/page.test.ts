@@ -1,9 +1,8 @@
 /** What the page of `drover view` says, how it looks and how it is used, in a real Chromium. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals'
 import { follow, type Follower } from '../../../src/commands/shared/view/follow.ts'
-import { countText } from '../../../src/commands/shared/view/heading.ts'
 import { HEADLINES } from '../../../src/commands/shared/view/headline.ts'
 import {
   type PageServer,
@@ -25,8 +24,7 @@ const PHONE = { width: 390 }
 const DESK = { width: 1440 }
 const ALL = { ...states, example }
 
-const watches = new AbortController()
-
+let watches: AbortController
 let chromium: Chromium
 let tab: Tab
 let server: PageServer
@@ -46,9 +44,10 @@ beforeAll(async () => {
 })
 beforeEach(() => {
   silentMs = 0
+  watches = new AbortController()
 })
+afterEach(() => watches.abort())
 afterAll(async () => {
-  watches.abort()
   await chromium.close()
   await server.close()
 })
@@ -152,8 +151,8 @@ test('each state says and draws what is in page.txt', async () => {
   expect(tab.complaints).toEqual([])
 })
 
-async function watchedCluster(version: string) {
-  const cluster = await supervisedCluster({ cluster: { servers: 3, agents: 5, version } })
+async function watchedCluster(version: string, servers: number) {
+  const cluster = await supervisedCluster({ cluster: { servers, agents: 3, version } })
   const process = cluster.sandbox.process('laptop', 'admin')
   const { signal } = watches
   const prefixes = { command: 'drover', kubectl: 'kubectl' }
@@ -173,20 +172,21 @@ async function watchedCluster(version: string) {
 }
 
 test('a failure has a short headline, then its cause, the state of the nodes, and commands', async () => {
-  const { cluster, openWhen } = await watchedCluster(OLD)
+  const { cluster, openWhen } = await watchedCluster(OLD, 3)
   cluster.sandbox.releases.set(NEW, 'crash')
   await cluster.run(`--to ${NEW} --yes`)
   await openWhen(({ say }) => say[0].failed === true)
 
   await keepPicture('failure')
-  expect(await texts('h1, h1 + p, dd, #now code, #also li')).toEqual([
+  expect(await texts('h1, h1 + p, dd, #now code')).toEqual([
     expect.stringMatching(/^v1.33.4 did not start on server-\d$/),
     expect.stringContaining('simulated crash'),
     expect.stringMatching(/^back on v1.33.3.*cordoned/),
     expect.stringContaining('v1.33.3'),
+    'stopped',
     'drover rollback',
-    expect.stringContaining('drover logs'),
     expect.stringContaining('drover retry'),
+    expect.stringContaining('drover logs'),
   ])
   await open(shown, PHONE)
   await keepPicture('failure-phone', PHONE)
@@ -196,13 +196,19 @@ test('a failure has a short headline, then its cause, the state of the nodes, an
 const ROW_PLACES = "[...document.querySelectorAll('#nodes summary')].map((row) => row.offsetTop)"
 
 test('a path shows its step and target, keeps its rows still, and is done after the health check', async () => {
-  const { cluster, openWhen } = await watchedCluster('v1.34.5+rke2r1')
+  const { cluster, openWhen } = await watchedCluster('v1.34.5+rke2r1', 1)
   await cluster.run('--to v1.36.5+rke2r1 --via v1.35.9+rke2r1 --yes --no-wait')
 
-  await openWhen(({ nodeCounts }) => nodeCounts.done === 5 && nodeCounts.inFlight > 0)
+  await openWhen(
+    ({ nodeCounts, nodes = [] }) =>
+      nodeCounts.done === 2 && nodes.some(({ phase }) => phase === 'Upgrading'),
+  )
   await keepPicture('path')
   const places = await tab.evaluate(ROW_PLACES)
-  expect(await texts('header span')).toEqual(['v1.34.5 → v1.35.9, step 1 of 2 to v1.36.5'])
+  expect(await texts('header span, .who')).toEqual([
+    'v1.34.5 → v1.35.9, step 1 of 2 to v1.36.5',
+    'Progressing',
+  ])
   expect(new Set(await texts('.node small'))).toEqual(new Set(['v1.34.5', 'v1.35.9']))
   expect(await texts('summary .charts')).toEqual(['waiting for charts'])
   await open(shown, PHONE)
@@ -214,7 +220,7 @@ test('a path shows its step and target, keeps its rows still, and is done after 
 
   await openWhen(({ checkingHealth }) => checkingHealth === undefined)
   await keepPicture('result')
-  expect(await texts('.who, h1')).toEqual(['Done', 'All 8 nodes run v1.36.5'])
+  expect(await texts('.who, h1')).toEqual(['Done', 'All 4 nodes run v1.36.5'])
 })
 
 test.each<[Omit<Notice, 'text'>, string, string]>([
@@ -354,12 +360,12 @@ test('the keyboard copies a command and opens a row, which stays open, focused a
 const HEADLINE = "document.querySelector('h1').textContent"
 
 test('a page that gets no answer for a minute says so, until it gets one', async () => {
-  await open(states.fleet, DESK)
+  await open(example, DESK)
   const port = Number(new URL(server.url).port)
   await server.close()
   await tab.evaluate('moved = 50_000')
   await new Promise((resolve) => setTimeout(resolve, 3_000))
-  expect(await tab.evaluate(HEADLINE)).toBe(countText(states.fleet))
+  expect(await tab.evaluate(HEADLINE)).toBe(example.say[0].text)
 
   await tab.evaluate('moved = 61_000')
   await tab.until(`/^No updates since .*\\d\\d:\\d\\d$/.test(${HEADLINE})`)
@@ -368,10 +374,12 @@ test('a page that gets no answer for a minute says so, until it gets one', async
     await tab.evaluate(
       "getComputedStyle(document.body).filter + document.querySelector('.hero').textContent",
     ),
-  ).toMatch(/^grayscale\(1\).*drover view is not responding.*Last known status: \d+ of 43 nodes/)
+  ).toMatch(
+    /^grayscale\(1\).*drover view is not responding.*Last known status: agent-1 cannot be drained/,
+  )
 
   server = await servePage(site, port)
-  await tab.until(`${HEADLINE} === '${countText(states.fleet)}'`)
+  await tab.until(`${HEADLINE} === '${example.say[0].text}'`)
   expect(await tab.evaluate('getComputedStyle(document.body).filter')).toBe('none')
 })
 
@@ -440,8 +448,8 @@ test('a rollback is named, and the history lists the newest rollout first, as te
   await open({ ...example, say: [{ text: 'In progress' }], kind: 'Rollback', history }, PHONE)
   expect(await texts('.who')).toEqual(['Rolling back'])
   expect(await texts('#history li span')).toEqual([
-    `Rollback from ${bad} to ${good}, requested by ${requestedBy}`,
-    `Upgrade from ${good} to ${bad}, requested by ${requestedBy}, 1 node failed`,
+    `Rollback from v1.33.5 to v1.33.4, requested by ${requestedBy}`,
+    `Upgrade from v1.33.4 to v1.33.5, requested by ${requestedBy}, 1 node failed`,
   ])
   expect(await tab.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(
     PHONE.width,
