@@ -67,7 +67,6 @@ export interface PageView extends Omit<View, 'nodes'> {
 /** The browser may be in another time zone, so it formats the times. */
 const UNFORMATTED: TimeFormat = {
   clock: formatTime,
-  soon: () => undefined,
   zone: '',
   local: (text) => text,
 }
