@@ -1,5 +1,6 @@
 /** Runs the demo's two rollouts. It opens no sockets and works with a real or virtual clock. */
 import { ANNOTATION_MEMORY, plansPath } from '../../api/names.ts'
+import { shortVersion } from '../../api/releases/short-version.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { silentLog } from '../../base/log.ts'
 import type { Outside } from '../../base/process.ts'
@@ -88,7 +89,7 @@ export async function demoUpgrade(options: DemoOptions): Promise<number> {
   }).finally(stop)
 }
 
-/** The demo's own lines above the view. */
+/** The demo's own lines below the rows. */
 type Notes = () => readonly string[]
 
 /** Returns the last view. */
@@ -122,7 +123,7 @@ async function showRollouts(
   const showFor = (notes: Notes, ms: number): Promise<void> => showUntil(notes, () => false, ms)
 
   const bad: Notes = () => [
-    `Demo 1 of 2: a bad release. In this simulation, ${BAD_RELEASE} does not start.`,
+    `Demo 1 of 2: a bad release. In this simulation, ${shortVersion(BAD_RELEASE)} does not start.`,
   ]
   await showUntil(bad, () => hasFailedNode(sandbox), LIMIT_MS)
   await showFor(bad, READING_MS)
@@ -130,12 +131,12 @@ async function showRollouts(
   for (const name of [PLANS.agent, PLANS.server])
     await client.mergePatch(`${plansPath(NAMESPACE)}/${name}`, { spec: { version: TARGET } })
   const good: Notes = () => [
-    `Demo 2 of 2: a good release. The demo has set the Plans to ${TARGET}.`,
+    `Demo 2 of 2: a good release. The demo has set the Plans to ${shortVersion(TARGET)}.`,
     servingText(applications),
   ]
   await showUntil(good, () => incomplete(sandbox).length === 0, LIMIT_MS)
-  // Let the view's watches catch up.
-  await showFor(good, POLL_MS)
+  // Let the view's watches catch up. The health check would take as long as the whole demo.
+  await showFor(() => ['The demo stops watching here, and checks the simulated machines.'], POLL_MS)
   return follower.view()
 }
 

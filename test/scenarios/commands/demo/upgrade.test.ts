@@ -1,6 +1,7 @@
 /** The demo from start to end, on virtual time. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
+import { shortVersion } from '../../../../src/api/releases/short-version.ts'
 import { readPayloadOptions } from '../../../../src/commands/demo/run.ts'
 import {
   BAD_RELEASE,
@@ -17,9 +18,9 @@ import { terminalSvg } from './terminal-svg.ts'
 
 const PICTURE = new URL('../../../../docs/images/demo.svg', import.meta.url)
 const DESCRIPTION =
-  'A release did not start on the first server, which rolled back by itself. The rollout has stopped.'
+  'An upgrade in progress: five of eight nodes are done, and two agents are being upgraded.'
 
-const LOOK = { width: 88, color: true, mainNoticeFirst: true, timeZone: 'Europe/Berlin' }
+const LOOK = { width: 88, color: true, timeZone: 'Europe/Berlin' }
 
 const SEEDS_AND_YEARS: [number, number][] = [
   [SEED, 2026],
@@ -34,10 +35,12 @@ test.each(sampleInGate(SEEDS_AND_YEARS, isFirst))(
 
     expect(text).not.toMatch(/BROKEN|cannot roll back|not supervised|not checked|end of life/)
     expect(code).toBe(0)
-    expect(text).toContain(`${BAD_RELEASE} failed to start`)
-    expect(text).toContain(`(simulated crash); rolled back to ${FROM}, which is running`)
+    expect(text).toContain(`${shortVersion(BAD_RELEASE)} did not start`)
+    expect(text).toContain('(simulated crash)')
+    expect(text).toContain(`back on ${shortVersion(FROM)}, Ready, still cordoned`)
     expect(text).toContain('ledger stayed up: at worst, 1 of 1 pods served')
-    expect(text).toContain(`Done: All 8 nodes run ${TARGET}.`)
+    expect(text).toContain('All nodes are done')
+    expect(text).toContain(`8 machines on ${TARGET}`)
     expect(text.match(/^ {4}ok /gm)).toHaveLength(20)
     expect(sandbox.clock.mono() - TIME_LAPSE_MS).toBeLessThan(80_000)
   },
@@ -80,7 +83,7 @@ test('with a release whose kubelet never starts it says what is broken and ends 
 const withoutChance = (svg: string) =>
   svg
     .replace(/ (?:x|textLength)="[\d.]+"/g, '')
-    .replace(/<tspan[^>]*>[-=!·│✗]+<\/tspan>/g, '')
+    .replace(/<tspan[^>]*>[-=~!·│✗]+<\/tspan>/g, '')
     .replace(/(?<=default\/\w+)-\w+-\w+/g, '')
     .replace(/(?<![\w.+#])\d+/g, 'N')
     .replace(/ +/g, ' ')
@@ -88,7 +91,7 @@ const withoutChance = (svg: string) =>
 
 test('the demo draws every line of docs/images/demo.svg; `UPDATE_DOCS=1 npm test -- test/scenarios/commands/demo/upgrade.test.ts` writes the picture', async () => {
   const frames = (await playDemo()).views.map((view) => drawStatus(view, LOOK))
-  const telling = ['✗', 'is back on']
+  const telling = ['5 of 8', 'Draining', 'Upgrading', 'left']
   const draw = (lines: readonly string[]) => terminalSvg(lines, 'npm run demo', DESCRIPTION)
   if (process.env['UPDATE_DOCS'] === '1') {
     const moments = frames.filter((lines) =>
