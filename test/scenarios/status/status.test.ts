@@ -144,6 +144,8 @@ story(
     await s.wait(5 * MINUTE)
     await s.patch('/apis/apps/v1/namespaces/default/deployments/ledger', { spec: { replicas: 2 } })
     await s.until('all is done', () => s.complete('agent-plan'))
+    // For the health check.
+    await s.wait(MINUTE)
     expect(await keep(s, 'done')).toMatchObject({
       say: [{ text: `All 8 nodes run ${NEW}` }],
       end: { minutes: expect.any(Number) },
