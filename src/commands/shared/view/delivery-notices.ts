@@ -1,6 +1,7 @@
 /** Says which webhooks miss their notifications. A URL may be a secret, so none is shown. */
 import { failingWebhookType } from '../../../api/policy/notify.ts'
 import type { PolicyView } from '../../../api/policy/policy.ts'
+import { shellCommand } from '../../../base/shell.ts'
 import type { Notice } from './view.ts'
 
 export const deliveryNotices = (policies: readonly PolicyView[], command: string): Notice[] =>
@@ -18,7 +19,7 @@ function noticesOfPolicy(view: PolicyView, command: string): Notice[] {
         topic: 'NotifyFailed',
         since: failure.lastTransitionTime,
         text: `Notifications to ${webhook} of RolloutPolicy ${metadata.name} fail: ${failure.message}`,
-        run: [['Fix it, then test it', `${command} test-notify ${metadata.name}`]],
+        run: [['Fix it, then test it', shellCommand(command, ['test-notify', metadata.name])]],
       },
     ]
   })
