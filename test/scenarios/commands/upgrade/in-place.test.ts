@@ -30,8 +30,8 @@ test.each([
   const { code, out, err } = await cluster.run(`${flags} --yes -o json`)
 
   expect([code, JSON.parse(out).inPlace, cluster.versions()]).toEqual([0, true, [NEW]])
-  expect(flat(err)).toContain('1 at a time, in place')
-  expect(flat(err)).not.toMatch(/A drain evicts|BudgetNeverAllows|add --in-place/)
+  expect(flat(err)).toContain('one at a time; in place')
+  expect(flat(err)).not.toMatch(/Drains delete|PodDisruptionBudget|add --in-place/)
   expect(stored(cluster).spec).toMatchObject({ drain: { force: true } })
   expect(await cluster.run('rollback --yes')).toMatchObject({ code: 0 })
   expect([podOf(cluster), cluster.versions(), cordoned(cluster)]).toEqual([pod, [OLD], []])

@@ -93,6 +93,6 @@ test("an operator's budget that never lifts stalls the upgrade after an hour", a
   const { code, out } = await run.done()
 
   expect(code).toBe(3)
-  expect(flat(out)).toMatch(/is stalled.* until the operator of Agent dd lifts/)
+  expect(flat(out)).toMatch(/✗ .* until the operator of Agent dd lifts.* stalled/)
   expect(out).not.toContain('edit poddisruptionbudget')
 })

@@ -110,7 +110,7 @@ describe('tainted nodes', () => {
     const { code, out } = await cluster.run(WRITE)
 
     expect([code, cluster.writes()]).toEqual([3, []])
-    expect(out).toContain('ERROR UntoleratedTaint')
+    expect(out).toContain('✗ node agent-1 has taint nvidia.com/gpu:NoSchedule')
   })
 })
 
@@ -118,7 +118,9 @@ describe('the check', () => {
   test('sees a policy that allows a step for Plans that do not exist yet', async () => {
     const cluster = await createCluster()
     const to = 'v1.33.2+rke2r1'
-    expect((await cluster.run(`--to ${to} --yes --no-wait`)).out).toContain('ERROR Downgrade')
+    expect((await cluster.run(`--to ${to} --yes --no-wait`)).out).toContain(
+      '✗ node agent-1 runs v1.33.3, which is newer than v1.33.2',
+    )
     await cluster.apply(
       policy({
         planNames: ['server-plan', 'agent-plan'],
@@ -135,7 +137,7 @@ describe('the check', () => {
     const { code, out } = await cluster.run(WRITE)
 
     expect([code, cluster.writes()]).toEqual([3, []])
-    expect(out).toContain('ERROR Downgrade')
+    expect(out).toContain('✗ node server-1 runs v1.33.5, which is newer than v1.33.4')
   })
 
   test('accepts a broken node that is opted out', async () => {
@@ -146,7 +148,7 @@ describe('the check', () => {
 
     const { code, out } = await cluster.run(WRITE)
 
-    expect(out).toContain('WARNING NodeNotReady')
+    expect(out).toContain('! node agent-1 is not Ready')
     expect(code).toBe(0)
   })
 })
@@ -155,7 +157,7 @@ describe('the rehearsal stops --yes', () => {
   const optIn = { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true', upgrade: 'yes' } }
 
   test.each([
-    ['ConcurrencyZero', agentPlan({ version: OLD, concurrency: 0 })],
+    ['spec.concurrency is unset or 0', agentPlan({ version: OLD, concurrency: 0 })],
     ['will not be upgraded', serverPlan({ version: OLD, nodeSelector: optIn })],
   ])('if it is blocked: %s', async (cause, plan) => {
     const cluster = await createCluster()
@@ -164,7 +166,9 @@ describe('the rehearsal stops --yes', () => {
     const { code, out } = await cluster.run(WRITE)
 
     expect([code, cluster.writes()]).toEqual([3, []])
-    expect(flat(out)).toMatch(new RegExp(`Ready for.*${cause}.*rehearsal leaves nodes blocked`))
+    expect(flat(out)).toMatch(
+      new RegExp(`^[^✗]*✗ Blocked.*${cause}.*rehearsal leaves nodes blocked`),
+    )
     expect((await cluster.run(`${WRITE} --dry-run`)).code).toBe(3)
     expect((await cluster.run(`${WRITE} --ignore-check-errors`)).code).toBe(0)
   })
@@ -222,7 +226,7 @@ test('nodes that run a newer version are named at the end', async () => {
   const { code, out } = await cluster.run(`--to ${NEW} --yes`)
 
   expect(code).toBe(0)
-  expect(out).toContain(`upgraded to ${NEW}. These nodes run a newer version: agent-1.`)
+  expect(out).toContain('upgraded to v1.33.4. These nodes run a newer version: agent-1')
 })
 
 test('a node that has the version but has failed is not up to date', async () => {

@@ -56,7 +56,7 @@ test('an image that one agent lacks stops the first server, until it is supplied
 
   expect(code).toBe(3)
   expect(flat(out)).toContain("every Ready node looks for the release's 2 images")
-  expect(flat(out)).toContain(`Plan server-plan: node agent-2 lacks ${DNS}`)
+  expect(flat(out)).toContain(`Plan server-plan needs Node agent-2 lacks ${DNS}`)
   expect(flat(cluster.status())).toContain(`Node agent-2 lacks ${DNS}`)
   const reasons = new Set<string | undefined>()
   await cluster.wait(() => !reasons.add(stored(cluster).status.leadingHold?.reason), 30 * MINUTE)
@@ -129,7 +129,7 @@ test.each(['rancher/rke2-upgrade:v1.33.4-rke2r1', IMAGE])('%s counts too', async
 
   const { out } = await cluster.run(`${TO_NEW} --yes`)
 
-  expect(flat(out).slice(-1500)).toMatch(new RegExp(`node agent-1 lacks an image .*${image}`))
+  expect(flat(out).slice(-1500)).toMatch(new RegExp(`Node agent-1 lacks an image .*${image}`))
   expectUntouched(cluster)
 })
 
@@ -177,9 +177,7 @@ test('the list applies to no later version and to no rollback, and its result is
   const back = await cluster.run('rollback --yes')
 
   expect([later.code, back.code, cluster.versions()]).toEqual([0, 0, [NEW]])
-  expect(flat(later.out)).toContain(
-    `image list is for ${NEW}, so the images of v1.33.5+rke2r1 are not`,
-  )
+  expect(flat(later.out)).toContain('image list is for v1.33.4, so the images of v1.33.5 are not')
   expect(checkedNodes(cluster)).toHaveLength(3)
   expect(stored(cluster).metadata.annotations['drover.io/rollout']).toContain('"images":{"id":""}')
 })

@@ -61,7 +61,7 @@ test('a release that the channel has withdrawn is pinned only on request', async
 
   const refused = await cluster.run(`--to ${NEW} --yes`)
   expect([refused.code, cluster.writes()]).toEqual([3, []])
-  expect(flat(refused.out)).toContain(`has withdrawn ${NEW}`)
+  expect(flat(refused.out)).toContain('has withdrawn v1.33.4')
 
   expect((await cluster.run(`--to ${NEW} --yes --ignore-check-errors`)).code).toBe(0)
 })
