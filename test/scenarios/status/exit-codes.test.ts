@@ -25,7 +25,7 @@ story('a watch with --exit-code ends with 0 when the rollout is complete', now()
   await s.begin()
   await s.apply(agents({ concurrency: 3 }, {}, 'p'))
   const { code, out } = await inShell(s, 'drover status --watch --exit-code')
-  expect([code, out]).toEqual([0, expect.stringContaining('Done: All 3 nodes run')])
+  expect([code, out]).toEqual([0, expect.stringContaining('All nodes are done')])
   expect(await inShell(s, 'drover rehearse --exit-code')).toMatchObject({
     code: 0,
     out: expect.stringContaining('Nothing to do'),

@@ -190,7 +190,7 @@ for (const [name, sabotage] of Object.entries(BROKEN_UPGRADES))
         view.endUnknown,
         view.nodes?.some(({ expected }) => expected !== undefined),
       ]).toEqual([undefined, true, false])
-      expect(screenOf(view)).toMatch(/! Server down, 2 min so far +End unknown\n/)
+      expect(screenOf(view)).toMatch(/End unknown\n.*! Server down, 2 min so far\n/s)
 
       const failed = await observer.until(() => s.nodeStatus('servers', node)?.phase === 'Failed')
       expect(Math.abs(Date.parse(failsAt) - Date.parse(failed.now))).toBeLessThanOrEqual(MINUTE)
@@ -266,7 +266,7 @@ observing('an upgrade that hangs is overdue, and has no estimated end', {}, asyn
   const view = await observer.until('Overdue', 5 * MINUTE)
   expect([view.end, view.endUnknown]).toEqual([undefined, true])
   expect(screenOf(view)).toMatch(
-    /! Overdue, 3 min so far +End unknown\n.*\n.*expected to take about 1 min\. Last status: the upgrade Job /,
+    /End unknown\n[^!]*! Overdue, 3 min so far\n.*\n.*expected to take about 1 min\. Last status: the upgrade Job /,
   )
 })
 

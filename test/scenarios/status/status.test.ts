@@ -37,11 +37,11 @@ const withoutChance = ({ say, plans, nodes, groups }: View) => {
       JSON.stringify(value)
         .replace(/\d{4}-\d\d-\d\dT[\d:]+Z/g, 'TIME')
         .replace(/(?<=\w)-[\da-z]+(?:-[\da-z]{5})?\b/g, '')
-        .replace(/\d+/g, 'N')
+        .replace(/\d+/g, '0')
         .replace(/ It also blocks [^"]*|,"alsoNodes":\[.*?\]|"alsoNodes":\[.*?\],/g, ''),
     )
   return {
-    say: plain(say),
+    say: plain(say.map((notice) => ({ ...notice, failure: { ...notice.failure, nodes: [] } }))),
     plans: plans.map(({ name, waves }) => [name, waves]),
     named: nodes?.flatMap(({ name, phase, steps }) =>
       say.some(({ node }) => node === name) ? [[phase, ...steps.map(([what]) => what)]] : [],

@@ -66,7 +66,7 @@ test.each([
   const { code, out, err } = await cluster.run(`--to ${version} --yes`)
 
   expect([code, installs(cluster), cordoned(cluster)]).toEqual([3, [], []])
-  expect(flat(out + err)).toContain('on etcd member server-3')
+  expect(flat(out + err)).toMatch(/on etcd member server-3/i)
 })
 
 test('a patch release continues if only the payload cannot run on the member', async () => {

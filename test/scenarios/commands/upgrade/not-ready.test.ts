@@ -70,7 +70,7 @@ describe('the payload', () => {
       [`${server} ${K3S.patch}`, `${server} ${K3S.old}`],
     ])
     expect(failureOn(cluster, server)).toMatchObject({ machine: 'RolledBack' })
-    expect(flat(out)).toContain('the node is not Ready: container runtime network not ready')
+    expect(flat(out)).toContain('The node is not Ready: container runtime network not ready')
     expect((await cluster.run('rollback --yes')).code).toBe(0)
     expectBackAt(cluster, K3S.old)
   })

@@ -139,6 +139,7 @@ describe('existing Plans', () => {
     ]
     for (const plan of plans) await cluster.apply(JSON.parse(JSON.stringify(plan)))
 
+    const dryRun = await cluster.run(`--to ${NEW} --dry-run`)
     const { code, out } = await cluster.run(WRITE)
 
     expect(code).toBe(0)
@@ -149,8 +150,8 @@ describe('existing Plans', () => {
         channel: undefined,
         version: NEW,
       })
-    expect(out).toContain(`Update Plan a: channel ${channel.channel} -> ${NEW}`)
-    expect(out).toContain('Plan a will no longer follow its channel.')
+    expect(dryRun.out).toContain(`Update Plan a: channel ${channel.channel} -> ${NEW}`)
+    expect(out).toContain('The Plans will no longer follow their channel.')
   })
 
   test('get a channel even if the nodes run its version, with a warning', async () => {
@@ -242,9 +243,7 @@ describe('nothing is written', () => {
     const run = cluster.start(`--to ${NEW}`, { confirm: () => (shown = flat(run.out)) === '' })
 
     expect([(await run.done()).code, cluster.writes()]).toEqual([1, []])
-    expect(shown).toContain(
-      'Data in their emptyDir volumes is lost. Pods without a controller are deleted',
-    )
+    expect(shown).toContain('Drains delete emptyDir data and pods without a controller')
   })
 
   test('after no or Ctrl-C at the question, and says so', async () => {
@@ -286,7 +285,7 @@ describe('nothing is written', () => {
 
     const { code, out } = await cluster.run(args)
     expect([code, cluster.writes()]).toEqual([3, []])
-    expect(out).toMatch(/SkippedMinor.*--step-through-minors/s)
+    expect(out).toMatch(/cannot go directly to v1\.35\.6.*--step-through-minors/s)
     expect((await cluster.run(`${args} --dry-run`)).code).toBe(3)
 
     expect((await cluster.run(`${args} --ignore-check-errors`)).code).toBe(0)

@@ -30,7 +30,7 @@ test('refuses a blocked version, even with --ignore-check-errors', async () => {
   const checked = await cluster.run(CHANNEL)
   expect(endOf(checked)).toMatchObject({ code: 3, outcome: 'CheckFailed' })
   expect([checked.err, cluster.writes()]).toEqual([
-    expect.stringContaining('ERROR ReleaseBlocked'),
+    expect.stringContaining('✗ v1.33.4 is listed in spec.release.block'),
     [],
   ])
 

@@ -1,4 +1,5 @@
 /** Short forms of `--to`, the list of next versions, and the size of the confirmation. */
+import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from '@jest/globals'
 import type { Outside } from '../../../../src/base/process.ts'
 import { check } from '../../../../src/commands/check/run.ts'
@@ -68,11 +69,11 @@ async function checkOn({ sandbox }: Cluster, isInteractive: boolean) {
   return result
 }
 
-test('check lists them on a terminal, before its verdict', async () => {
+test('check lists them on a terminal, before the next command', async () => {
   const cluster = await clusterWith(channels({ 'v1.33': VERSION, 'v1.34': 'v1.34.0-rc1+rke2r1' }))
 
   expect(flat((await checkOn(cluster, true)).text)).toContain(
-    'Newest patch: already installed Next minor version: none released yet Ready for',
+    'Newest patch: already installed Next minor version: none released yet Next:',
   )
   expect((await checkOn(cluster, false)).text).not.toContain('Newest patch')
 })
@@ -86,23 +87,21 @@ test('a channel that does not respond costs check at most two seconds', async ()
   expect(listing.ms - plain.ms).toBeLessThanOrEqual(2000)
 })
 
-test('the confirmation for eight nodes fits on the screen, and ends with the verdict', async () => {
+test('the confirmation for eight nodes fits on the screen, and ends with the risks', async () => {
   const cluster = await clusterWith(SILENT, { servers: 3, agents: 5 })
   let screen: string[] = []
   const run = cluster.start('--to v1.33.6+rke2r1', {
     server: 'https://192.168.100.100:6443',
     isInteractive: true,
     confirm() {
-      screen = `${run.out}Continue?`.split('\n')
+      screen = stripVTControlCharacters(`${run.out}Continue?`).split('\n')
       return false
     },
   })
   await run.done()
 
   expect(screen.filter((line, index) => line.length > 80 || index >= 24)).toEqual([])
-  expect(flat(screen.join(' '))).toMatch(
-    /Estimated to finish .* Ready for the upgrade to [^:]+: 0 errors/,
-  )
+  expect(flat(screen.join(' '))).toMatch(/Takes about .* ! The upgrade is one-way/)
 })
 
 test('check offers no command for a version that it would refuse', async () => {
