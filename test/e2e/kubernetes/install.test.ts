@@ -151,8 +151,8 @@ test(
     const args = ['upgrade', '--to', NEW, '--kubeconfig', kubeconfig]
     const { code, text } = await onTerminal(args, ['y', 'n'])
 
-    expect(text).toMatch(/Replace 1 ConfigMap[^]*Drover is running[^]*Create Plan agent-plan/)
-    expect(text).toContain('A release that does not start is rolled back automatically')
+    expect(text).toMatch(/Replace 1 ConfigMap[^]*Drover is running[^]*Upgrade [^?]+\? \[y\/N\]/)
+    expect(text).not.toMatch(/Checking and rehearsing[^]*automatic rollback/i)
     expect(code).toBe(1)
     expect(await settings()).toMatchObject({ DROVER_SUPERVISE: 'Auto' })
     await expectController('0.1.0')

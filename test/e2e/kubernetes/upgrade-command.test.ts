@@ -71,7 +71,7 @@ for (const [source, install, build] of [
 
       const { stdout } = await drover('upgrade', '--to', to, '--yes')
 
-      expect(stdout).toContain(`The cluster is upgraded to ${to}.`)
+      expect(stdout).toContain(' runs v1.33.4 (was v1.33.3)')
       const nodes = (await cluster.nodes()).map(({ spec, status }) => [
         status?.nodeInfo?.kubeletVersion,
         spec?.unschedulable,

@@ -67,7 +67,9 @@ test('no rollback lets Helm uninstall a failed chart of CRDs that have objects',
   })
   await idle(cluster, 1)
 
-  expect((await cluster.run('rollback --yes')).out).toContain('CrdsAtRisk')
+  expect((await cluster.run('rollback --yes')).out).toMatch(
+    /✗ Chart .* would find a failed release/,
+  )
   await patchPlans(
     cluster,
     {

@@ -54,7 +54,6 @@ test('a rollback has its own name and times, and the rollouts before it stay', a
   const { code, out } = await cluster.run('rollback --yes')
 
   expect(code).toBe(0)
-  expect(out).toContain('Rolling back a server: server-1 is being rolled back')
   expect(out).toContain('server-1: Rolling back')
   expect(cluster.status()).toMatch(/^rollback to v1\.33\.4 [^]*Rolled back/)
   await expectDurationSince(began, cluster)

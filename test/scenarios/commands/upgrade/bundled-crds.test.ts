@@ -96,7 +96,8 @@ test.each(['kept', 'gone'])(
 
     const { code, out } = await cluster.run('--to v1.34.5+rke2r2 --yes')
 
-    expect([code, out.includes('ERROR CrdsAtRisk'), installs(cluster).length]).toEqual([3, true, 2])
+    expect([code, installs(cluster).length]).toEqual([3, 2])
+    expect(out).toContain(`✗ Chart ${CHART} `)
   },
 )
 
@@ -177,12 +178,12 @@ test.each(['volumesnapshots', 'customresourcedefinitions'])(
 
     expect(await cluster.run(`--to ${NEWER} --yes`)).toMatchObject({
       code: 0,
-      out: expect.stringContaining('WARNING CrdsAtRisk'),
+      out: expect.stringContaining(`! Chart ${CHART} `),
     })
     expect(JSON.stringify(cluster.sandbox.server.peekAll('events'))).toContain(CHART)
     expect(await cluster.run('rollback --yes')).toMatchObject({
       code: 3,
-      out: expect.stringContaining('ERROR CrdsAtRisk'),
+      out: expect.stringContaining(`✗ Chart ${CHART} `),
     })
   },
 )
@@ -277,7 +278,7 @@ describe('a release that the table does not know', () => {
     const { code, out } = await cluster.run('rollback --yes')
 
     expect(code).toBe(3)
-    expect(flat(out)).toContain(`chart ${OTHER_CHART} of ${OLDER} lacks the stored version v2`)
+    expect(flat(out)).toContain(`Chart ${OTHER_CHART} of ${OLDER} lacks the stored version v2`)
     const request = { ...requesting(`${UNKNOWN}>${OLDER}`), spec: { version: OLDER } }
     await patchPlans(cluster, request, ['server-plan'])
     await expectRefusedByController(cluster)
@@ -356,7 +357,7 @@ describe('an upgrade of several steps', () => {
     const { code, out } = await cluster.run('--to v1.35.3 --via v1.34.5 --yes')
 
     expect([code, cluster.writes()]).toEqual([3, []])
-    expect(flat(out)).toContain('of v1.35.3+rke2r1 lacks the stored version v1alpha1')
+    expect(flat(out)).toContain('of v1.35.3 lacks the stored version v1alpha1')
   })
 
   test('warns of a stored version that its first step adds and its second lacks', async () => {

@@ -1,4 +1,4 @@
-/** A long upgrade says what a higher concurrency would save. */
+/** A long upgrade says what a higher concurrency saves. */
 import { expect, test } from '@jest/globals'
 import { NEW } from '../../../support/controller/harness.ts'
 import { storyOf } from '../../../support/controller/story-kit.ts'
@@ -20,22 +20,22 @@ function minutesAfter(words: string, text: string): number {
 test('the suggested flag saves the time that it promises, and a short upgrade gets none', async () => {
   const cluster = await withAgents(50)
   const slow = await dryRun(cluster)
-  expect(slow).toContain('add --agent-concurrency 5.')
+  expect(slow).toContain('--agent-concurrency 5 saves')
 
   const fast = await dryRun(cluster, '--agent-concurrency 5')
   const saved = minutesAfter('UTC, in', slow) - minutesAfter('UTC, in', fast)
   expect(saved).toBeGreaterThan(30)
-  expect(Math.abs(minutesAfter('would save about', slow) - saved)).toBeLessThanOrEqual(1)
-  expect(fast).not.toContain('would save')
+  expect(Math.abs(minutesAfter('saves', slow) - saved)).toBeLessThanOrEqual(1)
+  expect(fast).not.toContain('saves')
 })
 
 test('an existing Plan is named, unless a budget would undo the gain', async () => {
   const cluster = await withAgents(50)
   await cluster.run(`--to ${NEW} --yes --no-wait`)
-  expect(await dryRun(cluster)).toContain('set spec.concurrency of Plan agent-plan.')
+  expect(await dryRun(cluster)).toContain('spec.concurrency 5 in agent-plan saves')
 
   await storyOf(cluster).apply(rolloutPolicy({ budget: { maxUnavailable: 1 } }))
   const limited = await dryRun(cluster)
   expect(minutesAfter('UTC, in', limited)).toBeGreaterThan(60)
-  expect(limited).not.toContain('would save')
+  expect(limited).not.toContain('saves')
 })

@@ -26,7 +26,7 @@ test('a node is not called draining while its prepare runs', async () => {
 
   await cluster.wait(() => cluster.node('server-1').spec.unschedulable === true)
 
-  expect(run.out.match(/(?<=server-plan\/server-1: )(Preflight|Draining)/g)).toEqual(['Preflight'])
+  expect(run.out.match(/(?<=server-1: )(Preflight|Draining)/g)).toEqual(['Preflight'])
 })
 
 test.each([
@@ -50,7 +50,7 @@ test('the confirmation says that an external datastore gets no backup', async ()
 
   const { out } = await cluster.run('--to v1.33.4+k3s1 --dry-run')
 
-  expect(flat(out)).toMatch(/Upgrade of prod .* WARNING NoDatastoreBackup - Drover takes no backup/)
+  expect(flat(out)).toMatch(/Upgrade prod: .* ! Drover takes no backup/)
 })
 
 test('the summary has the address of the cluster, and repeats the warning about SQLite', async () => {
@@ -62,7 +62,5 @@ test('the summary has the address of the cluster, and repeats the warning about 
     server: 'https://s1.example:6443',
   })
 
-  expect(flat(out)).toMatch(
-    /Upgrade of prod \(https:\/\/s1\.example:6443\) to .* WARNING NoSQLiteBackup - server server-1 .* SQLite/,
-  )
+  expect(flat(out)).toMatch(/https:\/\/s1\.example:6443.* ! Server server-1 .* SQLite/)
 })

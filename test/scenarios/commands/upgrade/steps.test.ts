@@ -33,12 +33,8 @@ describe('the command', () => {
     const run = cluster.start('--to stable -o json', { confirm: () => screens.push(run.err) > 0 })
     await run.done()
 
-    expect(screens.map(flat)).toEqual([
-      expect.stringContaining(
-        `2 steps from ${FROM}, each a rollout of its own: 1. ${STEP} 2. ${TARGET}`,
-      ),
-    ])
-    expect(flat(screens.join())).toContain('The way back is a restore')
+    expect(screens.map(flat)).toEqual([expect.stringContaining('v1.34.5 → v1.35.9 → v1.36.5')])
+    expect(flat(screens.join())).toContain('Going back needs a datastore restore')
     expect(JSON.parse(run.out)).toMatchObject({
       outcome: 'Upgraded',
       version: TARGET,
@@ -64,7 +60,7 @@ describe('the command', () => {
     const { code, out, err } = await cluster.run('--to stable --yes -o json')
 
     expect([code, JSON.parse(out).outcome, cluster.writes()]).toEqual([3, 'CheckFailed', []])
-    expect(flat(err)).toMatch(/SkippedMinor.* add --step-through-minors/)
+    expect(flat(err)).toMatch(/cannot go directly.* add --step-through-minors/)
     expect(err).not.toContain('--ignore-check-errors')
   })
 
@@ -120,10 +116,8 @@ describe('the command', () => {
     const { code, out } = await cluster.run(UNATTENDED)
 
     expect([code, cluster.writes()]).toEqual([3, []])
-    expect(flat(out).match(/\S+ does not start with/g)).toEqual([
-      'v1.33.13+rke2r2 does not start with',
-    ])
-    expect(flat(out)).toContain(`${STEP} is listed in spec.release.block`)
+    expect(flat(out).match(/\S+ does not start with/g)).toEqual(['v1.33.13 does not start with'])
+    expect(flat(out)).toContain('v1.35.9 is listed in spec.release.block')
   })
 
   test('does not give steps to a controller that would ignore them', async () => {
@@ -178,7 +172,7 @@ describe('the command', () => {
     await cluster.apply(policy({ planNames: BOTH, versionPath: { stepThroughMinors: true } }))
 
     expect(await proposedPath(cluster, '--to stable')).toBeUndefined()
-    expect(flat((await cluster.run('--to stable', NO)).out)).toContain(`${STEP}, then ${TARGET}`)
+    expect(flat((await cluster.run('--to stable', NO)).out)).toContain('v1.35.9, then v1.36.5')
   })
 })
 
@@ -196,9 +190,9 @@ describe('the choice of steps', () => {
   })
 
   test.each([
-    ['v1.34.5', 'v1.36.1 --via v1.35.9', 'v1.36.1+k3s1 was probably released before v1.35.9+k3s1'],
-    ['v1.33.5', 'v1.34.3', 'v1.34.3+k3s1 was probably released before v1.33.7+k3s3'],
-    ['v1.34.10', 'v1.36.1', 'v1.35.5+k3s1 was probably released before v1.34.10+k3s1'],
+    ['v1.34.5', 'v1.36.1 --via v1.35.9', 'v1.36.1 was probably released before v1.35.9'],
+    ['v1.33.5', 'v1.34.3', 'v1.34.3 was probably released before v1.33.7'],
+    ['v1.34.10', 'v1.36.1', 'v1.35.5 was probably released before v1.34.10'],
   ])(
     'K3s %s does not set out for %s, which it would refuse on the way',
     async (from, to, problem) => {
