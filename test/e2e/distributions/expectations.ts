@@ -54,3 +54,6 @@ export async function expectRunning(
       expect(pod?.spec?.containers[0]?.image).toContain(toTagForm(version))
   }
 }
+
+/** How a screen shows a node that has put its previous release back. Its kubelet may report late. */
+export const SHOWN_ROLLED_BACK = /(?:server|agent)-\d+ (?:back on v|has rolled back)/

@@ -2,7 +2,7 @@
 import { expect } from '@jest/globals'
 import type { Pod } from '../../../src/kube/objects/types.ts'
 import type { RealCluster } from './cluster.ts'
-import { expectRunning, expectUpgraded, journalOf } from './expectations.ts'
+import { expectRunning, expectUpgraded, journalOf, SHOWN_ROLLED_BACK } from './expectations.ts'
 import { REJECTED_VALUE, rejectSettingIn } from './faults.ts'
 import { PLAIN_INSTALL } from './prepared.ts'
 import type { RealRelease } from './releases.ts'
@@ -34,7 +34,7 @@ export async function installRollBackAndUpgrade(
     `for volume in ${RELEASE_VOLUMES}; do test -d "$volume" && rm -rf "$volume"/../*/*; done`,
   )
   await failing.exitsWith(3)
-  expect(failing.output()).toContain('RolledBack')
+  expect(failing.output()).toMatch(SHOWN_ROLLED_BACK)
   expect(journalOf(server).standbyVerdict).toMatchObject({ reason: 'RolledBack' })
   expect(await cluster.drover('status').finalOutput()).toContain(REJECTED_VALUE)
   await until('the previous release runs', () => expectRunning(cluster, server, from), 60)

@@ -93,7 +93,7 @@ test(
         const upgrade = ['upgrade', '--to', to.version, '--images', LIST, '--yes']
         const stalled = cluster.drover(...upgrade)
         await stalled.exitsWith(3)
-        expect(stalled.output()).toContain(`node agent-2 lacks ${coreDNS}`)
+        expect(stalled.output()).toContain(`agent-2 lacks ${coreDNS}`)
         const nodes = await cluster.list<Node>('nodes')
         expect(nodes.filter(({ spec }) => spec?.unschedulable)).toEqual([])
         await expectRunning(cluster, server, from)

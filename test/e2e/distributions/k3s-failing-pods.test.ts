@@ -35,7 +35,7 @@ test(
       )
       const status = await cluster.drover('status').finalOutput()
       expect(status).toMatch(FAILURE)
-      expect(status).not.toContain('Done at about')
+      expect(status).not.toMatch(/Done at about|about [\w ]+ left/)
       expect(await cluster.drover('explain', server.name).finalOutput()).toMatch(FAILURE)
       expect(
         await cluster.kubectl(

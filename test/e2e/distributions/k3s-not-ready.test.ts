@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import type { Node } from '../../../src/kube/objects/types.ts'
 import { type RealCluster, withCluster } from './cluster.ts'
-import { expectRunning, expectUpgraded, journalOf } from './expectations.ts'
+import { expectRunning, expectUpgraded, journalOf, SHOWN_ROLLED_BACK } from './expectations.ts'
 import { runAtStart } from './faults.ts'
 import type { RealMachine } from './machine.ts'
 import { untilNodesAre, writeDocumentedPlans } from './plans.ts'
@@ -42,8 +42,8 @@ async function rollBackByPayload(cluster: RealCluster, agent: RealMachine): Prom
   await untilNodesAre(cluster, 'failed', 1)
 
   const status = (await cluster.drover('status').finalOutput()).replaceAll(/\s+/g, ' ')
-  expect(status).toContain('RolledBack')
-  expect(status).toContain('the node is not Ready')
+  expect(status).toMatch(SHOWN_ROLLED_BACK)
+  expect(status).toMatch(/the node is not Ready/i)
   await expectRunning(cluster, agent, good)
   expect(await stateOf(cluster, agent)).toMatchObject({ version: good.version, ready: 'True' })
   repair()

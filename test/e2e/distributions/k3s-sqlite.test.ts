@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { SCENARIO_MS, untilNodesRun, withCluster } from './cluster.ts'
-import { expectRunning, expectUpgraded, journalOf } from './expectations.ts'
+import { expectRunning, expectUpgraded, journalOf, SHOWN_ROLLED_BACK } from './expectations.ts'
 import { REJECTED_FLAG, rejectFlagIn } from './faults.ts'
 import { startObserver } from './observer.ts'
 import { followRollbackInstructions, payloadUpgradeTo, upgradeTo } from './operator.ts'
@@ -26,7 +26,7 @@ test(
       await until('the new release is unpacked', async () => (await links()) !== oldLinks, 120)
       await server.on('pkill', '--signal=KILL', '--full', 'main.js payload upgrade')
       await failing.exitsWith(3)
-      expect(failing.output()).toContain('RolledBack')
+      expect(failing.output()).toMatch(SHOWN_ROLLED_BACK)
       expect(failing.output()).toContain(REJECTED_FLAG)
       expect(journalOf(server).why).toContain(REJECTED_FLAG)
       expect(await links()).toBe(oldLinks)

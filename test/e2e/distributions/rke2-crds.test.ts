@@ -31,7 +31,7 @@ const RETRIES_MS = 45_000
 /** Expects a refusal, and pastes the commands that it prints into a shell on the server. */
 async function followRefusal(cluster: RealCluster, args: readonly string[]): Promise<void> {
   const output = await cluster.drover(...args).exitsWith(3)
-  expect(output).toContain('ERROR CrdsAtRisk')
+  expect(output).toMatch(/^ {2}Run: /m)
   expect(output).toContain('default/nightly')
   const server = cluster.machine('server-1')
   const environment = [

@@ -59,7 +59,10 @@ async function upgrade(cluster: RealCluster) {
   const timeline = traceOf((await stopRecording()).entries, [])
   note(`timeline:\n${timeline}\n${await cluster.kubectl('get', 'pods', '--output=wide')}`)
   await command.exitsWith(0)
-  expect(command.output()).toContain('Workloads are protected')
+  const plan = ['--namespace=system-upgrade', 'plan/server-plan']
+  expect(await cluster.kubectl('get', ...plan, '--output=jsonpath={.status.workloads}')).toBe(
+    'Protect',
+  )
   return timeline
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { shortVersion } from '../../../src/api/releases/short-version.ts'
 import { type Audit, audited, type ExpectedRollout } from './audit.ts'
 import { type RealCluster, untilNodesRun, withCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded, journalOf } from './expectations.ts'
@@ -61,7 +62,7 @@ async function verifyAllChanged(
 }
 
 async function upgrade(run: Run, from: RealRelease, to: RealRelease, ...flags: string[]) {
-  await rollOut(run, [...upgradeTo(to), ...flags], 0, `The cluster is upgraded to ${to.version}`)
+  await rollOut(run, [...upgradeTo(to), ...flags], 0, `runs ${shortVersion(to.version)} (was `)
   await verifyAllChanged(run, 'Upgrade', from, to)
 }
 
@@ -70,8 +71,8 @@ const rollBack = (run: Run): Promise<void> =>
     run,
     ROLLBACK,
     0,
-    `from ${newest.version} to ${good.version}`,
-    `The cluster is back at ${good.version}`,
+    `: ${shortVersion(newest.version)} `,
+    `is back on ${shortVersion(good.version)}`,
   )
 
 const failedRollout = (

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { SCENARIO_MS, untilNodesRun, withCluster } from './cluster.ts'
-import { expectRunning, journalOf } from './expectations.ts'
+import { expectRunning, journalOf, SHOWN_ROLLED_BACK } from './expectations.ts'
 import { REJECTED_FLAG, rejectFlagIn } from './faults.ts'
 import { startObserver } from './observer.ts'
 import { serverPlanWith } from './operator.ts'
@@ -39,7 +39,7 @@ test(
           )
           expect(await cluster.kubectl('get', '--raw=/readyz/etcd')).toBe('ok')
         }
-        expect(await cluster.drover('status').finalOutput()).toContain('RolledBack')
+        expect(await cluster.drover('status').finalOutput()).toMatch(SHOWN_ROLLED_BACK)
         await observer.expectNoHarm()
       },
     ),

@@ -44,7 +44,7 @@ test(
       const output = await cluster
         .drover(...upgradeTo(newest), '--ignore-check-errors')
         .exitsWith(3)
-      expect(output).toMatch(new RegExp(`is stalled[^]*${gate}`))
+      expect(output).toMatch(new RegExp(`Watching the rollout[^]*${gate}[^]*Upgrade +stalled`))
       expect(await cluster.kubectl('get', 'node/server-1')).not.toContain('SchedulingDisabled')
 
       await configure(`feature-gates=${gate}=true`, 'pod-eviction-timeout=1m')

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { toTagForm } from '../../../src/api/releases/version.ts'
 import { type RealCluster, withCluster } from './cluster.ts'
-import { expectRunning, expectUpgraded } from './expectations.ts'
+import { expectRunning, expectUpgraded, SHOWN_ROLLED_BACK } from './expectations.ts'
 import { crashIn } from './faults.ts'
 import type { RealMachine } from './machine.ts'
 import { upgradeTo } from './operator.ts'
@@ -45,7 +45,7 @@ async function survivePowerCuts(
   await start()
   await cutPower(machine, hasCrashed(machine))
   await untilNodesAre(cluster, 'failed', 1)
-  expect(await cluster.drover('status').finalOutput()).toContain('RolledBack')
+  expect(await cluster.drover('status').finalOutput()).toMatch(SHOWN_ROLLED_BACK)
   await until('the previous release runs', () => expectRunning(cluster, machine, from), 90)
   expect(await machine.on('sh', '-c', FIND_INSTALLED)).toBe('')
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
-import { expectRunning, journalOf } from './expectations.ts'
+import { expectRunning, journalOf, SHOWN_ROLLED_BACK } from './expectations.ts'
 import { REJECTED_FLAG, rejectFlagIn } from './faults.ts'
 import { startObserver } from './observer.ts'
 import { payloadUpgradeTo, printedPlan, upgradeTo } from './operator.ts'
@@ -24,7 +24,7 @@ test(
       const upgrade = cluster.drover(...upgradeTo(newest))
       await upgrade.exitsWith(3)
 
-      expect(upgrade.output()).toContain('RolledBack')
+      expect(upgrade.output()).toMatch(SHOWN_ROLLED_BACK)
       expect(upgrade.output()).toContain(REJECTED_FLAG)
       expect(journalOf(server).why).toContain('kube-controller-manager')
       await until(

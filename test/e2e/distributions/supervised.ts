@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { expect } from '@jest/globals'
 import type { RealCluster } from './cluster.ts'
-import { expectRunning, expectUpgraded, journalOf } from './expectations.ts'
+import { expectRunning, expectUpgraded, journalOf, SHOWN_ROLLED_BACK } from './expectations.ts'
 import type { RealMachine } from './machine.ts'
 import { startObserver } from './observer.ts'
 import { untilNodesAre, type WritePlans } from './plans.ts'
@@ -42,7 +42,7 @@ export async function rollBackThenUpgrade(
   await untilNodesAre(cluster, 'failed', 1)
 
   const status = await cluster.drover('status').finalOutput()
-  expect(status).toContain('RolledBack')
+  expect(status).toMatch(SHOWN_ROLLED_BACK)
   expect(status).toContain(cause)
   await until('the previous release runs', () => expectRunning(cluster, server, from), 60)
   await expectRunning(cluster, agent, from)

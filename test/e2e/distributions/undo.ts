@@ -1,5 +1,6 @@
 /** The scenario of a patch release that starts, but has a broken chart. */
 import { expect } from '@jest/globals'
+import { shortVersion } from '../../../src/api/releases/short-version.ts'
 import { toTagForm } from '../../../src/api/releases/version.ts'
 import { followChannel } from './automatic.ts'
 import { bundleCharts, CHART_JOB, installedChart } from './charts.ts'
@@ -36,8 +37,8 @@ export async function undoBrokenChart(
 
   const output = await cluster.drover('rollback', '--yes').exitsWith(0)
 
-  expect(output.trimEnd().split('\n').at(-1)).toContain(`The cluster is back at ${good.version}.`)
-  expect(output.trimEnd().split('\n').at(-1)).not.toContain('Warning')
+  expect(output).toContain(`is back on ${shortVersion(good.version)}`)
+  expect(output).toContain('The health check found no new problems.')
   await expectUpgraded(cluster, good)
   expect(await installedChart(cluster)).toBe(good.version)
   const job = [

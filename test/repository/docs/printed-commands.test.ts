@@ -56,7 +56,10 @@ function builtBy({ callee, arguments: given }: CallExpression): string[] {
       ? `${flag.key.value}=true`
       : [],
   )
-  return [[textOf(operands).replaceAll(/\{\w+\}/g, VALUE), ...options].join(' ')]
+  const words = textOf(operands).replaceAll(/\{\w+\}/g, VALUE)
+  // `check` chooses between these two.
+  const choices = words === VALUE ? ['upgrade', 'rollback'] : [words]
+  return choices.map((choice) => [choice, ...options].join(' '))
 }
 
 /** A command begins a text or a line, or follows a quote, a colon or "run". */

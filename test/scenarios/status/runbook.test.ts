@@ -251,8 +251,7 @@ const CASES: readonly Case[] = [
     in: ['Runbook'],
     command: 'drover status',
     before: (s) => s.apply(plan()),
-    after: (_, said) =>
-      expect(said).toMatch(/0 of 3 nodes done[^]*server-plan, 1 at a time[^]*Progressing/),
+    after: (_, said) => expect(said).toMatch(/0 of 3 nodes done[^]*agent-1 +v1\.33\.3/),
   },
   {
     in: ['Runbook'],

@@ -12,6 +12,9 @@ const MAX_LOG_LINE = 220
 /** A cause may quote a line without its middle, so only the line's end is compared. */
 const COMPARED_END = 40
 
+/** As in `cp: No space left on device`. */
+const FROM_PROGRAM = /^\S+: /
+
 const NO_WAY_BACK =
   'Drover cannot put an earlier configuration back, so correct the cause on every node that has it'
 
@@ -21,7 +24,7 @@ export function failureSummary(notice: Notice, view: View): ScreenSummary | unde
   if (failure === undefined) return undefined
   const { summary, cause, operation, target, nodes } = failure
   const details = [
-    capitalize(cause),
+    FROM_PROGRAM.test(cause) ? cause : capitalize(cause),
     outageOf(notice, view),
     // Only the controller's message says under which conditions a lost node is retried.
     notice.endedBy === 'cluster' ? (notice.more ?? '') : '',

@@ -92,7 +92,8 @@ function affectedRow(state: NodesInState): LabeledRow {
 }
 
 function versionWords({ version, ready, attempt }: NodesInState): string {
-  if (ready === 'Unknown') return `last seen on ${version}`
   if (attempt === 'RollbackUnconfirmed') return `has rolled back, but last reported ${version}`
+  if (ready === 'Unknown')
+    return `${attempt === 'RolledBack' ? 'has rolled back, ' : ''}last seen on ${version}`
   return attempt === 'RolledBack' ? `back on ${version}` : `on ${version}`
 }

@@ -41,7 +41,7 @@ test('it waits for at most 15 minutes if the cluster never settles', async () =>
   await run.done()
 
   expect(Math.round((clock.mono() - upgradedAt) / 60_000)).toBe(15)
-  expect([run.code, run.out]).toEqual([0, expect.stringContaining('the cluster has not settled')])
+  expect([run.code, run.out]).toEqual([0, expect.stringContaining('The cluster has not settled')])
 })
 
 test('on a healthy cluster, it ends within a minute after the charts are installed', async () => {
@@ -57,5 +57,5 @@ test('on a healthy cluster, it ends within a minute after the charts are install
   await run.done()
 
   expect(clock.mono() - installedAt).toBeLessThan(60_000)
-  expect(run.out.trimEnd().split('\n').at(-1)).toBe(`The cluster is upgraded to ${TARGET}.`)
+  expect(run.out).toContain('The health check found no new problems.')
 })

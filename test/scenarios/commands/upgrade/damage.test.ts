@@ -21,10 +21,7 @@ test('agents that are lost after the server stop the upgrade, and a rollback rep
 
   const { code, out } = await cluster.run(`--to ${NEW} --yes --timeout 20m -o json`)
 
-  expect([code, out]).toEqual([
-    3,
-    expect.stringMatching(/degraded: .*agent-1.*To undo the upgrade/),
-  ])
+  expect([code, out]).toEqual([3, expect.stringMatching(/degraded: .*agent-1.*Undo the upgrade/)])
   expect(await cluster.run('rollback --yes')).toMatchObject({ code: 0 })
   expect([runsNewRelease(cluster, 'server-1'), cordoned(cluster)]).toEqual([false, []])
 })
@@ -47,7 +44,7 @@ test('under Report, the result names an application that did not return', async 
   expect([code, JSON.parse(out)]).toMatchObject([
     0,
     {
-      message: expect.stringContaining('have not returned: Deployment default/shop has'),
+      message: expect.stringContaining('lack more pods than before: Deployment default/shop has'),
       workloadsNotReturned: [{ name: 'Deployment/default/shop' }],
     },
   ])
@@ -67,5 +64,5 @@ test('under Protect, a rollback starts no pod on the bad release', async () => {
   const { code, out } = await cluster.run('rollback --yes')
 
   expect(startedOn).not.toContain(NEW)
-  expect([code, out]).toEqual([0, expect.stringContaining('drain only if safe')])
+  expect([code, out]).toEqual([0, expect.stringContaining('drained only if safe')])
 })

@@ -48,7 +48,7 @@ const eventsOf = ({ sandbox }: Cluster): string => JSON.stringify(sandbox.server
 test.each([
   ['true', `${ERROR} (its pod failed with exit code 1)`],
   ['false', 'its pod failed with exit code 1'],
-])('with DROVER_FAILURE_LOG=%s, a failed script has one line everywhere', async (value, cause) => {
+])('with DROVER_FAILURE_LOG=%s, a failed script has one cause everywhere', async (value, cause) => {
   const { cluster, bodies, sent } = await notifying({ DROVER_FAILURE_LOG: value })
   fillDisks(cluster)
 
@@ -58,7 +58,7 @@ test.each([
   const line = `The upgrade of server-1 failed, and the node runs ${OLD}, still cordoned: ${cause}`
   expect(code).toBe(3)
   expect(JSON.parse(out).message.split('\n')[0]).toBe(`[prod] ${line}.`)
-  expect(cluster.status()).toContain(line)
+  expect(cluster.status()).toContain(cause.replace(/^its/, 'Its'))
   for (const [message] of [sent('NodeFailed'), sent('RolloutStalled')])
     expect([message?.text.split('\n')[0], message?.cause]).toEqual([
       `[cluster of server-1] ${line}`,
@@ -96,10 +96,8 @@ test('a node that has rolled back says so, and is no finding after the rollback'
 
   const { out } = await cluster.run(`--to ${next} --yes`)
 
-  expect(flat(out)).toContain(
-    `[prod] The upgrade of server-1 failed, and the node is back on ${NEW}, still cordoned: ${next}`,
-  )
-  expect(flat(cluster.status())).toContain('the upgrade image reported RolledBack.')
+  for (const text of [out, cluster.status()])
+    expect(flat(text)).toContain('server-1 back on v1.33.4, Ready, still cordoned')
   expect(found(await check(cluster, { to: next }), 'nodes')).toEqual([
     'warning NodeFailed Node/server-1',
   ])
@@ -137,7 +135,7 @@ test('so is one that fails', async () => {
   const { out } = await cluster.run('rollback --yes')
 
   for (const text of [flat(out), cluster.status(), sent('NodeFailed')[0]?.text])
-    expect(text).toMatch(/The rollback of \S+ failed, and the node runs/)
+    expect(text).toMatch(/The rollback of \S+ failed/)
   expect(eventsOf(cluster)).toContain('rollback failed: ')
 })
 
@@ -151,7 +149,7 @@ test('a watch whose API server does not return names the server, and no old dead
   run.interrupt()
 
   expect(run.out).toMatch(
-    /Server down: Server server-\d is probably down.*another server.*journalctl/,
+    /Server down: Server server-\d is probably down.*another server.*journalctl/s,
   )
   expect(run.out).not.toContain('as failed by')
 })

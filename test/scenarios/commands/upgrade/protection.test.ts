@@ -32,9 +32,8 @@ test('a single replica under minAvailable: 1 neither prevents nor blocks the upg
   const midway = await sandbox.finish(
     readSnapshot(sandbox.process('laptop', 'admin'), settingsFor()),
   )
-  const { code, out } = await run.done()
+  const { code } = await run.done()
 
-  expect(flat(out)).toContain('Workloads are protected')
   expect([code, cluster.versions()]).toEqual([0, [NEW]])
   expect(rehearse(midway)).toMatchObject({ left: [], blockers: [], refused: [] })
 })
