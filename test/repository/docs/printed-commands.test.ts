@@ -58,7 +58,7 @@ function builtBy({ callee, arguments: given }: CallExpression): string[] {
   )
   const words = textOf(operands).replaceAll(/\{\w+\}/g, VALUE)
   // `check` chooses between these two.
-  const choices = words === VALUE ? ['upgrade', 'rollback'] : [words]
+  const choices = words === VALUE ? ['check', 'upgrade'] : [words]
   return choices.map((choice) => [choice, ...options].join(' '))
 }
 
