@@ -110,7 +110,7 @@ describe('tainted nodes', () => {
     const { code, out } = await cluster.run(WRITE)
 
     expect([code, cluster.writes()]).toEqual([3, []])
-    expect(out).toContain('✗ node agent-1 has taint nvidia.com/gpu:NoSchedule')
+    expect(out).toContain('✗ Node agent-1 has taint nvidia.com/gpu:NoSchedule')
   })
 })
 
@@ -119,7 +119,7 @@ describe('the check', () => {
     const cluster = await createCluster()
     const to = 'v1.33.2+rke2r1'
     expect((await cluster.run(`--to ${to} --yes --no-wait`)).out).toContain(
-      '✗ node agent-1 runs v1.33.3, which is newer than v1.33.2',
+      '✗ Node agent-1 runs v1.33.3, which is newer than v1.33.2',
     )
     await cluster.apply(
       policy({
@@ -137,7 +137,7 @@ describe('the check', () => {
     const { code, out } = await cluster.run(WRITE)
 
     expect([code, cluster.writes()]).toEqual([3, []])
-    expect(out).toContain('✗ node server-1 runs v1.33.5, which is newer than v1.33.4')
+    expect(out).toContain('✗ Node server-1 runs v1.33.5, which is newer than v1.33.4')
   })
 
   test('accepts a broken node that is opted out', async () => {
@@ -148,7 +148,7 @@ describe('the check', () => {
 
     const { code, out } = await cluster.run(WRITE)
 
-    expect(out).toContain('! node agent-1 is not Ready')
+    expect(out).toContain('! Node agent-1 is not Ready')
     expect(code).toBe(0)
   })
 })
