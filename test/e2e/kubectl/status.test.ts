@@ -27,7 +27,7 @@ test('it says how far the rollout is, and when no controller runs', async () => 
   )
   await kubectl('apply', '-f', 'examples/rke2/by-version.yaml')
   expect(await status()).toMatch(
-    /^sandbox +v1\.33\.3 +0 of 2 nodes done .*The Drover controller is not running, so rollouts cannot continue\n/s,
+    /^sandbox +v1\.33\.3 +0 of 2 nodes done\n.*The Drover controller is not running, so rollouts cannot continue\n/s,
   )
   expect(await status('server-plam')).toBe(
     'error: Plan "server-plam" not found in namespace system-upgrade, which has agent-plan, etcd-plan, server-plan (NotFound)\n',
@@ -43,12 +43,12 @@ test('it says how far the rollout is, and when no controller runs', async () => 
   })
   await until(
     'the log says that all is done',
-    () => log.output().includes('Done: All 2 nodes run v1.33.4+rke2r1'),
+    () => log.output().includes('Done: All 2 nodes run v1.33.4'),
     log,
     90_000,
   )
   expect(log.output()).toMatch(
-    / server-plan\/server-1: Upgrading\n.* server-plan\/server-1: Done after \d+ s, 1 of 2 nodes done\n/s,
+    / server-1: Upgrading\n.* server-1: Done after \d+ s, 1 of 2 nodes done\n/s,
   )
   await until(
     'the cluster has settled',
@@ -57,6 +57,6 @@ test('it says how far the rollout is, and when no controller runs', async () => 
     90_000,
   )
   expect(await status()).toMatch(
-    /✓ Done +Done at \d\d:\d\d, after .*\n {2}All 2 nodes run v1\.33\.4\+rke2r1\n$/,
+    /^sandbox +v1\.33\.4 +2 of 2 nodes done in \d.*✓ .*All 2 nodes run v1\.33\.4\S*\n$/s,
   )
 })

@@ -94,13 +94,15 @@ test('every command shows a downgrade that the K3s script refuses', async () => 
   await expectFailureAsAnnounced(cluster)
   const { code, out } = await run.done()
   expect(code).toBe(3)
-  expect(flat(out)).toContain(
-    'WARNING ImageRefusesDowngrade - rancher/k3s-upgrade refuses to downgrade server-1',
+  expect(flat(out)).toContain('! rancher/k3s-upgrade refuses to downgrade server-1')
+  const lines = out.split('\n')
+  const index = lines.findIndex((line) => line.includes(fourth))
+  expect(lines.slice(index - 1, index + 3).join('\n')).toMatch(
+    /Pods failing: .*\n.* the node fails by .*\n.* Show the logs: drover --context prod logs server-1.*\n.* End unknown$/,
   )
-  expect(out.split('\n').find((line) => line.includes(fourth))).toMatch(
-    /Pods failing: .* the node fails by .* End unknown\. Show the logs: drover --context prod logs server-1 --plan server-plan$/,
+  expect(out.slice(out.indexOf('Pods failing'))).not.toMatch(
+    /(Ends|Done) (at|in) about|min left|Overdue/,
   )
-  expect(out.slice(out.indexOf('Pods failing'))).not.toMatch(/Done (at|in) about|Overdue/)
 })
 
 test('a higher version from an earlier month is refused too', async () => {

@@ -17,14 +17,12 @@ const outside = channels({ 'v1.33': 'v1.33.13+rke2r1', 'v1.34': 'v1.34.9+rke2r1'
 
 test('the confirmation and the status of a minor upgrade limit the promise of a rollback', async () => {
   const cluster = await supervisedCluster()
-  const [current] = cluster.versions()
 
   const { out } = await cluster.run('--to v1.34.2+rke2r1 --yes --no-wait')
   await cluster.wait(() => cluster.versions().length > 1)
 
-  expect(flat(out)).toContain(`The upgrade from ${current} is one-way`)
-  for (const text of [out, cluster.status()])
-    expect(flat(text)).toContain('going back needs a restore')
+  expect(flat(out)).toMatch(/ONE-WAY.* restore.* A server that fails may need it too/)
+  expect(flat(cluster.status())).toContain('going back needs a restore')
 })
 
 test('the confirmation names each step', async () => {
@@ -33,7 +31,7 @@ test('the confirmation names each step', async () => {
 
   const { out } = await cluster.run('--to v1.35.7+rke2r1', declined)
 
-  expect(flat(out)).toContain('v1.34.9+rke2r1, then v1.35.7+rke2r1')
+  expect(flat(out)).toContain('v1.34.9, then v1.35.7')
 })
 
 test('an upgrade that cannot start is not called ready', async () => {
@@ -42,7 +40,7 @@ test('an upgrade that cannot start is not called ready', async () => {
 
   const { out } = await cluster.run('--to v1.35.7+rke2r1', declined)
 
-  expect(out).toContain('the upgrade cannot start')
+  expect(out).toContain('The upgrade cannot start')
   expect(out).not.toContain('Ready for')
 })
 

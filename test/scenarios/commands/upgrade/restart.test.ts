@@ -40,7 +40,7 @@ test.each([OLD, 'v1.33.3+k3s1'])(
     const { code, out } = await cluster.run('restart', { confirm: () => true })
 
     expect([code, cordoned(cluster), installs(cluster)]).toEqual([0, [], []])
-    expect(flat(out)).toContain('Restarted and verified 5 nodes.')
+    expect(flat(out)).toContain('restarted and verified 5 nodes')
     expect(out).not.toContain('left out')
     expect(restarts(cluster).slice(0, 3).toSorted()).toEqual(SERVERS)
     expect(restarts(cluster).slice(3).toSorted()).toEqual(['agent-1', 'agent-2'])
@@ -206,9 +206,9 @@ test('the last upgrade keeps its status, and can still be rolled back', async ()
   const cluster = await upgraded(await supervisedCluster())
   const running = cluster.start('restart --yes')
   await cluster.wait(() => cordoned(cluster).some((name) => name.startsWith('agent')))
-  expect(cluster.status()).toContain('1 of 3 nodes restarted')
+  expect(cluster.status()).toMatch(/^restart +1 of 3 nodes done/)
   expect((await running.done()).code).toBe(0)
-  expect(cluster.status()).toContain(`All 3 nodes run ${NEW}`)
+  expect(cluster.status()).toContain('All 3 nodes run v1.33.4')
   expect(stored(cluster).status.health?.state).not.toBe('Degraded')
 
   expect(await expectExit(cluster, 'rollback --yes', 0)).not.toContain(PLAN)
@@ -233,7 +233,9 @@ test('it waits for the window of the policy that names the upgrade Plans, and no
     }),
   )
 
-  expect(await expectExit(cluster, 'restart --yes --timeout 30m', 1)).toContain('OutsideWindow')
+  expect(await expectExit(cluster, 'restart --yes --timeout 30m', 1)).toContain(
+    'Starts 02:00 UTC, when the maintenance window opens',
+  )
   expect(restarts(cluster, since)).toEqual([])
   await cluster.wait(() => cluster.complete(PLAN), 120 * MINUTE)
   await idle(cluster, 1)
@@ -310,6 +312,6 @@ test('an upgrade that waits behind a failed restart advises no rollback', async 
 
   const text = await expectExit(cluster, `--to ${NEW} --yes`, 3)
 
-  expect(text).toContain('The restart of server-1 failed')
-  expect(text).not.toContain('To undo the upgrade')
+  expect(text).toContain('the restart of server-1 failed')
+  expect(text).not.toContain('prod rollback')
 })

@@ -60,8 +60,8 @@ test('a rollback that the Plans already request is not checked again', async () 
   const second = await cluster.run('rollback --no-wait')
 
   expect([first.code, second.code, cluster.writes()]).toEqual([0, 0, ['patch server-plan']])
-  expect(first.out).toMatch(/^Checking the cluster and rehearsing the rollback\.\nRollback of prod/)
-  expect(second.out).toMatch(/^Rollback of prod/)
+  expect(first.out).toMatch(/^Checking and rehearsing\.\n\nRoll back prod/)
+  expect(second.out).toMatch(/^Roll back prod/)
 })
 
 test('the steps of a restore are final only when no Plan can change a node', async () => {

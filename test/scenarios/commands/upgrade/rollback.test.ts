@@ -51,7 +51,7 @@ test.each([
     `Automatic rollback is off, because upgrades are not supervised. ${TURN_ON}`,
     TURN_ON,
   ],
-])("all four follow the controller's default %s", async (_mode, env, sentence, reported) => {
+])("all four follow the controller's default %s", async (mode, env, sentence, reported) => {
   const cluster = await clusterWith(env)
 
   const checked = await check(cluster, { to: NEW })
@@ -61,8 +61,11 @@ test.each([
 
   expect(flat(checkText(checked).join('\n'))).toContain(`Rollback: ${sentence}`)
   expect(found(checked, 'rollback')).toEqual([])
-  expect(flat(out).split('Upgrade of prod')[1]).toContain(`- ${sentence}`)
-  expect(status).toContain(sentence)
+  // These two screens show only exceptions.
+  for (const screen of [flat(out), status]) {
+    expect(/automatic rollback is off/i.test(screen)).toBe(mode === 'Off')
+    expect(screen.includes(TURN_ON)).toBe(mode === 'Off')
+  }
   expect(report).toContain(reported)
 })
 
