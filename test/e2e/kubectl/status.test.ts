@@ -57,6 +57,6 @@ test('it says how far the rollout is, and when no controller runs', async () => 
     90_000,
   )
   expect(await status()).toMatch(
-    /^sandbox +v1\.33\.4 +2 of 2 nodes done in \d.*✓ .*All 2 nodes run v1\.33\.4\S*\n$/s,
+    /^sandbox +v1\.33\.4 +2 of 2 nodes done at \d\d:\d\d, after .*✓ Done\n {2}All 2 nodes run v1\.33\.4\S*\n$/s,
   )
 })

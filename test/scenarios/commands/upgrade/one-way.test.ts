@@ -7,6 +7,7 @@ import {
   installs,
   patchPlans,
   requesting,
+  stored,
   supervisedCluster,
   takeSnapshot,
 } from './rollback-kit.ts'
@@ -21,8 +22,9 @@ test('the confirmation and the status of a minor upgrade limit the promise of a 
   const { out } = await cluster.run('--to v1.34.2+rke2r1 --yes --no-wait')
   await cluster.wait(() => cluster.versions().length > 1)
 
-  expect(flat(out)).toMatch(/ONE-WAY.* restore.* A server that fails may need it too/)
-  expect(flat(cluster.status())).toContain('going back needs a restore')
+  expect(flat(out)).toMatch(/ONE-WAY.* restore.* A server that fails may need a restore too/)
+  expect(JSON.stringify(stored(cluster).status)).toContain('going back needs a restore')
+  expect(flat(cluster.status())).not.toContain('rolled back automatically')
 })
 
 test('the confirmation names each step', async () => {

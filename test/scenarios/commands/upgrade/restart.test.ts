@@ -208,7 +208,7 @@ test('the last upgrade keeps its status, and can still be rolled back', async ()
   await cluster.wait(() => cordoned(cluster).some((name) => name.startsWith('agent')))
   expect(cluster.status()).toMatch(/^restart +1 of 3 nodes done/)
   expect((await running.done()).code).toBe(0)
-  expect(cluster.status()).toContain('All 3 nodes run v1.33.4')
+  expect(cluster.status()).toMatch(/^v1\.33\.4 +3 of 3 nodes done/)
   expect(stored(cluster).status.health?.state).not.toBe('Degraded')
 
   expect(await expectExit(cluster, 'rollback --yes', 0)).not.toContain(PLAN)
