@@ -19,11 +19,21 @@ afterEach(() => {
   for (const watch of watches.splice(0)) watch.abort()
 })
 
-async function watching({ sandbox }: Cluster): Promise<() => View> {
+async function watching({ sandbox }: Cluster, isSilent = () => false): Promise<() => View> {
   const end = new AbortController()
   watches.push(end)
   const process = sandbox.process('laptop', 'admin')
-  const client = createClient(process, { signal: end.signal })
+  const direct = createClient(process, { signal: end.signal })
+  async function* unlessSilent<T>(events: AsyncIterable<T>) {
+    for await (const event of events) if (!isSilent()) yield event
+  }
+  const client: typeof direct = {
+    ...direct,
+    async watch(path, options) {
+      const watch = await direct.watch(path, options)
+      return { ...watch, events: unlessSilent(watch.events) }
+    },
+  }
   const prefixes = { command: 'drover', kubectl: 'kubectl' }
   const options = { settings: settingsFor(), plans: [], prefixes }
   const follower = await sandbox.finish(follow(process, client, options, end.signal))
@@ -68,6 +78,22 @@ test('phases follow the machines and never go back, and Done follows the health 
   expect(secondsIn['CheckingHealth']).toBeGreaterThanOrEqual(89)
   // The command polls, and so ends a moment later.
   expect(secondsIn['Done']).toBeLessThanOrEqual(5)
+})
+
+test('a restarting server shows its new version although the watches are silent', async () => {
+  const cluster = await supervisedCluster({ cluster: { servers: 3, agents: 0 } })
+  let isSilent = false
+  const view = await watching(cluster, () => isSilent)
+  const restarting = () => view().nodes?.find(({ phase }) => phase === 'Upgrading')
+  cluster.start(`--to ${NEW} --yes`)
+  await cluster.wait(() => restarting() !== undefined)
+  const { name } = restarting()!
+
+  isSilent = true
+  await cluster.wait(() => cluster.node(name).status.nodeInfo.kubeletVersion === NEW)
+  await cluster.wait(() => false, 2000)
+
+  expect(screenOf(view())).toMatch(new RegExp(`${name} +v1.33.4 .* Verifying`))
 })
 
 test('the steps that a policy chooses are counted too', async () => {

@@ -214,7 +214,8 @@ export async function readWatchedPlans(
   { namespace }: Settings,
   names: readonly string[],
 ): Promise<Plan[]> {
-  const { items } = await client.list(plansPath(namespace))
+  // The next poll is the retry. The client's backoff would keep the screen from being redrawn.
+  const { items } = await client.list(plansPath(namespace), { retries: 0 })
   return items
     .flatMap(storedPlan)
     .flatMap(({ view }) => (names.includes(view.name) && view.plan) || [])

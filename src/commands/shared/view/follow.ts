@@ -25,6 +25,7 @@ import { createLeaderCheck } from './leader.ts'
 import { withClusterInFailures } from './notices.ts'
 import { observedNode, observedStaticPod } from './observed.ts'
 import type { ViewWithVerdict } from './outcome.ts'
+import { pollRestartingServer } from './restarting-server.ts'
 import { correctedIfStale } from './stale-view.ts'
 import { restartText, unreachableNotice } from './unreachable.ts'
 import type { View } from './view.ts'
@@ -165,6 +166,7 @@ export async function follow(
     }
   }
   pollLeader().catch(() => undefined)
+  pollRestartingServer(client, clock, nodes, signal).catch(() => undefined)
   let estimate: Estimate | undefined
   const lastKnown = (): ViewWithVerdict =>
     viewOf({

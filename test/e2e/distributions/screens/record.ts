@@ -50,7 +50,7 @@ function openLog(): (rows: readonly string[], nodes: readonly NodeFacts[]) => vo
   let last = ''
   return (rows, nodes) => {
     const text = [...nodes.map((node) => JSON.stringify(node)), ...rows].join('\n')
-    const words = text.replaceAll(/[^a-z]/gi, '')
+    const words = text.replaceAll(/(v\d[\d.]+)|[^a-z]/gi, '$1')
     if (words !== last) note(`the machines and the screen:\n${text}`)
     last = words
   }
