@@ -52,7 +52,7 @@ function observeRestart(
   const client = createClient(process, { signal })
   let follower: ClusterFollower | undefined
   async function look(): Promise<PendingEnding | undefined> {
-    const [plan] = await readWatchedPlans(client, settings, plans)
+    const [plan] = await readWatchedPlans(client, settings, plans, follower)
     if (plan === undefined || plan.spec.version !== proposal.plan.spec.version) return REPLACED
     if (isUnseen(plan)) {
       onProgress(undefined, ['Waiting for the controller to read the Plan'])

@@ -121,7 +121,7 @@ function observeUpgrade(
     return isWithdrawn && wasOffered ? withdrawal(plans, target) : delayOf(plans, target)
   }
   const look = async (): Promise<PendingEnding | undefined> => {
-    const plans = await readWatchedPlans(client, settings, names)
+    const plans = await readWatchedPlans(client, settings, names, follower)
     const edited = editedPlan(plans, names, target)
     if (edited !== undefined) return edited
     const { rollback } = target
@@ -213,9 +213,11 @@ export async function readWatchedPlans(
   client: Client,
   { namespace }: Settings,
   names: readonly string[],
+  follower: ClusterFollower | undefined,
 ): Promise<Plan[]> {
-  // The next poll is the retry. The client's backoff would keep the screen from being redrawn.
-  const { items } = await client.list(plansPath(namespace), { retries: 0 })
+  // The client's backoff would freeze the screen until well after the server's return.
+  const options = follower?.restartText() === undefined ? {} : { retries: 0 }
+  const { items } = await client.list(plansPath(namespace), options)
   return items
     .flatMap(storedPlan)
     .flatMap(({ view }) => (names.includes(view.name) && view.plan) || [])
