@@ -3,10 +3,7 @@ import { DroverError } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
-import {
-  requireSupportedKubernetes,
-  withLeaderDefaults,
-} from '../../controller/public/installation.ts'
+import { requireSupportedKubernetes } from '../../controller/public/installation.ts'
 import { nodeView, STATIC_PODS, staticPodView } from '../../controller/public/reads.ts'
 import { isForbidden } from '../../kube/client/api-error.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
@@ -61,6 +58,8 @@ export interface Inspection {
   readonly result: CheckResult
   readonly nodes: readonly NodeView[]
   readonly isBeforeInstall: boolean
+  /** The defaults of `drover install` were not assumed. */
+  readonly mayBeSuc?: boolean
   /** No node needs the target. */
   readonly isUpToDate: boolean
 }
@@ -106,17 +105,9 @@ export async function inspectCluster(
   const forEachStep = (check: (of: CheckedUpgrade) => CheckOutcome): Promise<CheckOutcome> =>
     withNodes(() => mergedOutcome(steps.map(check)))
   const protection = await checkProtection(client, upgrade, { isDefaultKnown, isBeforeInstall })
-  const checkBackup = async (byDrover: CheckedUpgrade): Promise<CheckOutcome> => {
-    // SUC may carry out this upgrade, and takes no backup.
-    const mayBeSuc = assumed.controller === 'Suc' || (isBeforeInstall && cluster.plans.length > 0)
-    const of = mayBeSuc
-      ? plannedUpgrade({ ...cluster, settings: withLeaderDefaults(settings, undefined) }, options)
-      : byDrover
-    return checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)
-  }
   const [version, snapshot, drain, crds, workloads, certs, [charts, apis]] = await Promise.all([
     forEachStep((of) => checkVersionPath(of, cluster.plans)),
-    withNodes(checkBackup),
+    withNodes((of) => checkSqliteBackup(of, withEndpoint) ?? checkSnapshot(client, of)),
     withNodes((of) => checkDrains(client, of, allocatable, protection.facts)),
     independent.then(([charts]) =>
       checkCrds(client, process.clock, steps, charts.failed, options.kubectl),
@@ -171,7 +162,8 @@ export async function inspectCluster(
     protection: protection.statement,
   }
   const isUpToDate = options.to !== undefined && upgrade?.pending.size === 0
-  return { result, nodes: cluster.nodes, isBeforeInstall, isUpToDate }
+  const mayBeSuc = assumed.controller === 'Suc'
+  return { result, nodes: cluster.nodes, isBeforeInstall, mayBeSuc, isUpToDate }
 }
 
 /** The first request, which ends the check if the API server cannot be used at all. */

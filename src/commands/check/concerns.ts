@@ -1,7 +1,11 @@
 /** The exceptions in a check's result, in short. `drover check` and the confirmations show them. */
 import { OFF_UNTIL_INSTALLED } from '../../api/messages/rollback.ts'
 import { CGROUP_V1 } from '../../api/releases/known-risks.ts'
-import { type BundledCrdReason, reasonsAgainst } from '../../api/releases/reversibility.ts'
+import {
+  type BundledCrdReason,
+  type OneWayReason,
+  reasonsAgainst,
+} from '../../api/releases/reversibility.ts'
 import { releasesNamedIn, shortenReleases } from '../../api/releases/short-version.ts'
 import { groupedBy } from '../../base/cached.ts'
 import type { Concern } from './draw-concerns.ts'
@@ -132,10 +136,19 @@ const withoutAutomaticRollback = ({ rollback, findings }: CheckResult): Concern[
     .filter(({ message }) => !findings.some((finding) => finding.message === message))
     .map(({ message, fix }) => ({ kind: 'Risk', text: message, isMessage: true, fix }))
 
-const NEEDS_RESTORE: Concern = {
-  kind: 'Risk',
-  text: 'ONE-WAY. Going back needs a datastore restore, which loses later changes.',
-  details: ['A server that fails may need a restore too.'],
+function needsRestore(reasons: readonly OneWayReason[]): Concern {
+  const isMinor = reasons.some(({ kind }) => kind === 'KubernetesMinor')
+  const etcd = reasons.find((reason) => reason.kind === 'EtcdMinor')
+  // Nobody expects this of a patch.
+  const why =
+    isMinor || etcd === undefined
+      ? ''
+      : `, because this patch takes etcd from ${etcd.from} to ${etcd.to}`
+  return {
+    kind: 'Risk',
+    text: `ONE-WAY${why}. Going back needs a datastore restore, which loses later changes.`,
+    details: ['A server that fails may need a restore too.'],
+  }
 }
 
 function wayBackConcerns(result: CheckResult, servers: number): Concern[] {
@@ -144,7 +157,7 @@ function wayBackConcerns(result: CheckResult, servers: number): Concern[] {
   if (goesBack(result)) return wayBack.messages.map((text) => ({ kind: 'Risk', text }))
   const crds = wayBack.reasons.filter((reason) => reason.kind === 'BundledCrd')
   const reinstalled = crds.filter(({ effect }) => effect === 'Reinstalls')
-  const oneWay = isOneWayUpgrade(result) ? NEEDS_RESTORE : oneWayForCrds(crds)
+  const oneWay = isOneWayUpgrade(result) ? needsRestore(wayBack.reasons) : oneWayForCrds(crds)
   return servers > 1 && reinstalled.length > 0 ? [oneWay, oldServerRestart(reinstalled)] : [oneWay]
 }
 

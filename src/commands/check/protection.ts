@@ -44,7 +44,11 @@ export async function checkProtection(
   if (upgrade === undefined || upgrade.pending.size === 0) return { facts: NO_PROTECTION_FACTS }
   const { pending, rolloutOf, reconcile } = upgrade
   const unprotected = [...pending].filter((node) => rolloutOf(node).rules.workloads !== 'Protect')
-  const fix = isBeforeInstall ? 'Set workloads: Protect in the RolloutPolicy.' : TURN_ON
+  const fixBeforeInstall =
+    reconcile.cluster.settings.workloads === 'Protect'
+      ? 'Set workloads: Protect in the RolloutPolicy.'
+      : '"drover install" turns on workloads: Protect.'
+  const fix = isBeforeInstall ? fixBeforeInstall : TURN_ON
   const notProtected = (where: string): ProtectionStatement | undefined =>
     isDefaultKnown
       ? { mode: 'Report', message: `workloads are not protected${where}`, fix }

@@ -52,7 +52,8 @@ export function checkRollback(
   const isUpToInstall = isBeforeInstall && policies.length === 0
   const statementFor = (node: NodeView): Rollback => {
     const rollback = rollbackOn(node, upgrade)
-    if (isUpToInstall && rollback === SUPERVISED_ROLLBACK) return OFF_UNTIL_INSTALLED
+    const followsDefault = rollback === SUPERVISED_ROLLBACK || rollback === SUPERVISION_OFF
+    if (isUpToInstall && followsDefault) return OFF_UNTIL_INSTALLED
     return isServer(node) ? withLimit(rollback, wayBack) : rollback
   }
   const all = [...upgrade.pending].map((node) => ({

@@ -93,6 +93,11 @@ const NOT_INSTALLED: Concern = {
   text: 'Drover is not installed yet, so this assumes the defaults of "drover install".',
 }
 
+const BESIDE_SUC: Concern = {
+  kind: 'Note',
+  text: 'Drover is not installed, so this assumes that system-upgrade-controller does the upgrade, without a backup or automatic rollback.',
+}
+
 /** The most urgent comes last, next to the state. */
 function concernsOf(screen: CheckScreen, { examples, hasBackground, fixesOf }: Detail): Concern[] {
   const { result, nodes, isBeforeInstall } = screen
@@ -108,7 +113,7 @@ function concernsOf(screen: CheckScreen, { examples, hasBackground, fixesOf }: D
   const concerns: Concern[] = []
   if (passed.length > 0)
     concerns.push({ kind: 'Fine', text: `${plural(passed.length, 'check')} passed.` })
-  if (isBeforeInstall) concerns.push(NOT_INSTALLED)
+  if (isBeforeInstall) concerns.push(screen.mayBeSuc ? BESIDE_SUC : NOT_INSTALLED)
   if (hasBackground) concerns.push(...found('info'))
   concerns.push(...uncheckedConcerns(result, hasBackground ? 'WithCauses' : 'NamesOnly'))
   if (protection?.mode === 'Report')

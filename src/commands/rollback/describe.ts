@@ -42,6 +42,34 @@ const nodesGoingBack = (
 ): PlanChange['nodes'] =>
   nodes.filter((node) => releaseToUndo(node, keyOfPlan(plan), target.rollback))
 
+/** A Job that is installing the bad release finishes, and then its node goes back too. */
+const nodesEventuallyGoingBack = (change: PlanChange, proposal: RollbackProposal): NodeView[] => [
+  ...new Set([
+    ...nodesGoingBack(change, proposal),
+    ...change.nodes.filter((node) => runsOrInstallsBadRelease(node, proposal.target.rollback)),
+  ]),
+]
+
+const changingNodesOf = (change: PlanChange, proposal: RollbackProposal): NodeView[] => [
+  ...new Set([
+    ...nodesGoingBack(change, proposal),
+    ...nodesInProgress([change]),
+    ...change.nodes.filter((node) => lagsBehind(node, proposal)),
+  ]),
+]
+
+export const isCancellation = (proposal: RollbackProposal, { nodes }: Inventory): boolean =>
+  proposal.changes.every((change) => changingNodesOf(change, proposal).length === 0) &&
+  !nodes.some((node) => runsOrInstallsBadRelease(node, proposal.target.rollback))
+
+export function nodesToRollBackManually(proposal: RollbackProposal): string[] {
+  const busy = nodesInProgress(proposal.changes)
+  return proposal.changes
+    .flatMap((change) => nodesGoingBack(change, proposal))
+    .filter((node) => node.ready === 'Unknown' && !busy.includes(node))
+    .map(({ name }) => name)
+}
+
 /** The controller decides this for each node when it claims it (`skipsDrain`). */
 function drainsOnlyIfSafe(change: PlanChange, proposal: RollbackProposal): boolean {
   const { plan, rules } = change
@@ -89,22 +117,14 @@ export function rollbackConfirmation(
   const changing = changes.map(
     (change): ChangingNodes => ({
       plan: change.plan,
-      nodes: [
-        ...new Set([
-          ...nodesGoingBack(change, proposal),
-          ...nodesInProgress([change]),
-          ...change.nodes.filter((node) => lagsBehind(node, proposal)),
-        ]),
-      ],
+      nodes: changingNodesOf(change, proposal),
       pods: drainsOnlyIfSafe(change, proposal)
         ? 'drain only if safe'
         : drainSetting(change, target),
     }),
   )
   const { from, to } = target.rollback
-  const onlyCancels =
-    changing.every(({ nodes }) => nodes.length === 0) &&
-    !inventory.nodes.some((node) => runsOrInstallsBadRelease(node, target.rollback))
+  const onlyCancels = isCancellation(proposal, inventory)
   const consequences = rollbackConsequences(proposal, inventory, prefixes)
   return {
     operation: OPERATIONS.rollback,
@@ -136,16 +156,21 @@ export function rollbackConsequences(
 ): Consequences {
   const { changes, target, leftOut } = proposal
   const { from, to, includesOlder, inWindow, skipsGates } = target.rollback
-  const changing = changes.map((change) => ({ ...change, nodes: nodesGoingBack(change, proposal) }))
+  const changing = changes.map((change) => ({
+    ...change,
+    nodes: nodesEventuallyGoingBack(change, proposal),
+  }))
   const nodes = changing.flatMap((change) => change.nodes)
   const followers = changes.filter(({ plan }) => !plan.spec.version)
   const next = followers
     .flatMap(({ plan: { status } }) => (status.upcoming ?? []).map(({ version }) => version))
     .findLast((version) => compareVersionTexts(version, from.text) === 1)
   const busy = nodesInProgress(changes).map(({ name }) => name)
-  const idle = nodes.filter(({ name }) => !busy.includes(name))
-  const down = idle.filter(({ ready }) => ready === 'Unknown').map(({ name }) => name)
-  const unready = nodes.filter(({ ready }) => ready === 'False').map(({ name }) => name)
+  const down = nodesToRollBackManually(proposal)
+  const unready = changes
+    .flatMap((change) => nodesGoingBack(change, proposal))
+    .filter(({ ready }) => ready === 'False')
+    .map(({ name }) => name)
   const { skipped = [], isUnrecorded } = target
   const behind = changes
     .flatMap((change) => change.nodes)

@@ -141,6 +141,6 @@ async function saveSetup(
   setup: string | undefined,
 ): Promise<SavedFile | undefined> {
   const isOnScreen = session.output === 'text' && terminal.stdout.isTTY === true
-  if (setup === undefined || !isOnScreen) return undefined
+  if (setup === undefined || !isOnScreen || session.flags['dry-run']) return undefined
   return saveNewFile(`drover-restore-${proposal.target.rollback.to.text}`, '.sh', `${setup}\n`)
 }

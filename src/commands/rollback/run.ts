@@ -33,7 +33,13 @@ import { resolveWanted } from '../shared/planning/wanted.ts'
 import { confirmationQuestion, showConfirmation } from '../upgrade/confirmation.ts'
 import { NO_PREVIEW, previewUpgrade } from '../upgrade/preview.ts'
 import type { RollbackFlag } from './definition.ts'
-import { rollbackChangesText, rollbackConfirmation, sourceChangeText } from './describe.ts'
+import {
+  isCancellation,
+  nodesToRollBackManually,
+  rollbackChangesText,
+  rollbackConfirmation,
+  sourceChangeText,
+} from './describe.ts'
 import { readRollbackFlags, type RollbackFlags } from './flags.ts'
 import { adviceToStop, type RollbackContext, showRestore, stopRollout } from './guided-restore.ts'
 import { decidingNodes } from './odd-workers.ts'
@@ -187,7 +193,10 @@ async function carryOut(context: RollbackContext): Promise<UpgradeResult> {
   if (!isDryRun && !isOwned) await dryRunWrites(client, proposal)
   if (needsPreview) printText(context, ['Checking and rehearsing.', ''])
   const preview = needsPreview
-    ? await previewUpgrade(session, proposal, inventory, signal)
+    ? await previewUpgrade(session, proposal, inventory, signal, {
+        downNodes: nodesToRollBackManually(proposal),
+        onlyCancels: isCancellation(proposal, inventory),
+      })
     : NO_PREVIEW
   const { details, refusal } = preview
   if (isDryRun)

@@ -1,6 +1,6 @@
 /** Checks and rehearses the Plans that `drover upgrade` or `drover rollback` would write. */
 import { OPERATIONS } from '../../api/plan/operations.ts'
-import { refusesRelease } from '../../api/reasons/reasons.ts'
+import { hasCause, refusesRelease } from '../../api/reasons/reasons.ts'
 import type { PathRelease } from '../../api/state/upgrade-path.ts'
 import { messageOf } from '../../base/errors.ts'
 import { upToFive } from '../../base/text.ts'
@@ -26,14 +26,19 @@ import type { Concern } from '../check/draw-concerns.ts'
 import type { CheckResult } from '../check/result.ts'
 import { checkText } from '../check/text.ts'
 import { needsManualAction } from '../shared/execution/blocked.ts'
-import { stepsText } from '../shared/execution/describe.ts'
+import { isPaused, stepsText } from '../shared/execution/describe.ts'
 import type { RolloutFlag } from '../shared/execution/flags.ts'
 import { manifestOf } from '../shared/execution/manifests.ts'
 import { refusalFor } from '../shared/planning/error.ts'
 import type { Inventory } from '../shared/planning/inventory.ts'
 import { nodesInProgress, type UpgradeProposal } from '../shared/planning/propose.ts'
 import { missingAnnotations, type Target } from '../shared/planning/target.ts'
-import { isIncomplete, rehearse } from '../shared/rehearsal/rehearse.ts'
+import {
+  cordonedAtEnd,
+  isIncomplete,
+  type Rehearsal,
+  rehearse,
+} from '../shared/rehearsal/rehearse.ts'
 import { readSnapshot } from '../shared/rehearsal/snapshot.ts'
 import { rehearsalText } from '../shared/rehearsal/text.ts'
 import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
@@ -97,13 +102,38 @@ function withoutLifted(
   }
 }
 
+interface PreviewOptions {
+  readonly steps?: readonly PathRelease[]
+  /** The confirmation has its own advice for these. */
+  readonly downNodes?: readonly string[]
+  /** No node changes its version. */
+  readonly onlyCancels?: boolean
+}
+
+/** Leaves out the blockers if the confirmation says all about them in its own words. */
+function withoutExplained(
+  rehearsal: Rehearsal,
+  changes: UpgradeProposal['changes'],
+  { downNodes = [], onlyCancels = false }: PreviewOptions,
+): Rehearsal {
+  if (needsManualAction(rehearsal)) return rehearsal
+  const left = rehearsal.left.flatMap(({ names }) => names)
+  const areAllDown = left.length > 0 && left.every((name) => downNodes.includes(name))
+  const isOnlyPaused =
+    changes.some(({ plan }) => isPaused(plan)) &&
+    rehearsal.blockers.every(({ reason }) => reason === 'Paused' || hasCause(reason, 'EarlierPlan'))
+  const isExplained = areAllDown || (onlyCancels && isOnlyPaused)
+  return isExplained ? { ...rehearsal, left: [], blockers: [] } : rehearsal
+}
+
 export async function previewUpgrade(
   { process, settings, flags, command, kubectl }: Session<RolloutFlag>,
   { changes, target }: UpgradeProposal,
   inventory: Inventory,
   signal: AbortSignal,
-  steps: readonly PathRelease[] = [],
+  options: PreviewOptions = {},
 ): Promise<Preview> {
+  const { steps = [], downNodes = [] } = options
   const isForced = flags['ignore-check-errors'] === true
   const isDryRun = flags['dry-run'] === true
   const isRollback = target.rollback !== undefined
@@ -130,7 +160,9 @@ export async function previewUpgrade(
     refusalToLoseObjects(checked.findings) ??
     (isForced ? undefined : refusalOfController(checked, steps)) ??
     (checked.verdict === 'Ready' ? undefined : refuse('The check did not pass'))
-  const ofCheck = previewOfCheck(checked, { changes, target }, inventory, failure)
+  // A refusal is shown without the confirmation's advice.
+  const explained = failure === undefined ? downNodes : []
+  const ofCheck = previewOfCheck(checked, { changes, target }, inventory, failure, explained)
   if (failure !== undefined && !isDryRun) return ofCheck
   const snapshot = await readSnapshot(process, settings, amend, signal).catch((error: unknown) => {
     signal.throwIfAborted()
@@ -159,14 +191,18 @@ export async function previewUpgrade(
     .flatMap(({ nodes }) => nodes)
     .filter((node) => cordonIsOurs(node) && keys.includes(recordOf(node).cordon?.plan ?? ''))
     .map(({ name }) => name)
-  const released = cordoned.filter((name) => !rehearsal.upgrades.some(({ node }) => node === name))
+  const unchanged = cordoned.filter((name) => !rehearsal.upgrades.some(({ node }) => node === name))
+  const kept =
+    unchanged.length > 0 && isIncomplete(rehearsal)
+      ? await withDefaultSignals(() => cordonedAtEnd(snapshot))
+      : []
+  const released = unchanged.filter((name) => !kept.includes(name))
   const uncordons: LabeledRow[] =
-    released.length === 0 || isIncomplete(rehearsal)
-      ? []
-      : [['Cordon', `${upToFive(released)} will be uncordoned`]]
+    released.length === 0 ? [] : [['Cordon', `${upToFive(released)} will be uncordoned`]]
   // A rollback waits for a window only on request.
   const startCommand = isRollback ? undefined : `${command} start`
-  const forecast = forecastConcerns(rehearsal, operation, ofCheck.concerns)
+  const unexplained = withoutExplained(rehearsal, changes, options)
+  const forecast = forecastConcerns(unexplained, operation, ofCheck.concerns)
   const policySteps = steps.length > 0 ? [] : stepsText(changes, rehearsal)
   const concerns = [...policySteps.map(asNote), ...ofCheck.concerns, ...forecast]
   return {
@@ -190,14 +226,16 @@ function previewOfCheck(
   proposal: Pick<UpgradeProposal, 'changes' | 'target'>,
   { nodes }: Inventory,
   failure: string | undefined,
+  explainedNodes: readonly string[],
 ): Preview {
   const { version, rollback } = proposal.target
   const versions = [version.text, ...new Set(nodes.map(({ kubeletVersion }) => kubeletVersion))]
   const servers = nodes.filter(isLabeledServer).length
+  const explained = new Set(explainedNodes.map((name) => `Node/${name}`))
   // The confirmation has a sentence of its own about the only server.
-  const problems = checked.findings.filter(
-    ({ code }) => servers !== 1 || code !== 'EtcdNotRedundant',
-  )
+  const problems = checked.findings
+    .filter(({ code }) => servers !== 1 || code !== 'EtcdNotRedundant')
+    .filter(({ code, object = '' }) => code !== 'NodeNotReady' || !explained.has(object))
   const findings = [
     ...uncheckedConcerns(checked, checked.verdict === 'Unknown' ? 'WithCauses' : 'NamesOnly'),
     ...inPlaceSuggestion(proposal, checked.findings).map(asNote),

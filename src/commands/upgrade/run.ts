@@ -11,8 +11,8 @@ import {
   type Terminal,
 } from '../../cli/terminal/terminal.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { verdictOfPlans } from '../../rollout/public/state.ts'
-import { readAssumedSettings } from '../shared/cluster/assumed-settings.ts'
+import { areNodesDone, verdictOfPlans } from '../../rollout/public/state.ts'
+import { readSettingsOnceInstalled } from '../shared/cluster/assumed-settings.ts'
 import {
   printPlans,
   printText,
@@ -45,6 +45,7 @@ import {
   type Target,
   targetText,
 } from '../shared/planning/target.ts'
+import { isCheckingHealth } from '../shared/view/cluster-waits.ts'
 import { capitalize } from '../shared/view/notices.ts'
 import { type ChosenTarget, findUpgradeTarget } from './choose-target.ts'
 import { confirmationQuestion, showConfirmation } from './confirmation.ts'
@@ -170,13 +171,13 @@ async function carryOut(context: UpgradeContext, chosen: ChosenTarget): Promise<
   if (!hasWrites && !dryRun) return confirmUpgrade(context, chosen, NO_PREVIEW)
   printText(context, ['Checking and rehearsing.', ''])
   const assumed =
-    controller === 'Missing' ? (await readAssumedSettings(client, settings)).settings : settings
+    controller === 'Missing' ? await readSettingsOnceInstalled(client, settings) : settings
   const preview = await previewUpgrade(
     { ...session, settings: assumed },
     proposal,
     inventory,
     signal,
-    steps,
+    { steps },
   )
   return confirmUpgrade(context, chosen, preview)
 }
@@ -244,9 +245,16 @@ async function ensureController(
   return 'Installed'
 }
 
+function awaitsHealthCheck({ proposal, session }: UpgradeContext): boolean {
+  const unchanged = proposal.changes.filter(({ action }) => action === 'none')
+  const verdict = verdictOfPlans(unchanged.map(({ plan }) => plan))
+  if (verdict.is === 'Running') return true
+  return areNodesDone(verdict) && isCheckingHealth(unchanged, session.process.clock.wall())
+}
+
 /** New Plans or a new version would restart nodes for nothing, so none are written. */
 function upToDate(context: UpgradeContext): UpgradeResult {
-  const { proposal, inventory } = context
+  const { proposal, inventory, session } = context
   const others = writesOf(proposal).flatMap(({ action, plan: { metadata, spec } }) =>
     action === 'update' && !specHasTarget(spec, proposal.target)
       ? `Plan ${metadata.name} still targets ${targetText(spec)}, and may change the nodes.`
@@ -263,5 +271,7 @@ function upToDate(context: UpgradeContext): UpgradeResult {
   )
   const nodes = inventory.nodes.some(({ windows }) => windows) ? 'Linux nodes' : 'nodes'
   const message = `All ${nodes} already run ${proposal.target.version.text}. Nothing was changed.`
-  return { outcome: 'UpToDate', message }
+  if (!awaitsHealthCheck(context)) return { outcome: 'UpToDate', message }
+  const pending = `The health check has not ended.\nFollow it with: ${session.command} status --watch`
+  return { outcome: 'UpToDate', message: `${message}\n${pending}` }
 }

@@ -7,7 +7,15 @@ import { expectRecorded, expectScreen, rowsAfter } from '../../support/cli/scree
 import { agentPlan, serverPlan } from '../../support/controller/harness.ts'
 import { rolloutPolicy } from '../../support/policy.ts'
 import { type Cluster, channels, idle, withMetadata } from '../commands/upgrade/harness.ts'
-import { cordoned, supervisedCluster, upgraded } from '../commands/upgrade/rollback-kit.ts'
+import { machine } from '../commands/upgrade/restart-kit.ts'
+import {
+  BOTH,
+  cordoned,
+  installs,
+  patchPlans,
+  supervisedCluster,
+  upgraded,
+} from '../commands/upgrade/rollback-kit.ts'
 
 const CURRENT = 'v1.37.3+rke2r1'
 const PATCH = 'v1.37.4+rke2r1'
@@ -43,6 +51,7 @@ describe('upgrade', () => {
 
   test.each<[string, Shape, string]>([
     ['minor', { version: 'v1.36.5+rke2r1' }, `--to ${PATCH}`],
+    ['one-way-patch', { version: 'v1.33.10+rke2r1' }, '--to v1.33.13+rke2r1'],
     ['revision', {}, '--to v1.37.3+rke2r2'],
     ['in-place', {}, `--to ${PATCH} --in-place`],
     ['channel', {}, '--channel https://channels.example/stable'],
@@ -67,6 +76,23 @@ describe('upgrade', () => {
     await idle(cluster, 15)
 
     await expectQuestion('existing-plans', cluster, `--to ${PATCH}`)
+  })
+
+  test('when it is repeated, it speaks only of what is left', async () => {
+    const cluster = await clusterWith({ servers: 1, agents: 1 })
+    const start = () => cluster.run(`--to ${PATCH} --yes --no-wait`)
+    expect((await start()).out).toContain('only server restarts')
+
+    await cluster.wait(() => cordoned(cluster).includes('agent-1'))
+    expect((await start()).out).not.toContain('only server restarts')
+
+    await cluster.wait(() => cluster.complete('agent-plan'))
+    const { code, shown } = await cluster.run(`--to ${PATCH}`, { isInteractive: true })
+    expect(code).toBe(0)
+    expectScreen('confirmation/during-health-check', rowsAfter(shown))
+
+    await idle(cluster, 5)
+    expect((await start()).out).not.toContain('health check')
   })
 
   test('a refusal shows the errors, and asks nothing', async () => {
@@ -102,6 +128,32 @@ describe('rollback', () => {
     const cluster = await upgraded(await clusterWith(), `--to ${PATCH}`)
 
     await expectQuestion('rollback', cluster, 'rollback')
+
+    machine(cluster, 'agent-1').powerOff()
+    await idle(cluster, 2)
+    await expectQuestion('rollback-node-down', cluster, 'rollback')
+  })
+
+  test("during the only server's Job", async () => {
+    const cluster = await clusterWith({ servers: 1, agents: 1 })
+    await cluster.run(`--to ${PATCH} --yes --no-wait`)
+    await cluster.wait(() => installs(cluster).length === 1)
+
+    await expectQuestion('rollback-during-job', cluster, 'rollback')
+  })
+
+  test('of a paused upgrade that has only cordoned a node', async () => {
+    const cluster = await clusterWith({ servers: 1, agents: 2 })
+    await cluster.run(`--to ${PATCH} --yes --no-wait`)
+    await cluster.wait(() => cordoned(cluster).length > 0)
+    await patchPlans(cluster, { metadata: { annotations: { 'drover.io/paused': 'true' } } }, BOTH)
+    await idle(cluster, 1)
+
+    await expectQuestion('rollback-paused', cluster, 'rollback')
+
+    await cluster.run('rollback --yes --no-wait')
+    await idle(cluster, 1)
+    expect(cordoned(cluster)).toEqual([])
   })
 
   test('after a failure, it names the node that it uncordons', async () => {

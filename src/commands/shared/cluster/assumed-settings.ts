@@ -3,13 +3,14 @@ import { PLAN_PATH_PREFIX } from '../../../api/names.ts'
 import { INSTALL_DEFAULTS, type Settings } from '../../../base/settings.ts'
 import { readLeaderDefaults, withLeaderDefaults } from '../../../controller/public/installation.ts'
 import type { Client } from '../../../kube/client/client.ts'
-import { attempt, failureOf } from './attempt.ts'
+import { attempt, failureOf, valuesOf } from './attempt.ts'
 import { isInstalled } from './installed.ts'
+import { listPlans } from './read.ts'
 
 export interface AssumedSettings {
-  /** The leader's, or before an installation those that `drover install` sets. */
+  /** The leader's, or without any controller those that `drover install` sets. */
   readonly settings: Settings
-  /** `Suc`: the cluster has its Lease or its CRD, but no Drover. */
+  /** `Suc`: no Drover runs, but there is SUC's Lease, its CRD or a Plan, so SUC may do the upgrade. */
   readonly controller: 'Drover' | 'Suc' | 'None'
   /** Why the leader's settings are unknown. */
   readonly unread?: string | undefined
@@ -26,8 +27,16 @@ export async function readAssumedSettings(client: Client, own: Settings): Promis
     const settings = withLeaderDefaults(own, published)
     return { settings, controller: 'Drover', unread: failureOf(leader) }
   }
+  const mayBeSuc = hasDrover
+    ? valuesOf(await attempt('Plans', listPlans(client, own.namespace))).length > 0
+    : published?.hasLease || (await attempt('Plans', client.get(PLAN_PATH_PREFIX))).ok
+  if (mayBeSuc) return { settings: withLeaderDefaults(own, published), controller: 'Suc' }
   const settings = withLeaderDefaults({ ...own, ...INSTALL_DEFAULTS }, published)
-  if (hasDrover) return { settings, controller: 'None' }
-  const hasSuc = published?.hasLease || (await attempt('Plans', client.get(PLAN_PATH_PREFIX))).ok
-  return { settings, controller: hasSuc ? 'Suc' : 'None' }
+  return { settings, controller: 'None' }
+}
+
+/** For an upgrade that only Drover would carry out, even where SUC runs today. */
+export async function readSettingsOnceInstalled(client: Client, own: Settings): Promise<Settings> {
+  const { settings, controller } = await readAssumedSettings(client, own)
+  return controller === 'Suc' ? { ...settings, ...INSTALL_DEFAULTS } : settings
 }

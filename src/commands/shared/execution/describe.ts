@@ -6,6 +6,7 @@ import type { Prefixes } from '../../../api/reasons/advice.ts'
 import {
   compareVersionTexts,
   isKubernetesVersion,
+  runsExactly,
   toReleaseForm,
   toTagForm,
 } from '../../../api/releases/version.ts'
@@ -142,9 +143,15 @@ export function consequences(
 ): Consequences {
   const { changes, target } = proposal
   const setBack = `All nodes run ${target.version.text}, so only the Plans are set back.`
+  // A channel brings further releases.
+  const restartsServers =
+    target.channel !== undefined ||
+    inventory.nodes.some(
+      (node) => isServer(node) && !runsExactly(node.kubeletVersion, target.version.text),
+    )
   const disruption = isSetBack(proposal, inventory)
     ? { notes: [setBack], risks: [] }
-    : disruptionOf(proposal, inventory, true)
+    : disruptionOf(proposal, inventory, restartsServers)
   return {
     notes: [
       ...disruption.notes,

@@ -32,6 +32,8 @@ export interface LoopResult {
   readonly left: ReadonlyMap<PlanKey, number>
   /** Their names. */
   readonly leftNodes: ReadonlyMap<PlanKey, readonly string[]>
+  /** The nodes that are cordoned at the end. */
+  readonly cordoned: readonly string[]
 }
 
 /** The rollout counts as stuck when this many decisions in a row have ended no upgrade. */
@@ -104,6 +106,7 @@ export function* runDecisionSteps(
     ),
     releases: releases.releases(state, upgrades),
     ...unfinishedNodes(state),
+    cordoned: state.nodes.filter((node) => node.unschedulable).map(({ name }) => name),
   }
 }
 

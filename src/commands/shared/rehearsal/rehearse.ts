@@ -116,6 +116,9 @@ export function rehearsedEnd(snapshot: Snapshot, { upgrades }: Rehearsal): numbe
   return left.size === 0 ? endMs : undefined
 }
 
+export const cordonedAtEnd = (snapshot: Snapshot): readonly string[] =>
+  runDecisions(snapshot, durationsFor(snapshot, 'usual', 1)).cordoned
+
 function restricted(run: LoopResult, only: readonly PlanKey[]): LoopResult {
   if (only.length === 0) return run
   const upgrades = run.upgrades.filter(({ plan }) => only.includes(plan))

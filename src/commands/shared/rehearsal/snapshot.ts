@@ -1,6 +1,7 @@
 /**
  * Reads the input of a rehearsal from a cluster, with the caller's permissions. It writes nothing.
  */
+import { ANNOTATION_ROLLBACK } from '../../../api/names.ts'
 import { minorName, parseCore, parseVersion } from '../../../api/releases/version.ts'
 import { CommandError, messageOf } from '../../../base/errors.ts'
 import type { Process } from '../../../base/process.ts'
@@ -43,7 +44,7 @@ export async function readSnapshot(
   const { cluster: state } = await decideOnce(process, settings, signal, {
     amend,
     beforeInstall: true,
-    alsoAsk: laterChannels,
+    alsoAsk: (cluster) => [...laterChannels(cluster), ...laterSnapshotList(cluster)],
   })
   const client = createClient(process, signal === undefined ? {} : { signal })
   const pods = new Map<string, DrainPod[]>()
@@ -89,6 +90,13 @@ export async function readSnapshot(
       error,
     )
   }
+}
+
+/** A rollback asks for the list only once the server's running Job has ended. */
+function laterSnapshotList({ plans, nodes }: ClusterState): readonly Question[] {
+  const rollsBack = plans.some(({ plan }) => plan?.metadata.annotations[ANNOTATION_ROLLBACK])
+  if (!rollsBack || !nodes.some(({ etcd }) => etcd)) return []
+  return [{ kind: 'snapshots', about: 'etcd', maxAgeMs: Number.POSITIVE_INFINITY }]
 }
 
 /** More minor versions than a cluster could be behind. */

@@ -7,7 +7,7 @@ import type { ChartGap, NodeRow } from './view.ts'
 const USUAL_CHART_WAIT_MS = { min: 5_000, max: 180_000 }
 
 /** For complete Plans. `drover upgrade` waits as long before it gives its result. */
-export function isCheckingHealth(views: readonly ReadPlan[], now: number): boolean {
+export function isCheckingHealth(views: readonly Pick<ReadPlan, 'plan'>[], now: number): boolean {
   const plans = views.map(({ plan }) => plan)
   const completions = plans
     .flatMap(({ status }) => status.conditions)

@@ -55,6 +55,7 @@ test('a rollback has its own name and times, and the rollouts before it stay', a
 
   expect(code).toBe(0)
   expect(out).toContain('server-1: Rolling back')
+  expect(out).not.toContain('Blocked')
   expect(cluster.status()).toMatch(/^rollback to v1\.33\.4 [^]*Rolled back/)
   await expectDurationSince(began, cluster)
   const { history, report, reportWithID, view } = await read(cluster)

@@ -1,11 +1,12 @@
 /** The quick start's order: check, install, upgrade. */
 import { expect, test } from '@jest/globals'
+import { planCRD } from '../../../../src/api/plan/crd.ts'
 import { withStepsSaidOnce } from '../../../../src/commands/check/needs-steps.ts'
 import { checkText } from '../../../../src/commands/check/text.ts'
 import { loadProgram } from '../../../compatibility/behavior/program.ts'
 import { check, found } from '../../../support/check/kit.ts'
 import { lineOf } from '../../../support/cli/line.ts'
-import { NEW } from '../../../support/controller/harness.ts'
+import { agentPlan, NEW, serverPlan } from '../../../support/controller/harness.ts'
 import { PROTECT } from '../../../support/controller/supervision-kit.ts'
 import { root } from '../../../support/root.ts'
 import { type Cluster, createCluster, idle, USER } from './harness.ts'
@@ -34,6 +35,21 @@ test.each([
   expect(before.protection?.message).toContain('after "drover install"')
   expect((await check(cluster, { to: NEW })).findings).toEqual(before.findings)
   expect((await cluster.run(`--to ${NEW} --yes`)).code).toBe(code)
+})
+
+test('where SUC may run the Plans, a budget that needs the only replica fails the gates', async () => {
+  const workloads = [{ name: 'ledger', replicas: 1, minAvailable: 1 }]
+  const cluster = await createCluster({ installed: false, cluster: { workloads } })
+  await cluster.apply(planCRD)
+  for (const plan of [serverPlan, agentPlan]) await cluster.apply(plan({ drain: { force: true } }))
+
+  const { exitCode, stdout } = await drover(cluster, `check --to ${NEW}`)
+
+  expect(exitCode).toBe(3)
+  expect(stdout).toMatch(/system-upgrade-controller does[^]*"drover install" turns on[^]*ledger/)
+  expect(stdout).not.toMatch(/DROVER_|RolloutPolicy/)
+  expect((await drover(cluster, 'rehearse --exit-code')).exitCode).toBe(3)
+  expect((await cluster.run(`--to ${NEW} --dry-run`)).code).toBe(0)
 })
 
 test('a target that needs steps is one error in the text, with its command', async () => {

@@ -1,4 +1,4 @@
-import { readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { createCluster } from './harness.ts'
 
@@ -12,7 +12,10 @@ test('the setup of a restore goes into a file only for text at a terminal', asyn
   rmSync(path)
   const piped = await cluster.run('rollback --restore')
   const json = await cluster.run('rollback --restore -o json', { isInteractive: true })
+  const dry = await cluster.run('rollback --restore --dry-run', { isInteractive: true })
 
+  expect(dry.out).toContain('END_OF_SCRIPT')
+  expect(existsSync(path)).toBe(false)
   expect(screen.out).not.toContain('END_OF_SCRIPT')
   expect(piped.out).toContain(`-----\n${saved}# ----- End`)
   expect(json.out).toContain(JSON.stringify(saved.trimEnd()))

@@ -16,9 +16,9 @@ test.each([
   ["SUC's Lease", { [LEASE]: PRESENT }, WARNING],
   ["SUC's CRD", { [PLAN_PATH_PREFIX]: PRESENT }, WARNING],
   ['Plans without a Lease', { ...BOTH_CRDS, '/plans': [agentPlan({})] }, WARNING],
-])('a snapshot is asked for only if SUC may do the upgrade: %s', async (_, has, expected) => {
+])('SUC neither takes a snapshot nor protects workloads: %s', async (_, has, expected) => {
   const result = await checkOf({ ...BARE, '/etcdsnapshotfiles': [], ...has })
 
   expect(found(result, 'snapshot')).toEqual(expected)
-  expect(result.protection?.mode).toBe('Protect')
+  expect(result.protection?.mode).toBe(expected === WARNING ? 'Report' : 'Protect')
 })

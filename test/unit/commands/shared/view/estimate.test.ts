@@ -26,6 +26,7 @@ const played = (halts: readonly Partial<Halt>[] = [], left = 1): LoopResult => (
     ...halt,
   })),
   left: new Map(left === 0 ? [] : [[plan, left]]),
+  cordoned: [],
   leftNodes: new Map(left === 0 ? [] : [[plan, ['b']]]),
 })
 
