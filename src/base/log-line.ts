@@ -92,10 +92,15 @@ function parseLogrus(line: string): ParsedLine | undefined {
 /** Not with `JSON.parse`, which gives nothing for a line that was cut off. */
 function parseJsonLine(line: string): ParsedLine | undefined {
   const fields = fieldsIn(line, JSON_FIELD)
-  if (!fields.has('level') && !fields.has('ts')) return undefined
-  // Kubernetes writes no level, and a verbosity unless the line is an error.
-  const level = fields.get('level') ?? (fields.has('v') ? 'info' : 'error')
-  return fromFields(level, fields, line)
+  const level = fields.get('level') ?? kubernetesLevel(fields)
+  return level === undefined ? undefined : fromFields(level, fields, line)
+}
+
+/** Kubernetes writes a numeric time, no level, and a verbosity unless the line is an error. */
+function kubernetesLevel(fields: LineFields): string | undefined {
+  if (Number.isNaN(Number(fields.get('ts')))) return undefined
+  if (fields.has('v')) return 'info'
+  return fields.has('caller') || fields.has('err') ? 'error' : undefined
 }
 
 /** @param text the message of a line that has no such field */

@@ -49,10 +49,14 @@ export function failureParts({ node, failure, operation }: FailureFacts): {
   const target = toReleaseForm(failure.target)
   // Payloads of all releases put these words around the cause. Any other text stays whole.
   const notStarted = `${target} failed to start: `
-  const cause = causeWithRemedy(failure).replace(
+  const recorded = causeWithRemedy(failure).replace(
     `; rolled back to ${failure.from}, which is running`,
     '',
   )
+  const cause =
+    failure.machine === 'RolledBack'
+      ? recorded.replace('the service has been down', 'the service was down')
+      : recorded
   return cause.startsWith(notStarted)
     ? { summary: `${target} did not start on ${node.name}`, cause: cause.slice(notStarted.length) }
     : { summary: `the ${operation} of ${node.name} failed`, cause }

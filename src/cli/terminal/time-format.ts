@@ -46,11 +46,12 @@ export function timeFormatAt(now: number, timeZone?: string): TimeFormat {
   }
 }
 
+/** Not a part of a path, URL or name. */
+const TIME_IN_PROSE = /(?<=^|[\s(])\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z(?![\w/-]|[.:]\w)/g
+
 /** Formats the RFC 3339 timestamps within a text. */
 export const replaceTimes = (text: string, format: (at: number) => string): string =>
-  text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z/g, (at) =>
-    Number.isNaN(Date.parse(at)) ? at : format(Date.parse(at)),
-  )
+  text.replace(TIME_IN_PROSE, (at) => (Number.isNaN(Date.parse(at)) ? at : format(Date.parse(at))))
 
 /** `40 s`, `9 min`, `1 h 5 min`, `2 days 6 h`. */
 export function formatSpan(ms: number): string {

@@ -183,7 +183,7 @@ test('a failure has a short headline, then its cause, the state of the nodes, an
     expect.stringContaining('simulated crash'),
     expect.stringMatching(/^back on v1.33.3.*cordoned/),
     expect.stringContaining('v1.33.3'),
-    'stopped',
+    'stopped (JobFailed)',
     'drover rollback',
     expect.stringContaining('drover retry'),
     expect.stringContaining('drover logs'),

@@ -112,6 +112,7 @@ const STATUS: Complete<View> = {
       roles: [],
       failsAt: '',
       failure: {
+        reason: '',
         summary: '',
         cause: '',
         operation: 'upgrade',

@@ -8,8 +8,15 @@ import { PROTECT } from '../../support/controller/supervision-kit.ts'
 import { MINUTE } from '../../support/time.ts'
 import { type Cluster, createCluster, idle, policy } from '../commands/upgrade/harness.ts'
 import { configure, machine, ONLY_AGENTS } from '../commands/upgrade/restart-kit.ts'
-import { BOTH, cordoned, installs, patchPlans, upgraded } from '../commands/upgrade/rollback-kit.ts'
-import { imageOf } from '../commands/upgrade/steps-kit.ts'
+import {
+  BOTH,
+  cordoned,
+  installs,
+  patchPlans,
+  supervisedCluster,
+  upgraded,
+} from '../commands/upgrade/rollback-kit.ts'
+import { clusterAt, imageOf } from '../commands/upgrade/steps-kit.ts'
 import { anApp, withApps } from '../workloads/kit.ts'
 import { clusterWith, expectEnding, ON_TERMINAL, UPGRADE } from './ending-kit.ts'
 
@@ -141,7 +148,8 @@ test('a bundled chart is broken', async () => {
   const cluster = await clusterWith(1, 1)
   cluster.sandbox.releases.set(NEW, 'chart')
   await expectFailure('chart', cluster)
-  await expectRollbackWorks(cluster)
+  expectEnding('result/partial-rollback', await cluster.run('rollback --yes', ON_TERMINAL), 0)
+  expect([cluster.versions(), cordoned(cluster)]).toEqual([[OLD], []])
 })
 
 test('a restart fails', async () => {
@@ -193,4 +201,62 @@ test('the time is up while the only server is down', async () => {
   const cluster = await clusterWith(1, 1)
   configure(cluster, 'Bad')
   expectEnding('failure/timed-out', await cluster.run(`${UPGRADE} --timeout 6m`, ON_TERMINAL), 1)
+})
+
+const PATH = '--to v1.36 --step-through-minors --yes'
+const [ORIGIN, STEP, TARGET] = ['v1.34.5+rke2r1', 'v1.35.9+rke2r2', 'v1.36.5+rke2r1']
+
+test('the first step of a path fails', async () => {
+  const cluster = await clusterAt(ORIGIN, { create: supervisedCluster })
+  machine(cluster, 'agent-1').trouble.payloadCopyFails = true
+  await expectFailure('step-1', cluster, PATH)
+})
+
+test.each([
+  ['image-missing', ({ sandbox }: Cluster) => sandbox.images.missing.add(imageOf(TARGET))],
+  ['does-not-start', ({ sandbox }: Cluster) => sandbox.releases.set(TARGET, 'crash')],
+])('the second step of a path is cancelled: %s', async (name, breakTarget) => {
+  const cluster = await clusterAt(ORIGIN, { create: supervisedCluster })
+  breakTarget(cluster)
+  await expectFailure(`step-2-${name}`, cluster, PATH)
+  expect(cluster.status()).not.toContain('Cancel and uncordon')
+  const { code } = await cluster.run(`rollback --to ${STEP} --yes`)
+  expect([code, cluster.versions(), cordoned(cluster)]).toEqual([0, [STEP], []])
+})
+
+test('other agents continue after one has failed', async () => {
+  const cluster = await clusterWith(1, 3)
+  machine(cluster, 'agent-1').trouble.payloadCopyFails = true
+  await expectFailure('others-continue', cluster, `${UPGRADE} --agent-concurrency 2`)
+})
+
+test('both Plans are aborted', async () => {
+  const cluster = await clusterWith(1, 1)
+  const run = cluster.start(UPGRADE, ON_TERMINAL)
+  await cluster.wait(() => cordoned(cluster).length > 0)
+  for (const plan of BOTH) {
+    const annotations = { 'drover.io/abort': cluster.plan(plan)?.status?.latestHash?.slice(0, 8) }
+    await patchPlans(cluster, { metadata: { annotations } }, [plan])
+  }
+  expectEnding('failure/both-aborted', await run.done(), 3)
+})
+
+test('Ctrl-C while both Plans are paused', async () => {
+  const cluster = await clusterWith(1, 2)
+  const run = cluster.start(UPGRADE, ON_TERMINAL)
+  await cluster.wait(() => cordoned(cluster).length > 0)
+  await patchPlans(cluster, { metadata: { annotations: { 'drover.io/paused': 'true' } } }, BOTH)
+  await idle(cluster, 1)
+  run.interrupt()
+  expectEnding('result/paused', await run.done(), 1)
+})
+
+test("a program's name and paths are quoted as they are", async () => {
+  const cluster = await clusterWith(1, 0)
+  const cause = 'restic: cannot open s3://b/2026-01-01T03:00:00Z/snap'
+  const prepare = { image: 'busybox', command: ['sh', '-c', `echo ${cause}; exit 7`] }
+  await cluster.apply(serverPlan({ prepare }))
+  const { out } = await cluster.run(UPGRADE)
+  expect(out).not.toContain('Restic')
+  for (const text of [out, cluster.status()]) expect(text).toContain(cause)
 })

@@ -20,6 +20,7 @@ test.each([
   ['{"level":"dpanic","msg":"odd fields"}', 'error', 'odd fields'],
   ['enforcing level=privileged', 'unknown', 'enforcing level=privileged'],
   ['level=fatal msg="no token" (5 times)', 'fatal', 'no token'],
+  ['{"ts":1.5,"caller":"a.go:1","msg":"no pod"}', 'error', 'no pod'],
   ['Stopped.', 'unknown', 'Stopped.'],
 ])('the level and statement of %s', (line, level, statement) => {
   const parsed = parseLogLine(line)
@@ -31,3 +32,10 @@ test('an error that klog spreads over several lines is quoted whole', () => {
 
   expect(quoteLogLine(lastErrorOf(log), 100)).toBe('No config (file=b): yaml: no "a"')
 })
+
+test.each(['{"ts":1,"msg":"starting"}', '{"ts":"10:00","caller":"a.go:1","msg":"starting"}'])(
+  '%s does not hide the last line',
+  (line) => {
+    expect(lastErrorOf(`${line}\nbackup: disk full`)).toBe('backup: disk full')
+  },
+)

@@ -107,7 +107,7 @@ export const DRAIN_REASONS = {
     message: 'Shown',
     advice: {
       text: '{object} did not get a Ready replacement in a drain',
-      run: ['Repair it, or continue without protecting it', RETRY],
+      run: ['Continue without protecting it', RETRY],
       rollbackFirst: 'Never',
     },
   },

@@ -13,7 +13,7 @@ export const HEALTH_REASONS = {
     message: 'Shown',
     advice: {
       text: 'Part of the cluster broke during the rollout',
-      run: ['Repair it, or continue anyway', RETRY],
+      run: ['Continue anyway', RETRY],
       rollbackFirst: 'Always',
     },
   },
@@ -37,7 +37,7 @@ export const HEALTH_REASONS = {
     message: 'Shown',
     advice: {
       text: 'New pods do not work on upgraded nodes',
-      run: ['Repair them, or continue anyway', RETRY],
+      run: ['Continue anyway', RETRY],
       rollbackFirst: 'Always',
     },
   },

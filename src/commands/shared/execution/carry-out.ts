@@ -21,6 +21,7 @@ import { notesOnManifests } from './describe.ts'
 import {
   type EndingFacts,
   endsDegraded,
+  isRolloutPaused,
   type ReleaseChange,
   releaseChangeOf,
 } from './ending-facts.ts'
@@ -183,10 +184,13 @@ export async function carryOut<Proposal>(
     return { outcome: 'Declined', message: 'Nothing was changed.' }
   const { ending, view } = await watchToEnd(context, procedure)
   const outcome = finalOutcome(ending, operation)
-  const isCancellation = outcome === 'RolledBack' && change?.from === undefined
+  const isCancellation = outcome === 'RolledBack' && change?.isPartial === true
   const showsNodes =
     isCancellation || UPGRADE_EXIT_CODES[outcome] === EXIT_TROUBLE || outcome === 'TimedOut'
-  const nodes = showsNodes ? await readNodeStates(context) : []
+  // A pause may leave a node cordoned for days. Ctrl-C has already aborted the command's signal.
+  const isLeftPaused = outcome === 'Interrupted' && isRolloutPaused(view)
+  const signal = isLeftPaused ? new AbortController().signal : context.signal
+  const nodes = showsNodes || isLeftPaused ? await readNodeStates({ ...context, signal }) : []
   return {
     outcome,
     data: ending.version === undefined ? {} : { version: ending.version.text },

@@ -12,8 +12,10 @@ import type { View } from '../view/view.ts'
 import type { Ending } from './ending.ts'
 
 export interface ReleaseChange {
-  /** The oldest release to replace. Undefined in the rollback of an unfinished upgrade. */
+  /** The oldest release to replace. Undefined in a rollback if no node runs it. */
   readonly from: Version | undefined
+  /** The rollback of an upgrade that has not reached all nodes. */
+  readonly isPartial?: boolean
   readonly to: Version
   /** Once a server has run the target, only a restore leads back. */
   readonly isOneWay: boolean
@@ -37,10 +39,13 @@ export function releaseChangeOf({ changes, target }: UpgradeProposal): ReleaseCh
   const nodes = changes.flatMap((change) => change.nodes)
   const undone = target.rollback?.from
   if (undone !== undefined) {
-    const wasFinished = nodes.every(({ kubeletVersion }) =>
-      runsExactly(kubeletVersion, undone.text),
-    )
-    return { from: wasFinished ? undone : undefined, to, isOneWay: false }
+    const upgraded = nodes.filter(({ kubeletVersion }) => runsExactly(kubeletVersion, undone.text))
+    return {
+      from: upgraded.length > 0 ? undone : undefined,
+      isPartial: upgraded.length < nodes.length,
+      to,
+      isOneWay: false,
+    }
   }
   const [from] = versionsOf(nodes.filter((node) => isBehind(node, target))).toSorted(
     compareVersions,
@@ -53,3 +58,14 @@ export function releaseChangeOf({ changes, target }: UpgradeProposal): ReleaseCh
 /** A rollback has done its work even if the cluster is still damaged. */
 export const endsDegraded = ({ failsProtection }: Ending, { repairs }: Operation): boolean =>
   failsProtection === true && !repairs
+
+/** The Plan whose turn it is has been paused, and no other is at work. */
+export function isRolloutPaused(view: View | undefined): boolean {
+  if (view === undefined) return false
+  const paused = new Set(
+    view.say.filter(({ reason }) => reason === 'Paused').map(({ plan }) => plan),
+  )
+  const [current, ...later] = view.plans.filter(({ complete }) => complete !== true)
+  if (current === undefined || !paused.has(current.name)) return false
+  return later.every(({ name, nodeCounts }) => paused.has(name) || nodeCounts.inFlight === 0)
+}

@@ -18,7 +18,7 @@ import {
 } from '../view/summary.ts'
 import type { Notice, Topic, View } from '../view/view.ts'
 import type { Ending, EndingRemark } from './ending.ts'
-import { type EndingFacts, endsDegraded } from './ending-facts.ts'
+import { type EndingFacts, endsDegraded, isRolloutPaused } from './ending-facts.ts'
 import { furtherCommands, nextCommands } from './next-commands.ts'
 
 type Account = Pick<ScreenSummary, 'sign' | 'headline' | 'details' | 'log' | 'warnings'>
@@ -44,6 +44,8 @@ const OUTCOME_WORDS: Readonly<Record<Unfinished, OutcomeWords>> = {
   Incomplete: { sign: '!', state: 'is incomplete', continues: false },
 }
 
+const PAUSED_WORDS = { sign: '!', state: 'is paused' } as const
+
 const REMARKS: Readonly<Record<EndingRemark['kind'], { sign: SummarySign; label: string }>> = {
   Damage: { sign: '!', label: 'Warning: the cluster is degraded' },
   Warning: { sign: '!', label: 'Warning' },
@@ -60,7 +62,7 @@ export function describeEnding(facts: EndingFacts): { message: string; summary: 
   const next = nextCommands(facts, cause)
   const summary: ScreenSummary = {
     ...(outcome === 'Upgraded' ? resultOf(facts) : accountOf(facts, outcome, cause)),
-    states: statesOf(facts),
+    states: [...statesOf(facts), ...stepRows(facts)],
     commands: [...next, ...furtherCommands(facts, next)],
   }
   const sentences = [
@@ -87,6 +89,13 @@ function statesOf({ nodes, ending, operation, view }: EndingFacts): LabeledRow[]
     return [...rows, ...whatFollows(notice, view)]
   if (outcome !== 'Stalled') return rows
   return [...rows, [operation.kind, 'stalled; continues when this is fixed']]
+}
+
+function stepRows({ ending, view }: EndingFacts): LabeledRow[] {
+  if (view?.path === undefined || ending.outcome === 'Upgraded') return []
+  const { step, steps, target } = view.path
+  const route = step === steps ? target : `${view.to}, on the way to ${target}`
+  return [['Step', `${step} of ${steps}: ${route}`]]
 }
 
 const noticesIn = (view: View | undefined): readonly Notice[] =>
@@ -138,7 +147,8 @@ function accountOf(facts: EndingFacts, outcome: Unfinished, cause: Notice | unde
   )
   const warnings = warningsOf(others)
   const failure = cause && view && failureSummary(cause, view)
-  const { sign, state, continues } = OUTCOME_WORDS[outcome]
+  const { continues } = OUTCOME_WORDS[outcome]
+  const { sign, state } = continues && isRolloutPaused(view) ? PAUSED_WORDS : OUTCOME_WORDS[outcome]
   if (failure !== undefined && !continues) return { ...failure, warnings }
   // A stalled wait has only its message, which is too long for a headline.
   if (cause !== undefined && cause.stalled !== true && !continues) {
@@ -159,7 +169,8 @@ function detailsOf({ ending, view }: EndingFacts, cause: Notice | undefined): st
   const { outcome, message } = ending
   const ofCause = cause === undefined ? [] : [wordsOf(cause)]
   if (outcome === 'Started') return []
-  if (outcome === 'TimedOut') return [message, ...ofCause]
+  if (outcome === 'TimedOut')
+    return [isRolloutPaused(view) ? 'Timed out while watching' : message, ...ofCause]
   if (outcome === 'Interrupted') {
     const counts = view?.nodeCounts
     const progress = counts ? ` with ${counts.done} of ${plural(counts.selected, 'node')} done` : ''
@@ -219,6 +230,8 @@ function effortOf({ view, ending, change }: EndingFacts): string {
   if (view === undefined || ending.hasExceptions === true) return ''
   if (change === undefined) return durationOf(view)
   if (change.from === undefined) return ''
+  // The nodes that had nothing to undo count as done too.
+  if (change.isPartial === true) return durationOf(view)
   return `: ${plural(view.nodeCounts.done, 'node')}${durationOf(view)}`
 }
 

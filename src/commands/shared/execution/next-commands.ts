@@ -3,17 +3,36 @@ import { abortRestartAdvice, undoAdvice } from '../../../api/reasons/advice.ts'
 import { shellCommand } from '../../../base/shell.ts'
 import type { LabeledRow } from '../../../cli/terminal/rows.ts'
 import { chartLogCommands } from '../view/blocker-facts.ts'
+import { GO_BACK_LABEL, withStepCancellation } from '../view/cancel-step.ts'
+import { continuesAfterFailure } from '../view/failure-summary.ts'
 import { listReplicasCommand } from '../view/leader.ts'
-import type { NodesInState } from '../view/node-states.ts'
+import { areAllAtRestOn } from '../view/node-states.ts'
+import { isStop } from '../view/stops.ts'
 import type { Notice } from '../view/view.ts'
-import type { EndingFacts } from './ending-facts.ts'
+import { type EndingFacts, isRolloutPaused } from './ending-facts.ts'
 
-export function nextCommands(facts: EndingFacts, cause: Notice | undefined): LabeledRow[] {
-  const [, undo] = undoAdvice(facts.session.command)
-  const all = [...(cause?.run ?? []), ...commandsOfOutcome(facts)]
-  return all
+export function nextCommands(facts: EndingFacts, cause: Notice | undefined): readonly LabeledRow[] {
+  const { session, nodes, view } = facts
+  const [, undo] = undoAdvice(session.command)
+  const all = [...commandsOfCause(facts, cause), ...commandsOfOutcome(facts)]
+  const distinct = all
     .filter(([, command], index) => all.findIndex(([, other]) => other === command) === index)
-    .map((row) => (row[1] === undo ? [effectOfRollback(facts) ?? row[0], undo] : row))
+    .map((row): LabeledRow => (row[1] === undo ? [effectOfRollback(facts) ?? row[0], undo] : row))
+  if (view === undefined || nodes === 'Unreadable') return distinct
+  return withStepCancellation(distinct, nodes, view)
+}
+
+/** Each stopped Plan has its own notice, but the rollout needs all of them resumed. */
+function commandsOfCause({ session, view }: EndingFacts, cause: Notice | undefined): LabeledRow[] {
+  const resume = (...plans: string[]): string => shellCommand(session.command, ['resume', ...plans])
+  const { run = [], plan = '', reason } = cause ?? {}
+  const stopped = (view?.say ?? []).flatMap(({ plan: other = '', ...notice }) =>
+    isStop(notice.reason) && notice.run?.[0]?.[1] === resume(other) ? other : [],
+  )
+  return run.map(([label, command]) => [
+    label,
+    isStop(reason) && command === resume(plan) ? resume(...new Set([...stopped, plan])) : command,
+  ])
 }
 
 /** Reports, and a way back that nothing calls for, are for the screen only. */
@@ -40,15 +59,11 @@ function cancellation({ session: { command }, change, view }: EndingFacts): Labe
 
 /** Undefined if it simply undoes the upgrade. */
 function effectOfRollback({ nodes, change }: EndingFacts): string | undefined {
-  if (nodes === 'Unreadable' || !isUntouched(nodes, change))
-    return change?.isOneWay === true ? 'Go back (may need a restore)' : undefined
+  if (nodes === 'Unreadable' || !areAllAtRestOn(nodes, change?.from?.text))
+    return change?.isOneWay === true ? GO_BACK_LABEL : undefined
   const isCordoned = nodes.some(({ cordoned, attempt }) => cordoned && attempt !== 'None')
   return isCordoned ? 'Cancel and uncordon' : 'Cancel the upgrade'
 }
-
-const isUntouched = (nodes: readonly NodesInState[], change: EndingFacts['change']): boolean =>
-  nodes.length > 0 &&
-  nodes.every(({ version, ready }) => version === change?.from?.text && ready === 'True')
 
 function commandsOfOutcome(facts: EndingFacts): readonly LabeledRow[] {
   const { session, ending, operation, plans, change, view } = facts
@@ -64,14 +79,22 @@ function commandsOfOutcome(facts: EndingFacts): readonly LabeledRow[] {
     case 'Started':
     case 'Interrupted':
     case 'TimedOut':
-      return [follow, stop, ...offeredUndo]
+      return [
+        follow,
+        ...(isRolloutPaused(view) && operation.changesSoftware ? [] : [stop]),
+        ...offeredUndo,
+      ]
     case 'Scheduled': {
       const start = shellCommand(command, ['start'], change && { '--version': change.to.text })
       return [follow, ['Start it now', start]]
     }
-    case 'Failed':
+    case 'Failed': {
+      const { notice } = ending
+      const continues = notice && view && continuesAfterFailure(notice, view)
+      const control = continues === true ? [follow, stop] : []
       // The Plans may only be waiting behind a restart that has failed.
-      return ending.notice?.failure?.operation === 'restart' ? [] : undo
+      return notice?.failure?.operation === 'restart' ? control : [...undo, ...control]
+    }
     case 'Stalled':
       if (ending.waitsFor === 'Controller')
         return [['Check its pods', listReplicasCommand(kubectl, settings.namespace)], follow]

@@ -77,7 +77,7 @@ function missingImage(plans: readonly Plan[]): PendingEnding | undefined {
   if (plan === undefined) return undefined
   const advice = isAtListedStep(plan)
     ? 'Add that image to the registry, or run this command with other steps in --via'
-    : 'If the version is mistyped or has no public image, cancel or name another release'
+    : 'If the version is mistyped or has no public image, cancel or name another release, or the Plans will install it if it is ever released'
   const error = plan.status.leadingHold?.message ?? ''
   return {
     outcome: 'Stalled',

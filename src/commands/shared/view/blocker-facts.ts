@@ -33,10 +33,7 @@ export function overdueHookFacts(
   return {
     cause: `hook ${hook.name} has not set ${hook.ackAnnotation}`,
     commands: [
-      [
-        'Fix the hook, or continue without it',
-        shellCommand(kubectl, operands, { '--overwrite': true }),
-      ],
+      ['Continue without the hook', shellCommand(kubectl, operands, { '--overwrite': true })],
     ],
   }
 }

@@ -3,6 +3,7 @@ import { lastErrorOf, quoteLogLine, severityOf } from '../../../base/log-excerpt
 import { parseLogLine } from '../../../base/log-line.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
 import type { LabeledRow } from '../../../cli/terminal/rows.ts'
+import { withStepCancellation } from './cancel-step.ts'
 import { nodeStateRows } from './node-states.ts'
 import { capitalize } from './notices.ts'
 import { type ScreenSummary, withShortVersions } from './summary.ts'
@@ -36,7 +37,7 @@ export function failureSummary(notice: Notice, view: View): ScreenSummary | unde
     details: details.filter((text) => text !== '').map(endSentence),
     log: decisiveLine(log, cause),
     states: [...nodeStateRows(nodes), ...whatFollows(notice, view)],
-    commands: run,
+    commands: withStepCancellation(run, nodes, view),
   }
   return withShortVersions(whole, [target])
 }
@@ -62,18 +63,31 @@ function outageOf({ node }: Notice, { say }: View): string {
   return outage?.ready === 'Unknown' ? '' : (outage?.more ?? '')
 }
 
-export function whatFollows({ failure, retryAt, endedBy, plan }: Notice, view: View): LabeledRow[] {
-  const label = capitalize(failure?.operation ?? 'rollout')
+/** With the failure's reason, under which the runbook explains it. */
+export function whatFollows(notice: Notice, view: View): LabeledRow[] {
+  const { failure, retryAt, endedBy } = notice
+  if (failure === undefined) return []
+  const row = (state: string): LabeledRow => [
+    capitalize(failure.operation),
+    `${state} (${failure.reason})`,
+  ]
   if (endedBy !== 'person')
-    return retryAt === undefined ? [] : [[label, `tries again at ${retryAt}`]]
+    return [row(retryAt === undefined ? 'waits for the node' : `tries again at ${retryAt}`)]
+  if (!continuesAfterFailure(notice, view)) return [row('stopped')]
+  return [row(`${view.nodeCounts.inFlight > 0 ? 'continues' : 'may continue'} on other nodes`)]
+}
+
+export function continuesAfterFailure({ plan }: Notice, view: View): boolean {
+  if (view.nodeCounts.inFlight > 0) return true
   const { concurrency = 0, nodeCounts } = view.plans.find(({ name }) => name === plan) ?? {}
+  if (nodeCounts === undefined) return false
+  const { selected, done, failed } = nodeCounts
   // A failed node keeps its slot.
-  const hasNoSlot = nodeCounts !== undefined && nodeCounts.failed >= concurrency
+  const hasSlot = failed < concurrency
   const isAtLimit = view.say.some(
     (other) => other.plan === plan && other.reason === 'MaxFailuresExceeded',
   )
-  const hasStopped = (hasNoSlot || isAtLimit) && view.nodeCounts.inFlight === 0
-  return hasStopped ? [[label, 'stopped']] : []
+  return hasSlot && !isAtLimit && done + failed < selected
 }
 
 function decisiveLine(log: string, cause: string): string | undefined {

@@ -53,6 +53,17 @@ export function nodeStatesOf(nodes: Iterable<NodeView>): NodesInState[] {
     .toSorted(ascending(({ ready }) => (ready === 'True' ? 1 : 0)))
 }
 
+/** A node in progress may have the new binary while it still reports the old version. */
+export const areAllAtRestOn = (
+  states: readonly NodesInState[],
+  release: string | undefined,
+): boolean =>
+  states.length > 0 &&
+  states.every(
+    ({ version, ready, attempt }) =>
+      version === release && ready === 'True' && attempt !== 'InProgress',
+  )
+
 const isAffected = ({ ready, cordoned, attempt }: NodesInState): boolean =>
   ready !== 'True' || cordoned || attempt !== 'None'
 

@@ -192,6 +192,11 @@ const concernsItsNode = ({ reason, node, blockedBy }: StatusBlocker, plan: Plan)
   blockedBy === `Node//${node}` ||
   claimedIn(plan).some(({ name }) => name === node)
 
+/** A Job replaces the binary before the kubelet reports the new version. */
+const mayHaveRelease = (node: NodeView, { status }: Plan): boolean =>
+  runsExactly(node.kubeletVersion, status.latestVersion) ||
+  recordOf(node).work?.startedAt !== undefined
+
 function noticeOf(
   blocker: StatusBlocker,
   plan: Plan,
@@ -212,9 +217,7 @@ function noticeOf(
   const onlyCordonRemains =
     wasHarmed &&
     concerned?.unschedulable === true &&
-    ![...nodes.values()].some(({ kubeletVersion }) =>
-      runsExactly(kubeletVersion, plan.status.latestVersion),
-    )
+    ![...nodes.values()].some((other) => mayHaveRelease(other, plan))
   const names = {
     namespace,
     plan: name,
@@ -267,9 +270,10 @@ function failureFields(
   facts: FailureFacts,
   nodes: NoticeContext['nodes'],
 ): NonNullable<Notice['failure']> {
-  const { target, machine = 'Changed' } = facts.failure
+  const { reason, target, machine = 'Changed' } = facts.failure
   return {
     ...failureParts(facts),
+    reason,
     operation: facts.operation,
     target: toReleaseForm(target),
     machine,

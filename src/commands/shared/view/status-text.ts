@@ -61,7 +61,9 @@ export function drawStatus(whole: View, format: StatusFormat): string[] {
     ...drawRemarks(shown, format),
   ]
   const room = height - heightOf([heading])
-  const forNotices = room - MIN_TIMELINE_HEIGHT - heightOf([remarks].filter(hasLines))
+  const fewestRows = drawTimeline(view, times, width, MIN_TIMELINE_HEIGHT)
+  const forNotices =
+    room - Math.min(MIN_TIMELINE_HEIGHT, fewestRows.length) - heightOf([remarks].filter(hasLines))
   const below = [remarks, ...drawNotices(shown, times, format, forNotices)].filter(hasLines)
   const rows = drawTimeline(view, times, width, room - Math.max(REMARK_HEIGHT, heightOf(below)))
   const unused = room - heightOf([rows, ...below])

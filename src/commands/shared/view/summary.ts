@@ -31,7 +31,8 @@ export interface ScreenSummary {
 type Lines = (readonly Piece[])[]
 
 /** Not the value of a flag, or a part of a path or name. */
-const RELEASE_IN_PROSE = /(?<=^|[ (])(?<!--[\w-]+ )v\d+\.\d+\.\d+\+(?:rke2r|k3s)\d+(?![\w-])/g
+const RELEASE_IN_PROSE =
+  /(?<=^|[ (])(?<!--[\w-]+ )v\d+\.\d+\.\d+\+(?:rke2r|k3s)\d+(?![\w/-]|[.:]\w)/g
 
 /** @param beside further versions that the reader has in mind */
 export function withShortVersions(

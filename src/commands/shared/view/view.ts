@@ -155,6 +155,8 @@ export interface Notice {
   readonly failure?: {
     readonly summary: string
     readonly cause: string
+    /** Such as `JobFailed`. */
+    readonly reason: string
     readonly operation: OperationName
     readonly target: string
     /** What the attempt has left behind: `Unchanged`, `RolledBack` or `Changed`. */

@@ -248,3 +248,9 @@ test('of a long log, the error is shown, and no word is cut', () => {
 test('a text that is too long ends between two words', () => {
   expect(wrap('one two three four five six', 12, 2)).toEqual(['one two', 'three four …'])
 })
+
+test('a screen with two nodes is not shortened if it just fits', () => {
+  const view = { ...states.failed, nodes: states.failed.nodes!.slice(0, 2) }
+  const whole = drawStatus(view, look)
+  expect(drawStatus(view, { ...look, height: whole.length })).toEqual(whole)
+})

@@ -1,5 +1,9 @@
 import { expect, test } from '@jest/globals'
-import { nodeStateRows, nodeStatesOf } from '../../../../../src/commands/shared/view/node-states.ts'
+import {
+  areAllAtRestOn,
+  nodeStateRows,
+  nodeStatesOf,
+} from '../../../../../src/commands/shared/view/node-states.ts'
 import { withShortVersions } from '../../../../../src/commands/shared/view/summary.ts'
 import { aNode, OLD } from '../../../../support/rollout/build.ts'
 
@@ -7,6 +11,7 @@ test.each([
   ['on v1.33.4+rke2r1 (v1.33.3+k3s1)', 'on v1.33.4 (v1.33.3)'],
   ['add --to v1.33.4+rke2r1', 'add --to v1.33.4+rke2r1'],
   ['see /data/v1.33.4+rke2r1', 'see /data/v1.33.4+rke2r1'],
+  ['no v1.33.4+rke2r1/a or v1.33.4+rke2r1.tar', 'no v1.33.4+rke2r1/a or v1.33.4+rke2r1.tar'],
   ['on v1.34.1+rke2r1', 'on v1.34.1+rke2r1'],
 ])('beside v1.34.1+rke2r2, "%s" is shown as "%s"', (headline, shown) => {
   const summary = { sign: '✓', headline, details: [], states: [], commands: [] } as const
@@ -24,4 +29,12 @@ test('many nodes in one state share a row, and those that are down come first', 
     ['6 nodes', `on ${OLD}, Ready, cordoned: a, b, c, d, e, …`],
     ['1 other', `on ${OLD}, Ready, not cordoned`],
   ])
+})
+
+test.each([
+  ['RolledBack', true],
+  ['InProgress', false],
+] as const)('a Ready node with attempt %s is at rest: %s', (attempt, expected) => {
+  const states = nodeStatesOf([aNode('a')]).map((state) => ({ ...state, attempt }))
+  expect(areAllAtRestOn(states, OLD)).toBe(expected)
 })
