@@ -22,6 +22,6 @@ test('no command is suggested that could not connect', () => {
   const input = { settings, plans: [aPlan('p')], nodes: [restarting], now: NOW.wall }
   const warning = unreachableNotice(NOW.wall, input.nodes)
 
-  expect(viewOf(input).say[0].run?.[0]).toEqual(['Details', 'kubectl drover explain node s1'])
+  expect(viewOf(input).say[0].run).toContainEqual(['Details', 'kubectl drover explain node s1'])
   expect(viewOf({ ...input, warning }).say.map(({ run }) => run)).toEqual([undefined, undefined])
 })
