@@ -37,4 +37,8 @@ export function exitErrorIn(line: string): string | undefined {
   return isLast ? statementOf(parsed).replace(/^Error: /, '') : undefined
 }
 
-export const quoteExitError = (error: string): string => shortenCause(error, MAX_QUOTE)
+/** The kubelet appends this to each error in its configuration (cmd/kubelet/app/server.go). */
+const EMPTY_PATH = /, path: &TypeMeta\{[^}]*\}$/
+
+export const quoteExitError = (error: string): string =>
+  shortenCause(error.replace(EMPTY_PATH, ''), MAX_QUOTE)

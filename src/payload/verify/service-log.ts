@@ -3,6 +3,7 @@ import { messageOf } from '../../base/errors.ts'
 import { excerptOf, quoteLogLine, severityOf, shortenLine } from '../../base/log-excerpt.ts'
 import { joinMultilineValues, parseLogLine } from '../../base/log-line.ts'
 import type { Host } from '../machine/host.ts'
+import { exitErrorIn } from './exit-error.ts'
 
 const JOURNALCTL_MS = 10_000
 /**
@@ -87,11 +88,19 @@ async function readLog(
   return Buffer.byteLength(text) < READ_BYTES ? text : text.slice(text.indexOf('\n') + 1)
 }
 
+function explainsExit(line: string): boolean {
+  const { message } = parseLogLine(line)
+  // Older releases of RKE2 log this as fatal at every orderly stop (rancher/rke2#8945).
+  if (/^(?:Error: )?context canceled$/.test(message)) return false
+  // K3s, pkg/signals/signals.go. No fatal line follows it.
+  if (message.startsWith('Shutdown request received: ')) return true
+  // The components of K3s write to the service's log.
+  return severityOf(line) === 'fatal' || exitErrorIn(line) !== undefined
+}
+
 /** Adds the log's last fatal error to a problem, because most displays leave the log out. */
 export function withFatalError(problem: string, log: string): string {
-  const line = ofLastRelease(log.split('\n')).findLast(
-    (candidate) => severityOf(candidate) === 'fatal',
-  )
+  const line = ofLastRelease(log.split('\n')).findLast(explainsExit)
   if (line === undefined) return problem
   return `${problem} (${quoteLogLine(line, MAX_CAUSE)})`
 }

@@ -3,6 +3,7 @@
  */
 import { expect, test } from '@jest/globals'
 import type { Host } from '../../../../src/payload/machine/host.ts'
+import { quoteExitError } from '../../../../src/payload/verify/exit-error.ts'
 import { serviceLog, withFatalError } from '../../../../src/payload/verify/service-log.ts'
 import { carry, NEW, rke2Machine, run } from '../../../support/payload/kit.ts'
 
@@ -128,4 +129,30 @@ test('the log file is read if the journal is empty', async () => {
   machine.file('/var/log/rke2-server.log', 'Error: no token\n')
 
   expect(await serviceLog(machine.host, 'rke2-server.service', 'rke2')).toBe('Error: no token')
+})
+
+test.each([
+  ['level=error msg="Shutdown request received: \\"no route\\""', 'no route'],
+  [
+    'E0101 00:00:00.000000 1 kubelet.go:1] "Failed to start ContainerManager" err="no cpu"',
+    'no cpu',
+  ],
+])('an exit without a fatal line keeps its cause: %s', (line, cause) => {
+  const log = `${line}\nlevel=fatal msg="Error: context canceled"`
+
+  expect(withFatalError('it exited', log)).toContain(cause)
+})
+
+test('the shutdown before a restart is not the cause of its failure', () => {
+  const start = `level=info msg="Starting rke2 ${NEW}"`
+  const log = [start, 'level=fatal msg="Error: context canceled"', start].join('\n')
+
+  expect(withFatalError('it hangs', log)).toBe('it hangs')
+})
+
+test("the kubelet's refusal of cgroup v1 survives its shortening", () => {
+  const error =
+    'failed to validate kubelet configuration, error: kubelet is configured to not run on a host using cgroup v1. cgroup v1 support is unsupported and will be removed in a future release, path: &TypeMeta{Kind:,APIVersion:,}'
+
+  expect(quoteExitError(error)).toContain('cgroup v1')
 })
