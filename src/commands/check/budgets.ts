@@ -91,10 +91,17 @@ function kindOf(obstacle: EvictionObstacle, lacksReplica: boolean, rollout: Roll
   return isRunByOperator(pod, rollout.rules.drain.freedByOperator) ? FREED : KINDS.Managed
 }
 
+function remedyFor(budgets: EvictionObstacle['budgets']): string {
+  if (budgets.every(anotherReplicaHelps)) return 'Add a replica, or relax minAvailable.'
+  const { spec, status } = budgets[0] ?? {}
+  // Only a number in minAvailable works for pods whose controller has no scale subresource.
+  if (typeof spec?.minAvailable === 'number' && status !== undefined)
+    return `Relax the budget: set minAvailable to ${Math.max(0, status.expectedPods - 1)}.`
+  return 'Relax the budget: set maxUnavailable to 1, without minAvailable.'
+}
+
 function neverAllowsFix({ pod, budgets }: EvictionObstacle, { rules }: Rollout): string {
-  const remedy = budgets.every(anotherReplicaHelps)
-    ? 'Add a replica, or relax minAvailable.'
-    : 'Relax the budget: set maxUnavailable to 1, without minAvailable.'
+  const remedy = remedyFor(budgets)
   const isOnlyPod = budgets[0]?.status?.expectedPods === 1
   const isReplaceable = isOnlyPod && obstacleToReplacing(pod, undefined, budgets) === undefined
   return isReplaceable && rules.workloads !== 'Protect'

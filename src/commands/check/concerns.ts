@@ -97,7 +97,7 @@ const SUBJECTS: Readonly<Record<CheckName, string>> = {
 
 const CGROUPS: Concern = {
   kind: 'Unchecked',
-  text: `Each node needs cgroup v2: ${CGROUP_V1.remedy}`,
+  text: `Nodes need cgroup v2 by default: ${CGROUP_V1.remedy}`,
 }
 
 export function uncheckedConcerns(

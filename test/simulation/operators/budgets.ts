@@ -58,6 +58,7 @@ export async function changeBudgetAsAdvised(
 ): Promise<boolean> {
   const [, fix = ''] = FIX.exec(unwrapped(command)) ?? []
   const [, maxUnavailable] = /set maxUnavailable to (\d+), without minAvailable/.exec(fix) ?? []
+  const [, minAvailable] = /set minAvailable to (\d+)/.exec(fix) ?? []
   if (fix.startsWith('Add a replica'))
     await cluster.patch('/apis/apps/v1/namespaces/default/deployments/shop', {
       spec: { replicas: replicas + 1 },
@@ -65,6 +66,10 @@ export async function changeBudgetAsAdvised(
   else if (maxUnavailable !== undefined)
     await cluster.patch('/apis/policy/v1/namespaces/default/poddisruptionbudgets/shop', {
       spec: { maxUnavailable: Number(maxUnavailable), minAvailable: null },
+    })
+  else if (minAvailable !== undefined)
+    await cluster.patch('/apis/policy/v1/namespaces/default/poddisruptionbudgets/shop', {
+      spec: { minAvailable: Number(minAvailable) },
     })
   else return false
   cluster.note(`the operator follows the advice: ${fix}`)

@@ -26,6 +26,9 @@ test.each([
 
   expect(status).toContain('kubectl -n default edit poddisruptionbudget shop')
   expect([/replica/.test(fix), /replica/.test(status)]).toEqual([replicaHelps, replicaHelps])
+  expect(fix.includes('set minAvailable')).toBe(
+    'minAvailable' in workload && workload.minAvailable === 3,
+  )
 
   if (fix.startsWith('Add a replica'))
     await s.patch('/apis/apps/v1/namespaces/default/deployments/shop', {
@@ -34,6 +37,10 @@ test.each([
   if (fix.includes('set maxUnavailable to 1, without minAvailable'))
     await s.patch('/apis/policy/v1/namespaces/default/poddisruptionbudgets/shop', {
       spec: { maxUnavailable: 1, minAvailable: null },
+    })
+  if (fix.includes('set minAvailable to 1'))
+    await s.patch('/apis/policy/v1/namespaces/default/poddisruptionbudgets/shop', {
+      spec: { minAvailable: 1 },
     })
   await s.until('the rollout ends', () => s.complete('agent-plan'))
   expect(cluster.versions()).toEqual([NEW])
