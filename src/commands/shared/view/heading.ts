@@ -28,11 +28,14 @@ export const countText = ({ nodeCounts: { done, selected } }: View): string =>
 
 /** Undefined unless all nodes are expected to be done soon, without anything being unblocked. */
 export function timeLeft(view: View): string | undefined {
-  const { end, leftOut, now } = view
+  const { end, leftOut, now, chartWait } = view
   if (stageOf(view) !== 'InProgress' || leftOut !== undefined) return undefined
   if (end === undefined || 'after' in end) return undefined
   const ms = Date.parse(end.at) - Date.parse(now)
   if (ms > MAX_COUNTDOWN_MS) return undefined
+  // The estimate does not know how long charts take.
+  if (chartWait !== undefined && chartWait.to === undefined)
+    return `about ${formatSpan(Math.max(ms, 60_000))} after the charts`
   return ms < 60_000 ? 'under 1 min left' : `about ${formatSpan(ms)} left`
 }
 
