@@ -32,7 +32,7 @@ test('a drain that would block itself is refused', async () => {
   const { code, out } = await cluster.run(`--to ${NEW} --yes`)
 
   expect([code, cluster.writes()]).toEqual([3, []])
-  expect(flat(out)).toContain('the drain of agent-1 cannot end: PodDisruptionBudget default/search')
+  expect(flat(out)).toContain('The drain of agent-1 cannot end: PodDisruptionBudget default/search')
 })
 
 test('Plans for Git carry no start request', async () => {
