@@ -88,8 +88,22 @@ async function awaitAttempt(cluster: OperatedCluster): Promise<boolean> {
   if (isStopped || cluster.machines().some(isMachineUnwell)) return true
   const cordons = (): number => cluster.nodes().filter(({ spec }) => spec.unschedulable).length
   const before = cordons()
-  return cluster.wait(RETRY_SECONDS, () => cluster.ledger.busy.size > 0 || cordons() < before)
+  const wasFailing = holdsOf(cluster).includes('WorkloadsFailing')
+  const hasAttempt = (): boolean => cluster.ledger.busy.size > 0 || cordons() < before
+  if (await cluster.wait(RETRY_SECONDS, hasAttempt)) return true
+  cluster.note(`the Plans wait with ${holdsOf(cluster).join(', ')}`)
+  return wasFailing && waitsOnlyForHealth(holdsOf(cluster))
 }
+
+const holdsOf = (cluster: OperatedCluster): string[] =>
+  ['server-plan', 'agent-plan'].flatMap(
+    (name) => cluster.plan(name)?.status?.leadingHold?.reason ?? [],
+  )
+
+/** Accepting failed replacements does not accept a broken kube-system, which has its own stop. */
+const waitsOnlyForHealth = (holds: readonly string[]): boolean =>
+  !holds.includes('WorkloadsFailing') &&
+  holds.some((reason) => reason === 'ClusterSettling' || reason === 'ClusterDegraded')
 
 /** If machines have really come from different releases, only the operator can choose one. */
 function namesDifferentOrigins(cluster: OperatedCluster, { message }: FinishedCommand): boolean {
