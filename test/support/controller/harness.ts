@@ -43,6 +43,7 @@ export interface World {
           latestHash?: string
           conditions?: { type: string; status: string; reason: string; message: string }[]
           nodeStatuses?: { name: string; phase: string; reason?: string; message?: string }[]
+          leadingHold?: { reason: string }
         }
       }
     | undefined
