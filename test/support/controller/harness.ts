@@ -2,6 +2,7 @@
 import { payloadProgram } from '../../../src/commands/sandbox/payload.ts'
 import { parseSettings } from '../../../src/controller/setup/settings.ts'
 import { type RunOptions, runController } from '../../../src/controller/run.ts'
+import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { Settings } from '../../../src/base/settings.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import { createSandbox, type Sandbox, type SandboxOptions } from '../../../src/sandbox/cluster.ts'
@@ -43,7 +44,7 @@ export interface World {
           latestHash?: string
           conditions?: { type: string; status: string; reason: string; message: string }[]
           nodeStatuses?: { name: string; phase: string; reason?: string; message?: string }[]
-          leadingHold?: { reason: string }
+          leadingHold?: NonNullable<PlanStatus['leadingHold']>
         }
       }
     | undefined
