@@ -150,7 +150,7 @@ testNeeding('all-nodes')(
     )
     const { stdout } = await shell(override?.text.replace(/^.*\n/, '') ?? 'false')
     expect(stdout).toMatch(/^Leader: .*Plans: 2/m)
-    expect((await shell('drover status')).stdout).toContain('rke2-worker-plan')
+    expect((await shell('drover status -o json')).stdout).toContain('rke2-worker-plan')
     // Rancher applies the same ConfigMap with a key of its own, and later without it.
     const config = {
       apiVersion: 'v1',
