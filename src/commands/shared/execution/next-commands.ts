@@ -22,16 +22,24 @@ export function nextCommands(facts: EndingFacts, cause: Notice | undefined): rea
   return withStepCancellation(distinct, nodes, view)
 }
 
-/** Each stopped Plan has its own notice, but the rollout needs all of them resumed. */
-function commandsOfCause({ session, view }: EndingFacts, cause: Notice | undefined): LabeledRow[] {
-  const resume = (...plans: string[]): string => shellCommand(session.command, ['resume', ...plans])
-  const { run = [], plan = '', reason } = cause ?? {}
-  const stopped = (view?.say ?? []).flatMap(({ plan: other = '', ...notice }) =>
-    isStop(notice.reason) && notice.run?.[0]?.[1] === resume(other) ? other : [],
-  )
+/** Each stopped Plan has its own notice, but the rollout needs all of them to continue. */
+function commandsOfCause(
+  { session, view }: EndingFacts,
+  cause: Notice | undefined,
+): readonly LabeledRow[] {
+  const { run = [], plan = '', reason, failed } = cause ?? {}
+  // Nodes of other Plans may have failed for other causes.
+  if (failed === true) return run
+  const verb = isStop(reason) ? 'resume' : 'retry'
+  const commandFor = (...plans: string[]): string => shellCommand(session.command, [verb, ...plans])
+  const stopped = (view?.say ?? [])
+    .filter((notice) => (isStop(reason) ? isStop(notice.reason) : notice.reason === reason))
+    .flatMap(({ plan: other = '', run: offers = [] }) =>
+      offers.some(([, command]) => command === commandFor(other)) ? other : [],
+    )
   return run.map(([label, command]) => [
     label,
-    isStop(reason) && command === resume(plan) ? resume(...new Set([...stopped, plan])) : command,
+    command === commandFor(plan) ? commandFor(...new Set([...stopped, plan])) : command,
   ])
 }
 
