@@ -30,8 +30,10 @@ function commandsOfCause(
   const { run = [], plan = '', reason, failed } = cause ?? {}
   // Nodes of other Plans may have failed for other causes.
   if (failed === true) return run
-  const verb = isStop(reason) ? 'resume' : 'retry'
-  const commandFor = (...plans: string[]): string => shellCommand(session.command, [verb, ...plans])
+  const commandFor = (...plans: string[]): string =>
+    isStop(reason)
+      ? shellCommand(session.command, ['resume', ...plans])
+      : shellCommand(session.command, ['retry', ...plans])
   const stopped = (view?.say ?? [])
     .filter((notice) => (isStop(reason) ? isStop(notice.reason) : notice.reason === reason))
     .flatMap(({ plan: other = '', run: offers = [] }) =>
