@@ -59,7 +59,7 @@ export function releaseChangeOf({ changes, target }: UpgradeProposal): ReleaseCh
 export const endsDegraded = ({ failsProtection }: Ending, { repairs }: Operation): boolean =>
   failsProtection === true && !repairs
 
-/** The Plan whose turn it is has been paused, and no other is at work. */
+/** The Plan whose turn it is has been paused, and no other has a node in progress. */
 export function isRolloutPaused(view: View | undefined): boolean {
   if (view === undefined) return false
   const paused = new Set(

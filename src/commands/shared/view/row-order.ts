@@ -4,7 +4,7 @@ import type { NodeRow, View } from './view.ts'
 
 const keyOf = ({ plan, name }: NodeRow): string => `${plan}/${name}`
 
-/** Pass each view through the result. Another version has another queue, and starts anew. */
+/** Pass each view through the result. A new target version resets the order. */
 export function createRowOrder(): (view: View) => View {
   let last: View | undefined
   return (view) => {
