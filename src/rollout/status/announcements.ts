@@ -85,7 +85,8 @@ function withdrawnReleases({ rollout, counts }: Progress): readonly Announcement
   // Of the intermediate versions, only the one in use matters.
   const all = [...releases, ...steps.filter(({ version }) => version === rollout.version)]
   return all.flatMap(({ version, withdrawnAt }): Announcement[] => {
-    if (withdrawnAt === undefined) return []
+    // The time is part of the key, and each reconcile takes a new one until it is stored.
+    if (withdrawnAt === undefined || !isWithdrawalStored(rollout, withdrawnAt)) return []
     const effect =
       version === rollout.version
         ? `${counts.done} of ${counts.selected} nodes have it; no more upgrades to it start, ` +
@@ -99,6 +100,11 @@ function withdrawnReleases({ rollout, counts }: Progress): readonly Announcement
     const key = `${event}/${version}/${withdrawnAt}`
     return [{ key, event, type: 'Warning', text, about: { release, message: text } }]
   })
+}
+
+function isWithdrawalStored({ state: { channel } }: Rollout, at: number): boolean {
+  const tracks = [channel, ...Object.values(channel?.minors ?? {})]
+  return tracks.some((track) => track?.seen?.some(({ withdrawnAt }) => withdrawnAt === at))
 }
 
 function silentChannel({ rollout }: Progress, reconcile: Reconcile): readonly Announcement[] {

@@ -248,6 +248,21 @@ describe('a channel that names a release as withdrawn', () => {
     expect(planHolds(decision, AGENTS)).toContain('ReleaseWithdrawn')
   })
 
+  test('is announced only once its time is stored, because the time is part of the ID', () => {
+    const given = {
+      nodes: halfway,
+      answers: saying(undefined),
+      policies: [aPolicy({ notify: [{ url: 'https://hooks.example.com/x' }] })],
+    }
+    const ids = ({ notifications }: Decision) =>
+      notifications.map(({ message }) => message.id).filter((id) => id.includes('Withdrawn'))
+
+    expect(ids(decide(aWorld({ ...given, plans: following() })))).toEqual([])
+    expect(ids(settled(following(), given).decision)).toEqual([
+      `uid-agents/plan/ReleaseWithdrawn/${v('33.4')}/${NOW.wall}`,
+    ])
+  })
+
   test.each([
     ['v1.33.4', true],
     ['v1.33.40', false],
