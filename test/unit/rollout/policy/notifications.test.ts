@@ -410,6 +410,15 @@ describe('a stall', () => {
     ])
   })
 
+  test.each([
+    [done('b'), /: PreviousFailure$/m],
+    [aNode('b'), /: MaxFailuresExceeded: .*1 node failed/],
+  ])("adds the blocker's message unless it repeats the failure (%#)", (other, expected) => {
+    const given = { ...paused, nodes: [failed('a'), other], applying: ['a'], spec: {} }
+    const stall = messages(later(given, 60_000)).find(({ event }) => event === 'RolloutStalled')
+    expect(stall?.text).toMatch(expected)
+  })
+
   test('names the node that has to be helped', () => {
     const nodes = [done('a'), aNode('b', { hold: 'disk' })]
     expect(

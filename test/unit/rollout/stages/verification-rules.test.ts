@@ -191,6 +191,14 @@ describe('a node that was not proven in time fails', () => {
       'NodeLost: node a sent no heartbeat for 15 min after the upgrade started',
     ],
     [
+      'silent, with a timeout that is not in whole minutes',
+      {
+        node: { ready: 'Unknown' },
+        world: { settings: { ...settings, verify: { ...settings.verify, timeoutMs: 90_000 } } },
+      },
+      'NodeLost: node a sent no heartbeat for 90 s after the upgrade started',
+    ],
+    [
       'not Ready',
       { node: { ready: 'False' } },
       'NodeNotReady: node a did not become Ready in time',
