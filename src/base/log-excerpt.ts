@@ -11,6 +11,10 @@ export function severityOf(line: string): LogSeverity {
   return level === 'fatal' || level === 'error' ? level : 'other'
 }
 
+/** Older releases of RKE2 log this as fatal at every orderly stop (rancher/rke2#8945). */
+export const isOrderlyStop = (line: string): boolean =>
+  /^(?:Error: )?context canceled$/.test(parseLogLine(line).message)
+
 const PRIORITY: Readonly<Record<LogSeverity, number>> = { fatal: 1, error: 2, other: 3 }
 
 /** A line is left out rather than shortened to fewer characters than this. */

@@ -1,6 +1,12 @@
 /** Selects the lines of the service's log that explain why the service did not come up. */
 import { messageOf } from '../../base/errors.ts'
-import { excerptOf, quoteLogLine, severityOf, shortenLine } from '../../base/log-excerpt.ts'
+import {
+  excerptOf,
+  isOrderlyStop,
+  quoteLogLine,
+  severityOf,
+  shortenLine,
+} from '../../base/log-excerpt.ts'
 import { joinMultilineValues, parseLogLine } from '../../base/log-line.ts'
 import type { Host } from '../machine/host.ts'
 import { exitErrorIn } from './exit-error.ts'
@@ -89,11 +95,9 @@ async function readLog(
 }
 
 function explainsExit(line: string): boolean {
-  const { message } = parseLogLine(line)
-  // Older releases of RKE2 log this as fatal at every orderly stop (rancher/rke2#8945).
-  if (/^(?:Error: )?context canceled$/.test(message)) return false
+  if (isOrderlyStop(line)) return false
   // K3s, pkg/signals/signals.go. No fatal line follows it.
-  if (message.startsWith('Shutdown request received: ')) return true
+  if (parseLogLine(line).message.startsWith('Shutdown request received: ')) return true
   // The components of K3s write to the service's log.
   return severityOf(line) === 'fatal' || exitErrorIn(line) !== undefined
 }

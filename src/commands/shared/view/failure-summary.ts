@@ -1,5 +1,5 @@
 /** A node's failure, as the end of a command, `status` and the page show it. */
-import { lastErrorOf, quoteLogLine, severityOf } from '../../../base/log-excerpt.ts'
+import { isOrderlyStop, lastErrorOf, quoteLogLine, severityOf } from '../../../base/log-excerpt.ts'
 import { parseLogLine } from '../../../base/log-line.ts'
 import { endSentence } from '../../../cli/terminal/format.ts'
 import type { LabeledRow } from '../../../cli/terminal/rows.ts'
@@ -91,7 +91,9 @@ export function continuesAfterFailure({ plan }: Notice, view: View): boolean {
 }
 
 function decisiveLine(log: string, cause: string): string | undefined {
-  const line = log.split('\n').findLast((text) => severityOf(text) === 'fatal') ?? lastErrorOf(log)
+  const lines = log.split('\n').filter((text) => !isOrderlyStop(text))
+  const fatal = lines.findLast((text) => severityOf(text) === 'fatal')
+  const line = fatal ?? lastErrorOf(lines.join('\n'))
   const { level, message, error = message } = parseLogLine(line)
   if (level === 'information' || cause.includes(error.slice(-COMPARED_END))) return undefined
   return quoteLogLine(line, MAX_LOG_LINE)

@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals'
+import { failureSummary } from '../../../../../src/commands/shared/view/failure-summary.ts'
 import {
   areAllAtRestOn,
   nodeStateRows,
@@ -6,6 +7,7 @@ import {
 } from '../../../../../src/commands/shared/view/node-states.ts'
 import { withShortVersions } from '../../../../../src/commands/shared/view/summary.ts'
 import { aNode, OLD } from '../../../../support/rollout/build.ts'
+import { states } from '../../../../support/view/states.ts'
 
 test.each([
   ['on v1.33.4+rke2r1 (v1.33.3+k3s1)', 'on v1.33.4 (v1.33.3)'],
@@ -37,4 +39,14 @@ test.each([
 ] as const)('a Ready node with attempt %s is at rest: %s', (attempt, expected) => {
   const states = nodeStatesOf([aNode('a')]).map((state) => ({ ...state, attempt }))
   expect(areAllAtRestOn(states, OLD)).toBe(expected)
+})
+
+test("a failure does not quote the fatal line of the service's orderly stop", () => {
+  const quoted = (...lines: string[]) =>
+    failureSummary({ ...states.failed.say[0]!, log: lines.join('\n') }, states.failed)?.log
+  const stop = 'time="2026-01-01T00:00:09Z" level=fatal msg="context canceled"'
+  const cause = 'time="2026-01-01T00:00:01Z" level=error msg="no space left"'
+
+  expect(quoted(cause, stop)).toContain('no space left')
+  expect(quoted(stop)).toBeUndefined()
 })
