@@ -1,8 +1,8 @@
 /** Measures a rehearsal of a large cluster. */
-import { durationsFor } from '../src/commands/shared/rehearsal/durations.ts'
-import { runDecisions } from '../src/commands/shared/rehearsal/decision-loop.ts'
-import { rehearse } from '../src/commands/shared/rehearsal/rehearse.ts'
-import type { Snapshot } from '../src/commands/shared/rehearsal/snapshot.ts'
+import { durationsFor } from '../src/inspect/rehearsal/durations.ts'
+import { runDecisions } from '../src/inspect/rehearsal/decision-loop.ts'
+import { rehearse } from '../src/inspect/rehearsal/rehearse.ts'
+import type { Snapshot } from '../src/inspect/rehearsal/snapshot.ts'
 import type { PodDisruptionBudget } from '../src/kube/objects/types.ts'
 import { aBudget, aNode, aPlan, aPod, aServer, aWorld } from '../test/support/rollout/build.ts'
 import type { Figure } from './figure.ts'

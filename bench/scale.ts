@@ -3,7 +3,7 @@
  * ten times the nodes or the Plans.
  */
 import { systemClock } from '../src/base/clock.ts'
-import { viewOf } from '../src/commands/shared/view/build-view.ts'
+import { viewOf } from '../src/inspect/view/build-view.ts'
 import { createLeaderCache, updateLeaderCache } from '../src/controller/gather/leader-cache.ts'
 import { createRolloutMetrics } from '../src/controller/rollout-metrics.ts'
 import { noMetrics } from '../src/observability/metrics.ts'

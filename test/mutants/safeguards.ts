@@ -7,7 +7,7 @@ export const SAFEGUARD_PATHS: readonly string[] = [
 
   // Rollback, and the records that it relies on.
   'src/commands/rollback/',
-  'src/commands/shared/execution/rollback-ending.ts',
+  'src/operate/execution/rollback-ending.ts',
   'src/rollout/guards/bundled-crds.ts',
   'src/rollout/guards/rollback.ts',
   'src/rollout/history/',

@@ -23,18 +23,18 @@ export const SCOPES: readonly Scope[] = [
     sources: [
       'src/api/releases/channel-protocol.ts',
       'src/commands/channel',
-      'src/commands/shared/fleet',
+      'src/inspect/fleet',
       'src/commands/view/fleet-pages.ts',
     ],
     tests: [
       'test/unit/api/releases/channel-protocol.test.ts',
       'test/unit/commands/channel',
-      'test/unit/commands/shared/fleet',
+      'test/unit/inspect/fleet',
       'test/unit/commands/view/fleet-pages.test.ts',
     ],
   },
   {
-    sources: ['src/commands/rollback', 'src/commands/shared/execution/rollback-ending.ts'],
+    sources: ['src/commands/rollback', 'src/operate/execution/rollback-ending.ts'],
     tests: [
       'test/unit/commands/rollback',
       'test/scenarios/commands/upgrade/rollback-preview.test.ts',
@@ -59,7 +59,7 @@ const EXCLUDED_PATHS: readonly string[] = [
   'src/payload/machine/linux-',
   'src/payload/rollback/boot/boot-script.ts',
   'test/unit/commands/install/bundle.test.ts',
-  'test/unit/commands/shared/fleet/hostile-member.test.ts',
+  'test/unit/inspect/fleet/hostile-member.test.ts',
   'test/unit/payload/images/air-gap.test.ts',
   'test/unit/payload/dockerfile.test.ts',
   'test/unit/payload/layouts/layouts.test.ts',

@@ -22,7 +22,7 @@ test('the source files follow the rules in layering.ts', () => {
 
 test('docs/development/architecture.md names every package of src, and the order of those in src/rollout', () => {
   const text = readFileSync('docs/development/architecture.md', 'utf8')
-  const folders = ['src', 'src/api', 'src/commands/shared']
+  const folders = ['src', 'src/api', 'src/inspect', 'src/operate']
     .flatMap((folder) => readdirSync(folder, { withFileTypes: true }))
     .flatMap((entry) => (entry.isDirectory() ? [entry.name] : []))
   expect(folders.filter((name) => !text.includes(`| \`${name}/`))).toEqual([])
@@ -32,7 +32,7 @@ test('docs/development/architecture.md names every package of src, and the order
 })
 
 test('each command has one folder, with its definition and its entry', () => {
-  const folders = readdirSync('src/commands').filter((name) => !/^shared$|\.ts$/.test(name))
+  const folders = readdirSync('src/commands').filter((name) => !name.endsWith('.ts'))
   expect(folders.toSorted()).toEqual([...COMMANDS.keys()].toSorted())
   const files = folders.flatMap((name) => [`${name}/definition.ts`, `${name}/run.ts`])
   expect(files.filter((file) => !sources.has(`src/commands/${file}`))).toEqual([])
@@ -159,9 +159,9 @@ describe('forbidden imports', () => {
     ['src/kube/objects/types.ts', 'prom-client', 'only observability may'],
     ['src/commands/new/a.ts', 'node:fs', 'commands/new does no I/O'],
     [
-      'src/commands/shared/view/a.ts',
-      '../../check/run.ts',
-      'commands/shared/view may not import commands/check',
+      'src/inspect/view/a.ts',
+      '../../commands/check/run.ts',
+      'inspect/view may not import commands/check',
     ],
     ['src/main.ts', './controller/run.ts', 'main may not import controller'],
     ['src/controller/a.ts', '@kubernetes/client-node', 'only kube/client may'],
@@ -204,7 +204,7 @@ describe('allowed imports', () => {
     ['src/sandbox/listen.ts', 'node:http'],
     ['src/base/http-server.ts', 'node:http'],
     ['src/commands/new/a.ts', '../../rollout/public/state.ts'],
-    ['src/commands/new/a.ts', '../shared/view/view.ts'],
+    ['src/commands/new/a.ts', '../../inspect/view/view.ts'],
     ['src/commands/new/run.ts', 'node:fs'],
     ['src/payload/a.ts', '../api/version.ts'],
     ['src/payload/machine/linux-host.ts', 'node:fs'],

@@ -88,7 +88,7 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   'src/commands/validate/find-files.ts': ['node:fs', 'node:fs/promises'],
   'src/commands/validate/read-files.ts': ['node:fs', 'node:stream'],
   // Connects to several clusters, as cli/connect.ts does to one.
-  'src/commands/shared/fleet/open-fleet.ts': ['node:v8', 'systemClock'],
+  'src/inspect/fleet/open-fleet.ts': ['node:v8', 'systemClock'],
   // Ends a process whose main thread hangs.
   'src/commands/status/watchdog.ts': ['node:worker_threads'],
   // Reads page.html, which it serves.
@@ -155,7 +155,8 @@ function importViolation(
     )
     if (systemName !== undefined && !EDGES.includes(name) && !COMMAND_ENTRY.test(path))
       return `${systemName} must be passed in`
-    if (PUBLIC.test(file) && !/^(?:cli|commands)/.test(name)) return 'that module is for commands'
+    if (PUBLIC.test(file) && !/^(?:cli|commands|inspect|operate)/.test(name))
+      return 'that module is for commands'
     const order = orderViolation(path, file)
     if (order !== undefined) return order
     const isListed = rules.imports.some((allowed) => `${file}/`.startsWith(`src/${allowed}/`))

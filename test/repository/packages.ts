@@ -25,13 +25,13 @@ const OFFLINE_CLI = [
   'cli/terminal',
 ]
 
-const shared = (...others: readonly string[]): Rules => ({
+const belowCommands = (...others: readonly string[]): Rules => ({
   imports: [...FOR_COMMANDS, ...OFFLINE_CLI, ...others],
   node: 'pure',
 })
 
 const command = (...others: readonly string[]): Rules => ({
-  imports: [...FOR_COMMANDS, 'cli', 'commands/shared', ...others],
+  imports: [...FOR_COMMANDS, 'cli', 'inspect', 'operate', 'user-files', ...others],
   node: 'pure',
 })
 
@@ -56,27 +56,22 @@ const PACKAGES: Readonly<Record<string, Rules>> = {
   payload: { imports: ['api', 'base'], node: 'pure' },
   cli: { imports: FOR_COMMANDS, node: 'any' },
 
-  'commands/shared/files': {
+  'user-files': {
     imports: ['api', 'base', 'kube/objects', 'cli/nearest-name.ts'],
     node: 'pure',
   },
-  'commands/shared/cluster': shared(),
-  'commands/shared/rehearsal': shared('commands/shared/cluster'),
-  'commands/shared/view': shared('cli', 'commands/shared/cluster', 'commands/shared/rehearsal'),
-  'commands/shared/fleet': shared('cli', 'commands/shared/view'),
-  'commands/shared/actions': shared(
+  'inspect/cluster': belowCommands(),
+  'inspect/rehearsal': belowCommands('inspect/cluster'),
+  'inspect/view': belowCommands('cli', 'inspect/cluster', 'inspect/rehearsal'),
+  'inspect/fleet': belowCommands('cli', 'inspect/view'),
+  'operate/actions': belowCommands('cli', 'inspect/cluster', 'inspect/fleet', 'inspect/view'),
+  'operate/planning': belowCommands('inspect/cluster', 'inspect/view'),
+  'operate/execution': belowCommands(
     'cli',
-    'commands/shared/cluster',
-    'commands/shared/fleet',
-    'commands/shared/view',
-  ),
-  'commands/shared/planning': shared('commands/shared/cluster', 'commands/shared/view'),
-  'commands/shared/execution': shared(
-    'cli',
-    'commands/shared/cluster',
-    'commands/shared/planning',
-    'commands/shared/rehearsal',
-    'commands/shared/view',
+    'inspect/cluster',
+    'operate/planning',
+    'inspect/rehearsal',
+    'inspect/view',
   ),
 
   // A command that is not listed has the rules of `command()`.
@@ -96,12 +91,12 @@ const PACKAGES: Readonly<Record<string, Rules>> = {
   'commands/uninstall': command('commands/install'),
   'commands/upgrade': command('commands/check', 'commands/install'),
   'commands/validate': {
-    imports: [...OFFLINE, ...OFFLINE_CLI, 'commands/shared/files'],
+    imports: [...OFFLINE, ...OFFLINE_CLI, 'user-files'],
     node: 'pure',
   },
   'commands/version': command('commands/install'),
   // Runs in a browser.
-  'commands/view/page': { imports: ['commands/shared/fleet'], node: 'pure', hasSystemAccess: true },
+  'commands/view/page': { imports: ['inspect/fleet'], node: 'pure', hasSystemAccess: true },
 
   commands: { imports: ['cli', 'commands'], node: 'pure' }, // The list of all commands
   '': { imports: ['base', 'cli', 'commands/all-commands.ts'], node: 'any' }, // src/main.ts
@@ -113,7 +108,6 @@ export function packageOf(path: string): string | undefined {
   if (!inside.includes('/')) return ''
   const listed = Object.keys(PACKAGES).find((folder) => inside.startsWith(`${folder}/`))
   if (listed !== 'commands') return listed
-  if (inside.startsWith('commands/shared/')) return undefined
   return /^commands\/[^/]+(?=\/)/.exec(inside)?.[0] ?? listed
 }
 

@@ -4,8 +4,8 @@ import { noOutsideAccess } from '../../src/base/no-outside-access.ts'
 import { readPayloadOptions } from '../../src/commands/demo/run.ts'
 import { HEARTBEAT_MS, SEED } from '../../src/commands/demo/scenario.ts'
 import { buildCluster, type DemoOptions, demoUpgrade } from '../../src/commands/demo/upgrade.ts'
-import { openScreen } from '../../src/commands/shared/view/screen.ts'
-import type { View } from '../../src/commands/shared/view/view.ts'
+import { openScreen } from '../../src/inspect/view/screen.ts'
+import type { View } from '../../src/inspect/view/view.ts'
 import { createSandbox, type Sandbox, type SandboxOptions } from '../../src/sandbox/cluster.ts'
 
 interface DemoVariant extends SandboxOptions, Partial<Pick<DemoOptions, 'readPayloadOptions'>> {

@@ -1,6 +1,6 @@
 import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
 import { FLEET_FLAGS } from '../../cli/shared-flags.ts'
-import { DRY_RUN_FLAG } from '../shared/actions/flags.ts'
+import { DRY_RUN_FLAG } from '../../operate/actions/flags.ts'
 
 export const ABORT_DEFINITION = {
   about: "Abort a Plan's rollout, but let running upgrade Jobs finish",

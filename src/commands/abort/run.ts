@@ -10,8 +10,8 @@ import {
   notApplicable,
   type OperatorAction,
   type Subject,
-} from '../shared/actions/action.ts'
-import { runAction } from '../shared/actions/perform.ts'
+} from '../../operate/actions/action.ts'
+import { runAction } from '../../operate/actions/perform.ts'
 import type { AbortFlag } from './definition.ts'
 
 export const ABORT_ACTION: OperatorAction = {

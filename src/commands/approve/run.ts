@@ -16,11 +16,11 @@ import {
   type OperatorAction,
   type StoredSubject,
   type Subject,
-} from '../shared/actions/action.ts'
-import { runAction } from '../shared/actions/perform.ts'
-import { unlessForbidden } from '../shared/cluster/attempt.ts'
-import { listPolicies } from '../shared/cluster/read.ts'
-import { wavesOf } from '../shared/view/node-rows.ts'
+} from '../../operate/actions/action.ts'
+import { runAction } from '../../operate/actions/perform.ts'
+import { unlessForbidden } from '../../inspect/cluster/attempt.ts'
+import { listPolicies } from '../../inspect/cluster/read.ts'
+import { wavesOf } from '../../inspect/view/node-rows.ts'
 import type { ApproveFlag } from './definition.ts'
 
 export const APPROVE_ACTION: OperatorAction = {

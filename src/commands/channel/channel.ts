@@ -5,16 +5,16 @@ import { minorName, parseVersion, toReleaseForm } from '../../api/releases/versi
 import type { Reply } from '../../base/http-server.ts'
 import type { Log } from '../../base/log.ts'
 import { WITHDRAWN_HEADER } from '../../suc/channel.ts'
-import { pollClusters } from '../shared/fleet/identity.ts'
-import { failureText, type Fleet, plansReader } from '../shared/fleet/members.ts'
-import { isOlder } from '../shared/fleet/plan-evidence.ts'
+import { pollClusters } from '../../inspect/fleet/identity.ts'
+import { failureText, type Fleet, plansReader } from '../../inspect/fleet/members.ts'
+import { isOlder } from '../../inspect/fleet/plan-evidence.ts'
 import {
   channelsOf,
   evidenceIn,
   type Ring,
   ringOf,
   withdrawnForHeader,
-} from '../shared/fleet/ring.ts'
+} from '../../inspect/fleet/ring.ts'
 
 /** The ring is evaluated at this interval, so that a request costs the same for any size. */
 const JUDGE_MS = 1_000

@@ -7,7 +7,7 @@ import { countOf } from '../../cli/flag-values.ts'
 import { channelMetrics } from '../../observability/channel-metrics.ts'
 import { createHealth } from '../../observability/health.ts'
 import { serveObservability } from '../../observability/server.ts'
-import { openFleet } from '../shared/fleet/open-fleet.ts'
+import { openFleet } from '../../inspect/fleet/open-fleet.ts'
 import { ringChannel } from './channel.ts'
 import type { ChannelFlag } from './definition.ts'
 

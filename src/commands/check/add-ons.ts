@@ -13,7 +13,7 @@ import {
 } from '../../controller/public/reads.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
-import { attempt, failureOf, valuesOf } from '../shared/cluster/attempt.ts'
+import { attempt, failureOf, valuesOf } from '../../inspect/cluster/attempt.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 
 /** RKE2 embeds each chart's archive in its HelmChart. */

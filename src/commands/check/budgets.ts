@@ -9,7 +9,7 @@ import {
   obstacleToReplacing,
 } from '../../rollout/public/drains.ts'
 import type { Rollout } from '../../rollout/public/state.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import type { CheckedUpgrade } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckProblem, Severity } from './result.ts'
 
 /** `info` if the Plan does not drain, `warning` if it continues after a timeout. */

@@ -25,7 +25,7 @@ import {
   crdRisksOf,
 } from '../../rollout/public/decisions.ts'
 import { isLabeledServer } from '../../rollout/public/state.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import type { CheckedUpgrade } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { mergedOutcome } from './steps.ts'
 

@@ -5,8 +5,8 @@ import { groupedBy } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { isServer, type NodeView } from '../../rollout/public/state.ts'
-import { attempt } from '../shared/cluster/attempt.ts'
-import { type CheckedUpgrade, nodeRef, versionsOf } from '../shared/planning/checked-upgrade.ts'
+import { attempt } from '../../inspect/cluster/attempt.ts'
+import { type CheckedUpgrade, nodeRef, versionsOf } from '../../operate/planning/checked-upgrade.ts'
 import {
   type CertificateEvent,
   listCertificateEvents,

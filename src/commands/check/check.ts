@@ -11,17 +11,17 @@ import { listReduced } from '../../kube/client/list-reduced.ts'
 import { amountsOf, type Resources } from '../../kube/objects/placement.ts'
 import type { Node } from '../../kube/objects/types.ts'
 import type { NodeView } from '../../rollout/public/state.ts'
-import { readAssumedSettings } from '../shared/cluster/assumed-settings.ts'
-import { attempt, failureOf, ifAbsent, valuesOf } from '../shared/cluster/attempt.ts'
-import { listNodes, listPlans, listPolicies } from '../shared/cluster/read.ts'
-import { clusterStateOf } from '../shared/cluster/state.ts'
+import { readAssumedSettings } from '../../inspect/cluster/assumed-settings.ts'
+import { attempt, failureOf, ifAbsent, valuesOf } from '../../inspect/cluster/attempt.ts'
+import { listNodes, listPlans, listPolicies } from '../../inspect/cluster/read.ts'
+import { clusterStateOf } from '../../inspect/cluster/state.ts'
 import {
   type CheckedUpgrade,
   type CheckOptions,
   plannedUpgrade,
   versionsOf,
-} from '../shared/planning/checked-upgrade.ts'
-import { recordedRollouts } from '../shared/view/current-rollout.ts'
+} from '../../operate/planning/checked-upgrade.ts'
+import { recordedRollouts } from '../../inspect/view/current-rollout.ts'
 import { checkCharts } from './add-ons.ts'
 import { checkCrds } from './bundled-crds.ts'
 import { checkCertificates } from './certificates.ts'

@@ -1,7 +1,7 @@
 import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
 import { flag } from '../../cli/flag.ts'
 import { FLEET_FLAGS } from '../../cli/shared-flags.ts'
-import { flagForVersion, TO_FLAG } from '../shared/planning/flags.ts'
+import { flagForVersion, TO_FLAG } from '../../operate/planning/flags.ts'
 
 export const CHECK_DEFINITION = {
   about: 'Check whether the cluster is ready for an upgrade',

@@ -5,7 +5,7 @@ import { compareVersions, parseVersion, type Version } from '../../api/releases/
 import { imageBasename } from '../../kube/objects/image.ts'
 import { expectsSupervision } from '../../rollout/public/decisions.ts'
 import { goesBack, type NodeView } from '../../rollout/public/state.ts'
-import { type CheckedUpgrade, nodeRef } from '../shared/planning/checked-upgrade.ts'
+import { type CheckedUpgrade, nodeRef } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckProblem } from './result.ts'
 
 const VARIABLE = 'DROVER_PAYLOAD_ALLOW_DOWNGRADE'

@@ -8,7 +8,7 @@ import {
 import type { Terminal } from '../../cli/terminal/terminal.ts'
 import { widthOf, wrapMessage } from '../../cli/terminal/wrap-message.ts'
 import { harmless, type Output } from '../../cli/terminal/write-lines.ts'
-import { terminalFormatOf } from '../shared/view/screen.ts'
+import { terminalFormatOf } from '../../inspect/view/screen.ts'
 
 export interface Concern {
   readonly kind: 'Fine' | 'Note' | 'Unchecked' | 'Risk' | 'Error'

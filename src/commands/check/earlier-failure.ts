@@ -1,7 +1,7 @@
 /** Warns of a release that the cluster's history lists as failed. */
 import { toReleaseForm } from '../../api/releases/version.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
-import type { Rollouts } from '../shared/view/current-rollout.ts'
+import type { CheckedUpgrade } from '../../operate/planning/checked-upgrade.ts'
+import type { Rollouts } from '../../inspect/view/current-rollout.ts'
 import type { CheckProblem } from './result.ts'
 
 /** A later success clears a failure. An attempt that was only given up does not. */

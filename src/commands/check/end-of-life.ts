@@ -2,7 +2,7 @@
 import { END_OF_LIFE, type EndOfLife } from '../../api/releases/end-of-life.ts'
 import { parseCore } from '../../api/releases/version.ts'
 import { upToFive } from '../../base/text.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import type { CheckedUpgrade } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 
 /** With a target, only the target counts: an upgrade to a maintained version is the remedy. */

@@ -18,8 +18,8 @@ import {
   takesSnapshot,
 } from '../../rollout/public/decisions.ts'
 import { componentDown } from '../../rollout/public/state.ts'
-import { attempt, type Read } from '../shared/cluster/attempt.ts'
-import { type CheckedUpgrade, nodeRef, versionsOf } from '../shared/planning/checked-upgrade.ts'
+import { attempt, type Read } from '../../inspect/cluster/attempt.ts'
+import { type CheckedUpgrade, nodeRef, versionsOf } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 
 const NO_ETCD = 'no node runs etcd, so the cluster uses SQLite or an external datastore'

@@ -9,7 +9,7 @@ import {
 import type { Client } from '../../kube/client/client.ts'
 import { isInScope, staticPodsDown } from '../../rollout/public/decisions.ts'
 import { type ClusterState, componentDown, createReconcile } from '../../rollout/public/state.ts'
-import { attempt, failureOf } from '../shared/cluster/attempt.ts'
+import { attempt, failureOf } from '../../inspect/cluster/attempt.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 
 export async function checkHealth(client: Client, cluster: ClusterState): Promise<CheckOutcome> {

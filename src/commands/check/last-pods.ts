@@ -8,8 +8,8 @@ import {
   workloadText,
 } from '../../rollout/public/drains.ts'
 import type { DrainPod, Rollout, WorkloadID } from '../../rollout/public/state.ts'
-import { type ProtectionFacts, surgeObstacleOf } from '../shared/cluster/protection-facts.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import { type ProtectionFacts, surgeObstacleOf } from '../../inspect/cluster/protection-facts.ts'
+import type { CheckedUpgrade } from '../../operate/planning/checked-upgrade.ts'
 import type { PodCensus } from './pod-census.ts'
 import type { CheckProblem } from './result.ts'
 

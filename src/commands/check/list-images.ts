@@ -5,12 +5,12 @@ import type { Terminal } from '../../cli/terminal/terminal.ts'
 import { writeLines } from '../../cli/terminal/write-lines.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { neededImages } from '../install/needed-images.ts'
-import { readInventory } from '../shared/planning/inventory.ts'
-import { proposeUpgrade } from '../shared/planning/propose.ts'
-import { releaseSourceOf } from '../shared/planning/release-source.ts'
-import { findRoute, remainingSteps } from '../shared/planning/route.ts'
-import { distributionOf, resolveTarget } from '../shared/planning/target.ts'
-import { resolveWanted, type Wanted } from '../shared/planning/wanted.ts'
+import { readInventory } from '../../operate/planning/inventory.ts'
+import { proposeUpgrade } from '../../operate/planning/propose.ts'
+import { releaseSourceOf } from '../../operate/planning/release-source.ts'
+import { findRoute, remainingSteps } from '../../operate/planning/route.ts'
+import { distributionOf, resolveTarget } from '../../operate/planning/target.ts'
+import { resolveWanted, type Wanted } from '../../operate/planning/wanted.ts'
 
 /** @param nodeImage the official Node.js image that this command would install */
 export async function listImages(

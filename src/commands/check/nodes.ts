@@ -23,7 +23,7 @@ import {
   repairsUnready,
 } from '../../rollout/public/state.ts'
 import { tolerationsOf } from '../../suc/pod.ts'
-import { type CheckedUpgrade, nodeRef } from '../shared/planning/checked-upgrade.ts'
+import { type CheckedUpgrade, nodeRef } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 
 /** Node conditions, and the taints that the node lifecycle controller adds for them. */

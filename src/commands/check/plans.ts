@@ -1,7 +1,7 @@
 /** Checks the Plans and RolloutPolicies that exist already, under Drover or SUC. */
 import { plural, upToFive } from '../../base/text.ts'
 import type { PlanView } from '../../rollout/public/state.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import type { CheckedUpgrade } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 
 export function checkPlans(

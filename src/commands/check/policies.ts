@@ -1,6 +1,6 @@
 /** Reports the named RolloutPolicies that drop a safeguard of `default`. */
 import { droppedSafeguards } from '../../rollout/public/policies.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import type { CheckedUpgrade } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 
 /** @param isDefaultKnown whether the controller's Lease could be read */

@@ -7,8 +7,8 @@ import {
   type ProtectionAccess,
   type ProtectionFacts,
   readProtectionFacts,
-} from '../shared/cluster/protection-facts.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+} from '../../inspect/cluster/protection-facts.ts'
+import type { CheckedUpgrade } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem, ProtectionStatement } from './result.ts'
 
 const TURN_ON =

@@ -5,7 +5,7 @@
 import { minorsBetween, type Version } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { attempt } from '../shared/cluster/attempt.ts'
+import { attempt } from '../../inspect/cluster/attempt.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { NO_TARGET } from './versions.ts'
 

@@ -15,8 +15,8 @@ import {
   type CheckedUpgrade,
   type CheckOptions,
   nodeRef,
-} from '../shared/planning/checked-upgrade.ts'
-import type { Rollouts } from '../shared/view/current-rollout.ts'
+} from '../../operate/planning/checked-upgrade.ts'
+import type { Rollouts } from '../../inspect/view/current-rollout.ts'
 import { earlierFailure } from './earlier-failure.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 import { mergedOutcome, releaseOrderProblems } from './steps.ts'

@@ -14,7 +14,7 @@ import { groupedBy } from '../../base/cached.ts'
 import { upToFive } from '../../base/text.ts'
 import { knownObstacle, wantsSupervision } from '../../rollout/public/decisions.ts'
 import { isServer, type NodeView } from '../../rollout/public/state.ts'
-import type { CheckedUpgrade } from '../shared/planning/checked-upgrade.ts'
+import type { CheckedUpgrade } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem, WayBack } from './result.ts'
 
 function rollbackOn(node: NodeView, { intentOf, reconcile }: CheckedUpgrade): Rollback {

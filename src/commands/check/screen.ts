@@ -5,7 +5,7 @@ import { plural } from '../../base/text.ts'
 import { type Piece, renderLine, type TerminalFormat } from '../../cli/terminal/format.ts'
 import { wrapMessage } from '../../cli/terminal/wrap-message.ts'
 import { isLabeledServer } from '../../rollout/public/state.ts'
-import { versionsOf } from '../shared/planning/checked-upgrade.ts'
+import { versionsOf } from '../../operate/planning/checked-upgrade.ts'
 import type { Inspection } from './check.ts'
 import {
   findingConcerns,

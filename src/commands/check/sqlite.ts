@@ -4,7 +4,7 @@ import { parseVersion } from '../../api/releases/version.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Node } from '../../kube/objects/types.ts'
 import { expectsSupervision } from '../../rollout/public/decisions.ts'
-import { type CheckedUpgrade, nodeRef } from '../shared/planning/checked-upgrade.ts'
+import { type CheckedUpgrade, nodeRef } from '../../operate/planning/checked-upgrade.ts'
 import type { CheckOutcome } from './result.ts'
 
 /**

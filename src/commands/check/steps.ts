@@ -12,7 +12,7 @@ import {
   type CheckOptions,
   plannedUpgrade,
   versionsOf,
-} from '../shared/planning/checked-upgrade.ts'
+} from '../../operate/planning/checked-upgrade.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 
 /** @param whole from the nodes' versions directly to the target */

@@ -2,7 +2,7 @@
 import { groupedBy } from '../../base/cached.ts'
 import { plural } from '../../base/text.ts'
 import { endSentence, wrap } from '../../cli/terminal/format.ts'
-import { capitalize } from '../shared/view/notices.ts'
+import { capitalize } from '../../inspect/view/notices.ts'
 import type { CheckProblem, CheckResult, Finding, Note } from './result.ts'
 
 const WIDTH = 80

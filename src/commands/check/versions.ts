@@ -24,7 +24,7 @@ import {
   type PlanView,
   runsRole,
 } from '../../rollout/public/state.ts'
-import { type CheckedUpgrade, nodeRef, versionsOf } from '../shared/planning/checked-upgrade.ts'
+import { type CheckedUpgrade, nodeRef, versionsOf } from '../../operate/planning/checked-upgrade.ts'
 import { refusedDowngrade } from './downgrades.ts'
 import type { CheckOutcome, CheckProblem } from './result.ts'
 

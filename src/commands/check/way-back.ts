@@ -8,7 +8,7 @@ import {
 } from '../../api/releases/reversibility.ts'
 import { compareVersions, type Version } from '../../api/releases/version.ts'
 import { isLabeledServer, isTrustedEtcdMember } from '../../rollout/public/state.ts'
-import { type CheckedUpgrade, versionsOf } from '../shared/planning/checked-upgrade.ts'
+import { type CheckedUpgrade, versionsOf } from '../../operate/planning/checked-upgrade.ts'
 import type { WayBack } from './result.ts'
 
 /** @param charts the names of the HelmCharts; undefined if they cannot be read */

@@ -16,7 +16,7 @@ import { openToUser } from '../../sandbox/interactive.ts'
 import type { Spawned } from '../../sandbox/spawn.ts'
 import { standardCluster } from '../../sandbox/standard-cluster.ts'
 import type { RingChannel } from '../channel/channel.ts'
-import type { Fleet } from '../shared/fleet/members.ts'
+import type { Fleet } from '../../inspect/fleet/members.ts'
 import { NAMESPACE, plans } from './scenario.ts'
 
 export interface RingCluster {

@@ -15,9 +15,9 @@ import {
   type PlanReport,
   type Reconcile,
 } from '../../rollout/public/state.ts'
-import { isFoundByReconcile, waitingNodes } from '../shared/rehearsal/waiting-nodes.ts'
-import { withPlus } from '../shared/view/node-rows.ts'
-import { type Outlook, outlookOf } from '../shared/view/outlook.ts'
+import { isFoundByReconcile, waitingNodes } from '../../inspect/rehearsal/waiting-nodes.ts'
+import { withPlus } from '../../inspect/view/node-rows.ts'
+import { type Outlook, outlookOf } from '../../inspect/view/outlook.ts'
 
 export interface ExplainedBlocker
   extends Pick<Blocker, 'reason' | 'message' | 'endedBy' | 'blockedBy'> {

@@ -13,9 +13,9 @@ import { createClient } from '../../kube/client/client.ts'
 import { leasePath } from '../../kube/client/lease.ts'
 import type { Lease } from '../../kube/objects/types.ts'
 import type { ClusterState } from '../../rollout/public/state.ts'
-import { listReplicasCommand } from '../shared/view/leader.ts'
-import { warnWithoutController } from '../shared/view/no-controller.ts'
-import { outlookNotices } from '../shared/view/outlook-notices.ts'
+import { listReplicasCommand } from '../../inspect/view/leader.ts'
+import { warnWithoutController } from '../../inspect/view/no-controller.ts'
+import { outlookNotices } from '../../inspect/view/outlook-notices.ts'
 import type { ExplainFlag } from './definition.ts'
 import {
   type ExplainedBlocker,

@@ -8,8 +8,12 @@ import {
 import { notFound } from '../../base/errors.ts'
 import { upToFive } from '../../base/text.ts'
 import type { ClusterRollout, NodeView, PlanView, RolloutPart } from '../../rollout/public/state.ts'
-import { involvesAny, recordedRollouts, summarizeRollout } from '../shared/view/current-rollout.ts'
-import type { RolloutSummary } from '../shared/view/view.ts'
+import {
+  involvesAny,
+  recordedRollouts,
+  summarizeRollout,
+} from '../../inspect/view/current-rollout.ts'
+import type { RolloutSummary } from '../../inspect/view/view.ts'
 
 export interface RolloutList {
   /** Oldest first. */

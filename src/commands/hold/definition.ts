@@ -1,6 +1,6 @@
 import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
 import { COMMON_FLAGS } from '../../cli/shared-flags.ts'
-import { DRY_RUN_FLAG, REASON_FLAG, SELECTOR_FLAG } from '../shared/actions/flags.ts'
+import { DRY_RUN_FLAG, REASON_FLAG, SELECTOR_FLAG } from '../../operate/actions/flags.ts'
 
 export const HOLD_DEFINITION = {
   about: 'Put a node on hold, so that no Plan upgrades it',

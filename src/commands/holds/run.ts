@@ -4,7 +4,7 @@ import { openSession } from '../../cli/connect.ts'
 import { printResult } from '../../cli/output.ts'
 import { writeLines } from '../../cli/terminal/write-lines.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { type Hold, holdsOf, readHoldSources } from '../shared/actions/holds.ts'
+import { type Hold, holdsOf, readHoldSources } from '../../operate/actions/holds.ts'
 import type { HoldsFlag } from './definition.ts'
 
 export async function run(line: CommandLine<HoldsFlag>, signal: AbortSignal): Promise<number> {

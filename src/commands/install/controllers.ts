@@ -8,7 +8,7 @@ import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import type { ClusterRoleBinding, Deployment, PodTemplateSpec } from '../../kube/objects/types.ts'
-import { type Owner, ownerOf } from '../shared/planning/owner.ts'
+import { type Owner, ownerOf } from '../../operate/planning/owner.ts'
 import { DEPLOYMENT, SUC_NAME } from './manifest.ts'
 
 export interface Controller {

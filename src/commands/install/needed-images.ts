@@ -10,9 +10,9 @@ import {
   qualifiedImage,
   withDefaultTag,
 } from '../../kube/objects/image.ts'
-import { clusterRegistryOf } from '../shared/planning/cluster-registry.ts'
-import type { Inventory } from '../shared/planning/inventory.ts'
-import type { UpgradeProposal } from '../shared/planning/propose.ts'
+import { clusterRegistryOf } from '../../operate/planning/cluster-registry.ts'
+import type { Inventory } from '../../operate/planning/inventory.ts'
+import type { UpgradeProposal } from '../../operate/planning/propose.ts'
 import { defaultSource } from './registry.ts'
 import { readLeadership } from './replicas.ts'
 import { controllerImageOf, imageOfSource } from './runtime.ts'

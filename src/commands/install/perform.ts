@@ -9,7 +9,7 @@ import type { Settings } from '../../base/settings.ts'
 import { formatSpan } from '../../cli/terminal/time-format.ts'
 import { findStillRunning } from '../../controller/public/installation.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { listReplicasCommand } from '../shared/view/leader.ts'
+import { listReplicasCommand } from '../../inspect/view/leader.ts'
 import {
   bundlesOfJobs,
   bundlesOfReplicas,

@@ -1,7 +1,7 @@
 /** Decides what `drover install` writes. It performs no I/O. */
 import { covers } from '../../controller/public/installation.ts'
 import type { Deployment } from '../../kube/objects/types.ts'
-import { type Owner, ownerOf } from '../shared/planning/owner.ts'
+import { type Owner, ownerOf } from '../../operate/planning/owner.ts'
 import { isBundlePart } from './bundles.ts'
 import { withoutFieldsOfOthers } from './field-owners.ts'
 import { type CarryOver, carryOverFor, withCarryOver } from './from-suc.ts'

@@ -5,8 +5,8 @@ import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
 import { ROLE_PREFIX } from '../../kube/objects/node.ts'
 import type { Node } from '../../kube/objects/types.ts'
-import { type ClusterRegistry, clusterRegistryOf } from '../shared/planning/cluster-registry.ts'
-import { serverConfigOf } from '../shared/planning/server-config.ts'
+import { type ClusterRegistry, clusterRegistryOf } from '../../operate/planning/cluster-registry.ts'
+import { serverConfigOf } from '../../operate/planning/server-config.ts'
 import type { Source } from './runtime.ts'
 
 export async function readClusterRegistry(client: Client): Promise<ClusterRegistry> {

@@ -18,7 +18,7 @@ import {
 } from '../../cli/terminal/terminal.ts'
 import { requireSupportedKubernetes } from '../../controller/public/installation.ts'
 import { type Client, createClient } from '../../kube/client/client.ts'
-import { capitalize } from '../shared/view/notices.ts'
+import { capitalize } from '../../inspect/view/notices.ts'
 import { readLabeledNodes, requireSupportedArchitecture } from './architecture.ts'
 import { buildText } from './build.ts'
 import type { InstallFlag } from './definition.ts'

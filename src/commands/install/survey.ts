@@ -1,6 +1,6 @@
 /** Reads what a cluster already has of Drover, and of other upgrade controllers. */
 import type { Client } from '../../kube/client/client.ts'
-import type { ClusterRegistry } from '../shared/planning/cluster-registry.ts'
+import type { ClusterRegistry } from '../../operate/planning/cluster-registry.ts'
 import { splitBundle } from './bundles.ts'
 import { type Controller, readControllers } from './controllers.ts'
 import { DEPLOYMENT, type InstallObject, installObjectPath, unlessMissing } from './manifest.ts'

@@ -15,7 +15,7 @@ import type { Client } from '../../kube/client/client.ts'
 import type { Job, Pod } from '../../kube/objects/types.ts'
 import { type NodeView, recordOf, workOn } from '../../rollout/public/state.ts'
 import { safeName } from '../../suc/names.ts'
-import { readNode } from '../shared/cluster/read.ts'
+import { readNode } from '../../inspect/cluster/read.ts'
 
 export interface JobQuery {
   readonly namespace: string

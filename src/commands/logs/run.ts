@@ -8,7 +8,7 @@ import { nameIn } from '../../cli/references.ts'
 import { plainLogLine } from '../../cli/terminal/format.ts'
 import { writeLines } from '../../cli/terminal/write-lines.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { onlyFailedNode } from '../shared/actions/only-failed-node.ts'
+import { onlyFailedNode } from '../../operate/actions/only-failed-node.ts'
 import type { LogsFlag } from './definition.ts'
 import { type LogEvent, nodeLogs } from './node-logs.ts'
 

@@ -1,7 +1,7 @@
 import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
 import { flag } from '../../cli/flag.ts'
 import { FLEET_FLAGS } from '../../cli/shared-flags.ts'
-import { DRY_RUN_FLAG, REASON_FLAG } from '../shared/actions/flags.ts'
+import { DRY_RUN_FLAG, REASON_FLAG } from '../../operate/actions/flags.ts'
 
 export const PAUSE_DEFINITION = {
   about: 'Pause a Plan, but let running upgrade Jobs finish',

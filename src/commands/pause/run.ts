@@ -14,9 +14,9 @@ import {
   replacedReasonText,
   type Subject,
   unchanged,
-} from '../shared/actions/action.ts'
-import { isSet, NO_REASON, NOT_SET } from '../shared/actions/holds.ts'
-import { runAction } from '../shared/actions/perform.ts'
+} from '../../operate/actions/action.ts'
+import { isSet, NO_REASON, NOT_SET } from '../../operate/actions/holds.ts'
+import { runAction } from '../../operate/actions/perform.ts'
 import type { PauseFlag } from './definition.ts'
 
 export const PAUSE_ACTION: OperatorAction = {

@@ -10,9 +10,9 @@ import {
   type OperatorAction,
   type Subject,
   unchanged,
-} from '../shared/actions/action.ts'
-import { isSet } from '../shared/actions/holds.ts'
-import { runAction } from '../shared/actions/perform.ts'
+} from '../../operate/actions/action.ts'
+import { isSet } from '../../operate/actions/holds.ts'
+import { runAction } from '../../operate/actions/perform.ts'
 import { RELEASE_ALL_FLAGS, type ReleaseFlag } from './definition.ts'
 import { isReleaseAll, releaseAll } from './release-all.ts'
 

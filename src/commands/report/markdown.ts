@@ -7,7 +7,7 @@ import { stripControlCharacters } from '../../base/plain-text.ts'
 import { plainLogLine } from '../../cli/terminal/format.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import type { ListedRollout } from '../history/list.ts'
-import type { Hold } from '../shared/actions/holds.ts'
+import type { Hold } from '../../operate/actions/holds.ts'
 import type { Period } from './period.ts'
 import type { Report, ReportedNode, ReportedPlan } from './report.ts'
 

@@ -1,6 +1,10 @@
 /** The start, end and duration that a report gives. */
 import type { ClusterRollout } from '../../rollout/public/state.ts'
-import { isAfterCompletion, recordOfPlan, type Rollouts } from '../shared/view/current-rollout.ts'
+import {
+  isAfterCompletion,
+  recordOfPlan,
+  type Rollouts,
+} from '../../inspect/view/current-rollout.ts'
 
 export interface Period {
   /** The first recorded claim of a node. */

@@ -25,7 +25,7 @@ import {
   notesOnRecords,
   plansWithNames,
 } from '../history/list.ts'
-import { type Hold, holdsOf, type HoldSources } from '../shared/actions/holds.ts'
+import { type Hold, holdsOf, type HoldSources } from '../../operate/actions/holds.ts'
 import {
   currentRolloutOf,
   currentRolloutsOf,
@@ -34,12 +34,12 @@ import {
   recordedRollouts,
   type Rollouts,
   withEarlierSteps,
-} from '../shared/view/current-rollout.ts'
-import { isInProgress, type ReadPlan, rowsOf, withPlus } from '../shared/view/node-rows.ts'
-import { observedVerdict } from '../shared/view/outcome.ts'
-import { type Outlook, outlookOf } from '../shared/view/outlook.ts'
-import { reconcileOf } from '../shared/view/pending-nodes.ts'
-import type { NodeRow } from '../shared/view/view.ts'
+} from '../../inspect/view/current-rollout.ts'
+import { isInProgress, type ReadPlan, rowsOf, withPlus } from '../../inspect/view/node-rows.ts'
+import { observedVerdict } from '../../inspect/view/outcome.ts'
+import { type Outlook, outlookOf } from '../../inspect/view/outlook.ts'
+import { reconcileOf } from '../../inspect/view/pending-nodes.ts'
+import type { NodeRow } from '../../inspect/view/view.ts'
 import {
   type Period,
   periodSpanning,

@@ -2,8 +2,8 @@
 import { formatTime } from '../../base/clock.ts'
 import { CommandError } from '../../base/errors.ts'
 import { listedRollout, notesOnRecords } from '../history/list.ts'
-import type { HoldSources } from '../shared/actions/holds.ts'
-import { currentRolloutOf, recordedRollouts } from '../shared/view/current-rollout.ts'
+import type { HoldSources } from '../../operate/actions/holds.ts'
+import { currentRolloutOf, recordedRollouts } from '../../inspect/view/current-rollout.ts'
 import { periodSpanning } from './period.ts'
 import { type Report, reportOf, type ReportOptions } from './report.ts'
 

@@ -6,9 +6,9 @@ import { crdRisksOf, isCrdLossAllowed, reconcileWithPlans } from '../../rollout/
 import { isLabeledServer, keyOfPlan } from '../../rollout/public/state.ts'
 import { crdProblems } from '../check/bundled-crds.ts'
 import type { CheckProblem } from '../check/result.ts'
-import { clusterStateOf } from '../shared/cluster/state.ts'
-import type { Inventory } from '../shared/planning/inventory.ts'
-import { withManifests } from '../shared/rehearsal/unapplied-manifests.ts'
+import { clusterStateOf } from '../../inspect/cluster/state.ts'
+import type { Inventory } from '../../operate/planning/inventory.ts'
+import { withManifests } from '../../inspect/rehearsal/unapplied-manifests.ts'
 import type { RestartFlag } from './definition.ts'
 import { restartManifest, type RestartProposal } from './propose.ts'
 

@@ -1,7 +1,7 @@
 import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
 import { flag } from '../../cli/flag.ts'
 import { COMMON_FLAGS } from '../../cli/shared-flags.ts'
-import { ROLLOUT_FLAGS } from '../shared/execution/flags.ts'
+import { ROLLOUT_FLAGS } from '../../operate/execution/flags.ts'
 
 export const RESTART_DEFINITION = {
   about: 'Restart RKE2 or K3s node by node, to apply a configuration change',

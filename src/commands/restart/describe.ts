@@ -10,9 +10,9 @@ import {
   type NodeView,
 } from '../../rollout/public/state.ts'
 import type { Concern } from '../check/draw-concerns.ts'
-import { type Consequences, drainText } from '../shared/execution/describe.ts'
-import { changingNodesRows } from '../shared/execution/describe-nodes.ts'
-import type { Inventory } from '../shared/planning/inventory.ts'
+import { type Consequences, drainText } from '../../operate/execution/describe.ts'
+import { changingNodesRows } from '../../operate/execution/describe-nodes.ts'
+import type { Inventory } from '../../operate/planning/inventory.ts'
 import { asConcerns, type Confirmation } from '../upgrade/confirmation.ts'
 import type { RestartPreview } from './preview.ts'
 import type { RestartProposal } from './propose.ts'

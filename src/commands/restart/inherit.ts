@@ -7,9 +7,9 @@ import { upToFive } from '../../base/text.ts'
 import { selectNodes } from '../../rollout/public/decisions.ts'
 import { namesPlan, rulesFor } from '../../rollout/public/policies.ts'
 import type { NodeView } from '../../rollout/public/state.ts'
-import { upgradesKubernetes } from '../shared/planning/checked-upgrade.ts'
-import { cannotRestart } from '../shared/planning/error.ts'
-import type { Inventory } from '../shared/planning/inventory.ts'
+import { upgradesKubernetes } from '../../operate/planning/checked-upgrade.ts'
+import { cannotRestart } from '../../operate/planning/error.ts'
+import type { Inventory } from '../../operate/planning/inventory.ts'
 
 interface Schedule {
   readonly policy: string | undefined

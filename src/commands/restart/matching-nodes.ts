@@ -2,7 +2,7 @@
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import type { Node } from '../../kube/objects/types.ts'
-import { cannotRestart } from '../shared/planning/error.ts'
+import { cannotRestart } from '../../operate/planning/error.ts'
 
 /** @throws DroverError `CannotRestart` if the selector is invalid */
 export async function matchingUIDs(client: Client, labelSelector: string): Promise<string[]> {

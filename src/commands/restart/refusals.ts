@@ -8,8 +8,8 @@ import { upToFive } from '../../base/text.ts'
 import { readLeaderDefaults } from '../../controller/public/installation.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { isComplete } from '../../rollout/public/state.ts'
-import { cannotRestart } from '../shared/planning/error.ts'
-import type { Inventory } from '../shared/planning/inventory.ts'
+import { cannotRestart } from '../../operate/planning/error.ts'
+import type { Inventory } from '../../operate/planning/inventory.ts'
 import { upgradePlansIn } from './inherit.ts'
 
 /** By the Plan's status, because a worker can write anything in its node record. */

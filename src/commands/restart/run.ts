@@ -16,11 +16,11 @@ import {
   type Procedure,
   UNWRITTEN,
   type UpgradeResult,
-} from '../shared/execution/carry-out.ts'
-import { requireController } from '../shared/execution/refusals.ts'
-import { timeoutIn } from '../shared/execution/timeout.ts'
-import { cannotRestart } from '../shared/planning/error.ts'
-import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
+} from '../../operate/execution/carry-out.ts'
+import { requireController } from '../../operate/execution/refusals.ts'
+import { timeoutIn } from '../../operate/execution/timeout.ts'
+import { cannotRestart } from '../../operate/planning/error.ts'
+import { type Inventory, readInventory } from '../../operate/planning/inventory.ts'
 import { confirmationQuestion, showConfirmation } from '../upgrade/confirmation.ts'
 import { checkCrdsOfRestart } from './bundled-crds.ts'
 import type { RestartFlag } from './definition.ts'

@@ -3,9 +3,13 @@ import type { Plan } from '../../api/plan/plan.ts'
 import type { Process } from '../../base/process.ts'
 import { plural } from '../../base/text.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { aftermathOf } from '../shared/execution/aftermath.ts'
-import { type Ending, NO_CONTROLLER_MS, type PendingEnding } from '../shared/execution/ending.ts'
-import { troubleOf } from '../shared/execution/trouble.ts'
+import { aftermathOf } from '../../operate/execution/aftermath.ts'
+import {
+  type Ending,
+  NO_CONTROLLER_MS,
+  type PendingEnding,
+} from '../../operate/execution/ending.ts'
+import { troubleOf } from '../../operate/execution/trouble.ts'
 import {
   isRolloutOver,
   isUnseen,
@@ -14,8 +18,8 @@ import {
   startFollowing,
   type WatchOptions,
   watchRollout,
-} from '../shared/execution/watch.ts'
-import type { ClusterFollower } from '../shared/view/follow.ts'
+} from '../../operate/execution/watch.ts'
+import type { ClusterFollower } from '../../inspect/view/follow.ts'
 import type { RestartProposal } from './propose.ts'
 
 interface RestartWatch extends Omit<WatchOptions, 'target'> {

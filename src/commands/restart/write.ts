@@ -3,8 +3,8 @@ import { ANNOTATION_RESTART, COMMAND_FIELD_MANAGER, plansPath } from '../../api/
 import { messageOf } from '../../base/errors.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { cannotRestart } from '../shared/planning/error.ts'
-import { storedPlan } from '../shared/planning/inventory.ts'
+import { cannotRestart } from '../../operate/planning/error.ts'
+import { storedPlan } from '../../operate/planning/inventory.ts'
 import { restartManifest, type RestartProposal } from './propose.ts'
 
 const pathOf = ({ plan: { metadata } }: RestartProposal): string =>

@@ -1,7 +1,7 @@
 import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
 import { flag } from '../../cli/flag.ts'
 import { FLEET_FLAGS } from '../../cli/shared-flags.ts'
-import { DRY_RUN_FLAG } from '../shared/actions/flags.ts'
+import { DRY_RUN_FLAG } from '../../operate/actions/flags.ts'
 
 export const RESUME_DEFINITION = {
   about: 'Resume a Plan that is paused or aborted, or has lost its policy',

@@ -1,7 +1,7 @@
 import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
 import { flag } from '../../cli/flag.ts'
 import { FLEET_FLAGS } from '../../cli/shared-flags.ts'
-import { DRY_RUN_FLAG } from '../shared/actions/flags.ts'
+import { DRY_RUN_FLAG } from '../../operate/actions/flags.ts'
 
 export const RETRY_DEFINITION = {
   about: 'Retry the failed nodes of a Plan, or one of them',

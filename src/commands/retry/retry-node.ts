@@ -5,10 +5,10 @@ import { type CommandLine, seeHelp, UsageError } from '../../cli/command-line.ts
 import { nameIn } from '../../cli/references.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { type NodeView, recordOf } from '../../rollout/public/state.ts'
-import { type ActionChange, type Input, unchanged } from '../shared/actions/action.ts'
-import { type ChangeResult, plannedChange } from '../shared/actions/apply-changes.ts'
-import type { ActionOperation } from '../shared/actions/perform.ts'
-import { NODES_PATH, readNode } from '../shared/cluster/read.ts'
+import { type ActionChange, type Input, unchanged } from '../../operate/actions/action.ts'
+import { type ChangeResult, plannedChange } from '../../operate/actions/apply-changes.ts'
+import type { ActionOperation } from '../../operate/actions/perform.ts'
+import { NODES_PATH, readNode } from '../../inspect/cluster/read.ts'
 import type { RetryFlag } from './definition.ts'
 
 export function nodeRetry(line: CommandLine<RetryFlag>): ActionOperation {

@@ -22,12 +22,12 @@ import {
   type StoredSubject,
   type Subject,
   unchanged,
-} from '../shared/actions/action.ts'
-import { onlyFailedNode } from '../shared/actions/only-failed-node.ts'
-import { performOperation, runAction } from '../shared/actions/perform.ts'
-import { unlessForbidden } from '../shared/cluster/attempt.ts'
-import { named, NODES_PATH, readNodes } from '../shared/cluster/read.ts'
-import { reconcileOf } from '../shared/view/pending-nodes.ts'
+} from '../../operate/actions/action.ts'
+import { onlyFailedNode } from '../../operate/actions/only-failed-node.ts'
+import { performOperation, runAction } from '../../operate/actions/perform.ts'
+import { unlessForbidden } from '../../inspect/cluster/attempt.ts'
+import { named, NODES_PATH, readNodes } from '../../inspect/cluster/read.ts'
+import { reconcileOf } from '../../inspect/view/pending-nodes.ts'
 import type { RetryFlag } from './definition.ts'
 import { nodeRetry } from './retry-node.ts'
 

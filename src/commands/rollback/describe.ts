@@ -20,17 +20,17 @@ import {
   isPaused,
   settingsText,
   unreadText,
-} from '../shared/execution/describe.ts'
+} from '../../operate/execution/describe.ts'
 import {
   type ChangingNodes,
   changingNodesRows,
   settingRows,
-} from '../shared/execution/describe-nodes.ts'
-import { manualRollbackText, skippedText } from '../shared/execution/rollback-ending.ts'
-import { willPatchInPlace } from '../shared/planning/in-place.ts'
-import type { Inventory } from '../shared/planning/inventory.ts'
-import { nodesInProgress, type PlanChange, writesOf } from '../shared/planning/propose.ts'
-import { missingAnnotations } from '../shared/planning/target.ts'
+} from '../../operate/execution/describe-nodes.ts'
+import { manualRollbackText, skippedText } from '../../operate/execution/rollback-ending.ts'
+import { willPatchInPlace } from '../../operate/planning/in-place.ts'
+import type { Inventory } from '../../operate/planning/inventory.ts'
+import { nodesInProgress, type PlanChange, writesOf } from '../../operate/planning/propose.ts'
+import { missingAnnotations } from '../../operate/planning/target.ts'
 import { asConcerns, type Confirmation } from '../upgrade/confirmation.ts'
 import type { Preview } from '../upgrade/preview.ts'
 import type { RollbackProposal } from './propose.ts'

@@ -1,8 +1,8 @@
 /** Validates the command line of `drover rollback`. */
 import type { RollbackOptions } from '../../api/state/rollback-request.ts'
 import { type CommandLine, invalidValue, UsageError } from '../../cli/command-line.ts'
-import { timeoutIn } from '../shared/execution/timeout.ts'
-import { parseWanted, type Wanted } from '../shared/planning/wanted.ts'
+import { timeoutIn } from '../../operate/execution/timeout.ts'
+import { parseWanted, type Wanted } from '../../operate/planning/wanted.ts'
 import type { RollbackFlag } from './definition.ts'
 
 export interface RollbackFlags extends RollbackOptions {

@@ -13,7 +13,7 @@ import {
   textOutput,
   type UpgradeContext,
   type UpgradeResult,
-} from '../shared/execution/carry-out.ts'
+} from '../../operate/execution/carry-out.ts'
 import type { RollbackProposal } from './propose.ts'
 import { planRestore } from './restore.ts'
 import { restoreSteps } from './restore-steps.ts'

@@ -20,8 +20,8 @@ import {
   type NodeView,
   workOn,
 } from '../../rollout/public/state.ts'
-import { cannotRollBack } from '../shared/planning/error.ts'
-import type { PlanChange } from '../shared/planning/propose.ts'
+import { cannotRollBack } from '../../operate/planning/error.ts'
+import type { PlanChange } from '../../operate/planning/propose.ts'
 
 export interface RollbackScope {
   /** The Plans to roll back. */

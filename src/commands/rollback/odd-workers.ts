@@ -2,8 +2,8 @@
 import { compareToTarget, parseVersion } from '../../api/releases/version.ts'
 import { releaseUndoneBy, type RollbackStep } from '../../api/state/rollback-request.ts'
 import { boundedText, isLabeledServer, type NodeView } from '../../rollout/public/state.ts'
-import type { PlanChange } from '../shared/planning/propose.ts'
-import type { SkippedWorker } from '../shared/planning/target.ts'
+import type { PlanChange } from '../../operate/planning/propose.ts'
+import type { SkippedWorker } from '../../operate/planning/target.ts'
 
 /** The labeled servers, or all nodes if the servers have no Node objects. */
 export const decidingNodes = (nodes: readonly NodeView[]): readonly NodeView[] =>

@@ -24,22 +24,22 @@ import {
   recordOf,
   releaseToUndo,
 } from '../../rollout/public/state.ts'
-import { requireNotManagedByRancher } from '../shared/execution/refusals.ts'
-import { cannotRollBack } from '../shared/planning/error.ts'
-import type { Inventory } from '../shared/planning/inventory.ts'
+import { requireNotManagedByRancher } from '../../operate/execution/refusals.ts'
+import { cannotRollBack } from '../../operate/planning/error.ts'
+import type { Inventory } from '../../operate/planning/inventory.ts'
 import {
   existingPlans,
   hasRunningJob,
   type PlanChange,
   type UpgradeProposal,
-} from '../shared/planning/propose.ts'
+} from '../../operate/planning/propose.ts'
 import {
   distributionOf,
   hasTarget,
   missingAnnotations,
   specHasTarget,
   type Target,
-} from '../shared/planning/target.ts'
+} from '../../operate/planning/target.ts'
 import { findRollbackStep } from './last-rollout.ts'
 import { decidingNodes, oddWorkers } from './odd-workers.ts'
 

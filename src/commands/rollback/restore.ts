@@ -18,10 +18,10 @@ import {
   runsRole,
 } from '../../rollout/public/state.ts'
 import { hasDatastoreEndpoint } from '../check/sqlite.ts'
-import { listNodes } from '../shared/cluster/read.ts'
-import { cannotRollBack } from '../shared/planning/error.ts'
-import type { Inventory } from '../shared/planning/inventory.ts'
-import { hasRunningJob } from '../shared/planning/propose.ts'
+import { listNodes } from '../../inspect/cluster/read.ts'
+import { cannotRollBack } from '../../operate/planning/error.ts'
+import type { Inventory } from '../../operate/planning/inventory.ts'
+import { hasRunningJob } from '../../operate/planning/propose.ts'
 import type { RollbackProposal } from './propose.ts'
 import {
   agentUpgrader,

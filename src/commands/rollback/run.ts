@@ -14,22 +14,22 @@ import {
   UNWRITTEN,
   type UpgradeResult,
   writeAndWatch,
-} from '../shared/execution/carry-out.ts'
-import { plansHeading } from '../shared/execution/describe.ts'
+} from '../../operate/execution/carry-out.ts'
+import { plansHeading } from '../../operate/execution/describe.ts'
 import {
   ownedWrites,
   requireInstalled,
   requireNoOtherManager,
   requireNotBlocked,
   requireUsablePlans,
-} from '../shared/execution/refusals.ts'
-import { dryRunWrites } from '../shared/execution/write.ts'
-import { cannotRollBack } from '../shared/planning/error.ts'
-import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
-import { type UpgradeProposal, writesOf } from '../shared/planning/propose.ts'
-import { releaseSourceOf } from '../shared/planning/release-source.ts'
-import { distributionOf, resolveTarget } from '../shared/planning/target.ts'
-import { resolveWanted } from '../shared/planning/wanted.ts'
+} from '../../operate/execution/refusals.ts'
+import { dryRunWrites } from '../../operate/execution/write.ts'
+import { cannotRollBack } from '../../operate/planning/error.ts'
+import { type Inventory, readInventory } from '../../operate/planning/inventory.ts'
+import { type UpgradeProposal, writesOf } from '../../operate/planning/propose.ts'
+import { releaseSourceOf } from '../../operate/planning/release-source.ts'
+import { distributionOf, resolveTarget } from '../../operate/planning/target.ts'
+import { resolveWanted } from '../../operate/planning/wanted.ts'
 import { confirmationQuestion, showConfirmation } from '../upgrade/confirmation.ts'
 import { NO_PREVIEW, previewUpgrade } from '../upgrade/preview.ts'
 import type { RollbackFlag } from './definition.ts'

@@ -1,7 +1,7 @@
 import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
 import { flag } from '../../cli/flag.ts'
 import { COMMON_FLAGS } from '../../cli/shared-flags.ts'
-import { DRY_RUN_FLAG } from '../shared/actions/flags.ts'
+import { DRY_RUN_FLAG } from '../../operate/actions/flags.ts'
 
 export const START_DEFINITION = {
   about: 'Start a waiting release now, once, without editing the policy',

@@ -14,14 +14,14 @@ import {
   type Input,
   notApplicable,
   unchanged,
-} from '../shared/actions/action.ts'
+} from '../../operate/actions/action.ts'
 import {
   type ActionProposal,
   type ChangeResult,
   plannedChange,
-} from '../shared/actions/apply-changes.ts'
-import { holdsOf, readHoldSources } from '../shared/actions/holds.ts'
-import { reconcileOf } from '../shared/view/pending-nodes.ts'
+} from '../../operate/actions/apply-changes.ts'
+import { holdsOf, readHoldSources } from '../../operate/actions/holds.ts'
+import { reconcileOf } from '../../inspect/view/pending-nodes.ts'
 import { comesAfter, delaysOf, type WaitingRelease, waitingReleasesOf } from './waiting-releases.ts'
 
 export interface StartOptions extends Pick<Input, 'command' | 'now'> {

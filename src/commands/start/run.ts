@@ -1,7 +1,7 @@
 /** `drover start`: starts a waiting release now, once. */
 import { type CommandLine, invalidValue, seeHelp, UsageError } from '../../cli/command-line.ts'
 import { continueWithoutReader } from '../../cli/output.ts'
-import { performOperation } from '../shared/actions/perform.ts'
+import { performOperation } from '../../operate/actions/perform.ts'
 import type { StartFlag } from './definition.ts'
 import { planStart } from './propose.ts'
 

@@ -24,8 +24,8 @@ import {
   type Reconcile,
   type Rollout,
 } from '../../rollout/public/state.ts'
-import { missesPolicy } from '../shared/actions/action.ts'
-import { isSet } from '../shared/actions/holds.ts'
+import { missesPolicy } from '../../operate/actions/action.ts'
+import { isSet } from '../../operate/actions/holds.ts'
 
 export interface WaitingRelease {
   readonly rollout: Rollout

@@ -5,7 +5,7 @@ import { openSession } from '../../cli/connect.ts'
 import { durationOf } from '../../cli/flag-values.ts'
 import { EXIT_TROUBLE, printResult } from '../../cli/output.ts'
 import { writeLines } from '../../cli/terminal/write-lines.ts'
-import { warnWithoutController } from '../shared/view/no-controller.ts'
+import { warnWithoutController } from '../../inspect/view/no-controller.ts'
 import type { TestNotifyFlag } from './definition.ts'
 import { testNotification, type TestResult } from './test-notification.ts'
 

@@ -7,8 +7,8 @@ import type { Process } from '../../base/process.ts'
 import { isAdmissionDenied, isForbidden } from '../../kube/client/api-error.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { metadataOf } from '../../rollout/public/policies.ts'
-import { unlessForbidden } from '../shared/cluster/attempt.ts'
-import { listPolicies } from '../shared/cluster/read.ts'
+import { unlessForbidden } from '../../inspect/cluster/attempt.ts'
+import { listPolicies } from '../../inspect/cluster/read.ts'
 
 const POLL_MS = 1_000
 

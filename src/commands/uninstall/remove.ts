@@ -19,7 +19,7 @@ import { isSettings, objectsOf } from '../install/objects.ts'
 import { isForeignObject, objectOrigin } from '../install/origin.ts'
 import { PARTS, type Shipped } from '../install/shipped.ts'
 import { sucBeside, type Survey } from '../install/survey.ts'
-import { ownerOf } from '../shared/planning/owner.ts'
+import { ownerOf } from '../../operate/planning/owner.ts'
 
 export interface Removal {
   /** In the order in which they are deleted. */

@@ -1,18 +1,18 @@
 /** Turns the flags of `drover upgrade` into a target, and the path to it. */
 import type { Session } from '../../cli/connect.ts'
-import type { Inventory } from '../shared/planning/inventory.ts'
-import { proposeUpgrade } from '../shared/planning/propose.ts'
-import { releaseImagesFor } from '../shared/planning/release-images.ts'
-import { type ReleaseSource, releaseSourceOf } from '../shared/planning/release-source.ts'
-import { findRoute, type RouteRequest, type UpgradeRoute } from '../shared/planning/route.ts'
-import { chosenRelease, exactStep } from '../shared/planning/steps.ts'
+import type { Inventory } from '../../operate/planning/inventory.ts'
+import { proposeUpgrade } from '../../operate/planning/propose.ts'
+import { releaseImagesFor } from '../../operate/planning/release-images.ts'
+import { type ReleaseSource, releaseSourceOf } from '../../operate/planning/release-source.ts'
+import { findRoute, type RouteRequest, type UpgradeRoute } from '../../operate/planning/route.ts'
+import { chosenRelease, exactStep } from '../../operate/planning/steps.ts'
 import {
   distributionOf,
   resolveTarget,
   type Target,
   targetBehind,
-} from '../shared/planning/target.ts'
-import { resolveStep, resolveWanted } from '../shared/planning/wanted.ts'
+} from '../../operate/planning/target.ts'
+import { resolveStep, resolveWanted } from '../../operate/planning/wanted.ts'
 import type { UpgradeFlag } from './definition.ts'
 import type { UpgradeRequest } from './flags.ts'
 

@@ -9,9 +9,9 @@ import { briefClusterName } from '../../cli/terminal/terminal.ts'
 import { wrapMessage } from '../../cli/terminal/wrap-message.ts'
 import { harmless, writeStyledLines } from '../../cli/terminal/write-lines.ts'
 import { type Concern, concernFormat, drawConcerns } from '../check/draw-concerns.ts'
-import { type OperationContext, textOutput } from '../shared/execution/carry-out.ts'
-import type { Consequences } from '../shared/execution/describe.ts'
-import { capitalize } from '../shared/view/notices.ts'
+import { type OperationContext, textOutput } from '../../operate/execution/carry-out.ts'
+import type { Consequences } from '../../operate/execution/describe.ts'
+import { capitalize } from '../../inspect/view/notices.ts'
 
 export interface Confirmation {
   readonly operation: Operation

@@ -1,8 +1,8 @@
 import type { CommandDefinition, FlagOf } from '../../cli/command.ts'
 import { flag } from '../../cli/flag.ts'
 import { COMMON_FLAGS } from '../../cli/shared-flags.ts'
-import { ROLLOUT_FLAGS } from '../shared/execution/flags.ts'
-import { flagForVersion, TO_FLAG } from '../shared/planning/flags.ts'
+import { ROLLOUT_FLAGS } from '../../operate/execution/flags.ts'
+import { flagForVersion, TO_FLAG } from '../../operate/planning/flags.ts'
 
 const flagForTarget = (argument: string): string | undefined =>
   /^(?:stable$|latest$|https?:)/.test(argument) ? '--channel' : flagForVersion(argument)

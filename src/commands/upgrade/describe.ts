@@ -4,14 +4,14 @@ import { compareVersions, parseVersion, runsExactly } from '../../api/releases/v
 import { withoutPassword } from '../../base/url.ts'
 import type { LabeledRow } from '../../cli/terminal/rows.ts'
 import { isLabeledServer } from '../../rollout/public/state.ts'
-import type { UpgradeContext } from '../shared/execution/carry-out.ts'
-import { consequences, drainSetting } from '../shared/execution/describe.ts'
+import type { UpgradeContext } from '../../operate/execution/carry-out.ts'
+import { consequences, drainSetting } from '../../operate/execution/describe.ts'
 import {
   type ChangingNodes,
   changingNodesRows,
   settingRows,
-} from '../shared/execution/describe-nodes.ts'
-import { stepsAhead } from '../shared/planning/describe-path.ts'
+} from '../../operate/execution/describe-nodes.ts'
+import { stepsAhead } from '../../operate/planning/describe-path.ts'
 import { asConcerns, type Confirmation } from './confirmation.ts'
 import type { Preview } from './preview.ts'
 

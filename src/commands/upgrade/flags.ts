@@ -4,9 +4,9 @@ import { MAX_NAMED_STEPS } from '../../api/state/upgrade-path.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from '../../cli/command-line.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { checkChannelURL } from '../../suc/channel.ts'
-import { timeoutIn } from '../shared/execution/timeout.ts'
-import type { NewPlanOptions } from '../shared/planning/new-plans.ts'
-import { type NamedRelease, parseWanted, type Wanted } from '../shared/planning/wanted.ts'
+import { timeoutIn } from '../../operate/execution/timeout.ts'
+import type { NewPlanOptions } from '../../operate/planning/new-plans.ts'
+import { type NamedRelease, parseWanted, type Wanted } from '../../operate/planning/wanted.ts'
 import type { UpgradeFlag } from './definition.ts'
 
 export interface UpgradeRequest extends NewPlanOptions {

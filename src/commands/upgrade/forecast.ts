@@ -3,10 +3,10 @@ import type { Operation } from '../../api/plan/operations.ts'
 import type { LabeledRow } from '../../cli/terminal/rows.ts'
 import { formatSpan, replaceTimes, timeFormatAt } from '../../cli/terminal/time-format.ts'
 import type { Concern } from '../check/draw-concerns.ts'
-import { needsManualAction } from '../shared/execution/blocked.ts'
-import type { Halt } from '../shared/rehearsal/recorder.ts'
-import { isIncomplete, type Rehearsal } from '../shared/rehearsal/rehearse.ts'
-import { blockedCauses, blockedHeadline, unreadChannels } from '../shared/rehearsal/text.ts'
+import { needsManualAction } from '../../operate/execution/blocked.ts'
+import type { Halt } from '../../inspect/rehearsal/recorder.ts'
+import { isIncomplete, type Rehearsal } from '../../inspect/rehearsal/rehearse.ts'
+import { blockedCauses, blockedHeadline, unreadChannels } from '../../inspect/rehearsal/text.ts'
 
 /** A shorter delay is the controller's own preparation. */
 const MIN_DELAY_MS = 60_000

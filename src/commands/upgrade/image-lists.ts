@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs'
 import { codeOf, CommandError, messageOf } from '../../base/errors.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
 import { UsageError } from '../../cli/command-line.ts'
-import { MAX_LIST_BYTES, parseImageListFile } from '../shared/files/image-list-file.ts'
+import { MAX_LIST_BYTES, parseImageListFile } from '../../user-files/image-list-file.ts'
 
 const CAUSES: Readonly<Record<string, string>> = {
   ENOENT: 'no such file',

@@ -8,11 +8,11 @@ import {
   printText,
   type UpgradeContext,
   type UpgradeResult,
-} from '../shared/execution/carry-out.ts'
-import { writePlans } from '../shared/execution/write.ts'
-import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
-import { exactStep } from '../shared/planning/steps.ts'
-import { isBehind, type Target } from '../shared/planning/target.ts'
+} from '../../operate/execution/carry-out.ts'
+import { writePlans } from '../../operate/execution/write.ts'
+import { type Inventory, readInventory } from '../../operate/planning/inventory.ts'
+import { exactStep } from '../../operate/planning/steps.ts'
+import { isBehind, type Target } from '../../operate/planning/target.ts'
 
 export interface UpgradeAttempt {
   readonly context: UpgradeContext

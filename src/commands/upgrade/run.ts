@@ -12,7 +12,7 @@ import {
 } from '../../cli/terminal/terminal.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { areNodesDone, verdictOfPlans } from '../../rollout/public/state.ts'
-import { readSettingsOnceInstalled } from '../shared/cluster/assumed-settings.ts'
+import { readSettingsOnceInstalled } from '../../inspect/cluster/assumed-settings.ts'
 import {
   printPlans,
   printText,
@@ -20,8 +20,8 @@ import {
   type UpgradeContext,
   type UpgradeResult,
   writeAndWatch,
-} from '../shared/execution/carry-out.ts'
-import { changesText, omissions, plansHeading } from '../shared/execution/describe.ts'
+} from '../../operate/execution/carry-out.ts'
+import { changesText, omissions, plansHeading } from '../../operate/execution/describe.ts'
 import {
   requireController,
   requireEditable,
@@ -30,23 +30,23 @@ import {
   requireNotBlocked,
   requireStepsSupported,
   requireUsablePlans,
-} from '../shared/execution/refusals.ts'
-import { dryRunWrites } from '../shared/execution/write.ts'
-import { availableText } from '../shared/planning/available.ts'
-import { revisionsText, stepsAhead, upgradePathText } from '../shared/planning/describe-path.ts'
-import { willPatchInPlace } from '../shared/planning/in-place.ts'
-import { type Inventory, readInventory } from '../shared/planning/inventory.ts'
-import { isUpToDate, proposeUpgrade, writesOf } from '../shared/planning/propose.ts'
-import { requireImageCheckSupported } from '../shared/planning/release-images.ts'
-import { releaseSourceOf } from '../shared/planning/release-source.ts'
+} from '../../operate/execution/refusals.ts'
+import { dryRunWrites } from '../../operate/execution/write.ts'
+import { availableText } from '../../operate/planning/available.ts'
+import { revisionsText, stepsAhead, upgradePathText } from '../../operate/planning/describe-path.ts'
+import { willPatchInPlace } from '../../operate/planning/in-place.ts'
+import { type Inventory, readInventory } from '../../operate/planning/inventory.ts'
+import { isUpToDate, proposeUpgrade, writesOf } from '../../operate/planning/propose.ts'
+import { requireImageCheckSupported } from '../../operate/planning/release-images.ts'
+import { releaseSourceOf } from '../../operate/planning/release-source.ts'
 import {
   distributionOf,
   specHasTarget,
   type Target,
   targetText,
-} from '../shared/planning/target.ts'
-import { isCheckingHealth } from '../shared/view/cluster-waits.ts'
-import { capitalize } from '../shared/view/notices.ts'
+} from '../../operate/planning/target.ts'
+import { isCheckingHealth } from '../../inspect/view/cluster-waits.ts'
+import { capitalize } from '../../inspect/view/notices.ts'
 import { type ChosenTarget, findUpgradeTarget } from './choose-target.ts'
 import { confirmationQuestion, showConfirmation } from './confirmation.ts'
 import type { UpgradeFlag } from './definition.ts'

@@ -1,9 +1,9 @@
 /** Says what upgrading more agents at once would save in a long rollout. */
 import type { LabeledRow } from '../../cli/terminal/rows.ts'
 import { isServer, type PlanView } from '../../rollout/public/state.ts'
-import type { PlanChange } from '../shared/planning/propose.ts'
-import { isIncomplete, type Rehearsal, rehearsedEnd } from '../shared/rehearsal/rehearse.ts'
-import type { Snapshot } from '../shared/rehearsal/snapshot.ts'
+import type { PlanChange } from '../../operate/planning/propose.ts'
+import { isIncomplete, type Rehearsal, rehearsedEnd } from '../../inspect/rehearsal/rehearse.ts'
+import type { Snapshot } from '../../inspect/rehearsal/snapshot.ts'
 import { estimatedSpan } from './forecast.ts'
 
 const LONG_MS = 3_600_000

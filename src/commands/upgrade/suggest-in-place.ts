@@ -1,8 +1,8 @@
 /** Names what the drains of a patch would cost, and the flag that avoids them. */
 import { upToFive } from '../../base/text.ts'
 import type { Finding } from '../check/result.ts'
-import { drainsAnyNode } from '../shared/planning/in-place.ts'
-import type { UpgradeProposal } from '../shared/planning/propose.ts'
+import { drainsAnyNode } from '../../operate/planning/in-place.ts'
+import type { UpgradeProposal } from '../../operate/planning/propose.ts'
 
 const COSTS: Readonly<Record<string, (finding: Finding) => boolean>> = {
   interrupt: ({ code, severity }) =>

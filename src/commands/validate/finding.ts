@@ -1,6 +1,6 @@
 /** What `drover validate` reports about Plans and RolloutPolicies. */
 import { type Fault, faultAt, faultText, type FieldPath } from '../../api/schema/fault.ts'
-import { nameText, printable } from '../shared/files/manifest.ts'
+import { nameText, printable } from '../../user-files/manifest.ts'
 
 /** `note` says what could not be checked, or what is often intended. */
 export type ValidationSeverity = 'error' | 'warning' | 'note'

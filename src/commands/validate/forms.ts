@@ -25,7 +25,7 @@ import {
   nameText,
   printable,
   quotedPathText,
-} from '../shared/files/manifest.ts'
+} from '../../user-files/manifest.ts'
 
 /** Names the form to use in a problem that the reader found, if it can be guessed. */
 export function withForm(problem: FileProblem): FileProblem {

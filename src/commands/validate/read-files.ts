@@ -17,8 +17,8 @@ import {
   nameText,
   placeText,
   printable,
-} from '../shared/files/manifest.ts'
-import { type InputFile, NOTHING_FOUND, parseManifests } from '../shared/files/parse-manifests.ts'
+} from '../../user-files/manifest.ts'
+import { type InputFile, NOTHING_FOUND, parseManifests } from '../../user-files/parse-manifests.ts'
 import { findFiles, isURL, splitPaths } from './find-files.ts'
 import { type Diagnostic, objectProblems } from './validate.ts'
 

@@ -9,7 +9,7 @@ import {
   type Manifest,
   type Manifests,
   quotedPathText,
-} from '../shared/files/manifest.ts'
+} from '../../user-files/manifest.ts'
 import { errorsIn, planIn } from './errors.ts'
 import {
   type Code,

@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto'
 import { readShippedFile } from '../../base/executable.ts'
 import { type Reply, serveHttp, textReply } from '../../base/http-server.ts'
 import { stripControlCharacters } from '../../base/plain-text.ts'
-import type { Follower } from '../shared/view/follow.ts'
-import { createRowOrder } from '../shared/view/row-order.ts'
-import type { View } from '../shared/view/view.ts'
+import type { Follower } from '../../inspect/view/follow.ts'
+import { createRowOrder } from '../../inspect/view/row-order.ts'
+import type { View } from '../../inspect/view/view.ts'
 import { pageViewOf } from './page-view.ts'
 
 export interface PageServer {

@@ -3,8 +3,8 @@ import { shortenReleases, shortVersion } from '../../api/releases/short-version.
 import { formatTime } from '../../base/clock.ts'
 import type { LabeledRow } from '../../cli/terminal/rows.ts'
 import type { TimeFormat } from '../../cli/terminal/time-format.ts'
-import { failureSummary } from '../shared/view/failure-summary.ts'
-import { countText, endText, timeLeft, timeTaken, titleParts } from '../shared/view/heading.ts'
+import { failureSummary } from '../../inspect/view/failure-summary.ts'
+import { countText, endText, timeLeft, timeTaken, titleParts } from '../../inspect/view/heading.ts'
 import {
   type Headline,
   headlineOf,
@@ -12,12 +12,12 @@ import {
   headlineWords,
   nodesOf,
   phaseInWords,
-} from '../shared/view/headline.ts'
-import { durationNote } from '../shared/view/notice-text.ts'
-import { capitalize } from '../shared/view/notices.ts'
-import { shownView } from '../shared/view/shown-view.ts'
-import { headlineOfNode, needsHeadings, noteOn } from '../shared/view/timeline.ts'
-import type { NodeRow, Notice, RolloutSummary, View } from '../shared/view/view.ts'
+} from '../../inspect/view/headline.ts'
+import { durationNote } from '../../inspect/view/notice-text.ts'
+import { capitalize } from '../../inspect/view/notices.ts'
+import { shownView } from '../../inspect/view/shown-view.ts'
+import { headlineOfNode, needsHeadings, noteOn } from '../../inspect/view/timeline.ts'
+import type { NodeRow, Notice, RolloutSummary, View } from '../../inspect/view/view.ts'
 
 /** The CSS classes and icons of page.html. */
 type PageTone =

@@ -5,7 +5,7 @@ import { isFleet, openSession } from '../../cli/connect.ts'
 import { portOf } from '../../cli/flag-values.ts'
 import { printResult } from '../../cli/output.ts'
 import { createClient } from '../../kube/client/client.ts'
-import { follow } from '../shared/view/follow.ts'
+import { follow } from '../../inspect/view/follow.ts'
 import type { ViewFlag } from './definition.ts'
 import { servePage } from './page-server.ts'
 

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import type { JsonObject } from '../../../src/base/json.ts'
 import type { Request } from '../../../src/base/process.ts'
-import type { View } from '../../../src/commands/shared/view/view.ts'
+import type { View } from '../../../src/inspect/view/view.ts'
 import type { Manifest } from '../../support/manifests/objects.ts'
 import { rolloutPolicy } from '../../support/policy.ts'
 import { followAudit } from './asked.ts'

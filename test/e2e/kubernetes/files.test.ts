@@ -4,7 +4,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import { parseManifests } from '../../../src/commands/shared/files/parse-manifests.ts'
+import { parseManifests } from '../../../src/user-files/parse-manifests.ts'
 import { ACCEPTED, INVALID, secret, UNREADABLE } from '../../support/files/samples.ts'
 import { type Cluster, NAMESPACE, startCluster } from './cluster.ts'
 

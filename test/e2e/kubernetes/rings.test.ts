@@ -6,7 +6,7 @@
 import { expect } from '@jest/globals'
 import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import { systemClock } from '../../../src/base/clock.ts'
-import { MEMBER_POLL_MS } from '../../../src/commands/shared/fleet/members.ts'
+import { MEMBER_POLL_MS } from '../../../src/inspect/fleet/members.ts'
 import { startChannel } from '../../support/fleet/channel-process.ts'
 import { startChannelServer } from '../../support/fleet/channel-server.ts'
 import { rolloutPolicy } from '../../support/policy.ts'

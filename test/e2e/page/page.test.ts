@@ -2,16 +2,16 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals'
-import { follow, type Follower } from '../../../src/commands/shared/view/follow.ts'
-import { HEADLINES } from '../../../src/commands/shared/view/headline.ts'
+import { follow, type Follower } from '../../../src/inspect/view/follow.ts'
+import { HEADLINES } from '../../../src/inspect/view/headline.ts'
 import {
   type PageServer,
   servePage,
   type Site,
   viewRoute,
 } from '../../../src/commands/view/page-server.ts'
-import { drawStatus } from '../../../src/commands/shared/view/status-text.ts'
-import type { Notice, View } from '../../../src/commands/shared/view/view.ts'
+import { drawStatus } from '../../../src/inspect/view/status-text.ts'
+import type { Notice, View } from '../../../src/inspect/view/view.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { supervisedCluster } from '../../scenarios/commands/upgrade/rollback-kit.ts'
 import { NEW, OLD, settingsFor } from '../../support/controller/harness.ts'

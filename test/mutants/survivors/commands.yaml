@@ -37,12 +37,12 @@
   scenario: test/scenarios/commands/upgrade/rollback-history.test.ts
   test: becomes a rollback if that Job puts the old release back
 
-- file: src/commands/shared/fleet/states.ts
+- file: src/inspect/fleet/states.ts
   name: "statesText: never true: length === 1"
   kind: wording
   reason: The summary says "1 rollbacks".
 
-- file: src/commands/shared/fleet/table.ts
+- file: src/inspect/fleet/table.ts
   name: "drawTable: never true: index === 0"
   kind: wording
   reason: On a narrow terminal, the last heading gets its own line instead of being omitted.

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { expect, test } from '@jest/globals'
-import { MAX_INPUT_BYTES } from '../../../src/commands/shared/files/manifest.ts'
+import { MAX_INPUT_BYTES } from '../../../src/user-files/manifest.ts'
 import { plan, policy } from '../../support/files/samples.ts'
 
 function rehearse(...nodeFlags: readonly string[]) {

@@ -1,9 +1,9 @@
 /** Reads Plans and `drover status` in Rancher's namespace. */
 import type { JsonObject } from '../../../src/base/json.ts'
 import { planView } from '../../../src/controller/watch/views.ts'
-import { viewOf } from '../../../src/commands/shared/view/build-view.ts'
-import { observedNode } from '../../../src/commands/shared/view/observed.ts'
-import type { ViewWithVerdict } from '../../../src/commands/shared/view/outcome.ts'
+import { viewOf } from '../../../src/inspect/view/build-view.ts'
+import { observedNode } from '../../../src/inspect/view/observed.ts'
+import type { ViewWithVerdict } from '../../../src/inspect/view/outcome.ts'
 import { settingsFor } from '../../support/controller/harness.ts'
 import { RANCHER_NAMESPACE } from './rancher-model.ts'
 import type { Story } from '../../support/controller/story.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { check } from '../../../src/commands/check/run.ts'
-import { parseWanted } from '../../../src/commands/shared/planning/wanted.ts'
+import { parseWanted } from '../../../src/operate/planning/wanted.ts'
 import { answering, found, list, check as resultOf } from '../../support/check/kit.ts'
 import { lineOf } from '../../support/cli/line.ts'
 import { expectRecorded, expectScreen, rowsAfter } from '../../support/cli/screens.ts'

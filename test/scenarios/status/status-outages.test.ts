@@ -3,10 +3,10 @@
  * the state of the simulated machines.
  */
 import { expect } from '@jest/globals'
-import { follow, type Follower } from '../../../src/commands/shared/view/follow.ts'
-import { headlineOf, HEADLINES } from '../../../src/commands/shared/view/headline.ts'
-import { drawStatus } from '../../../src/commands/shared/view/status-text.ts'
-import type { Situation, View } from '../../../src/commands/shared/view/view.ts'
+import { follow, type Follower } from '../../../src/inspect/view/follow.ts'
+import { headlineOf, HEADLINES } from '../../../src/inspect/view/headline.ts'
+import { drawStatus } from '../../../src/inspect/view/status-text.ts'
+import type { Situation, View } from '../../../src/inspect/view/view.ts'
 import { decideOnce } from '../../../src/controller/decide-once.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'

@@ -6,8 +6,8 @@ import type { JsonObject } from '../../../src/base/json.ts'
 import type { ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { checkCluster } from '../../../src/commands/check/check.ts'
 import type { CheckResult } from '../../../src/commands/check/result.ts'
-import { parseTarget } from '../../../src/commands/shared/planning/parse-target.ts'
-import { withManifests } from '../../../src/commands/shared/rehearsal/unapplied-manifests.ts'
+import { parseTarget } from '../../../src/operate/planning/parse-target.ts'
+import { withManifests } from '../../../src/inspect/rehearsal/unapplied-manifests.ts'
 import { serverPlan, settingsFor, type World } from '../controller/harness.ts'
 
 export interface Options {

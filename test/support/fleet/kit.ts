@@ -5,7 +5,7 @@ import { TransportError } from '../../../src/base/errors.ts'
 import { silentLog } from '../../../src/base/log.ts'
 import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { Request, Transport } from '../../../src/base/process.ts'
-import type { Fleet } from '../../../src/commands/shared/fleet/members.ts'
+import type { Fleet } from '../../../src/inspect/fleet/members.ts'
 
 export const v = (minorAndPatch: string): string => `v1.${minorAndPatch}+rke2r1`
 const AT = '2026-01-01T00:00:00Z'

@@ -1,10 +1,6 @@
-import { poll } from '../../../src/commands/shared/fleet/members.ts'
-import {
-  fleetViewOf,
-  type ClusterReading,
-  rowReader,
-} from '../../../src/commands/shared/fleet/rows.ts'
-import type { FleetState } from '../../../src/commands/shared/fleet/states.ts'
+import { poll } from '../../../src/inspect/fleet/members.ts'
+import { fleetViewOf, type ClusterReading, rowReader } from '../../../src/inspect/fleet/rows.ts'
+import type { FleetState } from '../../../src/inspect/fleet/states.ts'
 import { virtualClock } from '../../../src/sandbox/clock.ts'
 import { settingsFor } from '../controller/harness.ts'
 import { blockedBy, fleetWith, planWith, type Served } from './kit.ts'

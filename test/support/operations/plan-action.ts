@@ -1,4 +1,4 @@
-import { planChanges } from '../../../src/commands/shared/actions/apply-changes.ts'
+import { planChanges } from '../../../src/operate/actions/apply-changes.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { settingsFor } from '../controller/harness.ts'
 import type { Story } from '../controller/story-kit.ts'

@@ -1,5 +1,5 @@
 /** Builds Plans and policies, and validates them as a file. */
-import { parseManifests } from '../../../src/commands/shared/files/parse-manifests.ts'
+import { parseManifests } from '../../../src/user-files/parse-manifests.ts'
 import { validate } from '../../../src/commands/validate/validate.ts'
 
 const NOW = Date.parse('2026-11-20T12:00:00Z')

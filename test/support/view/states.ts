@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import type { NodeCounts } from '../../../src/api/plan/status.ts'
-import type { NodeRow, PlanRow, View } from '../../../src/commands/shared/view/view.ts'
+import type { NodeRow, PlanRow, View } from '../../../src/inspect/view/view.ts'
 import type { Phase } from '../../../src/rollout/reconcile/decision.ts'
 
 /** Of real rollouts; test/scenarios/status/status.test.ts writes them. */

@@ -12,7 +12,7 @@ import { firstIf, inOrder, lastIf } from '../../../base/order.ts'
 import { nodeView } from '../../../controller/public/reads.ts'
 import { listReduced } from '../../../kube/client/list-reduced.ts'
 import type { Event, Job, Node, Pod } from '../../../kube/objects/types.ts'
-import { listNodes } from '../../shared/cluster/read.ts'
+import { listNodes } from '../../../inspect/cluster/read.ts'
 import type { BugReportReader } from './reader.ts'
 
 const hasLabel = ({ metadata }: Job | Pod, label: string): boolean =>

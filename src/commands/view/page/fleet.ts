@@ -10,7 +10,7 @@ import {
   STATES,
   statesText,
   versionsText,
-} from '../../shared/fleet/states.ts'
+} from '../../../inspect/fleet/states.ts'
 
 /** More clusters in one state are listed by name only, unless they need attention. */
 const MAX_ROWS = 24

@@ -5,7 +5,7 @@ import {
   SIMULATED_CHANNELS_PATH,
   withSimulatedChannels,
 } from '../../../../src/cli/simulated-channels.ts'
-import { defaultChannel } from '../../../../src/commands/shared/planning/target.ts'
+import { defaultChannel } from '../../../../src/operate/planning/target.ts'
 import { createSandbox } from '../../../../src/sandbox/cluster.ts'
 
 test.each([

@@ -10,7 +10,7 @@ import {
   TARGET,
   TIME_LAPSE_MS,
 } from '../../../../src/commands/demo/scenario.ts'
-import { drawStatus } from '../../../../src/commands/shared/view/status-text.ts'
+import { drawStatus } from '../../../../src/inspect/view/status-text.ts'
 import type { Pod } from '../../../../src/kube/objects/types.ts'
 import { playDemo } from '../../../support/demo.ts'
 import { isFirst, sampleInGate } from '../../../support/tiers.ts'

@@ -1,6 +1,6 @@
 /** `drover install` beside SUC's Deployment. */
 import { expect, test } from '@jest/globals'
-import { createLeaderCheck } from '../../../../src/commands/shared/view/leader.ts'
+import { createLeaderCheck } from '../../../../src/inspect/view/leader.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
 import { agents } from '../../../support/controller/story.ts'

@@ -3,9 +3,9 @@
  * decisions.
  */
 import { expect, test } from '@jest/globals'
-import { durationsFor } from '../../../../src/commands/shared/rehearsal/durations.ts'
-import { runDecisionSteps } from '../../../../src/commands/shared/rehearsal/decision-loop.ts'
-import type { Snapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
+import { durationsFor } from '../../../../src/inspect/rehearsal/durations.ts'
+import { runDecisionSteps } from '../../../../src/inspect/rehearsal/decision-loop.ts'
+import type { Snapshot } from '../../../../src/inspect/rehearsal/snapshot.ts'
 import { aNode, aPlan, aPolicy, aServer, aWorld } from '../../../support/rollout/build.ts'
 
 const AGENTS = 45

@@ -3,7 +3,7 @@
  * migrating tries them.
  */
 import { expect } from '@jest/globals'
-import { readSnapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
+import { readSnapshot } from '../../../../src/inspect/rehearsal/snapshot.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
 import { story } from '../../../support/controller/story.ts'
 import { SECOND } from '../../../support/time.ts'

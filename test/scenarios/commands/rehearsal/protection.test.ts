@@ -1,9 +1,9 @@
 /** The rehearsal's model of a Deployment whose only pod is detached. */
 import { expect, test } from '@jest/globals'
-import { NO_PROTECTION_FACTS } from '../../../../src/commands/shared/cluster/protection-facts.ts'
-import { WorkloadViews } from '../../../../src/commands/shared/rehearsal/model-workload-views.ts'
-import { createWorkloads } from '../../../../src/commands/shared/rehearsal/model-workloads.ts'
-import { RehearsalClock } from '../../../../src/commands/shared/rehearsal/virtual-clock.ts'
+import { NO_PROTECTION_FACTS } from '../../../../src/inspect/cluster/protection-facts.ts'
+import { WorkloadViews } from '../../../../src/inspect/rehearsal/model-workload-views.ts'
+import { createWorkloads } from '../../../../src/inspect/rehearsal/model-workloads.ts'
+import { RehearsalClock } from '../../../../src/inspect/rehearsal/virtual-clock.ts'
 import { aBudget, aPod, aWorld, NOW } from '../../../support/rollout/build.ts'
 
 const UID = 'uid-web'

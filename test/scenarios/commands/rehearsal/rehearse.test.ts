@@ -3,9 +3,9 @@ import {
   isIncomplete,
   type Rehearsal,
   rehearse,
-} from '../../../../src/commands/shared/rehearsal/rehearse.ts'
-import type { Snapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
-import { rehearsalText } from '../../../../src/commands/shared/rehearsal/text.ts'
+} from '../../../../src/inspect/rehearsal/rehearse.ts'
+import type { Snapshot } from '../../../../src/inspect/rehearsal/snapshot.ts'
+import { rehearsalText } from '../../../../src/inspect/rehearsal/text.ts'
 import type { Pod, PodDisruptionBudget } from '../../../../src/kube/objects/types.ts'
 import type { ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {

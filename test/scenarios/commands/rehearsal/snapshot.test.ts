@@ -1,9 +1,9 @@
 import { afterEach, expect, test } from '@jest/globals'
 import type { Request } from '../../../../src/base/process.ts'
-import { withManifests } from '../../../../src/commands/shared/rehearsal/unapplied-manifests.ts'
-import { rehearse } from '../../../../src/commands/shared/rehearsal/rehearse.ts'
-import { readSnapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
-import { createWorkloads } from '../../../../src/commands/shared/rehearsal/model-workloads.ts'
+import { withManifests } from '../../../../src/inspect/rehearsal/unapplied-manifests.ts'
+import { rehearse } from '../../../../src/inspect/rehearsal/rehearse.ts'
+import { readSnapshot } from '../../../../src/inspect/rehearsal/snapshot.ts'
+import { createWorkloads } from '../../../../src/inspect/rehearsal/model-workloads.ts'
 import type { DrainPod } from '../../../../src/rollout/reconcile/questions.ts'
 import {
   createWorld,

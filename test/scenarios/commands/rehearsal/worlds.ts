@@ -2,8 +2,8 @@
  * Random clusters of the simulation, without its faults, in which a second rollout is foretold and
  * then takes place.
  */
-import { type Rehearsal, rehearse } from '../../../../src/commands/shared/rehearsal/rehearse.ts'
-import { readSnapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
+import { type Rehearsal, rehearse } from '../../../../src/inspect/rehearsal/rehearse.ts'
+import { readSnapshot } from '../../../../src/inspect/rehearsal/snapshot.ts'
 import { runController } from '../../../../src/controller/run.ts'
 import { createSandbox, type Sandbox } from '../../../../src/sandbox/cluster.ts'
 import { apply } from '../../../../src/sandbox/standard-cluster.ts'

@@ -1,7 +1,7 @@
 /** `drover upgrade` and its rehearsal under a controller that protects workloads. */
 import { expect, test } from '@jest/globals'
-import { rehearse } from '../../../../src/commands/shared/rehearsal/rehearse.ts'
-import { readSnapshot } from '../../../../src/commands/shared/rehearsal/snapshot.ts'
+import { rehearse } from '../../../../src/inspect/rehearsal/rehearse.ts'
+import { readSnapshot } from '../../../../src/inspect/rehearsal/snapshot.ts'
 import type { Transport } from '../../../../src/base/process.ts'
 import { decideOnce } from '../../../../src/controller/decide-once.ts'
 import { explainNode } from '../../../support/cli/explain.ts'

@@ -1,11 +1,11 @@
 /** `drover upgrade` on clusters as they are in production, and after an operator's mistakes. */
 import { describe, expect, test } from '@jest/globals'
 import { createClient } from '../../../../src/kube/client/client.ts'
-import { parseTarget } from '../../../../src/commands/shared/planning/parse-target.ts'
+import { parseTarget } from '../../../../src/operate/planning/parse-target.ts'
 import type { MachineSpec } from '../../../../src/sandbox/machines/model.ts'
 import type { RequestAttributes } from '../../../../src/sandbox/server/core.ts'
-import { readInventory } from '../../../../src/commands/shared/planning/inventory.ts'
-import { isUpToDate, proposeUpgrade } from '../../../../src/commands/shared/planning/propose.ts'
+import { readInventory } from '../../../../src/operate/planning/inventory.ts'
+import { isUpToDate, proposeUpgrade } from '../../../../src/operate/planning/propose.ts'
 import {
   agentPlan,
   NEW,

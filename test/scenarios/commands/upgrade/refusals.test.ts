@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals'
 import { readUpgradeFlags } from '../../../../src/commands/upgrade/flags.ts'
 import type { MachineSpec } from '../../../../src/sandbox/machines/model.ts'
-import { ownerOf } from '../../../../src/commands/shared/planning/owner.ts'
+import { ownerOf } from '../../../../src/operate/planning/owner.ts'
 import { lineOf } from '../../../support/cli/line.ts'
 import { agentPlan, DEPLOYMENT, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { type Cluster, channels, createCluster, withMetadata } from './harness.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { listImages } from '../../../../src/commands/check/list-images.ts'
-import { parseWanted } from '../../../../src/commands/shared/planning/wanted.ts'
+import { parseWanted } from '../../../../src/operate/planning/wanted.ts'
 import { NEW, settingsFor } from '../../../support/controller/harness.ts'
 import { type Cluster, createCluster, flat, USER } from './harness.ts'
 import { publish } from './images-kit.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { planNodeRetries } from '../../../../src/commands/retry/retry-node.ts'
-import { applyChanges } from '../../../../src/commands/shared/actions/apply-changes.ts'
+import { applyChanges } from '../../../../src/operate/actions/apply-changes.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
 import { agentPlan, NEW, serverPlan } from '../../../support/controller/harness.ts'
 import { MINUTE } from '../../../support/time.ts'

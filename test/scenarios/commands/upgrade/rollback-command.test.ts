@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { parse } from 'yaml'
 import { policiesPath } from '../../../../src/api/names.ts'
-import { ringOf } from '../../../../src/commands/shared/fleet/ring.ts'
+import { ringOf } from '../../../../src/inspect/fleet/ring.ts'
 import { planView } from '../../../../src/controller/watch/views.ts'
 import { agentPlan, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { MINUTE } from '../../../support/time.ts'

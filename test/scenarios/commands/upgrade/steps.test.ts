@@ -1,6 +1,6 @@
 /** `drover upgrade` on a cluster that cannot go directly to the target. */
 import { describe, expect, test } from '@jest/globals'
-import { unfinishedStepsText } from '../../../../src/commands/shared/planning/describe-path.ts'
+import { unfinishedStepsText } from '../../../../src/operate/planning/describe-path.ts'
 import { planView } from '../../../../src/controller/watch/views.ts'
 import { agentPlan, serverPlan } from '../../../support/controller/harness.ts'
 import { K3S_CHANNELS, RKE2_CHANNELS } from '../../../support/published-releases.ts'

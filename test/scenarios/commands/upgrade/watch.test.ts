@@ -1,7 +1,7 @@
 /** How `drover upgrade` follows the rollout, and how it ends. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { UPGRADE_EXIT_CODES } from '../../../../src/commands/shared/execution/carry-out.ts'
+import { UPGRADE_EXIT_CODES } from '../../../../src/operate/execution/carry-out.ts'
 import { agentPlan, NEW, OLD, serverPlan } from '../../../support/controller/harness.ts'
 import { documentedKeys, keysOf } from '../../../support/docs/json-keys.ts'
 import { PLANS } from '../../../support/names.ts'

@@ -2,11 +2,11 @@
 import { expect, test } from '@jest/globals'
 import type { PlanSpec } from '../../../../src/api/plan/plan.ts'
 import { checkSqliteBackup, hasDatastoreEndpoint } from '../../../../src/commands/check/sqlite.ts'
-import { parseTarget } from '../../../../src/commands/shared/planning/parse-target.ts'
+import { parseTarget } from '../../../../src/operate/planning/parse-target.ts'
 import {
   plannedUpgrade,
   type CheckedUpgrade,
-} from '../../../../src/commands/shared/planning/checked-upgrade.ts'
+} from '../../../../src/operate/planning/checked-upgrade.ts'
 import { checkVersionPath } from '../../../../src/commands/check/versions.ts'
 import { aPlan, aPolicy, aServer, aWorld } from '../../../support/rollout/build.ts'
 

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import { installConsequences } from '../../../../src/commands/install/describe.ts'
 import type { InstallObject } from '../../../../src/commands/install/manifest.ts'
 import { proposeInstallation } from '../../../../src/commands/install/propose.ts'
-import type { ClusterRegistry } from '../../../../src/commands/shared/planning/cluster-registry.ts'
+import type { ClusterRegistry } from '../../../../src/operate/planning/cluster-registry.ts'
 import { exported, requestOf, shipped, surveyOf } from './kit.ts'
 
 const OWN: ClusterRegistry = { is: 'Own', name: 'registry.example.com' }

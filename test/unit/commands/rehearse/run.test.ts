@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
-import { rehearsalText } from '../../../../src/commands/shared/rehearsal/text.ts'
+import { rehearsalText } from '../../../../src/inspect/rehearsal/text.ts'
 import { toJsonOutput } from '../../../../src/commands/rehearse/run.ts'
-import type { Rehearsal } from '../../../../src/commands/shared/rehearsal/rehearse.ts'
+import type { Rehearsal } from '../../../../src/inspect/rehearsal/rehearse.ts'
 
 const at = (time: string): number => Date.parse(`2026-12-24T${time}:00Z`)
 const plan = 'system-upgrade/agent-plan'

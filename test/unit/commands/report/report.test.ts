@@ -2,7 +2,7 @@
 import { expect } from '@jest/globals'
 import { reportMarkdown } from '../../../../src/commands/report/markdown.ts'
 import { reportOf } from '../../../../src/commands/report/report.ts'
-import { readHoldSources } from '../../../../src/commands/shared/actions/holds.ts'
+import { readHoldSources } from '../../../../src/operate/actions/holds.ts'
 import { createClient } from '../../../../src/kube/client/client.ts'
 import { settingsFor } from '../../../support/controller/harness.ts'
 import { agents, NEW, OLD, type Story, story } from '../../../support/controller/story.ts'

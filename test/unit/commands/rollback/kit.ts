@@ -13,8 +13,8 @@ import {
   type RollbackProposal,
   type RollbackWish,
 } from '../../../../src/commands/rollback/propose.ts'
-import type { Inventory } from '../../../../src/commands/shared/planning/inventory.ts'
-import { SELECTORS } from '../../../../src/commands/shared/planning/new-plans.ts'
+import type { Inventory } from '../../../../src/operate/planning/inventory.ts'
+import { SELECTORS } from '../../../../src/operate/planning/new-plans.ts'
 import type { NodeView } from '../../../../src/rollout/public/state.ts'
 import {
   aNode,

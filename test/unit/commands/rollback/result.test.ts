@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { parseRelease } from '../../../../src/api/state/rollback-request.ts'
-import { rollbackResult } from '../../../../src/commands/shared/execution/rollback-ending.ts'
+import { rollbackResult } from '../../../../src/operate/execution/rollback-ending.ts'
 import { aNode, NEW, OLD } from '../../../support/rollout/build.ts'
 
 test.each([

@@ -1,7 +1,7 @@
 /** When `drover rollback` stops watching Plans that cannot complete. */
 import { expect, test } from '@jest/globals'
-import { nodesBeyondRollback } from '../../../../src/commands/shared/execution/rollback-ending.ts'
-import type { Target } from '../../../../src/commands/shared/planning/target.ts'
+import { nodesBeyondRollback } from '../../../../src/operate/execution/rollback-ending.ts'
+import type { Target } from '../../../../src/operate/planning/target.ts'
 import { inventoryOf, planFor, proposalFor } from './kit.ts'
 
 test.each<[string, string | undefined, Partial<Target>]>([

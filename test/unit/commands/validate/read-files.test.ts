@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { objectsText, readManifests } from '../../../../src/commands/validate/read-files.ts'
-import { MAX_INPUT_BYTES, placeText } from '../../../../src/commands/shared/files/manifest.ts'
+import { MAX_INPUT_BYTES, placeText } from '../../../../src/user-files/manifest.ts'
 import { PATHS, plan, secret, TREE } from '../../../support/files/samples.ts'
 import { folderWith } from '../../../support/cli/folder.ts'
 import { lineOf } from '../../../support/cli/line.ts'

@@ -1,7 +1,7 @@
 /** When `drover view` reads a cluster of a fleet. */
 import { expect, test } from '@jest/globals'
-import { fleetViewOf } from '../../../../src/commands/shared/fleet/rows.ts'
-import type { View } from '../../../../src/commands/shared/view/view.ts'
+import { fleetViewOf } from '../../../../src/inspect/fleet/rows.ts'
+import type { View } from '../../../../src/inspect/view/view.ts'
 import { type FleetPages, fleetSite } from '../../../../src/commands/view/fleet-pages.ts'
 import { virtualClock } from '../../../../src/sandbox/clock.ts'
 

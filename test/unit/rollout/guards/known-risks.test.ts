@@ -1,7 +1,7 @@
 /** The known risks that depend on the settings that a node publishes. */
 import { expect, test } from '@jest/globals'
 import { SETTING_RISKS } from '../../../../src/api/releases/known-settings.ts'
-import { parseTarget } from '../../../../src/commands/shared/planning/parse-target.ts'
+import { parseTarget } from '../../../../src/operate/planning/parse-target.ts'
 import { nodeView } from '../../../../src/controller/watch/views.ts'
 import { optionRisks, riskWarnings } from '../../../../src/rollout/guards/known-risks.ts'
 import { refusalOf } from '../../../../src/rollout/guards/refusal.ts'
