@@ -34,7 +34,7 @@ export const program = (entry, name) => ({
   entry,
   name,
   outdir: 'dist/dev',
-  sources: ['src', 'test', 'bench', 'demo', 'crds', 'tools', 'package-lock.json', 'tsconfig.json'],
+  sources: ['src', 'test', 'bench', 'crds', 'tools', 'package-lock.json', 'tsconfig.json'],
 })
 
 export async function install() {

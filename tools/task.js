@@ -103,7 +103,7 @@ const tasks = {
   },
   demo: {
     help: 'a cluster in memory is upgraded before your eyes',
-    run: (args) => start(program('demo/main.ts', 'demo'), args),
+    run: (args) => start(program('test/demo/main.ts', 'demo'), args),
   },
   simulate: {
     help: 'random clusters with faults, on virtual time',
@@ -248,15 +248,7 @@ async function check(args) {
     // Only this script runs in a browser.
     'types of the page': () => exec(bin('tsc'), ['-p', 'src/commands/view/page']),
     lint: () =>
-      exec(bin('oxlint'), [
-        '--type-aware',
-        '--deny-warnings',
-        'src',
-        'test',
-        'bench',
-        'demo',
-        'tools',
-      ]),
+      exec(bin('oxlint'), ['--type-aware', '--deny-warnings', 'src', 'test', 'bench', 'tools']),
     format: () => exec(bin('biome'), ['format', '--error-on-warnings', '.']),
     unused: () => exec(bin('knip'), ['--no-progress']),
     // For programs that run `npm test` as well.

@@ -6,7 +6,7 @@ import { circles } from './circles.ts'
 import { violations } from './layering.ts'
 
 const sources = new Map(
-  ['src', 'test', 'bench', 'demo'].flatMap((top) =>
+  ['src', 'test', 'bench'].flatMap((top) =>
     readdirSync(top, { recursive: true, encoding: 'utf8' })
       .filter((path) => path.endsWith('.ts'))
       .map((path) => [join(top, path), readFileSync(join(top, path), 'utf8')] as const),

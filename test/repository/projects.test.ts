@@ -15,9 +15,10 @@ test('every test file is in exactly one project, and no project is empty', () =>
   expect(new Set(files.flatMap((file) => projectsOf(file))).size).toBe(PROJECTS.length)
 })
 
-test('every path of a project leads to a test file', () => {
+test('every project consists of whole folders with test files', () => {
   const paths = Object.values(PATHS).flat()
 
+  expect(paths.filter((path) => path !== '' && !path.endsWith('/'))).toEqual([])
   expect(paths.filter((path) => !files.some((file) => file.startsWith(path)))).toEqual([])
 })
 

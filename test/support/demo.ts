@@ -1,5 +1,5 @@
 /** Plays the demo from start to end, on virtual time. */
-import { checkPromises } from '../../demo/promises.ts'
+import { checkPromises } from '../demo/promises.ts'
 import { noOutsideAccess } from '../../src/base/no-outside-access.ts'
 import { readPayloadOptions } from '../../src/commands/demo/run.ts'
 import { HEARTBEAT_MS, SEED } from '../../src/commands/demo/scenario.ts'

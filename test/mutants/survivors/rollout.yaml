@@ -232,7 +232,7 @@
 - file: src/rollout/stages/adopt.ts
   name: "replaceWaitingJob: never true: node.unschedulable || node.ready !== 'True'"
   kind: scenario
-  scenario: test/scenarios/plans/taking-over.test.ts
+  scenario: test/promises/taking-over.test.ts
   test: an agent's Job that waits for the servers is adopted under an operator's cordon
 
 - file: src/rollout/stages/adopt.ts

@@ -21,7 +21,7 @@
         - "a Job that fails > runs once more with drover.io/retry, and never twice for the same value"
         - "a Job that fails > releases slot and cordon if its node is no longer selected"
         - "a Job that fails > is remembered after a restart of the controller"
-    - file: test/scenarios/plans/taking-over.test.ts
+    - file: test/promises/taking-over.test.ts
       titles:
         - "a Plan that is deleted > during a drain: the node is uncordoned and no upgrade starts"
         - "a Plan that is deleted > after a failure: slot and cordon are released"
@@ -135,7 +135,7 @@
     - file: test/unit/rollout/decide.test.ts
       titles:
         - "an interrupted claim > is withdrawn after 15 s by a leader that did not confirm it"
-    - file: test/scenarios/plans/taking-over.test.ts
+    - file: test/promises/taking-over.test.ts
       titles:
         - "a Job that an operator deletes > before it changed anything: it is created again, and the node is upgraded"
         - "after SUC > a node in status.applying that is cordoned without a Job is finished first and uncordoned"
@@ -219,7 +219,7 @@
     - file: test/scenarios/policies/holds.test.ts
       titles:
         - "nodes that cannot be taken > a node that is not Ready takes no slot, and is upgraded when it is Ready"
-    - file: test/scenarios/plans/taking-over.test.ts
+    - file: test/promises/taking-over.test.ts
       titles:
         - "a node that is deleted > during its upgrade: its slot is free, its Job is deleted, and other nodes are upgraded"
         - "a node that is deleted > during its drain: the rollout continues"
@@ -254,7 +254,7 @@
       titles:
         - "a channel > that answers never is reported in a condition, and causes no cordon and few requests"
         - "a channel > that answers 5xx is reported in a condition, and causes no cordon and few requests"
-    - file: test/scenarios/controller/bad-input.test.ts
+    - file: test/promises/bad-input.test.ts
       titles:
         - "a bad Plan beside a good one > one that violates the schema has the error in its status, if the API server accepts it"
     - file: test/scenarios/status/explain-uninstall.test.ts
@@ -347,7 +347,7 @@
     - "k3s-io/k3s#14315"
     - "rancher/k3os#446"
   tests:
-    - file: test/unit/kube/client/outside.test.ts
+    - file: test/process/kube/client/outside.test.ts
       titles:
         - "authorities > of the environment are believed, others are not"
         - "proxies > of https are asked to CONNECT, and do not see the request"
@@ -370,7 +370,7 @@
     - "rancher/system-upgrade-controller#93"
     - "rancher/system-upgrade-controller#262"
   tests:
-    - file: test/scenarios/controller/bad-input.test.ts
+    - file: test/promises/bad-input.test.ts
       titles:
         - "a bad Plan beside a good one > a Plan that selects no node is Complete, with the reason and a warning"
         - "a bad Plan beside a good one > no concurrency"
@@ -482,7 +482,7 @@
     - file: test/unit/controller/setup/self-check.test.ts
       titles:
         - "a missing permission is reported with what it is needed for"
-    - file: test/unit/controller/setup/install-crds.test.ts
+    - file: test/scenarios/controller/setup/install-crds.test.ts
       titles:
         - "a CRD that another tool installed is updated once"
         - "a CRD of SUC that replaces Drover's during a rollout is noticed by the fields that it drops, and replaced"
@@ -537,7 +537,7 @@
       titles:
         - "decoding a Plan > accepts a drain timeout of 60000000000"
         - "decoding a Plan > accepts a drain timeout of 2147483648"
-    - file: test/scenarios/controller/bad-input.test.ts
+    - file: test/promises/bad-input.test.ts
       titles:
         - "a bad Plan beside a good one > one that violates the schema, from before the schema was enforced"
 - id: "36"
@@ -744,7 +744,7 @@
     - "rancher/rancher#26076"
     - "kubernetes-sigs/kubespray#6545"
   tests:
-    - file: test/scenarios/plans/taking-over.test.ts
+    - file: test/promises/taking-over.test.ts
       titles:
         - "a Plan that is deleted > during a drain: the node is uncordoned and no upgrade starts"
         - "a Plan that is deleted > during an upgrade that fails: the node is released and nothing is left"
@@ -854,7 +854,7 @@
     - "kubereboot/kured#173"
     - "mysticaltech/terraform-hcloud-kube-hetzner#1182"
   tests:
-    - file: test/scenarios/plans/taking-over.test.ts
+    - file: test/promises/taking-over.test.ts
       titles:
         - "a node that is deleted > during its upgrade: its slot is free, its Job is deleted, and other nodes are upgraded"
         - "a node that is deleted > and created again with the same name during its upgrade: it counts as another node"
@@ -947,7 +947,7 @@
     - "rancher/system-upgrade-controller#217"
     - "rancher/system-upgrade-controller#107"
   tests:
-    - file: test/scenarios/controller/bad-input.test.ts
+    - file: test/promises/bad-input.test.ts
       titles:
         - "a bad Plan beside a good one > a Plan that selects no node is Complete, with the reason and a warning"
 - id: "I1"
@@ -966,7 +966,7 @@
     - file: test/unit/rollout/stages/drain/pods.test.ts
       titles:
         - "forecast > blocks a pod with two budgets, whatever they allow"
-    - file: test/unit/sandbox/contract.test.ts
+    - file: test/scenarios/sandbox/contract.test.ts
       titles:
         - "an eviction > of a pod with two budgets: 500"
 - id: "I3"
@@ -974,7 +974,7 @@
   seen:
     - "kubernetes/kubernetes#138229"
   tests:
-    - file: test/unit/sandbox/contract.test.ts
+    - file: test/scenarios/sandbox/contract.test.ts
       titles:
         - "an eviction > with the uid of another pod: 409"
     - file: test/scenarios/drains/peers.test.ts

@@ -1,7 +1,7 @@
 /** The demo's summary names the promises as the README does. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { OTHER_CHECKS, PROMISES, verdictsOf } from '../../../../demo/promises.ts'
+import { OTHER_CHECKS, PROMISES, verdictsOf } from '../../../demo/promises.ts'
 import { createJudge } from '../../../simulation/checkers/judge.ts'
 
 test('each promise has its number and name from the README', () => {
