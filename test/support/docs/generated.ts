@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect } from '@jest/globals'
 
-const BEGIN = '<!-- begin generated -->\n'
-const END = '<!-- end generated -->\n'
+const commentIn = (file: string, text: string): string =>
+  file.endsWith('.md') ? `<!-- ${text} -->\n` : `# ${text}\n`
 
 /**
  * Expects the part of a documentation page between its markers to be this table.
@@ -28,11 +28,13 @@ export function markdownTable(
 /** Like `expectDocumentedTable`, for any text that ends with a newline. */
 export function expectGeneratedText(page: string, generated: string): void {
   const text = readFileSync(page, 'utf8')
-  const begin = text.indexOf(BEGIN)
-  const end = text.indexOf(END)
+  const opening = commentIn(page, 'begin generated')
+  const closing = commentIn(page, 'end generated')
+  const begin = text.indexOf(opening)
+  const end = text.indexOf(closing)
   if (begin < 0 || end < begin)
-    throw new Error(`${page} lacks its markers ${BEGIN.trim()} and ${END.trim()}`)
+    throw new Error(`${page} lacks its markers ${opening.trim()} and ${closing.trim()}`)
   if (process.env['UPDATE_DOCS'] === '1')
-    writeFileSync(page, text.slice(0, begin) + BEGIN + generated + text.slice(end))
-  else expect(text.slice(begin + BEGIN.length, end)).toBe(generated)
+    writeFileSync(page, text.slice(0, begin) + opening + generated + text.slice(end))
+  else expect(text.slice(begin + opening.length, end)).toBe(generated)
 }
