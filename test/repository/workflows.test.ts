@@ -98,7 +98,7 @@ test('no job that may write runs npm, and the job that pulls does not log in', (
   expect(commandsOf(release['pull'])).toEqual(['bash .ci/release pull'])
 })
 
-test.each(['Dockerfile', 'payload/Dockerfile'])('the gate runs the Node.js of %s', (file) => {
+test.each(['Dockerfile', 'upgrade-image/Dockerfile'])('the gate runs the Node.js of %s', (file) => {
   const tested = /^SHIPPED_NODE=(\d+)\./m.exec(readFileSync('.ci/tools.sh', 'utf8'))?.[1]
   const images = readFileSync(file, 'utf8').matchAll(/^ARG \w+=\S*node(?:js|:)(\d+)/gm)
   expect(new Set([...images].map(([, major]) => major))).toEqual(new Set([tested]))

@@ -1,5 +1,5 @@
 /**
- * Builds the images of `Dockerfile` and `payload/Dockerfile`. Their base images come from a
+ * Builds the images of `Dockerfile` and `upgrade-image/Dockerfile`. Their base images come from a
  * registry, which many machines cannot reach, so stand-ins with this machine's programs take their
  * place.
  */
@@ -88,7 +88,7 @@ export function buildImages(paths: Layout, shell: string, carried: string, packa
   execFileSync('tar', ['-C', paths.registry, '-xf', join(paths.page, archive)])
   // With layers, this build finds the bundle of the first one.
   const payload = `${BUILT_PAYLOAD_IMAGE}:${tagOf(NEW)}`
-  task('image', ['payload/Dockerfile', '--layers', '-t', payload], {
+  task('image', ['upgrade-image/Dockerfile', '--layers', '-t', payload], {
     SOURCE: 'image',
     DISTRIBUTION: 'rke2',
     VERSION: NEW.version,

@@ -1,6 +1,6 @@
 /**
  * Drover as people install it: with the files and the image of a release, unchanged, and nothing
- * else. It runs on the servers that it upgrades, with the upgrade image of `payload/Dockerfile`.
+ * else. It runs on the servers that it upgrades, with the upgrade image of `upgrade-image/Dockerfile`.
  */
 import { execFile } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'

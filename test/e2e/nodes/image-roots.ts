@@ -23,7 +23,7 @@ export function busybox(packages: string, folder: string): void {
 }
 
 /**
- * What payload/Dockerfile takes from its base image: Node.js, and the programs that can do what
+ * What upgrade-image/Dockerfile takes from its base image: Node.js, and the programs that can do what
  * Node.js cannot. Copied from this machine, so that no registry is needed.
  */
 export function payloadRuntime(folder: string, packages: string): void {

@@ -61,7 +61,7 @@ export const PAYLOAD_IMAGE = 'drover.test/drover-rke2-upgrade'
 
 /** The registry that has the images of the Dockerfiles. */
 export const BUILT_REGISTRY = 'drover.test/built'
-/** The same upgrade image, really built from `payload/Dockerfile`, with the release `NEW`. */
+/** The same upgrade image, really built from `upgrade-image/Dockerfile`, with the release `NEW`. */
 export const BUILT_PAYLOAD_IMAGE = `${BUILT_REGISTRY}/drover-rke2-upgrade`
 /** The test that needs images built from the Dockerfiles, which takes a minute. */
 export const DEPLOYMENT_TEST = 'test/e2e/nodes/deployment.test.ts'

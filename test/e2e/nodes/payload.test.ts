@@ -1,4 +1,4 @@
-/** Upgrades with Drover's own payload, in the image that payload/Dockerfile describes. */
+/** Upgrades with Drover's own payload, in the image that upgrade-image/Dockerfile describes. */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals'
 import {

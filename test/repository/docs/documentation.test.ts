@@ -20,7 +20,7 @@ const scripts = Object.keys(
 )
 /** Folders of this repository that commands in the documentation may name. */
 const FOLDERS =
-  /(?<![\w./:-])((?:charts|manifests|examples|docs|crds|src|test|bench|bin|tools|payload)(?:\/[\w./-]*[\w-])?)(?![\w./-])/g
+  /(?<![\w./:-])((?:charts|manifests|examples|docs|crds|src|test|bench|bin|tools|payload|upgrade-image)(?:\/[\w./-]*[\w-])?)(?![\w./-])/g
 
 test('there are pages and code blocks', () => {
   expect(pages()).toEqual(

@@ -6,6 +6,7 @@ import { expect, test } from '@jest/globals'
 import { CONTROLLER_COMMAND } from '../../../src/commands/install/runtime.ts'
 import { SETTINGS } from '../../../src/controller/setup/settings-table.ts'
 import type { Deployment } from '../../../src/kube/objects/types.ts'
+import { expectGeneratedText } from '../../support/docs/generated.ts'
 import { manifestsOf, only } from '../../support/manifests/objects.ts'
 
 const pkg = JSON.parse(readFileSync('package.json', 'utf8')) as {
@@ -70,7 +71,7 @@ test('the image has a supported Node.js for the target platform, unless RUNTIME_
   expect(Number(major)).toBeGreaterThanOrEqual(Number(/\d+/.exec(pkg.engines.node)?.[0]))
 })
 
-test.each(['Dockerfile', 'payload/Dockerfile'])(
+test.each(['Dockerfile', 'upgrade-image/Dockerfile'])(
   '%s takes base images by digest, from arguments that can replace them',
   (file) => {
     const text = readFileSync(file, 'utf8')
@@ -88,7 +89,7 @@ test.each(['Dockerfile', 'payload/Dockerfile'])(
 )
 
 test('both build the same bundle, without running scripts of packages, and ship all of dist/, with the SBOM and the licenses', () => {
-  const [controller = '', payload = ''] = ['Dockerfile', 'payload/Dockerfile'].map((file) => {
+  const [controller = '', payload = ''] = ['Dockerfile', 'upgrade-image/Dockerfile'].map((file) => {
     const text = readFileSync(file, 'utf8')
     const [, stage, steps] = /^FROM .* AS (\w+)\n(.*?RUN npm run build)$/ms.exec(text) ?? []
     expect(text.slice(text.lastIndexOf('\nFROM '))).toContain(
@@ -182,4 +183,10 @@ test('user and port agree with the manifests', () => {
     `${pod?.securityContext?.runAsUser}:${pod?.securityContext?.runAsGroup}`,
   ])
   expect(named(LAST, 'EXPOSE').map((port) => `:${port}`)).toEqual([SETTINGS.metricsAddress.default])
+})
+
+// A symbolic link would not work in a checkout on Windows.
+test('the released path payload/Dockerfile builds the upgrade image', () => {
+  const instructions = readFileSync('upgrade-image/Dockerfile', 'utf8').replaceAll(/^#.*\n/gm, '')
+  expectGeneratedText('payload/Dockerfile', instructions)
 })

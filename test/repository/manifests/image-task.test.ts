@@ -44,12 +44,12 @@ test('builds the controller with the first builder that works', () => {
 
 test('builds another Dockerfile under the name that is given', () => {
   builder('docker')
-  expect(image(['payload/Dockerfile', '-t', 'upgrade:1', '--build-arg', 'A=b']).output).toBe(
-    'docker build --file payload/Dockerfile -t upgrade:1 --build-arg A=b .',
+  expect(image(['upgrade-image/Dockerfile', '-t', 'upgrade:1', '--build-arg', 'A=b']).output).toBe(
+    'docker build --file upgrade-image/Dockerfile -t upgrade:1 --build-arg A=b .',
   )
-  expect(image(['payload/Dockerfile'])).toEqual({
+  expect(image(['upgrade-image/Dockerfile'])).toEqual({
     status: 1,
-    output: 'task: the image of payload/Dockerfile needs a name: -t NAME:TAG',
+    output: 'task: the image of upgrade-image/Dockerfile needs a name: -t NAME:TAG',
   })
 })
 
@@ -62,7 +62,7 @@ test('says in one line what is missing', () => {
 
 test('names the default stage of an upgrade image, which older versions of Buildah would skip', () => {
   builder('buildah')
-  expect(image(['payload/Dockerfile', '-t', 'upgrade:1']).output).toContain(
+  expect(image(['upgrade-image/Dockerfile', '-t', 'upgrade:1']).output).toContain(
     '--build-arg SOURCE=release',
   )
 })

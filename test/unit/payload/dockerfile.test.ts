@@ -1,4 +1,4 @@
-/** How payload/Dockerfile downloads and checks a release. */
+/** How upgrade-image/Dockerfile downloads and checks a release. */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import {
@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals'
 
-const script = readFileSync('payload/fetch-release.sh', 'utf8')
+const script = readFileSync('upgrade-image/fetch-release.sh', 'utf8')
 const sum = (text: string) => createHash('sha256').update(text).digest('hex')
 
 let folder: string

@@ -1,4 +1,4 @@
-/** From a release server through payload/fetch-release.sh to the node's image folder. */
+/** From a release server through upgrade-image/fetch-release.sh to the node's image folder. */
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -60,7 +60,7 @@ afterEach(() => {
 
 /** Returns the names of the image archives. */
 async function build(env: Readonly<Record<string, string>> = {}): Promise<string[]> {
-  const script = readFileSync('payload/fetch-release.sh', 'utf8')
+  const script = readFileSync('upgrade-image/fetch-release.sh', 'utf8')
   await promisify(execFile)('sh', ['-c', script.replaceAll('/tmp/sums', join(folder, 'sums'))], {
     cwd: join(folder, 'opt'),
     env: {

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Downloads a release into the current directory, verifies it, and writes its SHA256SUMS.
-# payload/Dockerfile describes the variables.
+# upgrade-image/Dockerfile describes the variables.
 set -eu
 case "$RELEASES" in
   https://*) ;;
