@@ -2,7 +2,7 @@
 /** Says which Jest project each test file belongs to. Plain JavaScript, because Jest loads it uncompiled. */
 
 /**
- * A file with a whole rollout for each promise in the README. The invariant checkers inspect every
+ * A file with a whole rollout for each of Drover's promises. The invariant checkers inspect every
  * write of the rollouts in every-crash.test.ts.
  *
  * @type {Readonly<Record<string, string>>}

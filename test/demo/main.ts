@@ -1,5 +1,5 @@
 /**
- * `npm run demo`: runs `drover demo`, and also checks the promises of the README against the API
+ * `npm run demo`: runs `drover demo`, and also checks Drover's promises against the API
  * server's history.
  */
 import type { Command } from '../../src/cli/command.ts'

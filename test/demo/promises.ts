@@ -7,7 +7,7 @@ import type { DemoVerdict } from '../../src/commands/demo/summary.ts'
 import type { Sandbox } from '../../src/sandbox/cluster.ts'
 import { createJudge, type Judge } from '../simulation/checkers/judge.ts'
 
-/** The promises that invariant checkers cover, by their numbers and names in the README. */
+/** The promises that invariant checkers cover, as docs/reference/promises.md names them. */
 export const PROMISES = [
   { number: 1, name: 'Concurrency limit', checkers: ['1 limits'] },
   {

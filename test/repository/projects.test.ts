@@ -30,8 +30,10 @@ test.each(['/drover (1)', '/c++/drover', '/test', '/test/e2e/helm'])(
   },
 )
 
-test('every promise in the README has a file in the project promises', () => {
-  const promised = readFileSync('README.md', 'utf8').matchAll(/^\d+\. \*\*(.+?)\.\*\*/gm)
+test('every promise has a file in the project promises', () => {
+  const promised = readFileSync('docs/reference/promises.md', 'utf8').matchAll(
+    /^\d+\. \*\*(.+?)\.\*\*/gm,
+  )
 
   expect(Object.keys(PROMISES)).toEqual([...promised].map(([, name]) => name))
   expect(new Set(files.filter((file) => projectsOf(file).includes('promises')))).toEqual(

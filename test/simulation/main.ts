@@ -1,6 +1,6 @@
 /**
  * `npm run simulate`: runs the controller in random clusters with faults, on virtual time, and
- * checks the README's promises at every write.
+ * checks Drover's promises at every write.
  *
  * world.ts makes a scenario from a seed, run.ts plays it in the sandbox, and checkers/judge.ts
  * decides whether a promise was broken. With --every-crash, every-crash.ts takes the place of

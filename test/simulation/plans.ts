@@ -9,7 +9,7 @@ export const OS_PATCH = 'registry.example.org/os-patch'
 export const REBOOT = 'registry.example.org/reboot'
 
 /**
- * Either the README's pair of Plans (sometimes with a script Plan), a script or reboot Plan alone,
+ * Either the manual's pair of Plans (sometimes with a script Plan), a script or reboot Plan alone,
  * one or two Plans over all nodes, or a Plan whose image is pinned to another version.
  */
 export function makePlans(d: Dice, draft: Draft): PlanDraft {

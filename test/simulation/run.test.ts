@@ -6,7 +6,7 @@ import { runScenario } from './run.ts'
 import type { Scenario } from './scenario.ts'
 import { makeScenario } from './world.ts'
 
-/** Three servers, the README's server Plan, and no faults. */
+/** Three servers, the manual's server Plan, and no faults. */
 const calm: Scenario = {
   ...makeScenario(1),
   machines: [1, 2, 3].map((i) => ({

@@ -1,5 +1,5 @@
 /**
- * The judge decides whether a simulated rollout kept the README's promises. It receives facts
+ * The judge decides whether a simulated rollout kept Drover's promises. It receives facts
  * (fact.ts), mostly the API server's writes. The mirror (mirror.ts) rebuilds the cluster's state
  * and past from them, and each checker compares one promise with it.
  *

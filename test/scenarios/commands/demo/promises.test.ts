@@ -1,12 +1,14 @@
-/** The demo's summary names the promises as the README does. */
+/** The demo's summary names the promises as the reference does. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { OTHER_CHECKS, PROMISES, verdictsOf } from '../../../demo/promises.ts'
 import { createJudge } from '../../../simulation/checkers/judge.ts'
 
-test('each promise has its number and name from the README', () => {
-  const inReadme = readFileSync('README.md', 'utf8').match(/^\d+\. \*\*.+?\.\*\*/gm)
-  expect(inReadme).toEqual(
+test('each promise has its number and name from the reference', () => {
+  const documented = readFileSync('docs/reference/promises.md', 'utf8').match(
+    /^\d+\. \*\*.+?\.\*\*/gm,
+  )
+  expect(documented).toEqual(
     expect.arrayContaining(PROMISES.map(({ number, name }) => `${number}. **${name}.**`)),
   )
 })
