@@ -1,6 +1,10 @@
 /**
  * `npm run record-release -- COMMIT`: builds a released commit and records what later code has to
  * stay compatible with.
+ *
+ * The recordings omit RBAC rules, most defaults, the syntax of values, and JSON keys that their
+ * short rollout does not always produce. They also omit the boot unit and the files that `drover
+ * rollback` leaves on a machine. An installation's bundle is a placeholder.
  */
 import { copyFileSync, existsSync } from 'node:fs'
 import { join, relative } from 'node:path'

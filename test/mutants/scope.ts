@@ -1,4 +1,9 @@
-/** Which code gets generated mutants, and which tests may catch them. */
+/**
+ * Which code gets generated mutants, and which tests may catch them.
+ *
+ * Exclude a test that changes files, starts processes, opens sockets, or needs real time,
+ * snapshots, `beforeAll` or `afterAll`.
+ */
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { root } from '../support/root.ts'

@@ -88,10 +88,11 @@ test('every scenario names its releases', () => {
   ).toEqual([])
 })
 
-test('the manual lists every scenario', () => {
-  const listed = readFileSync('docs/development/testing.md', 'utf8').matchAll(
-    /^\| `((?:k3s|rke2)-[\w-]+)` \|/gm,
-  )
-  const files = readdirSync('test/e2e/distributions').filter((name) => name.endsWith('.test.ts'))
-  expect([...listed].map(([, name]) => `${name}.test.ts`).toSorted()).toEqual(files.toSorted())
+test('every scenario begins with a comment that describes its cluster and its checks', () => {
+  const files = readdirSync(SCENARIOS).filter((name) => name.endsWith('.test.ts'))
+  const isDescribed = (file: string): boolean => {
+    const [header = ''] = /^\/\*\*.*?\*\//s.exec(readFileSync(join(SCENARIOS, file), 'utf8')) ?? []
+    return / \* Cluster: .+\n \*\n \* \S/s.test(header)
+  }
+  expect(files.filter((file) => !isDescribed(file))).toEqual([])
 })

@@ -1,6 +1,9 @@
 /**
  * One rollout, played again and again, and each time the controller is killed at another of its
  * writes. Random worlds kill controllers, too, but which writes they hit is a matter of luck.
+ *
+ * Each crash is played once with a restart, and once with a failover. Events and the Lease do not
+ * count as writes. Seeds from 10000 are supervised, and those from 20000 prepare nodes ahead.
  */
 import { rolloutPolicy } from '../support/policy.ts'
 import { missing } from './counters.ts'

@@ -2,6 +2,10 @@
  * Plays a random fleet on virtual time: rings of clusters that follow each other's channel, with
  * good and bad releases, and outages of clusters, controllers and channels. The checks read only
  * the API servers' writes and the channels' responses.
+ *
+ * No node may start a version that the previous ring has not qualified, or more than a poll after
+ * that ring has revoked it. No channel may go back, and the last good release must reach every
+ * cluster.
  */
 import { answerChannel } from '../../src/api/releases/channel-protocol.ts'
 import { toReleaseForm } from '../../src/api/releases/version.ts'

@@ -1,4 +1,9 @@
-/** Worlds in which an operator rolls the Plans' release back, at any moment of its rollout. */
+/**
+ * Worlds in which an operator rolls the Plans' release back, at any moment of its rollout.
+ *
+ * Besides all other checks, only the requested step may go back, servers need a snapshot, and the
+ * release is not installed again.
+ */
 import { seededRandom } from '../../src/base/random.ts'
 import { MINUTE } from '../support/time.ts'
 import { redirectTo } from './channels.ts'

@@ -1,4 +1,8 @@
-/** Worlds with an even seed are supervised. That takes no dice, so nothing else in them changes. */
+/**
+ * Worlds with an even seed are supervised. That takes no dice, so nothing else in them changes.
+ *
+ * DROVER_TEST_SUPERVISE=Off plays them with the stock scripts.
+ */
 import type { ImageProgram } from '../../src/sandbox/machines/model.ts'
 import { payloadProgram } from '../../src/commands/sandbox/payload.ts'
 import { pause } from '../../src/sandbox/timers.ts'

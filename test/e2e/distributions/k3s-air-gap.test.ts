@@ -1,4 +1,11 @@
-/** Follows "Without a registry" in docs/reference/air-gap.md. */
+/**
+ * Follows "Without a registry" in docs/reference/air-gap.md.
+ *
+ * Cluster: one server with SQLite, one agent, CoreDNS, no registry.
+ *
+ * The guide's steps upgrade the cluster from archives. While the agent lacks CoreDNS's image,
+ * nothing is cordoned, and the message names both.
+ */
 import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

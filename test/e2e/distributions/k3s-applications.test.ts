@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server with SQLite, two agents, CoreDNS and Traefik.
+ *
+ * During `drover upgrade` after a first `drover install`, no request fails to DNS, Traefik or an
+ * application that can move, except in the add-ons' own rolling updates.
+ */
 import { test } from '@jest/globals'
 import { findReleases } from './releases.ts'
 import { TRAFFIC_SCENARIO_MS } from './traffic/serving-cluster.ts'

@@ -1,3 +1,10 @@
+/**
+ * Cluster: one server with SQLite, two agents, CoreDNS and Traefik.
+ *
+ * A release that breaks new pods, and one that drops the traffic of Ready pods, stop at the first
+ * node. `drover rollback` repairs each, and interrupts nothing that still worked, except in the
+ * add-ons' own rolling updates.
+ */
 import { expect, test } from '@jest/globals'
 import { expectRunning, expectUpgraded } from './expectations.ts'
 import { breakNewPodsIn, dropPodTrafficIn } from './faults.ts'

@@ -1,3 +1,9 @@
+/**
+ * Cluster: three servers.
+ *
+ * The controller waits when a member stops during the drain, and the payload when one stops later.
+ * `rollback.txt` restores all three as one cluster.
+ */
 import { setTimeout } from 'node:timers/promises'
 import { expect, test } from '@jest/globals'
 import type { Pod } from '../../../src/kube/objects/types.ts'

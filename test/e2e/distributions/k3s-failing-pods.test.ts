@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server, SQLite.
+ *
+ * Failing pods of the upstream image are shown with their error. After the repair, the upgrade
+ * finishes.
+ */
 import { expect, test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { expectUpgraded } from './expectations.ts'

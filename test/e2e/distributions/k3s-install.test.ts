@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server, SQLite.
+ *
+ * `drover install` and `drover upgrade` run with a stand-in for the Node.js image. The standby
+ * rolls back a release that exits, after its pod and code are deleted. A retry succeeds.
+ */
 import { test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { installRollBackAndUpgrade } from './installed.ts'

@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server, SQLite, links to a versioned binary.
+ *
+ * A nearly full file system is refused before the cordon. With the estimated space, the upgrade and
+ * `drover rollback` succeed, and the links stay.
+ */
 import { expect, test } from '@jest/globals'
 import { restoreScriptCall } from '../../../src/payload/rollback/restore-script.ts'
 import { SCENARIO_MS, withCluster } from './cluster.ts'

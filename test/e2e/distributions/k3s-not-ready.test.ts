@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server with SQLite, one agent.
+ *
+ * The payload rolls back a release that leaves the agent without a network plugin. When that
+ * happens only after the upgrade, `drover rollback` does.
+ */
 import { expect, test } from '@jest/globals'
 import type { Node } from '../../../src/kube/objects/types.ts'
 import { type RealCluster, withCluster } from './cluster.ts'

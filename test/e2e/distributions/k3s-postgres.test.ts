@@ -1,3 +1,9 @@
+/**
+ * Cluster: two servers on PostgreSQL, from Debian's package `postgresql`.
+ *
+ * `drover upgrade` and `drover rollback` change both, and the confirmation says that Drover takes
+ * no backup.
+ */
 import { afterAll, expect, test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { expectUpgraded, journalOf } from './expectations.ts'

@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server with etcd, one agent.
+ *
+ * The Plans of examples/rancher/ are supervised in Drover's namespace. A release that exits at once
+ * is rolled back. After the repair, a retry upgrades both nodes.
+ */
 import { test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { REJECTED_VALUE, rejectSettingIn } from './faults.ts'

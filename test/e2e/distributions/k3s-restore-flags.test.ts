@@ -1,3 +1,9 @@
+/**
+ * Cluster: three servers with two interfaces.
+ *
+ * The printed restore works with a custom `data-dir`, compressed snapshots, and all settings as
+ * flags in the unit.
+ */
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { parse } from 'yaml'

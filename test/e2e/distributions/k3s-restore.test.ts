@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server with SQLite, one agent.
+ *
+ * After both nodes were upgraded, the steps that `drover rollback --restore` prints bring back the
+ * cluster with its workload.
+ */
 import { test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { upgradeTo } from './operator.ts'

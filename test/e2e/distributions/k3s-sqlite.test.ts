@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server, SQLite.
+ *
+ * The standby rolls back a release that does not start, with its cause and K3s's links. A retry
+ * succeeds, and `rollback.txt` restores the backup.
+ */
 import { expect, test } from '@jest/globals'
 import { SCENARIO_MS, untilNodesRun, withCluster } from './cluster.ts'
 import { expectRunning, expectUpgraded, journalOf, SHOWN_ROLLED_BACK } from './expectations.ts'

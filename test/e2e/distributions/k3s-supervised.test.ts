@@ -1,3 +1,10 @@
+/**
+ * Cluster: one server with SQLite, one agent.
+ *
+ * Plans as in the distribution's docs, with the upstream image and a channel, are supervised. The
+ * backup exists at the cordon, and a release whose API server does not start is rolled back. After
+ * the repair, a retry upgrades both nodes.
+ */
 import { test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { REJECTED_FLAG, rejectFlagIn } from './faults.ts'

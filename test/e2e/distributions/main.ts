@@ -1,4 +1,11 @@
-/** `npm run test:distributions -- [SCENARIO… | --bench[-speed … | -install | -applications …]]` */
+/**
+ * `npm run test:distributions -- [SCENARIO… | --bench[-speed … | -install | -applications …]]`
+ *
+ * Each scenario boots Debian machines with systemd, in namespaces that have no route out, and
+ * drives them with the command from the npm package. DROVER_TEST_FROM_GIT=1 installs that command
+ * from a Git URL instead. Drover's images are assembled with the local Node.js, not from the
+ * Dockerfiles.
+ */
 import { basename } from 'node:path'
 import { messageOf } from '../../../src/base/errors.ts'
 import { runIsolated, runNodeIsolated, say, type Suite } from '../nodes/isolated-jest.ts'

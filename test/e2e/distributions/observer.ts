@@ -1,6 +1,9 @@
 /**
  * Watches a cluster without Drover: writes through every server, and counts the members of etcd
  * that accept connections.
+ *
+ * Until a restore begins, no confirmed write may be lost. With three servers, a majority of the
+ * members must accept connections at each sample, and writes may pause only for an election.
  */
 import { connect } from 'node:net'
 import { setTimeout } from 'node:timers/promises'

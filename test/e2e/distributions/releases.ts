@@ -1,4 +1,15 @@
-/** Finds the releases of RKE2 and K3s in the folder that the user provides. */
+/**
+ * Finds the releases of RKE2 and K3s in the folder that the user provides.
+ *
+ * The scenarios pass with RKE2 and K3s built from their source of February 2026, runc 1.1, and
+ * upstream's upgrade and Helm scripts on stand-in base images. In those builds, RKE2 goes from
+ * Kubernetes 1.33 with etcd 3.5 to 1.34 with etcd 3.6. The K3s releases differ only in their
+ * version strings and in the image tags of CoreDNS and Traefik, which are always 1.14.3 and 3.7.1.
+ *
+ * For rke2-charts, RKE2 has helm-controller v0.17.7, the script of klipper-helm v0.13.3 with Helm
+ * 4.1 but without its plugins, and published charts of flannel and CoreDNS. The charts and their
+ * images' tags change between releases. The programs are always flannel 0.28.0 and CoreDNS 1.8.4.
+ */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import {

@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server, one agent.
+ *
+ * A path that is aborted during its first step's last node takes no second step, and finishes after
+ * `drover resume`. Once with listed steps, and once with a policy's.
+ */
 import { setTimeout } from 'node:timers/promises'
 import { expect, test } from '@jest/globals'
 import { minorName, parseVersion } from '../../../src/api/releases/version.ts'

@@ -1,3 +1,9 @@
+/**
+ * Cluster: two servers, one without etcd.
+ *
+ * A snapshot folder without space or inodes stops the server without etcd before its cordon. With
+ * an unreachable S3 endpoint, the snapshot is local and uncompressed.
+ */
 import { readdirSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'

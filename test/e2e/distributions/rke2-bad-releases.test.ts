@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server and one agent.
+ *
+ * A release that breaks new pods stops at the first node, with drains and with `--in-place`. In
+ * place, the application's container keeps running.
+ */
 import { expect, test } from '@jest/globals'
 import type { Node } from '../../../src/kube/objects/types.ts'
 import { type ClusterSpec, SCENARIO_MS, withCluster } from './cluster.ts'

@@ -1,3 +1,8 @@
+/**
+ * Cluster: three servers, one agent.
+ *
+ * If the release's bootstrap chart is broken, the agent is not touched.
+ */
 import { expect, test } from '@jest/globals'
 import { followChannel } from './automatic.ts'
 import { bundleCharts, CHART_JOB, installedChart } from './charts.ts'

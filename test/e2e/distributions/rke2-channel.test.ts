@@ -1,3 +1,9 @@
+/**
+ * Cluster: three servers, one agent.
+ *
+ * `examples/automatic-upgrades.yaml` with shorter times qualifies a release. A bootstrap chart
+ * fails on an older server first, and the agent waits for it.
+ */
 import { expect, test } from '@jest/globals'
 import { followChannel } from './automatic.ts'
 import { bundleCharts, installedChart } from './charts.ts'

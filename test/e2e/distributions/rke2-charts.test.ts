@@ -1,3 +1,11 @@
+/**
+ * Cluster: one server, two agents, flannel and CoreDNS.
+ *
+ * During `drover upgrade` after a first `drover install`, no request fails to DNS or to an
+ * application that can move. The new charts are installed. On a second cluster, a chart that the
+ * API server rejects stops the rollout before the agents, and `drover rollback` repairs it. With
+ * Helm 3, before June 2026, this needs two releases whose CoreDNS charts differ.
+ */
 import { gunzipSync } from 'node:zlib'
 import { expect, test } from '@jest/globals'
 import type { Secret } from '../../../src/kube/objects/types.ts'

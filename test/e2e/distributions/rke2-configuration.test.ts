@@ -1,3 +1,8 @@
+/**
+ * Cluster: one server.
+ *
+ * A tab in `config.yaml` and a mistyped `kubelet-arg` are each named before any cordon.
+ */
 import { test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { refuseMistakes } from './mistakes.ts'

@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server with the snapshot CRDs.
+ *
+ * `upgrade` and `rollback` refuse to lose a VolumeSnapshot, which survives each after the printed
+ * remedy.
+ */
 import { setTimeout } from 'node:timers/promises'
 import { expect, test } from '@jest/globals'
 import { reasonsAgainst, reversibilityOf } from '../../../src/api/releases/reversibility.ts'

@@ -1,3 +1,10 @@
+/**
+ * Cluster: one server, one agent, flannel and CoreDNS. Needs Debian's package `postgresql`.
+ *
+ * A patch finishes unattended with PostgreSQL on a local volume, clients that cannot start without
+ * it, and a pod that is Ready only while it holds a Lease. The data survives, and the leader keeps
+ * its Lease.
+ */
 import { expect, test } from '@jest/globals'
 import type { Pod } from '../../../src/kube/objects/types.ts'
 import { type ClusterSpec, isReady, type RealCluster, withCluster } from './cluster.ts'

@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server.
+ *
+ * An API server, and then a kubelet, that rejects a flag is rolled back without the timeout. With a
+ * quarter of a core, the good release is not. Needs cgroup v1.
+ */
 import { spawn } from 'node:child_process'
 import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'

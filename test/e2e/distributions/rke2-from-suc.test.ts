@@ -1,3 +1,10 @@
+/**
+ * Cluster: three servers, one agent.
+ *
+ * `drover install` leaves SUC running if its image is missing, and replaces it during a server's
+ * upgrade. Without SUC in the folder of releases, an idle Deployment and SUC's first Jobs stand in
+ * for it.
+ */
 import { expect, test } from '@jest/globals'
 import type { Node, Pod } from '../../../src/kube/objects/types.ts'
 import { installRealSuc, missingSucFiles } from './bench/suc.ts'

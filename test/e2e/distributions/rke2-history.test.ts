@@ -1,3 +1,9 @@
+/**
+ * Cluster: three servers.
+ *
+ * A good patch, a bad one, a failed retry, `drover rollback`, the repaired patch and another
+ * rollback. After each, the messages and `drover history` match the binaries and snapshots.
+ */
 import { expect, test } from '@jest/globals'
 import { shortVersion } from '../../../src/api/releases/short-version.ts'
 import { type Audit, audited, type ExpectedRollout } from './audit.ts'

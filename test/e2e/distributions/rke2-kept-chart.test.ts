@@ -1,3 +1,8 @@
+/**
+ * Cluster: one server, one agent.
+ *
+ * If the release leaves a bootstrap chart unchanged, the agent does not wait five minutes for it.
+ */
 import { expect, test } from '@jest/globals'
 import { followChannel } from './automatic.ts'
 import { bundleCharts, CHART_JOB, installedChart } from './charts.ts'

@@ -1,3 +1,8 @@
+/**
+ * Cluster: three servers, one agent.
+ *
+ * A minor upgrade with drains: the servers with the upstream image, the agent with the payload.
+ */
 import { expect, test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { expectUpgraded, journalOf } from './expectations.ts'

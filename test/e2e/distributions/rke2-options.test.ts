@@ -1,3 +1,8 @@
+/**
+ * Cluster: one server.
+ *
+ * The check and the controller name removed options of the controller manager before any cordon.
+ */
 import { expect, test } from '@jest/globals'
 import { REJECTED_OPTIONS } from '../../../src/api/releases/rejected-options.ts'
 import { parseCore } from '../../../src/api/releases/version.ts'

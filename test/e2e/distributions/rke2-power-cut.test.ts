@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server, one agent.
+ *
+ * Each loses power after the swap. With a release that exits, it comes back on the old one. With a
+ * good release, the upgrade finishes. No unit stays installed.
+ */
 import { expect, test } from '@jest/globals'
 import { toTagForm } from '../../../src/api/releases/version.ts'
 import { type RealCluster, withCluster } from './cluster.ts'

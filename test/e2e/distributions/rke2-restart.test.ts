@@ -1,3 +1,9 @@
+/**
+ * Cluster: three servers.
+ *
+ * `drover restart` refuses an unknown flag of the API server, and rolls out a good one with one
+ * restart each. A value that only the start rejects stops it at the first server.
+ */
 import { expect, test } from '@jest/globals'
 import { rolloutPolicy } from '../../support/policy.ts'
 import { type RealCluster, untilNodesRun, withCluster } from './cluster.ts'

@@ -1,3 +1,9 @@
+/**
+ * Cluster: three servers, one agent.
+ *
+ * After a minor upgrade of the two joined servers, the printed restore leaves one cluster with its
+ * workload, and the release is not installed again.
+ */
 import { expect, test } from '@jest/globals'
 import { withCluster } from './cluster.ts'
 import { upgradeTo } from './operator.ts'

@@ -1,3 +1,8 @@
+/**
+ * Cluster: one server.
+ *
+ * The payload rolls back a release whose controller manager does not start.
+ */
 import { expect, test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { expectRunning, journalOf, SHOWN_ROLLED_BACK } from './expectations.ts'

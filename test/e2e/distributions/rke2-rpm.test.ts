@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server, installed with dnf.
+ *
+ * A wrongly signed package is refused before the cordon. The packages and the repository follow an
+ * upgrade and a rollback, with one restart each.
+ */
 import { existsSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import type { Lease } from '../../../src/kube/objects/types.ts'

@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server, one agent.
+ *
+ * In an upgrade, a failure and a rollback, no line on the terminal contradicts the machines for
+ * more than five seconds.
+ */
 import { expect, test } from '@jest/globals'
 import { type ClusterSpec, withCluster } from './cluster.ts'
 import { expectUpgraded } from './expectations.ts'

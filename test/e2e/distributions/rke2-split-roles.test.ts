@@ -1,3 +1,8 @@
+/**
+ * Cluster: one server with only etcd, one without etcd.
+ *
+ * `drover upgrade` takes a snapshot and upgrades both, and `drover rollback` takes both back.
+ */
 import { readdirSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { withCluster } from './cluster.ts'

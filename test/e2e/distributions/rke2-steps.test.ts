@@ -1,3 +1,9 @@
+/**
+ * Cluster: one server, one agent.
+ *
+ * Without a channel, one command takes a patch step and a minor step, and the controller is killed
+ * between them. A revision that the registry lacks gives way to the next lower one.
+ */
 import { expect, test } from '@jest/globals'
 import type { Pod } from '../../../src/kube/objects/types.ts'
 import { type RealCluster, withCluster } from './cluster.ts'

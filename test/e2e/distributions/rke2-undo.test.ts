@@ -1,3 +1,9 @@
+/**
+ * Cluster: three servers, one agent.
+ *
+ * `drover rollback` undoes a release with a broken chart: the old version and chart run, and the
+ * cluster is healthy. The channel's next release is then installed.
+ */
 import { test } from '@jest/globals'
 import { withCluster } from './cluster.ts'
 import { findReleases } from './releases.ts'

@@ -1,3 +1,8 @@
+/**
+ * Cluster: one server.
+ *
+ * With the upstream image, a controller manager that does not start fails the node.
+ */
 import { expect, test } from '@jest/globals'
 import { rolloutPolicy } from '../../support/policy.ts'
 import { SCENARIO_MS, withCluster } from './cluster.ts'

@@ -1,6 +1,9 @@
 /**
  * Releases whose API server crash-loops, on a single server with systemd. While that lasts, the
  * cluster has no API server: Drover can do nothing, and no Job can start another pod.
+ *
+ * systemd runs without D-Bus, and the kubelet uses the cgroupfs driver. Drover, the controller
+ * manager and the scheduler run outside the machine.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'

@@ -1,4 +1,9 @@
-/** Downloads published releases, and runs a short set of scenarios for each. */
+/**
+ * Downloads published releases, and runs a short set of scenarios for each.
+ *
+ * The first release of a minor version has no patch before it, and is refused. `latest` then tests
+ * the minor version before.
+ */
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,15 @@
-/** The payload on Debian's kernel with systemd, cgroup v2 and SELinux. */
+/**
+ * The payload on Debian's kernel with systemd, cgroup v2 and SELinux.
+ *
+ * The guest has Debian 12 with Linux 6.1, systemd 252, runc 1.1 and ext4. It enforces
+ * selinux-policy-default and the rules in files/pod.cil. The payload runs as unconfined_execmem_t,
+ * in place of the spc_t of privileged containers. The service and the standby's unit run as
+ * initrc_t, which is unconfined. So the labels are real, but the policy restricts the payload very
+ * little.
+ *
+ * There is no Kubernetes, containerd, server or K3s, and the container's files do not have a
+ * container's labels.
+ */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -6,6 +6,11 @@
  *
  * Rancher looks every five seconds. The model looks after every write, so it sees every state that
  * Rancher could see.
+ *
+ * In that run, Rancher's import, tunnel, node labels, upgrade handler and Plans were real. It
+ * upgraded K3s with drains, both supervised and with the stock script. The version was set on the
+ * Cluster object, and the objects of SUC's chart were applied with kubectl. The system agent was a
+ * stand-in. Rancher's webhook, Fleet, Turtles, charts and release metadata were absent.
  */
 import { plansPath } from '../../../src/api/names.ts'
 import { compareVersionTexts } from '../../../src/api/releases/version.ts'

@@ -10,6 +10,15 @@
  * - A node may rightly remain without its upgrade, for example because an operator cordoned it.
  *   excuses.ts lists these reasons.
  * - Checkers count what they compared. A large run fails if one of them never compared anything.
+ *
+ * Limits: many rules allow a controller to miss the last 195 seconds, plus any stall or outage.
+ * Overlapping leaders may cordon or upgrade a node twice. Nothing checks that an excused rollout
+ * would otherwise finish. Waits for releases and soaks last minutes, and `stagger` only has to
+ * delay a release by no more than its length. A scheduled reboot is not checked if the machine has
+ * booted since its Job started.
+ *
+ * Promise 8 has no checker. Promise 10 has checkers only for drains at reboots, Jobs without a
+ * deadline and an empty `status.applying`. Ordinary tests and SUC's recorded cases cover the rest.
  */
 import { claimFirst } from './claim-first.ts'
 import { doneMeansDone } from './done-means-done.ts'

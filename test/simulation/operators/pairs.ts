@@ -1,6 +1,8 @@
 /**
  * Two features have met if both took effect on one unfinished request. That a seed has drawn them
  * is not enough.
+ *
+ * A run of 300 or more seeds fails if a possible pair has not met.
  */
 import type { Coverage } from '../seed-series.ts'
 

@@ -2,6 +2,10 @@
  * One seed: an operator runs 5 to 15 commands, and on a healthy cluster a last upgrade that meets a
  * strict budget. The invariants compare what each command says with the machines, and share no
  * code with the controller.
+ *
+ * A restore only stops the controller and renames the etcd members; no object or binary goes back.
+ * The seeds have no API faults, bundled CRDs, detached pods, SQLite, unsupervised K3s or changes of
+ * etcd's minor version.
  */
 import { MINUTE } from '../../support/time.ts'
 import type { SeedResult } from '../seed-series.ts'

@@ -1,4 +1,9 @@
-/** One seed: a rollout drains applications, and is disturbed while it does. */
+/**
+ * One seed: a rollout drains applications, and is disturbed while it does.
+ *
+ * A good patch must finish unattended, and a minor step after drover.io/retry. A seed with hidden
+ * dependencies is exempt if it also stops under Report, or an application stays down in both.
+ */
 import type { Write } from '../../../src/sandbox/server/types.ts'
 import { NEW } from '../../support/controller/harness.ts'
 import { MINUTE } from '../../support/time.ts'

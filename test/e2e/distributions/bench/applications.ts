@@ -1,4 +1,14 @@
-/** Compares what applications notice of an upgrade. Each run has a new cluster of the same shape. */
+/**
+ * Compares what applications notice of an upgrade. Each run has a new cluster of the same shape.
+ *
+ * `--minor=1.34` chooses one of the two newest minor versions in the folder of releases. RKE2 has
+ * three servers, or one with `--one-server`. Standard error shows each outage in one timeline with
+ * evictions, cordons and restarts.
+ *
+ * The benchmark fails if Protect loses a request to a target that can move, except as
+ * traffic/outages.ts excuses, or takes over TIME_LIMIT times as long as SUC. It also fails if
+ * InPlace restarts or replaces an application's container.
+ */
 import { parseArgs } from 'node:util'
 import { exceeded, type Figure, line } from '../../../../bench/figure.ts'
 import type { Distribution } from '../../../../src/api/releases/version.ts'

@@ -1,4 +1,9 @@
-/** The tables and limits of `--bench-speed`. */
+/**
+ * The tables and limits of `--bench-speed`.
+ *
+ * A node's added seconds are its time without the restart. The restart ends when the unit is
+ * active, the node is Ready and its static pods have started.
+ */
 import type { Figure } from '../../../../bench/figure.ts'
 import type { Consumer, MachineUsage } from './usage.ts'
 

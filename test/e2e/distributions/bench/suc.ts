@@ -1,4 +1,9 @@
-/** Upgrades with the real system-upgrade-controller, if the folder of releases has it. */
+/**
+ * Upgrades with the real system-upgrade-controller, if the folder of releases has it.
+ *
+ * The upgrade image's `prepare` step must select servers by the label
+ * node-role.kubernetes.io/control-plane. RKE2's script of 2024 does not, and waits forever.
+ */
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { Node } from '../../../../src/kube/objects/types.ts'

@@ -1,6 +1,9 @@
 /**
  * Measures what the pods of an upgrade use on a machine. A pod's control group counts the CPU time
  * of all its containers, and outlives them.
+ *
+ * CPU time includes Drover's standby. Reads are sampled, so those of a brief container can be
+ * missed.
  */
 import { basename, join } from 'node:path'
 import { parseCpuMs } from '../../../../bench/controller-process.ts'

@@ -1,4 +1,8 @@
-/** Five HTTP applications, one for each way in which a drain can treat a workload. */
+/**
+ * Five HTTP applications, one for each way in which a drain can treat a workload.
+ *
+ * They are Ready in five seconds, and serve for five more after SIGTERM.
+ */
 import type { PodTemplateSpec, VolumeMount } from '../../../../src/kube/objects/types.ts'
 import type { RealCluster } from '../cluster.ts'
 import type { RealMachine } from '../machine.ts'
