@@ -205,7 +205,8 @@ function cleanUpJob(job: JobView, reconcile: Reconcile): void {
   if (job.suspend) {
     // An upgrade often kills its own pod, and the node is verified before the Job creates the next
     // one. If it were kept, such a Job would look like a failure.
-    if (isNodeDone || reconcile.timers.elapsed('jobSuspended', job.uid, ttl * 1000)) remove()
+    if (isNodeDone || reconcile.timers.keepAndCheckElapsed('jobSuspended', job.uid, ttl * 1000))
+      remove()
     return
   }
   // The Job never started, is an unneeded prepare run, or its node is gone: deleting it interrupts

@@ -218,7 +218,10 @@ export function rememberOffline(rollout: Rollout, reconcile: Reconcile): PlanSta
   const begun = state.offline?.hash === hash
   const hasNext = hasReadyNode(rollout)
   if (begun) {
-    if (!hasNext && reconcile.timers.elapsed('noNodeToTake', `${key} ${hash}`, ENDED_AFTER_MS))
+    if (
+      !hasNext &&
+      reconcile.timers.keepAndCheckElapsed('noNodeToTake', `${key} ${hash}`, ENDED_AFTER_MS)
+    )
       return { hash: '', nodes: [] }
     const nodes = stillOffline(rollout, reconcile)
     return nodes.length === state.offline?.nodes.length ? undefined : { hash, nodes }

@@ -224,7 +224,7 @@ export function warnAboutCrds(rollout: Rollout, reconcile: Reconcile): void {
     const report = seen && reportOn(change, seen)
     if (report === undefined || report.blocks) continue
     if (reconcile.hasStep(`crds ${key} ${subject}`)) continue
-    if (reconcile.timers.isNew('warned', `crds ${ref.uid} ${subject}`))
+    if (reconcile.timers.keepAndCheckNew('warned', `crds ${ref.uid} ${subject}`))
       reconcile.step(`crds ${key} ${subject}`, [
         planEvent(ref, 'Warning', 'KnownRisk', textOf(report)),
       ])

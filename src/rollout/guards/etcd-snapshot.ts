@@ -50,7 +50,7 @@ export function watchSnapshots(rollout: Rollout, reconcile: Reconcile): void {
   const found = requireRecentSnapshot(rollout, reconcile)
   if (found === undefined || seen === undefined || reconcile.now.mono - seen.at > LIST_VALID_MS)
     return
-  if (reconcile.timers.isNew('warned', `snapshot ${ref.uid} ${hash}`))
+  if (reconcile.timers.keepAndCheckNew('warned', `snapshot ${ref.uid} ${hash}`))
     reconcile.step(`snapshot ${rollout.key}`, [
       planEvent(ref, 'Warning', 'NoRecentEtcdSnapshot', found.message),
     ])

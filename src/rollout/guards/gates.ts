@@ -78,7 +78,7 @@ function evaluateGate(
   if (
     gate.timeoutMs === undefined ||
     found.met === 'unknown' ||
-    !reconcile.timers.elapsed('gateUnmet', subject, gate.timeoutMs)
+    !reconcile.timers.keepAndCheckElapsed('gateUnmet', subject, gate.timeoutMs)
   )
     return blocker('GatePending', `waiting for ${title}: ${found.why}`, {
       ...found.more,
@@ -137,8 +137,8 @@ function checkGate(gate: GateSpec, context: GateContext, reconcile: Reconcile): 
       more: onNode(check) ? { blockedBy: `Node//${context.node?.name}` } : {},
     }
   const stable =
-    reconcile.timers.since('gateMet', `${key} ${onNode(check) ? context.node?.uid : ''}`).mono +
-    gate.stableForMs
+    reconcile.timers.keepAndGetStart('gateMet', `${key} ${onNode(check) ? context.node?.uid : ''}`)
+      .mono + gate.stableForMs
   if (reconcile.now.mono >= stable) return { met: true, why: '' }
   reconcile.wakeAt(stable)
   const retryAt = reconcile.now.wall + stable - reconcile.now.mono
@@ -181,7 +181,7 @@ function reportSkippedGate(
   message: string,
   reconcile: Reconcile,
 ): void {
-  const first = reconcile.timers.isNew('warned', `gate ${subject}`)
+  const first = reconcile.timers.keepAndCheckNew('warned', `gate ${subject}`)
   const view = reconcile.planNamed(plan)
   if (!first || view === undefined) return
   const where = node === undefined ? '' : `Node ${node.name}: `
@@ -326,7 +326,10 @@ export function evaluateNodeEndGates(
   reconcile: Reconcile,
 ): GateResult {
   // A result from before the upgrade says nothing about the upgraded node.
-  const since = reconcile.timers.since('nodeEndGates', `${plan} ${node.uid} ${attempt}`).mono
+  const since = reconcile.timers.keepAndGetStart(
+    'nodeEndGates',
+    `${plan} ${node.uid} ${attempt}`,
+  ).mono
   const rules = reconcile.rollouts.get(plan)?.rules ?? reconcile.rules(plan)
   return evaluateGates({ at: 'NodeEnd', plan, rules, node, about: attempt, since }, reconcile)
 }

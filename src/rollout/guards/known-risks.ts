@@ -165,7 +165,7 @@ export function warnAboutRisks(rollout: Rollout, reconcile: Reconcile): void {
   const { kubernetes, hash, ref, key } = rollout
   if (!kubernetes || hash === '' || !wouldInstall(rollout)) return
   const version = targetOf(rollout)
-  if (!reconcile.timers.isNew('warned', `risks ${ref.uid} ${version}`)) return
+  if (!reconcile.timers.keepAndCheckNew('warned', `risks ${ref.uid} ${version}`)) return
   const events = warningTexts(rollout, version, reconcile).map((text) =>
     planEvent(ref, 'Warning', 'KnownRisk', text),
   )

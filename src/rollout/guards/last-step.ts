@@ -47,7 +47,8 @@ function isObserved(rollout: Rollout, reconcile: Reconcile): boolean {
   const { key, hash, rules } = rollout
   const plans = kubernetesPlansOf(reconcile).map(({ plan }) => plan)
   const end =
-    reconcile.timers.since('stepEnded', `${key} ${hash}`).mono + shortestObservationMs(plans)
+    reconcile.timers.keepAndGetStart('stepEnded', `${key} ${hash}`).mono +
+    shortestObservationMs(plans)
   const last = reconcile.answer('addOns', '')
   if (last?.ok === true && last.at >= end)
     return rules.workloads !== 'Protect' || !hasUnreadSuspects(rollout, end, reconcile)

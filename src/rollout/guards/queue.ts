@@ -149,6 +149,7 @@ export function reasonToRelease(
   reconcile: Reconcile,
 ): Blocker | undefined {
   const isOverdue =
-    blockers.length > 0 && reconcile.timers.elapsed('blocked', claimKey(rollout, node), BLOCKED_MS)
+    blockers.length > 0 &&
+    reconcile.timers.keepAndCheckElapsed('blocked', claimKey(rollout, node), BLOCKED_MS)
   return outrankedBy(node, blockers, reconcile) ?? (isOverdue ? blockers[0] : undefined)
 }

@@ -49,7 +49,7 @@ export function requireEtcdQuorumByHeartbeats(
   const { observed, now } = reconcile.cluster
   const others = reconcile.etcdMembers.filter(({ name }) => name !== node.name)
   for (const { name } of others) reconcile.ask('heartbeat', name, MEMBER_POLL_MS)
-  const clearedAt = reconcile.timers.since('cleared', node.uid).mono
+  const clearedAt = reconcile.timers.keepAndGetStart('cleared', node.uid).mono
   const hasHeartbeat = ({ name }: NodeView): boolean => {
     const { after = Number.NEGATIVE_INFINITY, leaseSeconds = 0 } =
       observed.heartbeats.get(name) ?? {}
@@ -66,7 +66,7 @@ export function requireEtcdQuorumByHeartbeats(
       'Refused',
       `cannot read the heartbeats (node Leases) of etcd members: ${refused}`,
     )
-  if (!reconcile.timers.elapsed('cleared', node.uid, HEARTBEAT_MAX_AGE_MS))
+  if (!reconcile.timers.keepAndCheckElapsed('cleared', node.uid, HEARTBEAT_MAX_AGE_MS))
     return blocker(
       'ConfirmingQuorum',
       'waiting for the next heartbeat of the other etcd members to confirm quorum',

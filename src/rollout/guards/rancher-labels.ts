@@ -16,7 +16,11 @@ export const requireLabeledByRancher: PlanGuard = (rollout, reconcile) => {
   // A new leader and `drover explain` lack the timer.
   const isOverdue =
     rollout.plan.status.leadingHold?.reason === 'NotLabeledByRancher' ||
-    reconcile.timers.elapsed('awaitingLabel', `${rollout.key} ${rollout.hash}`, LABEL_WAIT_MS)
+    reconcile.timers.keepAndCheckElapsed(
+      'awaitingLabel',
+      `${rollout.key} ${rollout.hash}`,
+      LABEL_WAIT_MS,
+    )
   if (!isOverdue) return undefined
   return blocker(
     'NotLabeledByRancher',

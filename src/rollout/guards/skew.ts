@@ -160,7 +160,10 @@ export function warnAboutOfflineNodes(rollout: Rollout, reconcile: Reconcile): v
     (hasServers && (isApiServerTooOld(node, to) || isKubeletTooOld(node, to))) ||
     (hasAgents && isOutdated(node, version))
   const ignored = silent.filter((node) => wouldBlock(node) && isLongOffline(node, reconcile))
-  if (ignored.length === 0 || !reconcile.timers.isNew('warned', `offline nodes ${ref.uid} ${hash}`))
+  if (
+    ignored.length === 0 ||
+    !reconcile.timers.keepAndCheckNew('warned', `offline nodes ${ref.uid} ${hash}`)
+  )
     return
   const names = upToFive(ignored.map(({ name, kubeletVersion }) => `${name} (${kubeletVersion})`))
   const message =

@@ -151,7 +151,7 @@ function isOfflineFor(
   reconcile: Reconcile,
 ): boolean {
   if (node.ready === 'True' || reconcile.hasSlot(rollout.key, node)) return false
-  return reconcile.timers.elapsed('notReady', node.uid, forMs)
+  return reconcile.timers.keepAndCheckElapsed('notReady', node.uid, forMs)
 }
 
 /**

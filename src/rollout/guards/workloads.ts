@@ -19,7 +19,7 @@ export const requireWorkloadsWorking: PlanGuard = (rollout, reconcile) => {
   }
   const message = failingText(failing)
   const isDue =
-    reconcile.timers.elapsed('workloadsFailing', rollout.key, WORKLOADS_FAILING_MS) ||
+    reconcile.timers.keepAndCheckElapsed('workloadsFailing', rollout.key, WORKLOADS_FAILING_MS) ||
     stalled.size > 0
   if (!isDue || isReadingStrandedPods(reconcile)) return blocker('WaitingForWorkload', message)
   noteFailing(failing, message, rollout, reconcile)

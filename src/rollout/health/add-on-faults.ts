@@ -123,7 +123,10 @@ function explanationOf(
   if (fault.kind === 'Job' && doServersDiffer(reconcile)) return 'WaitingForServers'
   if (increase <= 0) return undefined
   const away = nodesAway(reconcile)
-  const firstSeen = reconcile.timers.since('faultStep', `${idOf(fault)} ${fault.updated}`).wall
+  const firstSeen = reconcile.timers.keepAndGetStart(
+    'faultStep',
+    `${idOf(fault)} ${fault.updated}`,
+  ).wall
   // A large rollout always has a node away, so one that left later explains only a missing
   // replica, not an outage or an update that is stuck.
   const isExplained =

@@ -60,9 +60,9 @@ export function chartWaitOf({ charts }: HealthRecord, reconcile: Reconcile): Cha
     const { work } = recordOf(node)
     return isTrustedApiServer(node) && work?.startedAt !== undefined && work.from !== version
   })
-  const running = reconcile.timers.since('serversDone', `running ${version}`)
+  const running = reconcile.timers.keepAndGetStart('serversDone', `running ${version}`)
   if (isUpgrading) return { is: 'LastServer', version }
-  const since = reconcile.timers.since('serversDone', version)
+  const since = reconcile.timers.keepAndGetStart('serversDone', version)
   if (!isProtectedRolloutPending(reconcile))
     return { is: 'Jobs', version, running, since, appearMs: APPEAR_MS }
   // A server applies its manifests when it starts, so the Jobs appear while it is being verified.
@@ -123,7 +123,7 @@ export function awaitCharts(
   const expectsJobs = lacksNewJobs(report, charts, wait.version) && report?.areChartsKept !== true
   const waitMs = expectsJobs ? REPLACE_MS : wait.appearMs
   if (
-    reconcile.timers.elapsed('serversDone', wait.version, waitMs) &&
+    reconcile.timers.keepAndCheckElapsed('serversDone', wait.version, waitMs) &&
     at >= wait.since.mono + waitMs
   )
     return { charts: currentCharts(reconcile) }

@@ -86,15 +86,17 @@ function whileFailing(
   reconcile: Reconcile,
 ): Evidence {
   const { timers } = reconcile
-  const isNew = timers.isNew('faultSeen', id) && !isDisturbed && FORGET_MS[fault.extent] > 0
+  const isNew =
+    timers.keepAndCheckNew('faultSeen', id) && !isDisturbed && FORGET_MS[fault.extent] > 0
   if (fault.explanation !== undefined) return { is: 'Explained', by: fault.explanation }
   const failures = isNew ? withFailure(earlier, fault, reconcile) : earlier
   const subject = `${id} ${fault.progress ?? ''}`
-  const since = timers.since('faultUnexplained', subject)
+  const since = timers.keepAndGetStart('faultUnexplained', subject)
   const deadline = stampOf(since) + fault.graceMs
   if (keepFailures(failures, reconcile)) return { is: 'Flapping', deadline, hasLasted: true }
   const hasLasted =
-    timers.elapsed('faultUnexplained', subject, fault.graceMs) && at - since.mono >= fault.graceMs
+    timers.keepAndCheckElapsed('faultUnexplained', subject, fault.graceMs) &&
+    at - since.mono >= fault.graceMs
   return { is: 'Unavailable', deadline, hasLasted: fault.isOverdue ?? hasLasted }
 }
 
@@ -107,7 +109,7 @@ function withFailure(
   const number = failures.length + 1
   if (number > FLAPPING_FAILURES) return failures
   if (number === FLAPPING_FAILURES && first !== undefined) {
-    const spanMs = now.mono - timers.since('failure', subjectOf(first)).mono
+    const spanMs = now.mono - timers.keepAndGetStart('failure', subjectOf(first)).mono
     if (spanMs < FLAPPING_MS) return failures
   }
   return [...failures, { id, number, extent }]
@@ -127,16 +129,16 @@ function whileWorking(
   const { timers } = reconcile
   const isFlawless = fault === undefined
   const kind = isFlawless ? 'faultGone' : 'faultAsBefore'
-  const since = timers.since(kind, id)
+  const since = timers.keepAndGetStart(kind, id)
   const lastFailure = failures.at(-1)
   const forgetMs = lastFailure === undefined ? 0 : FORGET_MS[lastFailure.extent]
-  if (!timers.elapsed(kind, id, forgetMs)) {
+  if (!timers.keepAndCheckElapsed(kind, id, forgetMs)) {
     const hasLasted = keepFailures(failures, reconcile)
     if (failures.length > 1)
       return { is: 'Flapping', deadline: stampOf(since) + forgetMs, hasLasted }
   }
   // One lucky read is no recovery.
-  const hasLasted = timers.elapsed(kind, id, recoveryMs) && at > since.mono
+  const hasLasted = timers.keepAndCheckElapsed(kind, id, recoveryMs) && at > since.mono
   return { is: 'Working', hasLasted, isFlawless }
 }
 

@@ -87,13 +87,14 @@ export function findNotReturned(
   const { timers, recorded } = reconcile
   const named = alreadyNamed(reconcile)
   const isReadAfterNodes =
-    !recorded.some(isBeingUpgraded) && report.at >= timers.since('watching', 'idle-nodes').mono
+    !recorded.some(isBeingUpgraded) &&
+    report.at >= timers.keepAndGetStart('watching', 'idle-nodes').mono
   // A soak watches for days, and applications have outages of their own.
   const isRolloutRecent = addOnWatchersOf(reconcile).some(({ watch }) =>
     wasRecentlyActive(watch, reconcile),
   )
   function isOverdue(id: string): boolean {
-    const missingMs = report.at - timers.since('faultStep', `${id} away`).mono
+    const missingMs = report.at - timers.keepAndGetStart('faultStep', `${id} away`).mono
     return isReadAfterNodes || missingMs >= MOVING_MS
   }
   return worseThanBefore(report, record, reconcile)

@@ -59,7 +59,7 @@ export function readAddOns(
     const { value, at } = answer
     return 'refused' in value ? { is: 'Refused', why: value.refused } : { is: 'Read', at, ...value }
   }
-  if (reconcile.timers.elapsed('addOnsUnreadable', 'cluster', UNREADABLE_MS))
+  if (reconcile.timers.keepAndCheckElapsed('addOnsUnreadable', 'cluster', UNREADABLE_MS))
     return { is: 'Unreadable' }
   return { is: answer?.ok === false ? 'Failing' : 'Awaited' }
 }

@@ -67,8 +67,11 @@ function problemOf(pod: PodView, { timers }: Reconcile): string | undefined {
   if (state.is === 'Crashed')
     return unchecked(`pod ${pod.name} ended with exit code ${state.code} ${state.message}`.trim())
   if (state.is === 'Ended') return unchecked(`pod ${pod.name} has ended without a result`)
-  const isOverdue = timers.elapsed('checkingImages', pod.uid, LIMIT_MINUTES * 60_000)
-  if (state.is === 'CannotPull' && timers.elapsed('pullErrors', pod.uid, PULL_ERRORS_MS))
+  const isOverdue = timers.keepAndCheckElapsed('checkingImages', pod.uid, LIMIT_MINUTES * 60_000)
+  if (
+    state.is === 'CannotPull' &&
+    timers.keepAndCheckElapsed('pullErrors', pod.uid, PULL_ERRORS_MS)
+  )
     return `lacks an image that Drover needs: ${state.message}`
   if (!isOverdue) return undefined
   return unchecked(

@@ -50,7 +50,7 @@ export function checkImagesOn(
 
 function isRetryDue({ is, pod, number }: ImageAttempt, { timers }: Reconcile): boolean {
   const waitMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (number - 1))
-  return is === 'Failed' && timers.elapsed('imagesMissing', pod.uid, waitMs)
+  return is === 'Failed' && timers.keepAndCheckElapsed('imagesMissing', pod.uid, waitMs)
 }
 
 function start(

@@ -294,7 +294,7 @@ function silenceOf(
     !asked.ok &&
     (silentSince !== undefined ||
       (asked.problem.failed &&
-        reconcile.timers.elapsed('channelFailing', plan.metadata.uid, BRIEF_MS)))
+        reconcile.timers.keepAndCheckElapsed('channelFailing', plan.metadata.uid, BRIEF_MS)))
   if (!isSilent) return { silentSince: undefined, silenceID: undefined }
   const since = silentSince ?? stampNow(reconcile) - BRIEF_MS
   return { silentSince: correctedStamp(since, reconcile), silenceID: silenceID ?? since }

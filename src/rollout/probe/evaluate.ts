@@ -104,7 +104,13 @@ export function verifyNetwork(
     const isFinal = state.is === 'Stuck' || round === ROUNDS
     if (isFinal) break
     // Pods that crash would use up all rounds within seconds.
-    if (!reconcile.timers.elapsed('probeCrashed', `${node.uid} ${occasion} ${round}`, ROUND_MS))
+    if (
+      !reconcile.timers.keepAndCheckElapsed(
+        'probeCrashed',
+        `${node.uid} ${occasion} ${round}`,
+        ROUND_MS,
+      )
+    )
       return { is: 'Pending', message }
   }
   return { is: 'Failed', message: `${message}, which worked before the upgrade` }

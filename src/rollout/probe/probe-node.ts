@@ -46,7 +46,7 @@ export function possibleChecks(
 
 function isOverdue(run: ProbeRun, occasion: string, { timers }: Reconcile): boolean {
   const limitMs = probeLimitMs(run)
-  return limitMs !== undefined && timers.elapsed('probing', occasion, limitMs)
+  return limitMs !== undefined && timers.keepAndCheckElapsed('probing', occasion, limitMs)
 }
 
 function needsWitness({ checks }: ProbeRun, { passed, failed }: ProbeResult): boolean {

@@ -41,7 +41,7 @@ export function runProbePod(run: ProbeRun, reconcile: Reconcile): ProbePodState 
     pod?.node === run.node.name ? observe(pod, run, reconcile) : create(name, run, reconcile)
   const limitMs = probeLimitMs(run)
   if (state.is !== 'Pending' || limitMs === undefined) return state
-  return reconcile.timers.elapsed('probing', name, limitMs)
+  return reconcile.timers.keepAndCheckElapsed('probing', name, limitMs)
     ? { is: 'Impossible', why: 'the probe pod reported no result' }
     : PENDING
 }
@@ -66,10 +66,10 @@ function create(name: string, run: ProbeRun, reconcile: Reconcile): ProbePodStat
   const refusal = creationErrorOf(PROBE_ROLE, name, reconcile)?.blocker
   if (
     refusal?.endedBy === 'person' &&
-    reconcile.timers.elapsed('probeMissing', name, run.rejectedMs)
+    reconcile.timers.keepAndCheckElapsed('probeMissing', name, run.rejectedMs)
   )
     return { is: 'Impossible', why: `the probe pod was rejected: ${refusal.message}` }
-  return reconcile.timers.elapsed('probeMissing', name, CREATE_MS)
+  return reconcile.timers.keepAndCheckElapsed('probeMissing', name, CREATE_MS)
     ? { is: 'Impossible', why: 'the probe pod could not be created' }
     : PENDING
 }
@@ -87,7 +87,7 @@ function observe(pod: PodView, { startMs }: ProbeRun, { timers }: Reconcile): Pr
   if (state.is === 'Crashed')
     return { is: 'Crashed', why: `${state.reason}, exit code ${state.code}` }
   if (pod.ranContainer || startMs === undefined) return PENDING
-  return timers.elapsed('probeStarting', pod.uid, startMs)
+  return timers.keepAndCheckElapsed('probeStarting', pod.uid, startMs)
     ? { is: 'Stuck', why: `${waiting?.reason ?? phase} for ${startMs / 1000} s` }
     : PENDING
 }

@@ -68,7 +68,11 @@ const KEPT_AFTER_MS = 120_000
  * nothing ever shows that the new kubelet runs the pod.
  */
 const isKept = ({ name }: StaticPodView, node: NodeView, { timers }: Reconcile): boolean =>
-  timers.elapsed('podUnchanged', `${name} ${node.kubeletVersion} ${node.bootID}`, KEPT_AFTER_MS)
+  timers.keepAndCheckElapsed(
+    'podUnchanged',
+    `${name} ${node.kubeletVersion} ${node.bootID}`,
+    KEPT_AFTER_MS,
+  )
 
 /** Records what is needed to distinguish the server's new static pods from the old ones. */
 export function serverBeforeUpgrade(

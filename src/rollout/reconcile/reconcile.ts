@@ -199,7 +199,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
     blockPlan(plan, blocker) {
       report(plan).blockers.push({
         ...blocker,
-        since: timers.since('blocker', `${plan} ${blocker.reason}`).wall,
+        since: timers.keepAndGetStart('blocker', `${plan} ${blocker.reason}`).wall,
       })
     },
     node(plan, node, phase, ...blockers) {
@@ -208,7 +208,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
       if (phase === 'Done' && writeErrors.length > 0) phase = 'Verifying'
       const dated = [...writeErrors, ...blockers].map((blocker) => ({
         ...blocker,
-        since: timers.since('blocker', `${plan} ${node} ${blocker.reason}`).wall,
+        since: timers.keepAndGetStart('blocker', `${plan} ${node} ${blocker.reason}`).wall,
       }))
       report(plan).nodes.set(node, { phase, blockers: dated })
     },

@@ -21,7 +21,7 @@ export const stampNow = ({ now }: Pick<Reconcile, 'now'>): number => stampOf(now
  * matters. A stamp in the future, or from a clock that had not been set yet, becomes the present.
  */
 export function correctedStamp(stamp: number, { timers, now }: Reconcile): number {
-  const first = timers.since('stamp', String(stamp))
+  const first = timers.keepAndGetStart('stamp', String(stamp))
   const wasUnset = stamp < EARLIEST && stampOf(first) >= EARLIEST
   const ageMs = (wasUnset ? 0 : Math.max(0, stampOf(first) - stamp)) + now.mono - first.mono
   const moved = Math.floor(stampOf(now) - ageMs)

@@ -166,7 +166,7 @@ function problemOf(
     before !== undefined &&
     before.version !== node.kubeletVersion &&
     pod?.manifest === old.manifest &&
-    !reconcile.timers.elapsed('staticPodUnchanged', name, waitMs)
+    !reconcile.timers.keepAndCheckElapsed('staticPodUnchanged', name, waitMs)
   )
     return {
       state: 'MayBeReplaced',
@@ -204,7 +204,13 @@ function notReplaced(
 
 function notSteady(pod: StaticPodView, old: PodBefore, reconcile: Reconcile): string | undefined {
   if (!hasCrashed(pod) || pod.startedAt === old.startedAt) return undefined
-  if (reconcile.timers.elapsed('staticPodRunning', `${pod.name} ${pod.startedAt}`, STEADY_MS))
+  if (
+    reconcile.timers.keepAndCheckElapsed(
+      'staticPodRunning',
+      `${pod.name} ${pod.startedAt}`,
+      STEADY_MS,
+    )
+  )
     return undefined
   return (
     `pod ${pod.name} exited with code ${pod.lastFailure?.exitCode}, ` +

@@ -1,173 +1,198 @@
 /**
- * The timers of a reconcile. A timer is named by its kind and its subject. Only the leader keeps
- * timers, so a new leader starts them all again.
+ * The timers of a reconcile. A timer is named by its kind and its subject. Nothing stops a timer:
+ * it ends with the first reconcile that does not keep it, and only the methods named `keep…` do.
+ * Only the leader has timers, so a new leader starts them all again.
  */
 import { cachedByText, groupedBy } from '../../base/cached.ts'
 import type { ClusterState, Moment } from './cluster-state.ts'
 
 /**
- * These measure how long something has been true without a break: they stop in the first reconcile
- * that does not read them.
+ * A `WhileKept` timer measures how long something has been true without a break. Every reconcile
+ * must keep it, so an early return above the call resets it.
+ *
+ * The others measure the time since something happened. Their subject is their owner, and they
+ * last while any `keep…` call names that owner, with whatever kind.
  */
-const CONTINUOUS = [
+type Lifetime =
+  | 'WhileKept'
+  /** The Plan's key and hash. `status/durations.ts` keeps it while it records upgrades. */
+  | 'WithRollout'
+  /** `claimKey`. `stages/pick-nodes.ts` keeps it while the node is awaited or at a limit. */
+  | 'WithCandidate'
+  /** The Plan's key and the node's UID. `stages/pick-nodes.ts` keeps it when it checks the node. */
+  | 'WithPlanNode'
+  /** `claimOf`. `advanceBeforeStart` keeps it before any stage runs. */
+  | 'WithClaim'
+  /** `StartedUpgrade.key`. `advanceAfterStart` keeps it before any stage runs. */
+  | 'WithUpgrade'
+
+const LIFETIMES = {
   // A Plan and its status.
-  [
-    'blocker',
-    'noProgress',
-    'onlyLostNodes',
-    'stalled',
-    'notStalled',
-    'noNodeToTake',
-    'slotsChanged',
-    'statusChanged',
-    'recordingNotifications',
-    'channelFailing',
-    'crdsRead',
-    'awaitingLabel',
-  ],
+  blocker: 'WhileKept',
+  noProgress: 'WhileKept',
+  onlyLostNodes: 'WhileKept',
+  stalled: 'WhileKept',
+  notStalled: 'WhileKept',
+  noNodeToTake: 'WhileKept',
+  slotsChanged: 'WhileKept',
+  statusChanged: 'WhileKept',
+  recordingNotifications: 'WhileKept',
+  channelFailing: 'WhileKept',
+  crdsRead: 'WhileKept',
+  awaitingLabel: 'WhileKept',
+
   // A node that waits for its turn.
-  [
-    'notReady',
-    'pulling',
-    'pullPodEnded',
-    'podUnscheduled',
-    'unknownClaim',
-    'replacedJob',
-    'recovered',
-    'gateUnmet',
-    'gateMet',
-    'nodeEndGates',
-    'hookRequested',
-  ],
+  notReady: 'WhileKept',
+  pulling: 'WhileKept',
+  pullPodEnded: 'WhileKept',
+  podUnscheduled: 'WhileKept',
+  unknownClaim: 'WhileKept',
+  replacedJob: 'WhileKept',
+  recovered: 'WhileKept',
+  gateUnmet: 'WhileKept',
+  gateMet: 'WhileKept',
+  nodeEndGates: 'WhileKept',
+  hookRequested: 'WhileKept',
+
   // A claim whose upgrade has not started.
-  [
-    'recordWritten',
-    'claimed',
-    'blocked',
-    'preparingAhead',
-    'prepareEnding',
-    'pullErrors',
-    'snapshotDue',
-    'cleared',
-    'jobCreated',
-    'jobStartedElsewhere',
-    'cordonedBeforeJob',
-  ],
+  recordWritten: 'WhileKept',
+  claimed: 'WhileKept',
+  blocked: 'WhileKept',
+  preparingAhead: 'WhileKept',
+  prepareEnding: 'WhileKept',
+  pullErrors: 'WhileKept',
+  snapshotDue: 'WhileKept',
+  cleared: 'WhileKept',
+  jobCreated: 'WhileKept',
+  jobStartedElsewhere: 'WhileKept',
+  cordonedBeforeJob: 'WhileKept',
+
   // A drain.
-  [
-    'draining',
-    'podsListed',
-    'podsUnreadable',
-    'podSeen',
-    'podTerminating',
-    'podStuck',
-    'terminatingPods',
-    'neverEvictable',
-    'drained',
-  ],
+  draining: 'WhileKept',
+  podsListed: 'WhileKept',
+  podsUnreadable: 'WhileKept',
+  podSeen: 'WhileKept',
+  podTerminating: 'WhileKept',
+  podStuck: 'WhileKept',
+  terminatingPods: 'WhileKept',
+  neverEvictable: 'WhileKept',
+  drained: 'WhileKept',
+
   // The workloads that a drain moves.
-  [
-    'recordingMoves',
-    'evictionGranted',
-    'podReady',
-    'unplaced',
-    'mayNeedUncordon',
-    'budgetsUnreadable',
-    'evictionsBlocked',
-    'turnUnused',
-    'replacementAwaited',
-    'strandedUnread',
-    'workloadStatus',
-    'podRetired',
-    'workloadShort',
-    'detachRefused',
-    'detachEnded',
-    'sparingDNS',
-    'returning',
-    'workloadAwaited',
-    'workloadReturned',
-    'workloadsFailing',
-  ],
+  recordingMoves: 'WhileKept',
+  evictionGranted: 'WhileKept',
+  podReady: 'WhileKept',
+  unplaced: 'WhileKept',
+  mayNeedUncordon: 'WhileKept',
+  budgetsUnreadable: 'WhileKept',
+  evictionsBlocked: 'WhileKept',
+  turnUnused: 'WhileKept',
+  replacementAwaited: 'WhileKept',
+  strandedUnread: 'WhileKept',
+  workloadStatus: 'WhileKept',
+  podRetired: 'WhileKept',
+  workloadShort: 'WhileKept',
+  detachRefused: 'WhileKept',
+  detachEnded: 'WhileKept',
+  sparingDNS: 'WhileKept',
+  returning: 'WhileKept',
+  workloadAwaited: 'WhileKept',
+  workloadReturned: 'WhileKept',
+  workloadsFailing: 'WhileKept',
+
   // An upgrade that has started.
-  [
-    'started',
-    'jobEnding',
-    'jobEnded',
-    'jobGone',
-    'jobSuspended',
-    'idle',
-    'silent',
-    'back',
-    'podUnchanged',
-    'nodeReady',
-    'readyAtTarget',
-    'verified',
-    'healthy',
-    'controlPlaneDown',
-    'staticPodUnchanged',
-    'staticPodRunning',
-    'staticPodDown',
-    'leftNotReady',
-    'stillNotReady',
-  ],
+  started: 'WhileKept',
+  jobEnding: 'WhileKept',
+  jobEnded: 'WhileKept',
+  jobGone: 'WhileKept',
+  jobSuspended: 'WhileKept',
+  idle: 'WhileKept',
+  silent: 'WhileKept',
+  back: 'WhileKept',
+  podUnchanged: 'WhileKept',
+  nodeReady: 'WhileKept',
+  readyAtTarget: 'WhileKept',
+  verified: 'WhileKept',
+  healthy: 'WhileKept',
+  controlPlaneDown: 'WhileKept',
+  staticPodUnchanged: 'WhileKept',
+  staticPodRunning: 'WhileKept',
+  staticPodDown: 'WhileKept',
+  leftNotReady: 'WhileKept',
+  stillNotReady: 'WhileKept',
+
   // The network probe.
-  ['probing', 'probeMissing', 'probeStarting', 'probeCrashed'],
+  probing: 'WhileKept',
+  probeMissing: 'WhileKept',
+  probeStarting: 'WhileKept',
+  probeCrashed: 'WhileKept',
+
   // The check of a release's images.
-  ['checkingImages', 'imagesMissing'],
+  checkingImages: 'WhileKept',
+  imagesMissing: 'WhileKept',
+
   // The cluster's health.
-  [
-    'baseline',
-    'faultSeen',
-    'faultUnexplained',
-    'faultGone',
-    'faultStep',
-    'faultAsBefore',
-    'failure',
-    'unsettled',
-    'addOnsUnreadable',
-    'serversDone',
-    'stepEnded',
-    'watching',
-  ],
+  baseline: 'WhileKept',
+  faultSeen: 'WhileKept',
+  faultUnexplained: 'WhileKept',
+  faultGone: 'WhileKept',
+  faultStep: 'WhileKept',
+  faultAsBefore: 'WhileKept',
+  failure: 'WhileKept',
+  unsettled: 'WhileKept',
+  addOnsUnreadable: 'WhileKept',
+  serversDone: 'WhileKept',
+  stepEnded: 'WhileKept',
+  watching: 'WhileKept',
+
   // A time in the persisted state (`stamps.ts`).
-  ['stamp'],
+  stamp: 'WhileKept',
+
   // An event that is recorded once while its cause lasts.
-  ['warned'],
-] as const
+  warned: 'WhileKept',
 
-/**
- * These measure the time since something happened: they run for as long as any timer of their
- * subject is read, whatever code is skipped.
- */
-const LASTING = [
-  ['pullBegun', 'pullEnded', 'awaited', 'podsAwaited', 'passedOver'],
-  [
-    'drainSkipped',
-    'drainIncomplete',
-    'volumesLeft',
-    'jobSeen',
-    'lost',
-    'waitsForEnd',
-    'durationNoted',
-  ],
-] as const
+  // Something has happened.
+  pullBegun: 'WithRollout',
+  pullEnded: 'WithRollout',
+  awaited: 'WithCandidate',
+  podsAwaited: 'WithCandidate',
+  passedOver: 'WithPlanNode',
+  drainSkipped: 'WithClaim',
+  drainIncomplete: 'WithClaim',
+  volumesLeft: 'WithClaim',
+  jobSeen: 'WithUpgrade',
+  lost: 'WithUpgrade',
+  waitsForEnd: 'WithUpgrade',
+  durationNoted: 'WithUpgrade',
+} as const satisfies Record<string, Lifetime>
 
-export type TimerKind = (typeof CONTINUOUS | typeof LASTING)[number][number]
+export type TimerKind = keyof typeof LIFETIMES
+
+type KindThatLasts<L extends Lifetime> = {
+  [Kind in TimerKind]: (typeof LIFETIMES)[Kind] extends L ? Kind : never
+}[TimerKind]
+
+/** The owners of the other kinds are kept by their readers, with `keepOwnerAndPeek`. */
+type KeptElsewhere = KindThatLasts<'WhileKept' | 'WithClaim' | 'WithUpgrade'>
 
 export interface Timers {
-  /** Starts the timer unless it runs, for code that reads it elsewhere or in a later reconcile. */
+  /** Starts the timer unless it runs, and keeps it until the next reconcile. */
   keepRunning(kind: TimerKind, subject: string): void
-  /** Starts the timer unless it runs, and returns when it was started. */
-  since(kind: TimerKind, subject: string): Moment
+  /** Like `keepRunning`, and returns when the timer was started. */
+  keepAndGetStart(kind: TimerKind, subject: string): Moment
   /**
-   * Starts the timer unless it runs, and returns whether it has run for `ms`. If not, requests a
+   * Like `keepRunning`, and returns whether the timer has run for `ms`. If not, requests a
    * reconcile for that time.
    */
-  elapsed(kind: TimerKind, subject: string, ms: number): boolean
-  /** Starts the timer unless it runs, and returns true if it did not. */
-  isNew(kind: TimerKind, subject: string): boolean
-  /** Returns when the timer was started, without starting it. */
-  peek(kind: TimerKind, subject: string): Moment | undefined
+  keepAndCheckElapsed(kind: TimerKind, subject: string, ms: number): boolean
+  /** Like `keepRunning`, and returns true if this reconcile starts the timer. */
+  keepAndCheckNew(kind: TimerKind, subject: string): boolean
+  /** Keeps the timers that last with this owner. Starts none, and keeps no `WhileKept` timer. */
+  keepOwner(owner: string): void
+  /** `keepOwner`, then `peek`. */
+  keepOwnerAndPeek(kind: TimerKind, owner: string): Moment | undefined
+  /** When the timer was started, if the last reconcile left it running. Keeps nothing. */
+  peek(kind: KeptElsewhere, subject: string): Moment | undefined
   /** False when no timer's subject ends with this word. Faster than building a subject to peek. */
   mention(word: string): boolean
   /** The subjects of the timers of this kind that the last reconcile left running. */
@@ -178,7 +203,9 @@ export interface Timers {
 
 const timerKey = (kind: TimerKind, subject: string): string => `${kind} ${subject}`
 
-const LASTS: ReadonlySet<string> = new Set(LASTING.flat())
+const OWNED_KINDS: ReadonlySet<string> = new Set(
+  Object.entries(LIFETIMES).flatMap(([kind, lifetime]) => (lifetime === 'WhileKept' ? [] : [kind])),
+)
 
 interface TimerName {
   readonly key: string
@@ -194,52 +221,55 @@ const nameOf = cachedByText(2048, (key): TimerName => {
   return { key, kind: key.slice(0, space), subject: key.slice(space + 1), lastWord }
 })
 
+const keyAmong = (names: readonly TimerName[] | undefined, kind: TimerKind): string | undefined =>
+  names?.find((name) => name.kind === kind)?.key
+
 export function createTimers(
   { timers: since, now }: Pick<ClusterState, 'timers' | 'now'>,
   wakeAt: (mono: number) => void,
 ): Timers {
-  const started = new Set<string>()
-  /** Those that have a timer and were read. */
-  const subjects = new Set<string>()
+  const kept = new Set<string>()
+  const keptOwners = new Set<string>()
   const earlier = Array.from(since.keys(), nameOf)
   const bySubject = groupedBy(earlier, ({ subject }) => subject)
   // Most of the thousands of nodes that a reconcile asks about have no timer at all.
   const lastWords = new Set(earlier.map(({ lastWord }) => lastWord))
 
-  /** Returns the timer's key, if the last reconcile left it running. */
-  function read(kind: TimerKind, subject: string): string | undefined {
-    const names = bySubject.get(subject)
-    if (names !== undefined) subjects.add(subject)
-    return names?.find((name) => name.kind === kind)?.key
+  /** Returns the owner's timers that the last reconcile left running. */
+  function keepOwner(owner: string): readonly TimerName[] | undefined {
+    const names = bySubject.get(owner)
+    if (names !== undefined) keptOwners.add(owner)
+    return names
   }
 
-  function start(kind: TimerKind, subject: string): Moment | undefined {
-    const key = read(kind, subject) ?? timerKey(kind, subject)
-    started.add(key)
+  function keep(kind: TimerKind, subject: string): Moment | undefined {
+    const key = keyAmong(keepOwner(subject), kind) ?? timerKey(kind, subject)
+    kept.add(key)
     return since.get(key)
+  }
+
+  function startOf(key: string | undefined): Moment | undefined {
+    return key === undefined ? undefined : since.get(key)
   }
 
   const timers: Timers = {
     mention: (word) => lastWords.has(word),
-    peek(kind, subject) {
-      const key = read(kind, subject)
-      return key === undefined ? undefined : since.get(key)
-    },
-    isNew: (kind, subject) => start(kind, subject) === undefined,
-    since: (kind, subject) => start(kind, subject) ?? now,
-    keepRunning(kind, subject) {
-      timers.since(kind, subject)
-    },
-    elapsed(kind, subject, ms) {
-      const end = timers.since(kind, subject).mono + ms
+    peek: (kind, subject) => startOf(keyAmong(bySubject.get(subject), kind)),
+    keepOwner,
+    keepOwnerAndPeek: (kind, owner) => startOf(keyAmong(keepOwner(owner), kind)),
+    keepRunning: keep,
+    keepAndCheckNew: (kind, subject) => keep(kind, subject) === undefined,
+    keepAndGetStart: (kind, subject) => keep(kind, subject) ?? now,
+    keepAndCheckElapsed(kind, subject, ms) {
+      const end = timers.keepAndGetStart(kind, subject).mono + ms
       if (now.mono < end && Number.isFinite(end)) wakeAt(end)
       return now.mono >= end
     },
     subjects: (kind) => earlier.filter((name) => name.kind === kind).map(({ subject }) => subject),
     running() {
       for (const { key, kind, subject } of earlier)
-        if (LASTS.has(kind) && subjects.has(subject)) started.add(key)
-      return started
+        if (OWNED_KINDS.has(kind) && keptOwners.has(subject)) kept.add(key)
+      return kept
     },
   }
   return timers

@@ -162,7 +162,9 @@ function replaceWaitingJob(
     `waiting for another controller's Job ${job.name} to be deleted`,
   )
   if (job.deleting)
-    return reconcile.timers.elapsed('replacedJob', job.uid, JOB_DELETION_MS) ? undefined : ending
+    return reconcile.timers.keepAndCheckElapsed('replacedJob', job.uid, JOB_DELETION_MS)
+      ? undefined
+      : ending
   // Once the Job is gone, an operator's cordon could not be told from SUC's.
   if (node.unschedulable || node.ready !== 'True') return undefined
   const mustWait =

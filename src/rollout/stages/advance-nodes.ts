@@ -175,7 +175,11 @@ function visitSlot(rollout: Rollout, node: NodeView, reconcile: Reconcile): Slot
   return {
     slot:
       selected &&
-      !reconcile.timers.elapsed('unknownClaim', claimKey(rollout, node), UNRECORDED_CLAIM_MS)
+      !reconcile.timers.keepAndCheckElapsed(
+        'unknownClaim',
+        claimKey(rollout, node),
+        UNRECORDED_CLAIM_MS,
+      )
         ? 'keep'
         : 'release',
   }
@@ -226,9 +230,12 @@ function recordConfirmedClaim(
       : recordClaim(rollout, node, reconcile)
   // The response to the record's write may have been lost while the watch lags, so keep the slot
   // until the record could have appeared.
-  if (answer.slot === 'keep' || reconcile.timers.peek('recordWritten', claim) === undefined)
+  if (
+    answer.slot === 'keep' ||
+    reconcile.timers.keepOwnerAndPeek('recordWritten', claim) === undefined
+  )
     return answer
-  return reconcile.timers.elapsed('recordWritten', claim, STALE_MS + 1)
+  return reconcile.timers.keepAndCheckElapsed('recordWritten', claim, STALE_MS + 1)
     ? answer
     : { ...answer, slot: 'keep' }
 }
@@ -262,7 +269,7 @@ function advanceBeforeStart(
   )
   // The Job's deadline runs regardless of what the node is waiting for.
   if (job !== undefined) reconcile.timers.keepRunning('jobCreated', job.uid)
-  const claimSeenAt = reconcile.timers.since('claimed', claimOf(node, work))
+  const claimSeenAt = reconcile.timers.keepAndGetStart('claimed', claimOf(node, work))
   return runStages(BEFORE_START, { rollout, node, work, job, claimSeenAt }, reconcile)
 }
 
@@ -281,7 +288,7 @@ function advanceAfterStart(
     job,
     pods: reconcile.podsOf(work.jobUID),
     key,
-    since: reconcile.timers.since('started', key).mono,
+    since: reconcile.timers.keepAndGetStart('started', key).mono,
   }
   const { phase, blockers } = runStages(AFTER_START, visit, reconcile)
   const limit =

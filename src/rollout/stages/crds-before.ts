@@ -8,6 +8,7 @@ const MAX_WAIT_MS = 5_000
 
 export const requireCrdsRead: Stage<ClaimedNode> = ({ rollout, node, work }, reconcile) => {
   if (!isReadingCrdsBefore(rollout, reconcile)) return undefined
-  if (reconcile.timers.elapsed('claimed', claimOf(node, work), MAX_WAIT_MS)) return undefined
+  if (reconcile.timers.keepAndCheckElapsed('claimed', claimOf(node, work), MAX_WAIT_MS))
+    return undefined
   return inPhase('Preflight', blocker('CheckingCrds', 'reading the CRDs of the bundled charts'))
 }

@@ -87,7 +87,7 @@ function settle(
   // The controller that wrote the time may have had a clock that is ahead.
   const since = Math.min(
     now.mono + Date.parse(work.idle.since) - now.wall,
-    reconcile.timers.since('idle', `${key} ${work.idle.since}`).mono,
+    reconcile.timers.keepAndGetStart('idle', `${key} ${work.idle.since}`).mono,
   )
   const quietUntil = since + quietMs
   if (unavailable !== undefined) {
@@ -98,7 +98,7 @@ function settle(
       reconcile,
     )
   }
-  const isStable = reconcile.timers.elapsed('healthy', key, minReadyMs)
+  const isStable = reconcile.timers.keepAndCheckElapsed('healthy', key, minReadyMs)
   if (now.mono < quietUntil) {
     reconcile.wakeAt(quietUntil)
     return waiting(`monitoring the node for ${quietMs / 1000} s after the last upgrade pod ended`)

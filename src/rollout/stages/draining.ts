@@ -28,7 +28,7 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
   const claim = claimOf(node, work)
   if (work.drainSkipped === true) {
     const message = `the node is cordoned but ${skippedDrainText(rollout, node, reconcile)}`
-    if (reconcile.timers.isNew('drainSkipped', claim))
+    if (reconcile.timers.keepAndCheckNew('drainSkipped', claim))
       reconcile.step(`undrained ${node.name}`, [
         nodeEvent(node, rollout.key, 'Normal', 'DrainSkipped', message),
       ])
@@ -40,7 +40,7 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
   // The policy's rules decide which pods stay and which may run to completion.
   const problem = requireUsablePolicy(rollout, reconcile)
   if (problem !== undefined) return inPhase('Draining', problem)
-  const since = reconcile.timers.since('draining', claim).mono
+  const since = reconcile.timers.keepAndGetStart('draining', claim).mono
   // A node that failed before is cordoned from the beginning, and hooks or `prepare` may take
   // longer than the drain's timeout.
   const { claimedAt, hookedAt = claimedAt, preparedAt = claimedAt } = work
@@ -54,7 +54,7 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
   if (drain.is === 'overdue') return handleDrainTimeout(visit, drain.message, reconcile)
   if (drain.is === 'fruitless') giveUpWaiting(visit, drain, reconcile)
   if (drain.is !== 'done') return inPhase('Draining', ...drain.blockers)
-  if (drain.left !== undefined && reconcile.timers.isNew('drainIncomplete', claim)) {
+  if (drain.left !== undefined && reconcile.timers.keepAndCheckNew('drainIncomplete', claim)) {
     const message =
       'the drain timed out; ' +
       `continuing the upgrade even though these pods could not be evicted: ${drain.left}`

@@ -194,7 +194,9 @@ function nodeEndBlockers(
 function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodeReport {
   const { minReadyMs } = rollout.rules
   const subject = `${node.uid} ${rollout.hash}`
-  if (!hasHeartbeatSince(node, reconcile, reconcile.timers.since('recovered', subject).mono)) {
+  if (
+    !hasHeartbeatSince(node, reconcile, reconcile.timers.keepAndGetStart('recovered', subject).mono)
+  ) {
     const message =
       'the node reached the target version after its upgrade had failed; ' +
       'waiting for a new heartbeat'
@@ -204,7 +206,7 @@ function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodeRe
       blocker('Verifying', message),
     )
   }
-  if (!reconcile.timers.elapsed('recovered', subject, minReadyMs))
+  if (!reconcile.timers.keepAndCheckElapsed('recovered', subject, minReadyMs))
     return inPhase(
       'Verifying',
       blocker(

@@ -71,7 +71,7 @@ export function hookBlockers(
   const missing = hooks.filter(({ ackAnnotation }) => !acks.includes(ackAnnotation))
   return missing.map(({ name, ackAnnotation, timeoutMs }) => {
     const wanted = `annotation ${ackAnnotation}=${token} on node ${node.name}`
-    return reconcile.timers.elapsed(
+    return reconcile.timers.keepAndCheckElapsed(
       'hookRequested',
       `${node.uid} ${token}`,
       timeoutMs ?? Number.POSITIVE_INFINITY,

@@ -185,7 +185,8 @@ function followPull(pull: Pull, pod: PodView, reconcile: Reconcile): Blocker | u
   if (!isPullStuck(pod, node, pulls, reconcile)) pulls.left--
   const run = runOf(rollout)
   if (pod.pulled) {
-    if (timers.peek('pullBegun', run) !== undefined) timers.keepRunning('pullEnded', run)
+    if (timers.keepOwnerAndPeek('pullBegun', run) !== undefined)
+      timers.keepRunning('pullEnded', run)
     return undefined
   }
   timers.keepRunning('pullBegun', run)
@@ -201,7 +202,10 @@ function whyPullPodWaits(
   const unscheduled = unscheduledBlocker('Pulling', { rollout, node, pods: [pod] }, reconcile)
   if (unscheduled !== undefined) return unscheduled
   // A kubelet whose container runtime is down still reports, but can run no Job.
-  if (repairsUnready(rollout, node) && reconcile.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS))
+  if (
+    repairsUnready(rollout, node) &&
+    reconcile.timers.keepAndCheckElapsed('pulling', pod.uid, SLOW_PULL_MS)
+  )
     return notReadyBlocker(rollout, node, `, has not started pod ${pod.name}`)
   return undefined
 }
@@ -227,7 +231,7 @@ function hasTooManyFailedPulls(rollout: Rollout, { failed }: Pulls, reconcile: R
 /** A pull that makes no progress must not keep other nodes waiting. */
 function isPullStuck(pod: PodView, node: NodeView, pulls: Pulls, reconcile: Reconcile): boolean {
   if (pod.pulled) return false
-  const isSlow = reconcile.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS)
+  const isSlow = reconcile.timers.keepAndCheckElapsed('pulling', pod.uid, SLOW_PULL_MS)
   return (
     helperPodState(pod).is === 'Unschedulable' ||
     node.ready !== 'True' ||
@@ -245,7 +249,7 @@ function pullProblem(
   if (state.is === 'Working' || state.is === 'Unschedulable') return undefined
   if (state.is === 'CannotPull')
     return { message: `${state.reason}: ${state.message}`, recreate: false }
-  const recreate = reconcile.timers.elapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
+  const recreate = reconcile.timers.keepAndCheckElapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
   if (state.is === 'Removed') return { message: removalText(pod), recreate }
   return {
     message: `the image pull pod ended (${pod.phase}) before the image was pulled`,

@@ -32,12 +32,12 @@ export function observedByPayloadMs(
   if (verdict === undefined || !changedVersion(work)) return 0
   if (job?.complete !== true && pods.some(({ deleting }) => deleting)) return 0
   const { timers } = reconcile
-  const podsEndedAt = timers.since('verified', subject).mono
-  const inApiMs = podsEndedAt - timers.since('readyAtTarget', subject).mono
+  const podsEndedAt = timers.keepAndGetStart('verified', subject).mono
+  const inApiMs = podsEndedAt - timers.keepAndGetStart('readyAtTarget', subject).mono
   const { stable } = verdict
   if (stable === undefined || !coversStaticPods(stable, started, reconcile)) return inApiMs
   // The API may show the last static pods only after the payload has watched them on the machine.
-  const nodeReadyMs = podsEndedAt - timers.since('nodeReady', subject).mono
+  const nodeReadyMs = podsEndedAt - timers.keepAndGetStart('nodeReady', subject).mono
   return Math.max(inApiMs, Math.min(stable.seconds * 1000, nodeReadyMs))
 }
 

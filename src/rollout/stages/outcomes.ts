@@ -43,7 +43,7 @@ export function finish(
     notes.longestMs = Math.max(notes.longestMs, verifiedAt - Date.parse(work.claimedAt))
     // Gates and hooks would distort the duration. The node's PATCH may take several reconciles, but
     // the upgrade must count only once.
-    if (work.gated !== true && reconcile.timers.isNew('durationNoted', key)) {
+    if (work.gated !== true && reconcile.timers.keepAndCheckNew('durationNoted', key)) {
       // The wait for heartbeats counts toward the upgrade, or agents' drains would seem slower.
       const startedAt = Date.parse(work.clearedAt ?? work.startedAt)
       const seconds = (ms: number): number => Math.max(0, Math.round(ms / 1000))

@@ -17,7 +17,7 @@ export function addWarning(
 ): void {
   const { rollout, node, work } = visit
   visit.work = { ...work, warnings: { ...work.warnings, [reason]: message.slice(0, MAX_MESSAGE) } }
-  if (reconcile.timers.isNew('warned', `${reason} ${claimOf(node, work)}`))
+  if (reconcile.timers.keepAndCheckNew('warned', `${reason} ${claimOf(node, work)}`))
     reconcile.step(`${reason} ${node.name}`, warnings(node, rollout, reason, message))
 }
 

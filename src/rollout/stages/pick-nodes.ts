@@ -86,8 +86,8 @@ const requireGuardsPassed: ClaimCheck = (node, { rollout }, reconcile) => {
   if (hasCause(found?.reason, 'DisruptionLimit')) {
     // This blocker ends soon, so the node keeps its pull pod.
     keepPull(rollout, node, reconcile)
-    // Keep the timer running, so that other nodes do not wait for this one all over again.
-    reconcile.timers.peek('awaited', claimKey(rollout, node))
+    // Keep its `awaited` timer, so that other nodes do not wait for this one all over again.
+    reconcile.timers.keepOwner(claimKey(rollout, node))
   }
   return found && [found]
 }
@@ -153,7 +153,8 @@ function awaitNode(
   selection: Selection,
   reconcile: Reconcile,
 ): void {
-  if (reconcile.timers.elapsed(timer, claimKey(selection.rollout, node), AWAITED_MS)) return
+  if (reconcile.timers.keepAndCheckElapsed(timer, claimKey(selection.rollout, node), AWAITED_MS))
+    return
   selection.awaited ??= node.name
   selection.imminent++
 }
@@ -193,7 +194,7 @@ const requireNodeStartGates: ClaimCheck = (node, selection, reconcile) => {
 
 /** The node is blocked by its own pods, so another node may pull the image in its place. */
 function passOver(node: NodeView, { rollout, pulls }: Selection, { timers }: Reconcile): void {
-  if (timers.isNew('passedOver', `${rollout.key} ${node.uid}`)) pulls.left++
+  if (timers.keepAndCheckNew('passedOver', `${rollout.key} ${node.uid}`)) pulls.left++
 }
 
 /** Checked before the claim, so that a node that cannot be drained occupies no slot. */
@@ -347,7 +348,8 @@ function firstBlockers(
 ): readonly Blocker[] | undefined {
   const wasPassedOver =
     reconcile.timers.mention(node.uid) &&
-    reconcile.timers.peek('passedOver', `${selection.rollout.key} ${node.uid}`) !== undefined
+    reconcile.timers.keepOwnerAndPeek('passedOver', `${selection.rollout.key} ${node.uid}`) !==
+      undefined
   for (const check of wasPassedOver ? AFTER_PASSING_OVER : CLAIM_CHECKS) {
     const blockers = check(node, selection, reconcile)
     if (blockers !== undefined) return blockers

@@ -84,7 +84,7 @@ export function obstacleOf(
   const { job, pods } = progress
   if (progress.is === 'failed') return obstacleIn(pods, (job.ending ?? job).failed !== undefined)
   const error = pullErrorIn(pods)
-  if (error === undefined || !timers.elapsed('pullErrors', job.uid, PULL_ERRORS_MS))
+  if (error === undefined || !timers.keepAndCheckElapsed('pullErrors', job.uid, PULL_ERRORS_MS))
     return undefined
   return { reason: 'ImageUnavailable', message: `the node cannot pull Drover's image: ${error}` }
 }
@@ -129,7 +129,11 @@ function progressOf(
     const message =
       `the ${kind} Job ${job.name} ${resultText(result)}, ` +
       `but its pod ${left.name} is still terminating`
-    return reconcile.timers.elapsed('prepareEnding', job.uid, visit.rollout.rules.timeoutMs)
+    return reconcile.timers.keepAndCheckElapsed(
+      'prepareEnding',
+      job.uid,
+      visit.rollout.rules.timeoutMs,
+    )
       ? failed(message)
       : waiting(blocker('WaitingForPods', message))
   }

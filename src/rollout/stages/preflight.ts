@@ -176,7 +176,7 @@ export const requirePrepared: Stage<ClaimedNode> = (visit, reconcile) => {
 export const requireSnapshotTaken: Stage<ClaimedNode> = (visit, reconcile) => {
   const { rollout, node, work } = visit
   if (work.snapshotDue !== true) return undefined
-  const since = reconcile.timers.since('snapshotDue', claimOf(node, work)).mono
+  const since = reconcile.timers.keepAndGetStart('snapshotDue', claimOf(node, work)).mono
   const found =
     work.snapshot === undefined ? missingSnapshot(rollout, node, since, reconcile) : undefined
   if (found === undefined) {

@@ -69,7 +69,7 @@ function recordPass(
   reconcile: Reconcile,
 ): void {
   reconcile.notes(key).images = passed
-  if (!reconcile.timers.isNew('warned', `images ${check.id} ${key}`)) return
+  if (!reconcile.timers.keepAndCheckNew('warned', `images ${check.id} ${key}`)) return
   const message = `Found the images of ${check.version} on ${nodeCount(checked)}`
   const gaps = `Not checked, because they are not Ready, on hold, new or of another architecture: ${upToFive(postponed)}`
   reconcile.step(`images ${key}`, [

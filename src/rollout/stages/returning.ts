@@ -70,7 +70,7 @@ function isServedByOldPod(
 function hasReturned(id: WorkloadID, started: StartedUpgrade, reconcile: Reconcile): boolean {
   const { node, key } = started
   const { timers, now } = reconcile
-  const since = timers.since('returning', key).mono
+  const since = timers.keepAndGetStart('returning', key).mono
   // Once is enough, because other drains may keep taking its pods.
   if (timers.peek('workloadReturned', `${key} ${id}`) === undefined) {
     const answer = reconcile.ask('workload', id, workloadPollMs(now.mono - since), {})

@@ -43,7 +43,7 @@ export const requireSoaked: Stage<StartedUpgrade> = (started, reconcile) => {
     const state =
       `node ${node.name} runs ${node.kubeletVersion} with Ready=${node.ready}` +
       (down === undefined ? '' : `, and ${down}`)
-    const since = reconcile.timers.since('controlPlaneDown', started.key).mono
+    const since = reconcile.timers.keepAndGetStart('controlPlaneDown', started.key).mono
     const limit = Math.max(since + reconcile.rules(work.plan).timeoutMs, reconcile.now.mono + left)
     if (!hasTimeLeft(started, limit, reconcile))
       return failUnavailable(

@@ -33,8 +33,8 @@ export const requireSpareDNS: Stage<ClaimedNode> = (visit, reconcile) => {
   if (isAcceptedWorkload(CORE_DNS, rollout, reconcile) || mayLandOnBadRelease(visit, reconcile))
     return undefined
   keepDetached(CORE_DNS, reconcile)
-  if (timers.elapsed('sparingDNS', claimOf(node, work), GIVE_UP_MS)) return undefined
-  const since = timers.since('sparingDNS', claimOf(node, work)).mono
+  if (timers.keepAndCheckElapsed('sparingDNS', claimOf(node, work), GIVE_UP_MS)) return undefined
+  const since = timers.keepAndGetStart('sparingDNS', claimOf(node, work)).mono
   const waiting = inPhase(
     'Preflight',
     blocker(

@@ -69,7 +69,7 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
 }
 
 const pausedMs = (job: JobView, { now, timers }: Reconcile): number =>
-  now.mono - timers.since('jobCreated', job.uid).mono
+  now.mono - timers.keepAndGetStart('jobCreated', job.uid).mono
 
 function jobOfOtherNode(
   { rollout, node }: ClaimedNode,
@@ -106,7 +106,10 @@ function removeEarlierJob(
   // The record is written before its Job starts, so another leader has done both, and the node
   // watch lags.
   const isStartedElsewhere = hasJobOfClaim(visit) && job.parallelism > 0
-  if (isStartedElsewhere && !reconcile.timers.elapsed('jobStartedElsewhere', job.uid, STALE_MS))
+  if (
+    isStartedElsewhere &&
+    !reconcile.timers.keepAndCheckElapsed('jobStartedElsewhere', job.uid, STALE_MS)
+  )
     return blocker(
       'WaitingForPods',
       `Job ${name} has already started; ` +

@@ -195,6 +195,6 @@ function warnOnce(
   events: ReturnType<typeof warnings>,
   reconcile: Reconcile,
 ): void {
-  if (reconcile.timers.isNew('warned', `supervision ${node.uid} ${work.claim}`))
+  if (reconcile.timers.keepAndCheckNew('warned', `supervision ${node.uid} ${work.claim}`))
     reconcile.step(`supervision ${node.name}`, events)
 }

@@ -160,7 +160,7 @@ function handleEndingJob(
   const message = `the upgrade Job ${job?.name} ${resultText(result)}, but ${why}`
   const limit = Math.min(
     failsAt,
-    reconcile.timers.since('jobEnding', key).mono + reconcile.rules(work.plan).timeoutMs,
+    reconcile.timers.keepAndGetStart('jobEnding', key).mono + reconcile.rules(work.plan).timeoutMs,
   )
   // After a successful Job the machine may stay down for a long time, for example to install
   // firmware. `failIfOverdue` limits that.
@@ -209,7 +209,7 @@ function handleDeletedJob(
     )
   // A reboot that the script has scheduled outlives its Job.
   const rebootMs = pendingRebootMs({ node, work })
-  if (!reconcile.timers.elapsed('jobGone', key, rebootMs))
+  if (!reconcile.timers.keepAndCheckElapsed('jobGone', key, rebootMs))
     return inPhase(
       'Verifying',
       blocker(
@@ -219,7 +219,11 @@ function handleDeletedJob(
     )
   if (
     node.ready !== 'True' ||
-    !hasHeartbeatSince(node, reconcile, reconcile.timers.since('jobGone', key).mono + rebootMs)
+    !hasHeartbeatSince(
+      node,
+      reconcile,
+      reconcile.timers.keepAndGetStart('jobGone', key).mono + rebootMs,
+    )
   )
     return inPhase(
       'Verifying',

@@ -125,11 +125,11 @@ const isDownForMaintenance = ({ node, work }: StartedUpgrade): boolean =>
 function trackWaits(started: StartedUpgrade, { timers }: Reconcile): Waits {
   const { node, key } = started
   if (isDownForMaintenance(started))
-    return { jobEndedSince: undefined, silentSince: timers.since('silent', key).mono }
+    return { jobEndedSince: undefined, silentSince: timers.keepAndGetStart('silent', key).mono }
   return {
-    jobEndedSince: hasActiveJob(started) ? undefined : timers.since('jobEnded', key).mono,
+    jobEndedSince: hasActiveJob(started) ? undefined : timers.keepAndGetStart('jobEnded', key).mono,
     // Ready Unknown: the API server has had no heartbeat for a while.
-    silentSince: node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined,
+    silentSince: node.ready === 'Unknown' ? timers.keepAndGetStart('silent', key).mono : undefined,
   }
 }
 
@@ -140,7 +140,7 @@ function failedJob(started: StartedUpgrade, reconcile: Reconcile): Verdict | und
   // after the Job's end.
   if (work.kubernetes) {
     if (node.ready !== 'True') return undefined
-    const endedAt = reconcile.timers.since('jobEnded', key).mono
+    const endedAt = reconcile.timers.keepAndGetStart('jobEnded', key).mono
     if (!hasHeartbeatSince(node, reconcile, endedAt)) return undefined
   }
   return {
@@ -163,7 +163,7 @@ function backAtOtherVersion(
   const lagMs = versionLagMs(started, reconcile.rules(work.plan).minReadyMs)
   if (lagMs === undefined) return undefined
   if (!hasHeartbeatSince(node, reconcile, jobEndedSince ?? reconcile.now.mono)) return undefined
-  if (!reconcile.timers.elapsed('back', key, lagMs)) return undefined
+  if (!reconcile.timers.keepAndCheckElapsed('back', key, lagMs)) return undefined
   return {
     reason: 'VersionMismatch',
     message: `after the upgrade, the node runs ${node.kubeletVersion} instead of ${work.target}`,
@@ -206,7 +206,10 @@ function limitWhileStranded(
   if (problem?.state !== 'Down') return NEVER
   if (!kubeletIsAtTarget(started) || !changedVersion(started.work)) return NEVER
   if (started.pods.some(({ phase }) => phase === 'Running')) return NEVER
-  return reconcile.timers.since('staticPodDown', started.key).mono + timeoutOf(started, reconcile)
+  return (
+    reconcile.timers.keepAndGetStart('staticPodDown', started.key).mono +
+    timeoutOf(started, reconcile)
+  )
 }
 
 function limitAfterJob(
@@ -286,7 +289,7 @@ const NOT_READY_GRACE_MS = 60_000
 
 /** Call it only while the Job can no longer make the node Ready, because its timer measures that. */
 export const staysNotReady = ({ node, key }: StartedUpgrade, { timers }: Reconcile): boolean =>
-  node.ready === 'False' && timers.elapsed('leftNotReady', key, NOT_READY_GRACE_MS)
+  node.ready === 'False' && timers.keepAndCheckElapsed('leftNotReady', key, NOT_READY_GRACE_MS)
 
 /**
  * The Job of a node that is not Ready lasts until its deadline, because its next pod cannot be

@@ -116,11 +116,11 @@ const awaitStability: Stage<StartedUpgrade> = (started, reconcile) => {
   const { now, timers } = reconcile
   const boot = bootOf(started, reconcile)
   const stableMs = Math.max(requiredReadyMs(started, reconcile), pendingStandbyMs(started))
-  const podsEndedAt = timers.since('verified', boot).mono
+  const podsEndedAt = timers.keepAndGetStart('verified', boot).mono
   const observedMs =
     pendingRebootMs(started) > 0 ? 0 : observedByPayloadMs(started, boot, reconcile)
   const stableAt = podsEndedAt + stableMs - observedMs
-  if (!timers.elapsed('verified', boot, stableMs - observedMs)) {
+  if (!timers.keepAndCheckElapsed('verified', boot, stableMs - observedMs)) {
     const retryAt = now.wall + stableAt - now.mono
     const usual = blocker('Verifying', stayReadyText(started, stableMs), { retryAt })
     return inPhase('Verifying', withPodObstacle(usual, started, reconcile))
@@ -185,7 +185,7 @@ function releaseIfStillNotReady(
 ): NodeReport | undefined {
   if (work.wasNotReady !== true || node.ready !== 'False' || job?.complete !== true)
     return undefined
-  if (!reconcile.timers.elapsed('stillNotReady', key, RECOVERY_MS)) return undefined
+  if (!reconcile.timers.keepAndCheckElapsed('stillNotReady', key, RECOVERY_MS)) return undefined
   return releaseStillNotReady(node, work, reconcile)
 }
 
@@ -276,7 +276,7 @@ function failIfUnavailableAgain(
 ): NodeReport | undefined {
   const { node, work } = started
   const { timeoutMs } = reconcile.rules(work.plan)
-  const limit = reconcile.timers.since('controlPlaneDown', started.key).mono + timeoutMs
+  const limit = reconcile.timers.keepAndGetStart('controlPlaneDown', started.key).mono + timeoutMs
   if (hasTimeLeft(started, limit, reconcile)) return undefined
   return failUnavailable(
     started,

@@ -41,7 +41,7 @@ export function announce(progress: Progress, reconcile: Reconcile): string[] | u
   const current = SOURCES.flatMap((source) => source(progress, reconcile))
   const made = current.filter((announcement) => {
     if (before.includes(announcement.key)) return false
-    if (reconcile.timers.isNew('warned', `${ref.uid} ${announcement.key}`))
+    if (reconcile.timers.keepAndCheckNew('warned', `${ref.uid} ${announcement.key}`))
       reconcile.step(`announce ${plan} ${announcement.key}`, [
         planEvent(ref, announcement.type, announcement.event, announcement.text),
       ])

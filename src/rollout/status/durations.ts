@@ -32,9 +32,9 @@ export function rememberUpgrades(
   const known = state.upgrades
   const same = known?.hash === hash ? known.took : []
   if (hash === '' || same.length >= REMEMBERED_UPGRADES) return undefined
-  // Read the pull timers before the early return, so that they last until the first upgrade ends.
+  // Keep the pull timers before the early return, so that they last until the first upgrade ends.
   const [from, to] = (['pullBegun', 'pullEnded'] as const).map(
-    (kind) => reconcile.timers.peek(kind, `${key} ${hash}`)?.mono,
+    (kind) => reconcile.timers.keepOwnerAndPeek(kind, `${key} ${hash}`)?.mono,
   )
   if (upgrades.length === 0) return undefined
   return {

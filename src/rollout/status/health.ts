@@ -89,7 +89,7 @@ function hasChannelMovedDuringSteps(
 }
 
 function warn({ key, ref }: Rollout, message: string, reconcile: Reconcile): void {
-  if (reconcile.timers.isNew('warned', `health ${key}`))
+  if (reconcile.timers.keepAndCheckNew('warned', `health ${key}`))
     reconcile.step(`health ${key}`, [planEvent(ref, 'Warning', 'HealthNotChecked', message)])
 }
 
@@ -117,7 +117,7 @@ function begin({ rollout, counts }: Progress, reconcile: Reconcile): Assessment 
   const addOns = readAddOnsToBegin(rollout, health.record, reconcile)
   if (
     addOns.is === 'Awaited' &&
-    !reconcile.timers.elapsed('baseline', rollout.key, BASELINE_WAIT_MS)
+    !reconcile.timers.keepAndCheckElapsed('baseline', rollout.key, BASELINE_WAIT_MS)
   )
     return { changed: {}, waits: counts.inFlight > 0 }
   // A Plan that only reports begins with the first result.

@@ -37,7 +37,10 @@ export function reportLostNodes(
     .filter((node) => requireNodeNotOnHold(rollout, node, reconcile) === undefined)
     .map(({ name }) => name)
   const [node] = lost
-  if (node === undefined || !reconcile.timers.elapsed('onlyLostNodes', key, NODE_GRACE_MS))
+  if (
+    node === undefined ||
+    !reconcile.timers.keepAndCheckElapsed('onlyLostNodes', key, NODE_GRACE_MS)
+  )
     return undefined
   const message =
     `no remaining node is Ready, and ${upToFive(lost)} went down during this rollout; ` +

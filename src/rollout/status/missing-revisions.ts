@@ -63,7 +63,7 @@ function findMissing(rollout: Rollout, reconcile: Reconcile): string | undefined
     next === chosen
       ? `and no lower revision is left, so the Plans wait for ${toReleaseForm(next.text)}`
       : `so the Plans install ${next.text} instead`
-  if (reconcile.timers.isNew('warned', `revision ${ref.uid} ${version}`))
+  if (reconcile.timers.keepAndCheckNew('warned', `revision ${ref.uid} ${version}`))
     reconcile.step(`revision ${key}`, [
       planEvent(ref, 'Warning', 'RevisionSkipped', `The registry has no ${image}, ${consequence}`),
     ])
@@ -81,7 +81,7 @@ function isImageMissing(rollout: Rollout, reconcile: Reconcile): boolean {
   // revision gets one attempt, so that the end of such an outage does not let it win.
   if (!isSameVersion(rollout.chosen?.text ?? '', rollout.version)) return pods.some(hasJustNotFound)
   const hasFailedForLong = ({ cannotPull, uid }: PodView): boolean =>
-    cannotPull === true && reconcile.timers.elapsed('pullErrors', uid, NOT_FOUND_MS)
+    cannotPull === true && reconcile.timers.keepAndCheckElapsed('pullErrors', uid, NOT_FOUND_MS)
   return pods.filter(hasFailedForLong).some(hasJustNotFound)
 }
 

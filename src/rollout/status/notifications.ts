@@ -352,7 +352,7 @@ function lastingStall(progress: Progress, reconcile: Reconcile): Progress['stall
   const { rollout } = progress
   const stall = stallOf(progress, reconcile)
   if (stall === undefined || stall.reason === 'AwaitingApproval') return undefined
-  return reconcile.timers.elapsed(
+  return reconcile.timers.keepAndCheckElapsed(
     'stalled',
     `${rollout.key} ${rollout.hash} ${stall.reason}`,
     STALL_MS,
@@ -363,7 +363,7 @@ function lastingStall(progress: Progress, reconcile: Reconcile): Progress['stall
 
 const hasRecovered = (progress: Progress, reconcile: Reconcile): boolean =>
   stallOf(progress, reconcile) === undefined &&
-  reconcile.timers.elapsed('notStalled', progress.rollout.key, STALL_MS)
+  reconcile.timers.keepAndCheckElapsed('notStalled', progress.rollout.key, STALL_MS)
 
 function contentOf(
   { key, scope, event, text, about, failedNode, blocker: cause }: Occurrence,

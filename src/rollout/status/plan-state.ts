@@ -93,7 +93,8 @@ export function persistPlanState(
   // Recording notifications delays the status only briefly.
   return (
     vital ||
-    reconcile.now.mono - reconcile.timers.since('recordingNotifications', rollout.key).mono <
+    reconcile.now.mono -
+      reconcile.timers.keepAndGetStart('recordingNotifications', rollout.key).mono <
       RECORDING_MS
   )
 }

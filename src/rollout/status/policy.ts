@@ -71,7 +71,7 @@ function warnOnce(policy: RolloutPolicy, rollouts: readonly Rollout[], reconcile
     events.push(policyEvent(metadata, 'Warning', 'PolicyDropsSafeguards', message))
   }
   const unreported = events.filter(({ message }) =>
-    reconcile.timers.isNew('warned', `${metadata.uid} ${message}`),
+    reconcile.timers.keepAndCheckNew('warned', `${metadata.uid} ${message}`),
   )
   reconcile.step(`policy warnings ${metadata.uid}`, unreported)
 }

@@ -186,8 +186,8 @@ function noProgressBlocker(
     STARTED.has(phase) ? `${name} ${phase}` : [],
   )
   const state = `${rollout.key} ${rollout.hash} ${done} ${started.toSorted().join()}`
-  if (!reconcile.timers.elapsed('noProgress', state, stalledAfterMs)) return undefined
-  const since = reconcile.timers.since('noProgress', state)
+  if (!reconcile.timers.keepAndCheckElapsed('noProgress', state, stalledAfterMs)) return undefined
+  const since = reconcile.timers.keepAndGetStart('noProgress', state)
   // A node that has just been claimed again has no blocker yet.
   const { blocker: found, node } = leading ?? {
     blocker: blocker('Draining', 'retrying a node'),

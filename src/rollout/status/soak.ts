@@ -102,7 +102,7 @@ function withClock(
   const healthySince = correctedStamp(soak.healthySince, reconcile)
   const checkedAt = correctedStamp(soak.checkedAt, reconcile)
   if (!isObserved) return { ...soak, healthySince, checkedAt }
-  const watchedMs = reconcile.now.mono - reconcile.timers.since('watching', key).mono
+  const watchedMs = reconcile.now.mono - reconcile.timers.keepAndGetStart('watching', key).mono
   const gapMs = Math.floor(now - watchedMs - checkedAt)
   if (gapMs > 2 * recordingMs(soakMs))
     return { ...soak, healthySince: healthySince + gapMs, checkedAt: now }

@@ -45,7 +45,7 @@ export function reportUnreadable(reconcile: Reconcile): void {
     reconcile.blockPlan(view.key, found)
     const wanted = [not('Validated', 'Error', view.error), not('Complete', 'NotReady', NOT_READY)]
     const wrote = writeConditions(view, wanted, found, reconcile)
-    const first = reconcile.timers.isNew('warned', `${view.uid} ${view.error}`)
+    const first = reconcile.timers.keepAndCheckNew('warned', `${view.uid} ${view.error}`)
     // A separate step: before Kubernetes 1.30, the API server rejects any status write to an object
     // that does not match its schema.
     if (wrote && first)

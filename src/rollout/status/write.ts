@@ -81,13 +81,13 @@ function writeDue(
     const enough = Math.max(1, Math.floor((rollout.plan.spec.concurrency ?? 0) / SLOTS_PER_BATCH))
     return Math.max(released, claims.length) >= enough
       ? reconcile.now.mono
-      : reconcile.timers.since('slotsChanged', rollout.key).mono + BATCH_MS
+      : reconcile.timers.keepAndGetStart('slotsChanged', rollout.key).mono + BATCH_MS
   }
   if (old.applying.toSorted().join() !== status.applying.join()) return reconcile.now.mono
   if (!differs(old, status)) return undefined
   const hasNews = newsIn(old, rollout) !== newsIn(status, rollout)
   const delayMs = hasNews ? Math.min(NEWS_MS, settings.statusDelayMs) : settings.statusDelayMs
-  return reconcile.timers.since('statusChanged', rollout.key).mono + delayMs
+  return reconcile.timers.keepAndGetStart('statusChanged', rollout.key).mono + delayMs
 }
 
 /** What screens know only from the status. The phases of a healthy upgrade cost no write. */

@@ -58,7 +58,7 @@ export function retirePod(
 }
 
 export const isOutOfTraffic = ({ condition, uid }: WorkloadPod, { timers }: Reconcile): boolean =>
-  condition.is === 'Retired' && timers.elapsed('podRetired', uid, RETIRE_MS)
+  condition.is === 'Retired' && timers.keepAndCheckElapsed('podRetired', uid, RETIRE_MS)
 
 /** Undefined unless the API server keeps refusing to detach the pod. */
 export function refusalToDetach(
@@ -67,5 +67,7 @@ export function refusalToDetach(
 ): string | undefined {
   const error = cluster.observed.writeErrors.get(stepAboutPod(pod))
   if (error === undefined) return undefined
-  return timers.elapsed('detachRefused', pod.uid, REFUSED_MS) ? error.blocker.message : undefined
+  return timers.keepAndCheckElapsed('detachRefused', pod.uid, REFUSED_MS)
+    ? error.blocker.message
+    : undefined
 }

@@ -30,5 +30,8 @@ export const grantsOf = (id: WorkloadID, reconcile: Reconcile): Grants =>
   getOrSet(allGrants(reconcile), id, () => new Map())
 
 export function grantEviction(id: WorkloadID, uid: string, reconcile: Reconcile): void {
-  grantsOf(id, reconcile).set(uid, reconcile.timers.since('evictionGranted', `${id} ${uid}`).mono)
+  grantsOf(id, reconcile).set(
+    uid,
+    reconcile.timers.keepAndGetStart('evictionGranted', `${id} ${uid}`).mono,
+  )
 }

@@ -112,7 +112,7 @@ export const listedPod = (pod: DrainPod, { pods }: Tally): WorkloadPod | undefin
   pods.find(({ uid }) => uid === uidOfPod(pod))
 
 const hasWaitedInDoubt = (subject: string, { timers }: Reconcile): boolean =>
-  timers.elapsed('mayNeedUncordon', subject, DOUBT_MS)
+  timers.keepAndCheckElapsed('mayNeedUncordon', subject, DOUBT_MS)
 
 /** How many pods may be away at once. A budget has its own limit, which the Eviction API enforces. */
 function allowanceOf(size: number, { own, budgets = [], bypassesBudgets }: Situation): number {
@@ -130,7 +130,7 @@ function countOthers(
   const grants = grantsOf(tally.id, reconcile)
   if (tally.unlisted !== undefined) {
     // The status does not change at all while the controller manager restarts.
-    const changedAt = timers.since(
+    const changedAt = timers.keepAndGetStart(
       'workloadStatus',
       `${tally.id} ${tally.unlisted.resourceVersion}`,
     ).mono
@@ -168,7 +168,10 @@ function paceOfLastPod({ node, tally, own, budgets }: Situation, reconcile: Reco
   const listed = listedPod(pod, tally)
   const obstacle = obstacleToReplacing(pod, tally.surgeObstacle, budgets ?? [])
   const needsBudgets = obstacle === undefined && budgets === undefined
-  if (needsBudgets && !reconcile.timers.elapsed('budgetsUnreadable', node.uid, UNREADABLE_MS))
+  if (
+    needsBudgets &&
+    !reconcile.timers.keepAndCheckElapsed('budgetsUnreadable', node.uid, UNREADABLE_MS)
+  )
     return { next: 'AwaitReplacement' }
   const why =
     obstacle ??
@@ -195,9 +198,9 @@ const mayBringPodsBack = ({ node, work }: Move, reconcile: Reconcile): boolean =
  * waiting for its turn.
  */
 function hasLostTurn({ node, work }: Move, { timers, now }: Reconcile): boolean {
-  const isDraining = timers.peek('draining', claimOf(node, work)) !== undefined
+  const isDraining = timers.keepOwnerAndPeek('draining', claimOf(node, work)) !== undefined
   if (!isDraining && work.startedAt === undefined)
-    return timers.elapsed('turnUnused', node.uid, BLOCKED_MS)
+    return timers.keepAndCheckElapsed('turnUnused', node.uid, BLOCKED_MS)
   const blockedSince = timers.peek('evictionsBlocked', node.uid)
   return blockedSince !== undefined && now.mono - blockedSince.mono >= BLOCKED_MS
 }

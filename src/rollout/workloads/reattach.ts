@@ -46,7 +46,7 @@ export function returnDetachedPods(reconcile: Reconcile): void {
 const listedOnNode = (node: NodeView): readonly WorkloadID[] => recordOf(node).detached ?? []
 
 function returnPodsOf(id: WorkloadID, reconcile: Reconcile): void {
-  const waitedMs = reconcile.now.mono - reconcile.timers.since('detachEnded', id).mono
+  const waitedMs = reconcile.now.mono - reconcile.timers.keepAndGetStart('detachEnded', id).mono
   const graceMs = movesOf(id, reconcile).length > 0 ? RESUME_MS : 0
   const pods = detachedAfter(graceMs, id, reconcile)
   const maxAgeMs = pods?.length === 0 ? SETTLED_MS : workloadPollMs(waitedMs)

@@ -70,5 +70,5 @@ function isLate(id: WorkloadID, reconcile: Reconcile): boolean {
   const tally = tallyOf(id, reconcile)
   if (tally === undefined || tally.replacements.are === 'NotNeeded') return false
   if (tally.replacements.are !== 'Starting') return true
-  return tally.at - reconcile.timers.since('workloadShort', id).mono >= USUAL_START_MS
+  return tally.at - reconcile.timers.keepAndGetStart('workloadShort', id).mono >= USUAL_START_MS
 }

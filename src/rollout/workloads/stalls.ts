@@ -192,7 +192,13 @@ export function awaitWorkload(
   rollout: Rollout,
   reconcile: Reconcile,
 ): Blocker {
-  if (!reconcile.timers.elapsed('workloadAwaited', `${wait} ${id}`, startLimitMs(id, reconcile)))
+  if (
+    !reconcile.timers.keepAndCheckElapsed(
+      'workloadAwaited',
+      `${wait} ${id}`,
+      startLimitMs(id, reconcile),
+    )
+  )
     return replacementBlocker(id, reconcile)
   noteStall(id, rollout, reconcile)
   return stallBlocker(id, reconcile)

@@ -24,7 +24,7 @@ const cordonedDrains = (reconcile: Reconcile): NonNullable<Work['moved']>[] =>
 export function isReadingStrandedPods(reconcile: Reconcile): boolean {
   if (cordonedDrains(reconcile).length === 0) return false
   if (reconcile.ask('unschedulablePods', '', POLL_MS)?.ok === true) return false
-  return !reconcile.timers.elapsed('strandedUnread', 'cluster', UNREAD_LIMIT_MS)
+  return !reconcile.timers.keepAndCheckElapsed('strandedUnread', 'cluster', UNREAD_LIMIT_MS)
 }
 
 export function strandedPods(reconcile: Reconcile): readonly UnschedulablePod[] {

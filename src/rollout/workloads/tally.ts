@@ -93,7 +93,7 @@ const seenForMs = (
   subject: string,
   { at }: WorkloadRead,
   { timers }: Reconcile,
-): number => at - timers.since(kind, subject).mono
+): number => at - timers.keepAndGetStart(kind, subject).mono
 
 type Counts = Omit<Tally, 'replacements'>
 

@@ -49,7 +49,7 @@ function isCandidate(rollout: Rollout, node: NodeView, reconcile: Reconcile): bo
     expectsSupervision(rollout, node, reconcile) &&
     !runsExactly(node.kubeletVersion, rollout.version) &&
     recordOf(node).past?.[rollout.key] === undefined &&
-    reconcile.timers.peek('passedOver', `${rollout.key} ${node.uid}`) === undefined &&
+    reconcile.timers.keepOwnerAndPeek('passedOver', `${rollout.key} ${node.uid}`) === undefined &&
     everyBlocker(AHEAD_GUARDS, rollout, node, reconcile).every(
       ({ reason }) => reason === 'AheadOfServers',
     )

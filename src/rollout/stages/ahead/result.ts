@@ -26,7 +26,10 @@ export const isRecent = (pod: PodView, { now }: Reconcile): boolean =>
 export function aheadResultOf(rollout: Rollout, node: NodeView, reconcile: Reconcile): AheadResult {
   const pod = findAheadPod(rollout, node, reconcile)
   if (pod === undefined || pod.deleting) return { is: 'Unusable' }
-  if (isWorking(pod) && !reconcile.timers.elapsed('preparingAhead', pod.uid, AWAITED_MS))
+  if (
+    isWorking(pod) &&
+    !reconcile.timers.keepAndCheckElapsed('preparingAhead', pod.uid, AWAITED_MS)
+  )
     return { is: 'Running', pod }
   return replacesCheckJob(pod, rollout, node, reconcile)
     ? { is: 'Passed', pod }

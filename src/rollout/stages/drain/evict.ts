@@ -175,7 +175,7 @@ function awaitListing(
   if (!listing.failed) return inProgress(lastReported(rollout, node) ?? listing.blocker)
   // The timer has to run before the timeout too.
   const subject = `${rollout.key} ${node.uid}`
-  const hasLasted = reconcile.timers.elapsed('podsUnreadable', subject, UNREADABLE_MS)
+  const hasLasted = reconcile.timers.keepAndCheckElapsed('podsUnreadable', subject, UNREADABLE_MS)
   if (hasLasted && timeout === 'Fails')
     return { is: 'overdue', message: `the drain timed out; ${listing.blocker.message}` }
   return inProgress(listing.blocker)

@@ -149,7 +149,7 @@ export const CORDON_TAINTS: readonly Taint[] = [{ key: CORDON_TAINT, effect: 'No
 
 /** When this controller first saw the pod's deletion timestamp. */
 export const terminatingSince = (pod: DrainPod, reconcile: Reconcile): Moment =>
-  reconcile.timers.since('podTerminating', pod.metadata?.uid ?? '')
+  reconcile.timers.keepAndGetStart('podTerminating', pod.metadata?.uid ?? '')
 
 /** A scheduler that has not seen the cordon yet may still place pods on the node for this long. */
 const SCHEDULER_LAG_MS = 10_000
@@ -165,14 +165,17 @@ function withoutReturned(
   drain: string,
   reconcile: Reconcile,
 ): readonly DrainPod[] {
-  const begun = reconcile.timers.since('podsListed', drain).mono
+  const begun = reconcile.timers.keepAndGetStart('podsListed', drain).mono
   return pods.filter((pod) => {
-    const arrived = reconcile.timers.since('podSeen', `${drain} ${pod.metadata?.uid ?? ''}`).mono
+    const arrived = reconcile.timers.keepAndGetStart(
+      'podSeen',
+      `${drain} ${pod.metadata?.uid ?? ''}`,
+    ).mono
     if (untoleratedTaints(CORDON_TAINTS, pod.spec?.tolerations).length === 0)
       return arrived <= begun
     const owner = controllerOf(pod)
     if (owner === undefined) return true
-    const ownerSeen = reconcile.timers.since(
+    const ownerSeen = reconcile.timers.keepAndGetStart(
       'podSeen',
       `${drain} ${owner.kind}/${pod.metadata?.namespace ?? ''}/${owner.name}`,
     ).mono

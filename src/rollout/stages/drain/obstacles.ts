@@ -171,7 +171,7 @@ const LASTING_MS = 60_000
 
 export function endedBy(obstacle: EvictionObstacle, { timers }: Reconcile): 'cluster' | 'person' {
   const uid = obstacle.pod.metadata?.uid ?? ''
-  return isLasting(obstacle) && timers.elapsed('neverEvictable', uid, LASTING_MS)
+  return isLasting(obstacle) && timers.keepAndCheckElapsed('neverEvictable', uid, LASTING_MS)
     ? 'person'
     : 'cluster'
 }

@@ -116,7 +116,7 @@ function reportObstacle(
   reconcile: Reconcile,
   more: Partial<Blocker> = {},
 ): DrainPrecheck {
-  if (reconcile.timers.isNew('warned', `${rollout.key} ${node.name} ${message}`))
+  if (reconcile.timers.keepAndCheckNew('warned', `${rollout.key} ${node.name} ${message}`))
     reconcile.step(`forecast ${node.name}`, [
       planWarning(rollout.ref, node, 'DrainForecast', message),
     ])

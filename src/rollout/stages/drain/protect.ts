@@ -258,6 +258,6 @@ function warnOnce(
   reconcile: Reconcile,
 ): void {
   const subject = `${reason} ${node.name} ${id}`
-  if (reconcile.timers.isNew('warned', subject))
+  if (reconcile.timers.keepAndCheckNew('warned', subject))
     reconcile.step(subject, warnings(node, rollout, reason, `${workloadText(id)} ${what}`))
 }

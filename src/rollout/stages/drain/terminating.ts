@@ -39,18 +39,20 @@ export function stuckPod(
   { pods, node, drain, reportedStuck }: Terminating,
   reconcile: Reconcile,
 ): Blocker | undefined {
-  const firstSeen = reconcile.timers.since('terminatingPods', node.uid).mono
+  const firstSeen = reconcile.timers.keepAndGetStart('terminatingPods', node.uid).mono
   const stuck = pods.flatMap((pod) => {
     const cause = causeOf(pod, node, reconcile)
     if (cause === undefined) return []
     const uid = pod.metadata?.uid ?? ''
-    const inherited = reportedStuck && reconcile.timers.since('podStuck', uid).mono <= firstSeen
-    if (!inherited && !reconcile.timers.elapsed('podStuck', uid, SETTLE_MS)) return []
+    const inherited =
+      reportedStuck && reconcile.timers.keepAndGetStart('podStuck', uid).mono <= firstSeen
+    if (!inherited && !reconcile.timers.keepAndCheckElapsed('podStuck', uid, SETTLE_MS)) return []
     return [
       {
         pod,
         cause,
-        needsOperator: inherited || reconcile.timers.elapsed('podStuck', uid, OPERATOR_AFTER_MS),
+        needsOperator:
+          inherited || reconcile.timers.keepAndCheckElapsed('podStuck', uid, OPERATOR_AFTER_MS),
       },
     ]
   })

@@ -24,7 +24,7 @@ export function requireVolumesDetached(
   const limitMs = rollout.rules.drain.volumeDetachMs
   if (limitMs === 0) return undefined
   const claim = claimOf(node, work)
-  const since = reconcile.timers.since('drained', claim).mono
+  const since = reconcile.timers.keepAndGetStart('drained', claim).mono
   const seen = reconcile.answer('attachments', node.name)
   const fresh = seen !== undefined && seen.at >= since ? seen : undefined
   reconcile.ask('attachments', node.name, fresh === undefined ? 0 : POLL_MS)
@@ -51,7 +51,7 @@ export function requireVolumesDetached(
       `the upgrade continues at ${formatTime(endMs)} at the latest`
     return blocker('VolumesAttached', message, { retryAt: endMs })
   }
-  if (reconcile.timers.isNew('volumesLeft', claim)) {
+  if (reconcile.timers.keepAndCheckNew('volumesLeft', claim)) {
     const message =
       'drain.volumeDetachTimeout has expired; ' +
       `continuing the upgrade even though these volumes are still attached: ${named}`

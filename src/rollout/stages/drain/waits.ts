@@ -46,7 +46,11 @@ function endOfWait(
   const { id, pods, isFutile } = wait
   // Each pod that leaves starts the wait again.
   const hasLasted = (ms: number): boolean =>
-    reconcile.timers.elapsed('replacementAwaited', `${node.uid} ${id} ${pods.length}`, ms)
+    reconcile.timers.keepAndCheckElapsed(
+      'replacementAwaited',
+      `${node.uid} ${id} ${pods.length}`,
+      ms,
+    )
   if (isFutile || hasLasted(startLimitMs(id, reconcile))) return wait
   const { serving = [], steady = [], probeMs = 0 } = tallyOf(id, reconcile) ?? {}
   // Where the end of the wait stops the rollout, a pod gets the time that its probes ask for.

@@ -55,7 +55,11 @@ export function withPodFailures(running: Blocker, job: RunningJob, reconcile: Re
   const cause = error ? `: ${shortenLine(error, MAX_ERROR)}` : ''
   const logs = `${pluginPrefixes(last.namespace).command} logs ${node.name}`
   const message = `${count} ${exitText(last)}${cause}${diskPressureNote(node)}; see "${logs}"`
-  if (error !== undefined && rollout !== undefined && reconcile.timers.isNew('warned', last.uid))
+  if (
+    error !== undefined &&
+    rollout !== undefined &&
+    reconcile.timers.keepAndCheckNew('warned', last.uid)
+  )
     reconcile.step(`failed pod ${last.uid}`, warnings(node, rollout, 'PodsFailing', message))
   return hasMovedOn(pods, newest, reconcile)
     ? { ...running, message: `${running.message}; earlier, ${message}` }

@@ -47,7 +47,7 @@ export function unscheduledBlocker(
     diskPressureNote(node)
   const lasts =
     hasDiskPressure(node) ||
-    (node.ready === 'True' && timers.elapsed('podUnscheduled', pod.uid, PASSING_MS))
+    (node.ready === 'True' && timers.keepAndCheckElapsed('podUnscheduled', pod.uid, PASSING_MS))
   const reason = keys.length > 0 ? 'UntoleratedTaint' : 'WaitingForPods'
   return blocker(lasts ? reason : usual, message, {
     blockedBy: `Pod/${pod.namespace}/${pod.name}`,

@@ -20,7 +20,7 @@ test.each<[string, number, Omit<Moment, 'mono'>, Omit<Moment, 'mono'>, number]>(
 ])('a stamp %s', (_what, stamp, first, now, expected) => {
   const reconcile = {
     now: { ...now, mono: HOUR },
-    timers: { since: () => ({ ...first, mono: 0 }) },
+    timers: { keepAndGetStart: () => ({ ...first, mono: 0 }) },
   }
   expect(correctedStamp(stamp, reconcile as unknown as Reconcile)).toBe(expected)
 })

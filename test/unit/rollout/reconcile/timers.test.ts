@@ -17,7 +17,7 @@ function reconciles(...steps: ((timers: Timers) => unknown)[]) {
 }
 
 test('a timer elapses after its duration, and requests a reconcile for that time', () => {
-  const elapsed = (timers: Timers) => timers.elapsed('healthy', 'a', 2000)
+  const elapsed = (timers: Timers) => timers.keepAndCheckElapsed('healthy', 'a', 2000)
   expect(reconciles(elapsed, elapsed, elapsed)).toEqual({
     results: [false, false, true],
     wakes: [2000, 2000],
@@ -25,7 +25,7 @@ test('a timer elapses after its duration, and requests a reconcile for that time
 })
 
 test('a timer without a limit requests no reconcile', () => {
-  expect(reconciles((timers) => timers.elapsed('healthy', 'a', Infinity))).toEqual({
+  expect(reconciles((timers) => timers.keepAndCheckElapsed('healthy', 'a', Infinity))).toEqual({
     results: [false],
     wakes: [],
   })
@@ -33,11 +33,11 @@ test('a timer without a limit requests no reconcile', () => {
 
 test('kinds and subjects have timers of their own, and peeking starts none', () => {
   const { results } = reconciles(
-    (timers) => [timers.isNew('warned', 'a'), timers.peek('warned', 'b')],
+    (timers) => [timers.keepAndCheckNew('warned', 'a'), timers.peek('warned', 'b')],
     (timers) => [
-      timers.isNew('warned', 'a'),
-      timers.isNew('warned', 'b'),
-      timers.isNew('healthy', 'a'),
+      timers.keepAndCheckNew('warned', 'a'),
+      timers.keepAndCheckNew('warned', 'b'),
+      timers.keepAndCheckNew('healthy', 'a'),
     ],
   )
   expect(results).toEqual([
@@ -46,15 +46,35 @@ test('kinds and subjects have timers of their own, and peeking starts none', () 
   ])
 })
 
-test('a reconcile that skips a timer restarts a continuous one, but not a lasting one whose subject is still there', () => {
-  const both = (timers: Timers) => [
-    timers.since('healthy', 'a').mono,
-    timers.since('jobSeen', 'a').mono,
-  ]
-  const after = (subject: string) =>
-    reconciles(both, (timers) => timers.since('started', subject), both).results[2]
-  expect([after('a'), after('b')]).toEqual([
-    [2000, 0],
-    [2000, 2000],
-  ])
+// `healthy` lasts while it is kept, and `jobSeen` with its owner.
+test.each<[string, string[], (timers: Timers) => unknown]>([
+  ['no call', [], () => undefined],
+  ['peek', [], (timers) => [timers.peek('healthy', 'a'), timers.peek('jobSeen', 'a')]],
+  ['a search', [], (timers) => [timers.subjects('jobSeen'), timers.mention('a')]],
+  ['another owner', [], (timers) => timers.keepRunning('started', 'b')],
+  ['another kind', ['jobSeen'], (timers) => timers.keepRunning('started', 'a')],
+  ['keepOwner', ['jobSeen'], (timers) => timers.keepOwner('a')],
+  ['keepOwnerAndPeek', ['jobSeen'], (timers) => timers.keepOwnerAndPeek('healthy', 'a')],
+  ['keepRunning', ['healthy', 'jobSeen'], (timers) => timers.keepRunning('healthy', 'a')],
+  ['keepAndGetStart', ['healthy', 'jobSeen'], (timers) => timers.keepAndGetStart('healthy', 'a')],
+  ['keepAndCheckNew', ['healthy', 'jobSeen'], (timers) => timers.keepAndCheckNew('healthy', 'a')],
+])('a reconcile with %s keeps %j', (_name, kept, step) => {
+  const kinds = ['healthy', 'jobSeen'] as const
+  const sinceFirst = (timers: Timers) =>
+    kinds.filter((kind) => timers.keepAndGetStart(kind, 'a').mono === 0)
+  expect(reconciles(sinceFirst, step, sinceFirst).results[2]).toEqual(kept)
+})
+
+test('keeping an owner starts no timer', () => {
+  const read = (timers: Timers) => timers.keepOwnerAndPeek('pullBegun', 'a')?.mono
+  const start = (timers: Timers) => timers.keepAndGetStart('pullBegun', 'a').mono
+  const { results } = reconciles(read, read, start, read, read)
+  expect(results).toEqual([undefined, undefined, 2000, 2000, 2000])
+})
+
+test('the compiler refuses to peek at a timer that only its readers keep', () => {
+  // @ts-expect-error -- the timer would end, as the last result shows
+  const peek = (timers: Timers) => timers.peek('pullBegun', 'a')?.mono
+  const start = (timers: Timers) => timers.keepAndGetStart('pullBegun', 'a').mono
+  expect(reconciles(start, peek, peek).results).toEqual([0, 0, undefined])
 })
