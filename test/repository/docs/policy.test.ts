@@ -22,13 +22,17 @@ function all(fields: PolicyFields, above = ''): readonly (readonly [path: string
 const defaultOf = ({ default: value }: Field): string =>
   typeof value === 'object' || value === undefined ? '' : String(value)
 
+/** The description, without a sentence that only repeats the column of defaults. */
+const meaningOf = (field: Field): string =>
+  field.description.replace(` Defaults to ${defaultOf(field)}.`, '')
+
 test('docs/reference/policy-fields.md lists exactly the fields', () => {
   const code = (text: string) => (text === '' ? '' : `\`${text}\``)
   const rows = all(spec).map(([path, field]) => [
     code(path),
     field.kind,
     field.required ? 'required' : code(defaultOf(field)),
-    field.description,
+    meaningOf(field),
   ])
   expect(rows.length).toBeGreaterThan(90)
   expectDocumentedTable(
