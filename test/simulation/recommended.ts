@@ -41,10 +41,10 @@ const FEATURES: readonly Feature[] = [
   ['policies.md', 'drain', 'patient', AGENTS],
   ['policies.md', 'notify', 'told', AGENTS],
   ['reference/drains.md', 'rules', 'batch', AGENTS],
-  ['reference/hooks.md', 'kured', 'with-kured', AGENTS],
+  ['reference/gates.md', 'kured', 'with-kured', AGENTS],
   ['policies.md', 'etcdSnapshot', 'servers', { planNames: ['server-plan'] }],
   ['reference/versions.md', 'allow', 'step-back', AGENTS],
-  ['reference/hooks.md', 'hooks', 'announced', AGENTS],
+  ['reference/gates.md', 'hooks', 'announced', AGENTS],
   ['plans.md', 'stepThroughMinors', 'catch-up', { planNames: ['server-plan', 'agent-plan'] }],
 ]
 

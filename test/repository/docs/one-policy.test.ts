@@ -41,8 +41,8 @@ test('the guide begins with ten lines for Sunday night and Slack', () => {
   })
 })
 
-test('the fragments of the guides can be added one by one, and all together', () => {
-  const fragments = GUIDES.flatMap(fragmentsIn)
+test('the fragments of the guides and of gates can be added one by one, and all together', () => {
+  const fragments = [...GUIDES, 'docs/reference/gates.md'].flatMap(fragmentsIn)
   expect(fragments.length).toBeGreaterThan(8)
   for (const fragment of fragments)
     expect(validateObjects(...PLANS, starterWith([fragment]))).toEqual([])

@@ -36,7 +36,9 @@ test('only Plans that cordon are affected', () => {
 })
 
 test('the gates of the manual cause no warning', () => {
-  expect([...policiesIn('docs/policies.md'), ...LONGHORN].filter((one) => warns(one))).toEqual([])
+  expect(
+    [...policiesIn('docs/reference/gates.md'), ...LONGHORN].filter((one) => warns(one)),
+  ).toEqual([])
 })
 
 test.each([
