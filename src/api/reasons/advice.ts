@@ -1,7 +1,6 @@
 /**
  * A one-line summary of each blocker, and the command that resolves it or shows more.
- * `drover status`, the page of `drover view` and webhooks show it, and a test compares it with the
- * runbook.
+ * `drover status`, the page of `drover view`, webhooks and the runbook show it.
  */
 import { inNamespace, shellCommand } from '../../base/shell.ts'
 import type { OperationName } from '../plan/operations.ts'

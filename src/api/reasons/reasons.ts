@@ -1,6 +1,6 @@
 /**
  * Reasons why a Plan or a node does not proceed. Each has one entry in table/, with the traits that
- * traits.ts explains. docs/runbook.md documents each of them, and a test compares the two.
+ * traits.ts explains. The list in docs/runbook.md is generated from them.
  */
 import { bounded } from '../../base/plain-text.ts'
 import { DRAIN_REASONS } from './table/drain.ts'

@@ -49,15 +49,19 @@ export function recordNames(release: string, earlier: Surface): Partial<Surface>
   const inBundle = (names: readonly string[]): string[] =>
     names.filter((name) => literals.has(name))
   const runbook = readDoc(release, 'runbook.md')
+  // Older releases have neither section, and list their errors in errors.md.
+  const [reasons = ''] = runbook.split('\n## Findings\n')
+  const [, errors = ''] = runbook.split('\n## Errors\n')
   return {
     reason: inBundle([
-      ...captures(runbook, /^#+ `(\w+)`/gm),
-      ...firstColumn(runbook),
+      ...captures(reasons, /^#+ `(\w+)`/gm),
+      ...firstColumn(reasons),
       ...statusNames(modules),
       ...earlier.reason,
     ]),
     'error code': inBundle([
       ...firstColumn(readDoc(release, 'errors.md')),
+      ...captures(errors, /(?:^\| |\[)`(\w+)`/gm),
       ...earlier['error code'],
     ]),
     'label or annotation': captures(code, KEYS),

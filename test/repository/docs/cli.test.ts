@@ -1,7 +1,8 @@
-/** Checks docs/reference/cli.md against the definitions of the commands and against their JSON output. */
+/** Checks docs/reference/cli.md against the definitions of the commands, and json.md against their output. */
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { dirname, relative } from 'node:path/posix'
+import { listedCommands } from '../../../src/cli/command.ts'
 import type { Flag } from '../../../src/cli/flag.ts'
 import { spellingOf } from '../../../src/cli/help.ts'
 import { COMMON_FLAGS } from '../../../src/cli/shared-flags.ts'
@@ -25,8 +26,11 @@ const markdown = (text: string): string =>
 
 const item = (flag: Flag): string => `- \`${spellingOf(flag)}\`: ${markdown(flag.description)}`
 
+const showsFlag = (form: string, { name, short }: Flag): boolean =>
+  form.split(/[ [\]]/).some((word) => word === `--${name}` || word === `-${short}`)
+
 test('the commands and flags are those of --help', () => {
-  const commands = [...COMMANDS]
+  const commands = listedCommands(COMMANDS)
   const common = new Set<unknown>(COMMON_FLAGS)
   const all = commands.flatMap(([, { flags }]) => flags)
   // Flags that several commands share are described once.
@@ -39,7 +43,7 @@ test('the commands and flags are those of --help', () => {
   const sections = commands.flatMap(([name, { usage, description, flags }]) => {
     const options = flags.filter((flag) => shared.includes(flag))
     const suffix = options
-      .filter(({ short }) => !usage.some((form) => form.includes(` -${short} `)))
+      .filter((flag) => !usage.some((form) => showsFlag(form, flag)))
       .map((flag) => ` [${spellingOf(flag).replace(', ', '|')}]`)
       .join('')
     const own = flags.filter((flag) => !shared.includes(flag) && !common.has(flag))

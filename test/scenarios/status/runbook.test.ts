@@ -167,12 +167,22 @@ async function breakNetwork(s: Story): Promise<void> {
   expect(s.events('NetworkBroken')).not.toEqual([])
 }
 
-async function goesBack(s: Story): Promise<void> {
+const withTwoApps = { ...blocked, agents: 2, workloads: [anApp('web', 2), anApp('mail', 2)] }
+async function breakApps(s: Story): Promise<void> {
+  failNewPods(s, (node) => node.running === NEW)
+  await s.apply(rolloutPolicy({ workloads: 'Protect' }))
+  await s.apply(plan({ drain: {} }))
+  await waitsFor(s, 'WorkloadsFailing')
+}
+
+async function goesBack(
+  s: Story,
+  nodes: readonly string[] = ['agent-1', 'agent-2', 'agent-3'],
+): Promise<void> {
   await s.wait(10_000)
   await completes(s)
   expect(s.plan('server-plan')?.spec).toMatchObject({ version: OLD })
-  for (const name of ['agent-1', 'agent-2', 'agent-3'])
-    expect(s.node(name).status.nodeInfo.kubeletVersion).toBe(OLD)
+  for (const name of nodes) expect(s.node(name).status.nodeInfo.kubeletVersion).toBe(OLD)
 }
 
 const CASES: readonly Case[] = [
@@ -231,14 +241,16 @@ const CASES: readonly Case[] = [
   {
     in: ['WorkloadsFailing'],
     command: RETRY,
-    cluster: { ...blocked, agents: 2, workloads: [anApp('web', 2), anApp('mail', 2)] },
-    async before(s) {
-      failNewPods(s, (node) => node.running === NEW)
-      await s.apply(rolloutPolicy({ workloads: 'Protect' }))
-      await s.apply(plan({ drain: {} }))
-      await waitsFor(s, 'WorkloadsFailing')
-    },
+    cluster: withTwoApps,
+    before: breakApps,
     after: (s) => completes(s),
+  },
+  {
+    in: ['WorkloadsFailing'],
+    command: ROLLBACK,
+    cluster: withTwoApps,
+    before: breakApps,
+    after: (s) => goesBack(s, ['agent-1', 'agent-2']),
   },
   {
     in: ['Stuck soak'],
@@ -382,7 +394,7 @@ const CASES: readonly Case[] = [
   },
   {
     in: ['PodsFailing'],
-    command: 'drover logs agent-1',
+    command: 'drover logs agent-1 --plan server-plan',
     before: failPods,
     after: (_, said) => expect(said).toContain('could not download runtime'),
   },
@@ -452,8 +464,14 @@ const CASES: readonly Case[] = [
     before: restore,
     after: (s) => completes(s),
   },
-  { in: ['RestoredState'], command: ROLLBACK, cluster: blocked, before: restore, after: goesBack },
-  { in: ['NetworkBroken'], command: ROLLBACK, before: breakNetwork, after: goesBack },
+  {
+    in: ['RestoredState'],
+    command: ROLLBACK,
+    cluster: blocked,
+    before: restore,
+    after: (s) => goesBack(s),
+  },
+  { in: ['NetworkBroken'], command: ROLLBACK, before: breakNetwork, after: (s) => goesBack(s) },
   {
     in: ['NetworkBroken'],
     command: RETRY,
@@ -465,13 +483,13 @@ const CASES: readonly Case[] = [
     },
     after: (s) => completes(s),
   },
-  { in: ['PreviousFailure'], command: ROLLBACK, before: fail, after: goesBack },
+  { in: ['PreviousFailure'], command: ROLLBACK, before: fail, after: (s) => goesBack(s) },
   {
     in: ['ClusterDegraded'],
     command: ROLLBACK,
     cluster: withDNS,
     before: (s) => degrade(s, { soak: '1m', health: { onDegraded: 'Stop' } }),
-    after: goesBack,
+    after: (s) => goesBack(s),
   },
   {
     in: ['Downgrade'],
@@ -482,7 +500,7 @@ const CASES: readonly Case[] = [
       await s.patch(SERVER_PLAN, { spec: { version: OLD } })
       await waitsFor(s, 'Downgrade')
     },
-    after: goesBack,
+    after: (s) => goesBack(s),
   },
   {
     in: ['RestartStopped'],
@@ -566,10 +584,7 @@ test('each command is typed below', () => {
   const typed = CASES.flatMap(({ in: sections, command }) =>
     sections.map((name) => `${name}: ${command}`),
   )
-  // test/e2e/kubernetes/uninstall.test.ts has that one.
-  expect(typed.toSorted()).toEqual(
-    [...printed].filter((each) => !each.endsWith('uninstall')).toSorted(),
-  )
+  expect(typed.toSorted()).toEqual([...printed].toSorted())
 })
 
 // The command compares the controller's Lease with the real time.
@@ -644,7 +659,7 @@ story(
 )
 
 story(
-  'docs/reference/cli.md has every key of the JSON output',
+  'docs/reference/json.md has every key of the JSON output',
   { cluster: blocked, sandbox: { startWallMs: Date.now() } },
   async (s) => {
     await s.begin()

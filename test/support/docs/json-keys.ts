@@ -1,4 +1,4 @@
-/** Key paths such as `.plans[].name`, from a JSON value and from the tables in docs/reference/cli.md. */
+/** Key paths such as `.plans[].name`, from a JSON value and from the tables in docs/reference/json.md. */
 import { readFileSync } from 'node:fs'
 import { captures, jsonKeys } from '../../compatibility/surface/text.ts'
 
@@ -8,8 +8,8 @@ export const keysOf = (value: unknown): string[] =>
   sorted(jsonKeys(value).map((key) => key.replace(/ \(\w+\)$/, '')))
 
 export function documentedKeys(command: string): string[] {
-  const [, rest = ''] = readFileSync('docs/reference/cli.md', 'utf8').split(
-    `### \`${command} -o json\`\n`,
+  const [, rest = ''] = readFileSync('docs/reference/json.md', 'utf8').split(
+    `## \`${command} -o json\`\n`,
   )
   const [section = ''] = rest.split('\n#')
   const names = (cell: string) => captures(cell, /`([^`]+)`/g).map((name) => `.${name}`)

@@ -1,9 +1,8 @@
 /** Each finding of `drover check`, from fixed responses. */
-import { readFileSync } from 'node:fs'
 import { afterAll, describe, expect, test } from '@jest/globals'
 import { TransportError } from '../../../../src/base/errors.ts'
 import type { Request, Response } from '../../../../src/base/process.ts'
-import { type CheckResult, FINDING_CODES } from '../../../../src/commands/check/result.ts'
+import type { CheckResult } from '../../../../src/commands/check/result.ts'
 import { parseTarget } from '../../../../src/operate/planning/parse-target.ts'
 import { drawCheckScreen } from '../../../../src/commands/check/screen.ts'
 import { checkText } from '../../../../src/commands/check/text.ts'
@@ -553,9 +552,7 @@ describe('--to', () => {
   })
 })
 
-test('the manual lists every code and every JSON key', async () => {
-  const page = readFileSync('docs/reference/check.md', 'utf8')
-  expect([...page.matchAll(/\| `([A-Z]\w+)` \|/g)].map(([, code]) => code)).toEqual(FINDING_CODES)
+test('the manual lists every JSON key', async () => {
   const result = await checkWith({
     '/nodes': [...servers(), agent('a1', down())],
     '/jobs': FORBIDDEN,

@@ -237,9 +237,10 @@ test('text from a file cannot control the terminal', () => {
 
 test('docs/reference/cli.md lists each code with its severity', () => {
   const rows = readFileSync('docs/reference/cli.md', 'utf8').matchAll(
-    /^\| `(\w+)` \| (error|warning|note) \|/gm,
+    /^\| (error|warning|note) \|(.*)/gm,
   )
-  expect(Object.fromEntries([...rows].map(([, code, severity]) => [code, severity]))).toEqual(
-    SEVERITIES,
+  const listed = [...rows].flatMap(([, severity, codes = '']) =>
+    [...codes.matchAll(/`(\w+)`/g)].map(([, code]) => [code, severity]),
   )
+  expect(Object.fromEntries(listed)).toEqual(SEVERITIES)
 })
