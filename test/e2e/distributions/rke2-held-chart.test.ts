@@ -1,5 +1,8 @@
-/** Cluster: one server with the snapshot CRDs.
-A VolumeSnapshot survives an automatic rollback. */
+/**
+ * Cluster: one server with the snapshot CRDs.
+ *
+ * A VolumeSnapshot survives an automatic rollback.
+ */
 import { expect, test } from '@jest/globals'
 import { SCENARIO_MS, withCluster } from './cluster.ts'
 import { expectRunning, journalOf } from './expectations.ts'

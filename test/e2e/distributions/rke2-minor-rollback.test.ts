@@ -1,5 +1,8 @@
-/** Cluster: three servers.
-The first rolls back a minor release whose API server rejects a flag. */
+/**
+ * Cluster: three servers.
+ *
+ * The first rolls back a minor release whose API server rejects a flag.
+ */
 import { expect, test } from '@jest/globals'
 import { SCENARIO_MS, untilNodesRun, withCluster } from './cluster.ts'
 import { expectRunning, journalOf, SHOWN_ROLLED_BACK } from './expectations.ts'
