@@ -50,7 +50,7 @@ const RELEASED = [
   ['reference/settings.md', 'SYSTEM_UPGRADE_CONTROLLER_NAMESPACE'],
   ['reference/supervision.md', 'DROVER_SUPERVISE'],
   ['reference/upgrade.md', 'drover upgrade'],
-  ['reference/versions.md', 'OptionRejected'],
+  ['reference/versions.md', 'DROVER_PAYLOAD_ALLOW_DOWNGRADE'],
   ['restart.md', 'certificates'],
   ['rollback.md', 'drover rollback'],
   ['runbook.md', '### `NodeLost`'],
