@@ -133,7 +133,7 @@ function blocksOf(section: Section): string[] {
   const links = sortedCodes(section)
     .filter((code) => homeOf(code) !== section)
     .map(linkTo)
-  const shared = links.length === 0 ? '' : `These are explained above: ${links.join(', ')}.`
+  const shared = links.length === 0 ? '' : `${section.title} also include ${links.join(', ')}.`
   return [`## ${section.title}`, section.introduction, shared, ...entries(section)]
 }
 

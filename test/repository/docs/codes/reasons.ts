@@ -3,7 +3,7 @@ import type { BlockerReason, FailureReason } from '../../../../src/api/reasons/r
 
 export const BLOCKERS: Record<BlockerReason, string> = {
   Aborted:
-    'The rollout was aborted. A new version also restarts it. As an error, it means that a request was interrupted.',
+    'The rollout was aborted. It stays stopped until you resume it or set a new version. The error code `Aborted` means that a request was interrupted.',
   AheadOfServers:
     'The agent would become newer than the oldest server. If no Plan upgrades the servers, create one.',
   AnotherController: 'Another SUC or Drover, with a different Lease, upgrades the same nodes.',
@@ -11,9 +11,10 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   BackingOff: 'The node failed, and is retried after `failure.backoff`.',
   BudgetReached:
     'A [budget](reference/budgets-and-waves.md) or `DROVER_CLUSTER_MAX_UNAVAILABLE` allows no more unavailable nodes, or another domain goes first.',
-  CannotRollBack: 'The requested [rollback](rollback.md) is not possible. You may need a restore.',
+  CannotRollBack:
+    'The requested [rollback](rollback.md#when-it-refuses) is not possible. You may need a restore.',
   CannotSupervise:
-    "The node must be [supervised](rollback.md#automatic-rollback), but cannot be. Remove the obstacle, or change the policy's `supervise`.",
+    "The node must be [supervised](rollback.md#automatic-rollback), but cannot be. [Remove the obstacle](reference/payload.md#when-a-node-falls-back), or change the policy's `supervise`.",
   CheckingCrds: 'Drover is reading the bundled CRDs.',
   CheckingImages: 'Drover is looking for the listed images on the nodes.',
   ClaimWithdrawn: 'Drover released the node again, because a limit was exceeded.',
@@ -30,7 +31,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
     'Servers are upgraded one at a time. If another one has failed, repair and retry it.',
   CordonedByOthers: 'The node was cordoned outside Drover. By default, this blocks only servers.',
   CrdsAtRisk:
-    'Helm would delete [bundled CRDs](reference/bundled-crds.md) together with your objects, or Drover cannot read them.',
+    'Helm would delete [bundled CRDs](reference/bundled-crds.md) together with your objects, or Drover cannot read them. Keep them, or [accept the loss](reference/bundled-crds.md#accept-the-loss).',
   DisabledByRancher:
     'Rancher [disabled the Plan](suc-and-rancher.md#protect-your-own-plans) during its own upgrade. The Plan needs the label `rancher-managed: "false"`, also in Git. Then remove every `upgrade.cattle.io/disable` entry from its `nodeSelector`.',
   Downgrade:
@@ -62,12 +63,13 @@ export const BLOCKERS: Record<BlockerReason, string> = {
     "Another node's Job could run here, because both have the same hostname label. Correct it, and find out who changed it.",
   HostnameMissing: 'The node has no hostname label.',
   ImagesMissing:
-    'A node cannot get a [listed image](reference/air-gap.md#the-image-check) or cannot be checked, or the list is invalid. The rollout continues within five minutes of the repair.',
+    'A node cannot get a [listed image](reference/air-gap.md#the-image-check) or cannot be checked, or the list is invalid. Add the image to the registry, or its archive to the node. The rollout then continues within five minutes. The command below turns the check off.',
   ImageUnavailable:
     'The node cannot pull the upgrade image. Check the registry, credentials and mirror, and that the release [has an image](reference/versions.md#revisions-without-an-image). `prepare` runs too late to import it.',
   ImageVersionMismatch: "The tag of `upgrade.image` is not the Plan's version.",
   InternalError: 'A bug stopped this Plan or node.',
-  JobNameConflict: "Another node's Job has the name that this node needs.",
+  JobNameConflict:
+    "Another node's Job has the name that this node needs. If that node is still being upgraded, wait for it.",
   KuredLocked:
     "Drover is waiting for [kured's lock](reference/gates.md#kured). You must act if the lock is unreadable or belongs to a deleted node, or if kured's DaemonSet is missing.",
   ManagedElsewhere:
@@ -77,17 +79,17 @@ export const BLOCKERS: Record<BlockerReason, string> = {
     'The annotation `drover.io/rollout` is corrupt. After a reset, Drover resolves the channel and assigns waves again, and may repeat notifications.',
   NamespaceHeld: "The Plan's namespace is on hold.",
   NodeBusy:
-    'Another Plan, in any namespace, has claimed the node. If it failed there, repair the node and retry that Plan.',
+    'Another Plan, in any namespace, has claimed the node. If it failed there, repair the node and retry that Plan. A repair Plan is not blocked if it does not cordon, drain or upgrade Kubernetes.',
   NodeDeleting: 'The node is being deleted.',
   NodeHeld: 'The node is on hold.',
   NodeNotReady:
-    'The node is not Ready. Try restarting RKE2 or K3s there. After its upgrade, this is a failure, which a [rollback](rollback.md) can undo.',
+    'The node is not Ready. Try restarting RKE2 or K3s there. After its upgrade, this is a failure, which you must repair or [roll back](reference/node-lifecycle.md#nodes-that-are-not-ready).',
   NoRecentEtcdSnapshot:
-    'Drover sees no snapshot within `etcdSnapshot.maxAge`. Run `rke2 etcd-snapshot save` or `k3s etcd-snapshot save`, and wait two minutes. A snapshot in your own `prepare` comes too late.',
+    'Drover sees no snapshot within `etcdSnapshot.maxAge`. Run `rke2 etcd-snapshot save` or `k3s etcd-snapshot save`, and wait two minutes. A snapshot in your own `prepare` comes too late. With `etcdSnapshot.policy: Warn`, the upgrade continues.',
   NotLabeledByRancher:
     "Rancher has not labeled the remaining nodes for its upgrade. Repair those nodes or Rancher's connection, or set the label to `true` yourself.",
   OptionRejected:
-    "The target does not work with the node's [configuration](reference/versions.md#rejected-options). Change it, and restart the service.",
+    "The target does not work with the node's [configuration](reference/versions.md#rejected-options). Change it, and restart the service. You can also [override the check](reference/versions.md#overriding-a-check).",
   OutsideWindow:
     "The [maintenance window](reference/windows.md) is closed. A Plan's `window` without `days` never opens.",
   Paused: 'The Plan or its policy is paused. Cordoned nodes stay cordoned.',
@@ -96,7 +98,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   PodRejected:
     'The API server rejected the upgrade pod in a dry run. The namespace must allow privileged pods.',
   PodsFailing:
-    "The Job's pods fail, and the Job is retrying. If the machine is the cause, repairing it is enough.\n\nIf the Plan is the cause, correct it. Then delete the Job with `kubectl -n system-upgrade delete job -l upgrade.cattle.io/node=agent-1`. A prepare Job has the label `drover.io/node` instead. To give up and uncordon the node, run `drover abort server-plan` before you delete the Job.",
+    "The Job's pods fail, and the Job is retrying. If the machine is the cause, repairing it is enough. You can retry the node only after the Job has failed.\n\nIf the Plan is the cause, correct it. Then delete the Job with `kubectl -n system-upgrade delete job -l upgrade.cattle.io/node=agent-1`. A prepare Job has the label `drover.io/node` instead. To give up and uncordon the node, run `drover abort server-plan` before you delete the Job.",
   PolicyConflict:
     'Two policies apply with the same [precedence](policies.md#which-policy-applies). Make only one select the Plan.',
   PolicyGone: "The Plan's policy was deleted. Restore it if you want its limits.",
@@ -119,7 +121,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   RestartStopped:
     'A node was deleted, replaced or released before its [restart](restart.md) succeeded.',
   RestoredState:
-    'The cluster may have been [restored](reference/manual-rollback.md) from a snapshot of this rollout. Wait until all servers have rejoined before you continue.',
+    'The cluster may have been [restored](reference/manual-rollback.md#how-drover-detects-a-restore) from a snapshot of this rollout. If you restored to leave the release, undo the upgrade, which sets the Plans back. Otherwise, wait until all servers have rejoined and then retry each stopped Plan.',
   SkippedMinor:
     'A server would skip a minor version. Drover can [take the steps](reference/upgrade.md#steps) for you.',
   Soaking: 'The upgraded node keeps its slot for `soak` or `postCompleteDelay`.',
@@ -127,7 +129,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
     'The Plan has finished a [step](reference/upgrade.md#steps), and waits for another Plan or the next channel.',
   TooManyBlockedNodes: 'More drains timed out than `drain.maxBlockedNodes` allows.',
   Uninstalling: 'Drover is being uninstalled.',
-  UnsupportedDistribution: 'The node runs RKE1.',
+  UnsupportedDistribution: 'The node runs RKE1, which the upgrade images cannot upgrade.',
   UntoleratedTaint:
     'The upgrade pod does not tolerate a taint. For `DiskPressure`, free disk space instead of adding a toleration.',
   Upgrading: 'The upgrade Job is running.',
@@ -154,19 +156,19 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   WindowTooShort:
     'The window has less time left than `lead`. If no window is long enough, reduce `lead`.',
   WorkloadNotReady:
-    'A [replacement pod](reference/workloads.md) did not become Ready, so Drover uncordoned the node. Repair the workload, or scale it down. After `cannot drain`, also run `kubectl rollout restart`.\n\nIf the old pod must stop first, annotate it and its template with `drover.io/start-replacement-first: "false"`. Without protection, drains may evict the last working pod.',
+    'A [replacement pod](reference/workloads.md) did not become Ready, so Drover uncordoned the node. Repair the workload, or scale it down. If the message begins with `cannot drain`, also replace the old pod with `kubectl rollout restart`.\n\nIf the old pod must stop first, annotate it and its template with `drover.io/start-replacement-first: "false"`. Without protection, drains may evict the last working pod.',
   WorkloadsFailing:
     'Moved pods [fail on upgraded nodes](reference/workloads.md), probably because of the release. After a repair, replace any old pods with `kubectl rollout restart`.',
 }
 
 export const FAILURES: Record<Exclude<FailureReason, BlockerReason>, string> = {
   DrainTimeout:
-    'Pods remained when the [drain timed out](reference/drains.md#timeouts). Move or unblock them.',
+    'Pods remained when the [drain timed out](reference/drains.md#timeouts). Move or unblock them. A policy can choose [`DrainPutOff`](#drainputoff) or [`Quarantined`](#quarantined) instead of a failure.',
   JobDeleted: 'The running Job was deleted three times. Find out what deletes it.',
   JobFailed:
     'The upgrade Job failed. Run `drover logs agent-1`, and look up its [result](reference/payload.md#results).',
   NetworkBroken:
-    'New pods on the upgraded node fail the [network probe](reference/network-probe.md). Run `drover rollback`, or repair the CNI or kube-proxy and run `drover retry server-plan`.',
+    'New pods on the upgraded node fail the [network probe](reference/network-probe.md). Run `drover rollback`, or repair the CNI or kube-proxy and run `drover retry server-plan`. To continue anyway, [skip the probe](reference/network-probe.md#skip-the-probe).',
   NodeLost:
     'The node stopped reporting, and did not return in time. On an RKE2 server, etcd or the API server may not have started.\n\nOn the machine, read `journalctl -u rke2-server`, `/var/lib/rancher/rke2/agent/logs/kubelet.log` and `/var/log/pods`. `/var/lib/drover/journal.json` shows how far a supervised upgrade got. You may need a [manual rollback](reference/manual-rollback.md). If the node returns with its old version, retry it.',
   NotRebooted:
