@@ -22,7 +22,7 @@ const COVERED = ['3bb2bc3', '9eaa453', 'ad7be31', 'cbab0bd', 'eb3e889']
  */
 const RELEASED = [
   ['automatic-upgrades.md', 'minAge'],
-  ['channels.md', 'redirect'],
+  ['channels.md', 'Location'],
   ['development/testing.md', 'npm run simulate'],
   ['fleets.md', 'drover channel'],
   ['gitops.md', 'argocd-cm'],
@@ -38,7 +38,7 @@ const RELEASED = [
   ['quick-start.md', 'drover demo --keep'],
   ['reference/air-gap.md', '--images'],
   ['reference/bundled-crds.md', 'drover.io/allow-crd-loss'],
-  ['reference/channels.md', 'redirect'],
+  ['reference/channels.md', 'Location'],
   ['reference/gitops.md', 'argocd-cm'],
   ['reference/manual-rollback.md', 'zz-drover-rejoin.yaml'],
   ['reference/metrics.md', 'drover_stalled'],
@@ -46,7 +46,7 @@ const RELEASED = [
   ['reference/payload.md', '| Exit code | Result |'],
   ['reference/permissions.md', 'CustomResourceDefinitions'],
   ['reference/policy-fields.md', 'onTimeout'],
-  ['reference/rpm.md', 'When the packages do not follow'],
+  ['reference/rpm.md', 'DROVER_SUPERVISE_RPM'],
   ['reference/settings.md', 'SYSTEM_UPGRADE_CONTROLLER_NAMESPACE'],
   ['reference/supervision.md', 'DROVER_SUPERVISE'],
   ['reference/upgrade.md', 'drover upgrade'],
