@@ -139,7 +139,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   VersionUnknown:
     'A node reports no version, or runs the other distribution. Correct the Plan, exclude the node, or set `verify.version: "Off"`.',
   VersionUnresolved:
-    "The Plan has no version yet. Check the [channel's](reference/channels.md) URL, the proxy and the certificate authority, or set `version`.",
+    "The Plan has no version yet. Check the [channel's](reference/channels.md) URL, the proxy and the certificate authority, or set `version`. The channel must redirect to a release, not to a login or error page.",
   VolumesAttached:
     'The drained node still has volumes. It continues after `drain.volumeDetachTimeout`. Check the CSI driver.',
   WaitingForCompletion: 'A [drain rule](reference/drains.md) lets a pod finish.',
