@@ -5,10 +5,10 @@
  */
 import { attemptMark } from '../src/api/state/attempt.ts'
 import { decodePolicy } from '../src/api/policy/decode-policy.ts'
-import { formatPlanState } from '../src/api/state/memory.ts'
+import { formatPlanState } from '../src/api/state/plan-state.ts'
 import {
   ANNOTATION_ATTEMPT,
-  ANNOTATION_MEMORY,
+  ANNOTATION_PLAN_STATE,
   ANNOTATION_RECORD,
   LABEL_CONTROLLER,
   LABEL_NODE,
@@ -215,7 +215,7 @@ function reconciled(objects: Objects, wall: number): Objects {
     if (action.do === 'writeStatus') merge(action.plan.name, 'status', action.status)
     if (action.do === 'annotatePlan')
       merge(action.plan.name, 'metadata', {
-        annotations: { [ANNOTATION_MEMORY]: formatPlanState(action.state) },
+        annotations: { [ANNOTATION_PLAN_STATE]: formatPlanState(action.state) },
       })
   }
   return { ...objects, plans: [...plans.values()] }

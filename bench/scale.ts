@@ -54,11 +54,11 @@ const EXPLAIN_RUNS = 3
  */
 const WORK: Readonly<Record<string, (world: ClusterState) => () => unknown>> = {
   reconcile(world) {
-    const memory = createLeaderCache()
+    const leaderCache = createLeaderCache()
     const tally = createRolloutMetrics(noMetrics, systemClock)
     return () => {
-      const decision = decide({ ...world, timers: memory.since })
-      updateLeaderCache(memory, decision, world)
+      const decision = decide({ ...world, timers: leaderCache.since })
+      updateLeaderCache(leaderCache, decision, world)
       tally(world, decision)
     }
   },

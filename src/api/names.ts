@@ -62,8 +62,8 @@ export const ANNOTATION_RECORD = 'drover.io/node-upgrade'
 export const ANNOTATION_HOOK = 'drover.io/hook-request'
 /** On Nodes that are being upgraded, so that a quorum read can list them cheaply. */
 export const LABEL_IN_FLIGHT = 'drover.io/in-flight'
-/** On Plans: the persisted state (api/state/memory.ts). */
-export const ANNOTATION_MEMORY = 'drover.io/rollout'
+/** On Plans: the Plan's state (api/state/plan-state.ts). */
+export const ANNOTATION_PLAN_STATE = 'drover.io/rollout'
 /** On Plans: the records of their rollouts (api/state/history.ts). */
 export const ANNOTATION_HISTORY = 'drover.io/history'
 /**

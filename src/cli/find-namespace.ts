@@ -1,5 +1,5 @@
 /** Finds the controller's namespace for a command that names none. */
-import { ANNOTATION_MEMORY, FIELD_MANAGER, plansPath } from '../api/names.ts'
+import { ANNOTATION_PLAN_STATE, FIELD_MANAGER, plansPath } from '../api/names.ts'
 import { isForbidden, isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
@@ -30,7 +30,9 @@ export async function findNamespace(client: Client, name: string): Promise<strin
       ({ manager, fieldsV1 }) =>
         manager === FIELD_MANAGER && JSON.stringify(fieldsV1).includes('"f:renewTime"'),
     ) ??
-    (await plans(RANCHER_NAMESPACE)).some((metadata) => metadata.annotations?.[ANNOTATION_MEMORY])
+    (await plans(RANCHER_NAMESPACE)).some(
+      (metadata) => metadata.annotations?.[ANNOTATION_PLAN_STATE],
+    )
   return isDrover ? RANCHER_NAMESPACE : DEFAULT_NAMESPACE
 }
 

@@ -68,7 +68,7 @@ const needsAddOns = ({ policies = [], plans, settings }: ClusterState): boolean 
   plans.some(({ plan }) => plan !== undefined && hasListedSteps(plan)) ||
   plans.some(
     (view) =>
-      view.plan !== undefined && view.state.ok && view.state.memory?.health?.problems !== undefined,
+      view.plan !== undefined && view.state.ok && view.state.value?.health?.problems !== undefined,
   )
 
 /** With another image than the leader's, a node that has passed its checks would seem to repeat them. */

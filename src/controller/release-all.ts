@@ -6,7 +6,7 @@
 import {
   ANNOTATION_HISTORY,
   ANNOTATION_HOOK,
-  ANNOTATION_MEMORY,
+  ANNOTATION_PLAN_STATE,
   ANNOTATION_RECORD,
   FIELD_MANAGER,
   LABEL_CONTROLLER,
@@ -21,7 +21,7 @@ import { QUEUED } from '../api/plan/queued.ts'
 import { ADDED_STATUS_FIELDS } from '../api/plan/status.ts'
 import { HELPER_PODS, type HelperRole } from '../api/pods/helpers.ts'
 import { LABEL_DETACHED } from '../api/policy/workloads.ts'
-import { formatPlanState } from '../api/state/memory.ts'
+import { formatPlanState } from '../api/state/plan-state.ts'
 import { formatRecord } from '../api/state/record.ts'
 import { messageOf } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
@@ -56,7 +56,7 @@ export interface ReleaseAllResult {
 
 export interface ReleaseAllOptions extends Pick<Settings, 'namespace' | 'name' | 'kured'> {
   /**
-   * Keeps the failures in node records, the persisted state of Plans, and finished Jobs. SUC does
+   * Keeps the failures in node records, the state of Plans, and finished Jobs. SUC does
    * not rerun a Job that exists.
    */
   readonly keepFailures: boolean
@@ -361,17 +361,17 @@ async function cleanUpPlan(
       { metadata: { uid: view.uid, annotations } },
       { fieldManager: FIELD_MANAGER },
     )
-  if (!keepFailures && view.plan.metadata.annotations[ANNOTATION_MEMORY] !== undefined) {
+  if (!keepFailures && view.plan.metadata.annotations[ANNOTATION_PLAN_STATE] !== undefined) {
     // SUC would copy both to every Job.
-    await writeState({ [ANNOTATION_MEMORY]: null, [ANNOTATION_HISTORY]: null })
-    done.push(`Plan ${view.key}: annotation ${ANNOTATION_MEMORY} removed`)
+    await writeState({ [ANNOTATION_PLAN_STATE]: null, [ANNOTATION_HISTORY]: null })
+    done.push(`Plan ${view.key}: annotation ${ANNOTATION_PLAN_STATE} removed`)
   }
-  const state = view.state.ok ? view.state.memory : undefined
+  const state = view.state.ok ? view.state.value : undefined
   if (keepFailures && state?.adopt !== undefined) {
     // SUC may lead from now on. If Drover is reinstalled, it must check again which nodes SUC was
     // upgrading.
     const { adopt: _before, ...rest } = state
-    await writeState({ [ANNOTATION_MEMORY]: formatPlanState(rest) })
+    await writeState({ [ANNOTATION_PLAN_STATE]: formatPlanState(rest) })
   }
 }
 

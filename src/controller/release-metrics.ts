@@ -1,10 +1,10 @@
 /**
  * The figures about channels, releases, health and soaks. They come from the Plans' status and
- * persisted state, so they survive a change of the leader.
+ * Plan's state, so they survive a change of the leader.
  */
 import type { PlanStatus } from '../api/plan/status.ts'
 import { toReleaseForm } from '../api/releases/version.ts'
-import type { PlanState } from '../api/state/memory.ts'
+import type { PlanState } from '../api/state/plan-state.ts'
 import type { ReleaseFigures } from '../observability/metrics.ts'
 import type { Soak } from '../rollout/health/states.ts'
 import { soakOf } from '../rollout/health/stored-soak.ts'
@@ -15,7 +15,7 @@ export function releaseFiguresIn(cluster: ClusterState): readonly ReleaseFigures
   return cluster.plans.flatMap((view) => {
     if (view.namespace !== cluster.settings.namespace || view.plan === undefined) return []
     const { status } = view.plan
-    const { silentSince, channel, soak } = (view.state.ok && view.state.memory) || {}
+    const { silentSince, channel, soak } = (view.state.ok && view.state.value) || {}
     const next = status.upcoming?.find(({ startsAt }) => startsAt !== undefined)
     const withdrawn = withdrawnVersion(status, channel)
     return {

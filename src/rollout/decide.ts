@@ -78,7 +78,7 @@ function reconcilePlan(rollout: Rollout, reconcile: Reconcile): void {
 const NO_CLAIMS: Admission = { claims: [], line: [] }
 
 /**
- * Nothing is claimed until the persisted state lists the nodes that SUC may have been upgrading.
+ * Nothing is claimed until the Plan's state lists the nodes that SUC may have been upgrading.
  */
 const hasAdoptionList = ({ state, stateError }: Rollout): boolean =>
   stateError === undefined && state.adopt !== undefined

@@ -1,5 +1,5 @@
 /** Checks a Plan, RolloutPolicy or Secret as the API server does when it is applied. */
-import { MAX_ANNOTATION_BYTES } from '../api/state/memory.ts'
+import { MAX_ANNOTATION_BYTES } from '../api/state/plan-state.ts'
 import { isObject, type Json, type JsonObject } from '../base/json.ts'
 import {
   isSubdomain,

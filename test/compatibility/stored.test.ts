@@ -9,7 +9,7 @@ import type { Plan } from '../../src/api/plan/plan.ts'
 import * as workloadNames from '../../src/api/policy/workloads.ts'
 import { parseAttemptMark } from '../../src/api/state/attempt.ts'
 import { storedHistoryOf } from '../../src/api/state/history.ts'
-import { parseMemory } from '../../src/api/state/memory.ts'
+import { parsePlanState } from '../../src/api/state/plan-state.ts'
 import { parseRecord } from '../../src/api/state/record.ts'
 import { restartRequestOf } from '../../src/api/state/restart.ts'
 import { leaseAnnotations } from '../../src/controller/setup/published-settings.ts'
@@ -51,8 +51,8 @@ function readerOf(stored: StoredAnnotation): Reader {
       return parsed?.ok ? parsed.record : undefined
     },
     Plan(text) {
-      const parsed = parseMemory(text)
-      return parsed.ok ? parsed.memory : undefined
+      const parsed = parsePlanState(text)
+      return parsed.ok ? parsed.value : undefined
     },
     History(text) {
       const parsed = storedHistoryOf(planWith(stored, text))

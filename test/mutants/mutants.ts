@@ -219,7 +219,7 @@ export const MUTANTS: readonly Mutant[] = [
     seeds: [73843],
   },
   {
-    name: 'every release is remembered',
+    name: 'every release is stored',
     file: 'src/rollout/plans/sightings.ts',
     find: 'while (seen.length > MAX_SIGHTINGS) {',
     replace: 'while (seen.length > 100 * MAX_SIGHTINGS) {',

@@ -283,7 +283,7 @@ describe('a bad Plan beside a good one', () => {
   )
 
   story(
-    'a Plan with an unreadable memory is held alone, and the memory is never overwritten',
+    'a Plan with an unreadable state is held alone, and the state is never overwritten',
     {},
     async (s) => {
       await s.begin()

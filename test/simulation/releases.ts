@@ -29,7 +29,7 @@ const MOST = { server: 3, agent: 2 } as const
 /** Long enough for a controller to ask the channel and to confirm its answer. */
 const CONFIRMED_MS = 200_000
 
-/** More than a Plan remembers. */
+/** More than a Plan stores. */
 const FLOOD = 15
 
 /** The minor versions of a world. Those before v1.33 keep clear of the step to etcd 3.6. */

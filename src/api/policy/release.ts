@@ -1,7 +1,7 @@
 /** `spec.release` of a RolloutPolicy: which release a Plan takes, and when. */
 import * as f from './policy-fields.ts'
 import { toTagForm } from '../releases/version.ts'
-import type { Track } from '../state/memory.ts'
+import type { Track } from '../state/plan-state.ts'
 
 const VERSION = /^[A-Za-z0-9][-+._A-Za-z0-9]*$/
 

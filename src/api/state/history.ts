@@ -7,7 +7,7 @@ import * as z from 'zod'
 import { ANNOTATION_HISTORY } from '../names.ts'
 import type { Plan } from '../plan/plan.ts'
 import { type ReleaseCrds, releaseCrdsSchema } from '../releases/crd-inventory.ts'
-import { MAX_ANNOTATION_BYTES } from './memory.ts'
+import { MAX_ANNOTATION_BYTES } from './plan-state.ts'
 import { parseStoredJson } from './stored-json.ts'
 
 export const MAX_ROLLOUTS = 30

@@ -1,8 +1,8 @@
 /** `drover approve`: lets a rollout continue after a wave. */
-import { ANNOTATION_APPROVE, ANNOTATION_MEMORY } from '../../api/names.ts'
+import { ANNOTATION_APPROVE, ANNOTATION_PLAN_STATE } from '../../api/names.ts'
 import type { PlanStatus } from '../../api/plan/status.ts'
 import type { PolicyView } from '../../api/policy/policy.ts'
-import { parseMemory } from '../../api/state/memory.ts'
+import { parsePlanState } from '../../api/state/plan-state.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { CommandLine } from '../../cli/command-line.ts'
 import { continueWithoutReader } from '../../cli/output.ts'
@@ -38,7 +38,7 @@ export async function run(line: CommandLine<ApproveFlag>, signal: AbortSignal): 
 
 function approve({ name, annotations, status, waves }: Subject, input: Input): ActionChange {
   const hash = (status.latestHash ?? '').slice(0, 8)
-  const wave = input.wave ?? waitingWave(annotations[ANNOTATION_MEMORY], status)
+  const wave = input.wave ?? waitingWave(annotations[ANNOTATION_PLAN_STATE], status)
   if (hash === '' || wave === undefined) {
     throw notApplicable(
       `Plan ${name} is not waiting for approval`,
@@ -76,8 +76,8 @@ function waitingWave(
 ): string | undefined {
   if (![leadingHold, ...nodeStatuses].some((entry) => entry?.reason === 'AwaitingApproval'))
     return undefined
-  const parsed = parseMemory(state)
-  const waves = parsed.ok ? parsed.memory?.waves : undefined
+  const parsed = parsePlanState(state)
+  const waves = parsed.ok ? parsed.value?.waves : undefined
   return waves?.hash === latestHash
     ? waves?.of.findLast(({ doneAt }) => doneAt !== undefined)?.name
     : undefined

@@ -1,6 +1,6 @@
 /** What the demo upgrades: the Plans of the RKE2 documentation, workloads, and shortened times. */
 import { END_OF_LIFE } from '../../api/releases/end-of-life.ts'
-import { formatPlanState } from '../../api/state/memory.ts'
+import { formatPlanState } from '../../api/state/plan-state.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { SETTINGS_CONFIG_MAP } from '../install/manifest.ts'
 import { withFirstSettings } from '../install/objects.ts'
@@ -76,7 +76,7 @@ function plan(name: string, spec: JsonObject) {
 }
 
 /**
- * The Plans' persisted state, with the durations of an earlier upgrade: 3 s to drain a node and 8 s
+ * The Plans' state, with the durations of an earlier upgrade: 3 s to drain a node and 8 s
  * to upgrade it. Without it, the view would estimate the times of real machines.
  */
 export const PLAN_STATE = formatPlanState({

@@ -1,5 +1,5 @@
 /** Runs the demo's two rollouts. It opens no sockets and works with a real or virtual clock. */
-import { ANNOTATION_MEMORY, plansPath } from '../../api/names.ts'
+import { ANNOTATION_PLAN_STATE, plansPath } from '../../api/names.ts'
 import { shortVersion } from '../../api/releases/short-version.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { silentLog } from '../../base/log.ts'
@@ -141,7 +141,7 @@ async function showRollouts(
 }
 
 async function createPlans(client: Client, version: string): Promise<void> {
-  const annotations = { [ANNOTATION_MEMORY]: PLAN_STATE }
+  const annotations = { [ANNOTATION_PLAN_STATE]: PLAN_STATE }
   for (const plan of plans({ version })) {
     const metadata = { ...plan.metadata, annotations }
     await client.create(plansPath(NAMESPACE), { ...plan, metadata })

@@ -232,7 +232,7 @@ function planReport(
     return node === undefined ? [] : nodeReport(view, row, node, upgrades.get(row.name), kubernetes)
   })
   const outcome = outcomeOf(observedVerdict([view], reconcile, rows), nodes)
-  const { policy, step } = (state.ok && state.memory) || {}
+  const { policy, step } = (state.ok && state.value) || {}
   const isPolicyStep =
     step?.version === latestVersion && withPlus(latestVersion) !== withPlus(plan.spec.version ?? '')
   const isStep = isPolicyStep || isAtListedStep(plan)

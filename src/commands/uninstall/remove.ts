@@ -1,5 +1,5 @@
 /** Deletes what `drover install` creates, except the namespace and the CRDs, which hold the Plans. */
-import { ANNOTATION_MEMORY, ANNOTATION_RECORD, plansPath } from '../../api/names.ts'
+import { ANNOTATION_PLAN_STATE, ANNOTATION_RECORD, plansPath } from '../../api/names.ts'
 import { DroverError } from '../../base/errors.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Client } from '../../kube/client/client.ts'
@@ -75,7 +75,7 @@ export async function hasOnlyStoodBy(client: Client, namespace: string): Promise
     const values = (await unlessMissing(listReduced(client, path, valueIn))) ?? []
     return values.length > 0
   }
-  if (await isOnAny(plansPath(namespace), ANNOTATION_MEMORY)) return false
+  if (await isOnAny(plansPath(namespace), ANNOTATION_PLAN_STATE)) return false
   return !(await isOnAny('/api/v1/nodes', ANNOTATION_RECORD))
 }
 

@@ -1,12 +1,17 @@
 /**
- * Writes the status and the persisted state of Plans, and the status of RolloutPolicies. A status
+ * Writes the status and the state of Plans, and the status of RolloutPolicies. A status
  * write is also what claims nodes.
  */
-import { ANNOTATION_HISTORY, ANNOTATION_MEMORY, plansPath, policiesPath } from '../../api/names.ts'
+import {
+  ANNOTATION_HISTORY,
+  ANNOTATION_PLAN_STATE,
+  plansPath,
+  policiesPath,
+} from '../../api/names.ts'
 import { encodeQueued } from '../../api/plan/queued.ts'
 import { ADDED_STATUS_FIELDS, type PlanStatus } from '../../api/plan/status.ts'
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
-import { formatPlanState } from '../../api/state/memory.ts'
+import { formatPlanState } from '../../api/state/plan-state.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Ref } from '../../rollout/reconcile/cluster-state.ts'
 import { claimKey, slotName } from '../../rollout/reconcile/node.ts'
@@ -129,7 +134,7 @@ export const sendPlanState = (
   context: WriteContext,
   action: ActionOf<'annotatePlan'>,
 ): Promise<void> =>
-  annotate(context, action, { [ANNOTATION_MEMORY]: formatPlanState(action.state) })
+  annotate(context, action, { [ANNOTATION_PLAN_STATE]: formatPlanState(action.state) })
 
 export const sendHistory = (
   context: WriteContext,

@@ -8,7 +8,7 @@ import {
   ANNOTATION_CLUSTER_NAME,
   ANNOTATION_HOLD,
   ANNOTATION_HOOK,
-  ANNOTATION_MEMORY,
+  ANNOTATION_PLAN_STATE,
   ANNOTATION_RECORD,
   ANNOTATION_RETRY,
   ANNOTATION_ROLLBACK,
@@ -23,7 +23,7 @@ import { parsePayloadResult } from '../../api/pods/payload-result.ts'
 import { parseProbeResult, PROBE_ROLE } from '../../api/pods/probe.ts'
 import { RISK_BY_OPTION } from '../../api/releases/known-risks.ts'
 import { SETTING_RISKS } from '../../api/releases/known-settings.ts'
-import { parseMemory } from '../../api/state/memory.ts'
+import { parsePlanState } from '../../api/state/plan-state.ts'
 import { parseRecord } from '../../api/state/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { lastErrorOf } from '../../base/log-excerpt.ts'
@@ -343,7 +343,7 @@ export function planView(raw: JsonObject): PlanView | undefined {
   return {
     ...about,
     plan,
-    state: parseMemory(plan.metadata.annotations[ANNOTATION_MEMORY]),
+    state: parsePlanState(plan.metadata.annotations[ANNOTATION_PLAN_STATE]),
     managers,
   }
 }

@@ -149,7 +149,7 @@ export class ClusterModel {
         return this.writeStatus(action)
       case 'annotatePlan':
         return objects.updatePlan(`${action.plan.namespace}/${action.plan.name}`, ({ state }) => ({
-          state: { ok: true, memory: asStored(action.state, state.ok ? state.memory : undefined) },
+          state: { ok: true, value: asStored(action.state, state.ok ? state.value : undefined) },
         }))
       case 'writeHistory':
         this.annotatePlan(
@@ -350,7 +350,7 @@ function lastingFaults({ plans, answers }: ClusterState): readonly AddOnFault[] 
   const read = answers.get('addOns ') as Answer<'addOns'> | undefined
   if (read?.ok !== true || 'refused' in read.value) return []
   const problems = plans.flatMap((view) =>
-    view.plan !== undefined && view.state.ok ? (view.state.memory?.health?.problems ?? []) : [],
+    view.plan !== undefined && view.state.ok ? (view.state.value?.health?.problems ?? []) : [],
   )
   return read.value.faults.filter((fault) => problems.includes(idOf(fault)))
 }

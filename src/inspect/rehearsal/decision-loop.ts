@@ -145,7 +145,7 @@ function approveWaves(
       ...[...report.nodes.values()].flatMap(({ blockers }) => blockers),
     ].some(({ reason }) => reason === 'AwaitingApproval')
     if (!waits) continue
-    const done = (view.state.memory?.waves?.of ?? []).filter(({ doneAt }) => doneAt !== undefined)
+    const done = (view.state.value?.waves?.of ?? []).filter(({ doneAt }) => doneAt !== undefined)
     model.annotatePlan(
       key,
       ANNOTATION_APPROVE,

@@ -44,7 +44,7 @@ export function reboots({ plan, ...view }: PlanView): boolean {
     plan !== undefined &&
     'state' in view &&
     view.state.ok &&
-    view.state.memory?.upgrades?.reboots === true
+    view.state.value?.upgrades?.reboots === true
   )
 }
 
@@ -52,12 +52,12 @@ export type Pace = 'usual' | 'quick' | 'slow'
 
 type Measurement = readonly [beforeStart: number, upgrade: number]
 
-/** The durations of recent upgrades, from the Plans' persisted state. */
+/** The durations of recent upgrades, from the Plans' state. */
 function measurementsOf(plans: ClusterState['plans']): readonly Measurement[] {
   return plans.flatMap(({ plan, ...view }) => {
     const known =
       plan !== undefined && 'state' in view && view.state.ok
-        ? view.state.memory?.upgrades
+        ? view.state.value?.upgrades
         : undefined
     return known === undefined ? [] : [...known.took, ...known.earlier]
   })
@@ -119,7 +119,7 @@ export function durationsFor(
   const pulls = plans
     .flatMap(({ plan, ...view }) =>
       plan !== undefined && 'state' in view && view.state.ok
-        ? (view.state.memory?.upgrades?.pullSeconds ?? [])
+        ? (view.state.value?.upgrades?.pullSeconds ?? [])
         : [],
     )
     .toSorted((a, b) => a - b)

@@ -39,7 +39,7 @@ export class WorkloadViews {
     // What has stalled a Plan stays broken.
     const stalled = state.plans.flatMap((view) =>
       view.plan !== undefined && view.state.ok
-        ? Object.entries(view.state.memory?.workloads?.stalled ?? {})
+        ? Object.entries(view.state.value?.workloads?.stalled ?? {})
         : [],
     )
     for (const [id, expected] of stalled) expectPods(this.workloads.get(id), expected)

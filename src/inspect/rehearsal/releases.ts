@@ -97,7 +97,7 @@ export class ReleaseRecorder {
     const isKnown = (view: PlanView): boolean =>
       view.plan !== undefined &&
       view.state.ok &&
-      view.state.memory?.channel?.seen?.some(
+      view.state.value?.channel?.seen?.some(
         (sighting) => toReleaseForm(sighting.version) === version,
       ) === true
     return firstSeen !== undefined && !this.start.plans.some(isKnown)

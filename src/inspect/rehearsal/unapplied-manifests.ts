@@ -1,5 +1,5 @@
 /** Substitutes Plans, RolloutPolicies and Secrets that are not applied yet for the cluster's. */
-import { ANNOTATION_MEMORY } from '../../api/names.ts'
+import { ANNOTATION_PLAN_STATE } from '../../api/names.ts'
 import { decodePolicy } from '../../api/policy/decode-policy.ts'
 import { CommandError } from '../../base/errors.ts'
 import { isObject, type JsonObject } from '../../base/json.ts'
@@ -14,7 +14,7 @@ interface Metadata {
 }
 
 /**
- * A replaced Plan keeps its status, UID and persisted state. Objects of other kinds, and Secrets of
+ * A replaced Plan keeps its status, UID and state. Objects of other kinds, and Secrets of
  * other namespaces, are ignored.
  * @param places where each object is written, such as `plans.yaml:12`
  * @throws CommandError that names the object and its invalid field
@@ -77,7 +77,7 @@ function planOf(
     ),
     ...metadataOf(object)[field],
   })
-  const persisted = before?.metadata.annotations[ANNOTATION_MEMORY]
+  const planState = before?.metadata.annotations[ANNOTATION_PLAN_STATE]
   // The fields that the API server sets, which `kubectl get` prints, do not come from the file.
   const metadata = {
     name,
@@ -87,7 +87,7 @@ function planOf(
     labels: merged('labels'),
     annotations: {
       ...merged('annotations'),
-      ...(persisted === undefined ? {} : { [ANNOTATION_MEMORY]: persisted }),
+      ...(planState === undefined ? {} : { [ANNOTATION_PLAN_STATE]: planState }),
     },
   }
   return planView({ ...object, metadata, status: (before?.status ?? {}) as unknown as JsonObject })

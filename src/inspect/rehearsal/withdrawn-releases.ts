@@ -1,4 +1,4 @@
-/** Reads a Plan's withdrawn releases from its persisted state. Shared with the view. */
+/** Reads a Plan's withdrawn releases from its state. Shared with the view. */
 import { toReleaseForm } from '../../api/releases/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { PlanView } from '../../rollout/public/state.ts'
@@ -14,7 +14,7 @@ export interface WithdrawnRelease {
 export function withdrawnReleases(view: PlanView): readonly WithdrawnRelease[] {
   if (view.plan === undefined || !view.state.ok) return []
   const { spec, status } = view.plan
-  const channel = view.state.memory?.channel
+  const channel = view.state.value?.channel
   if (channel === undefined || channel.url !== spec.channel || spec.version) return []
   const { seen = [], minors = {} } = channel
   const newest = seen.slice(

@@ -91,8 +91,8 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
     .toSorted((a, b) => a.order - b.order || a.view.name.localeCompare(b.view.name))
   const read = atStepOfFirst(inOrder, pathOf)
   const rows = read.flatMap((plan) => plan.rows)
-  const letters = lettersOf(rows)
-  const nodeCounts = countsOf([...letters.values()])
+  const states = statesByNode(rows)
+  const nodeCounts = countsOf([...states.values()])
   const open = read.filter(({ view }) => unfinished.includes(view))
   const sources = { reconcile, nodes: byName, prefixes }
   const unreadable = plans.filter((view) => view.plan === undefined && view.namespace === namespace)
@@ -103,7 +103,7 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
   // Under a policy, the agents' Plan reports the final target until the servers have a step.
   const versions = versionsOf(stepping ? [stepping] : read.map(({ view }) => view), rows, byName)
   // Plans may have different versions, and need not install Kubernetes.
-  const allRunTarget = [...letters.keys()].every(
+  const allRunTarget = [...states.keys()].every(
     (name) => compareToTarget(byName.get(name)?.kubeletVersion ?? '', versions.to ?? '') === 0,
   )
   const progress =
@@ -188,7 +188,7 @@ export function viewOf(input: ViewInput): ViewWithVerdict {
       ? {
           inProgress: rows.filter(isInProgress).map(({ name, phase }) => ({ name, phase })),
           groups: groupsOf(
-            letters,
+            states,
             byName,
             new Set([...problems, ...notices].flatMap(nodesOf)),
             skipped,
@@ -420,7 +420,7 @@ function endOf(times: readonly string[]): End | undefined {
 function planRow(view: ReadPlan, rows: readonly NodeRow[]): PlanRow {
   const { plan } = view
   // The counts in the status may be some seconds older than the rows.
-  const nodeCounts = countsOf(rows.map(letterOf))
+  const nodeCounts = countsOf(rows.map(stateOfRow))
   const waves = wavesOf(view).map(({ name }) => name)
   return {
     name: plan.metadata.name,
@@ -433,37 +433,36 @@ function planRow(view: ReadPlan, rows: readonly NodeRow[]): PlanRow {
   }
 }
 
-function countsOf(letters: readonly string[]): NodeCounts {
-  const count = (wanted: string): number =>
-    letters.filter((letter) => wanted.includes(letter)).length
+function countsOf(states: readonly RowState[]): NodeCounts {
+  const count = (...wanted: RowState[]): number =>
+    states.filter((state) => wanted.includes(state)).length
   return {
-    selected: letters.length,
-    done: count('D'),
-    inFlight: count('HW'),
-    failed: count('F'),
-    held: count('P'),
+    selected: states.length,
+    done: count('Done'),
+    inFlight: count('Blocked', 'Working'),
+    failed: count('Failed'),
+    held: count('Pending'),
   }
 }
 
 function groupsOf(
-  letters: ReadonlyMap<string, string>,
+  states: ReadonlyMap<string, RowState>,
   nodes: ReadonlyMap<string, NodeView>,
   blocked: ReadonlySet<string>,
   skipped: readonly SkippedNode[],
 ): Group[] {
   const skippedNames = new Set(skipped.map(({ name }) => name))
   const groups = new Map<string, { nodes: string[]; phases: string }>()
-  for (const [name, letter] of letters) {
+  for (const [name, state] of states) {
     const node = nodes.get(name)
     const zone = node?.controlPlane === true ? 'servers' : (node?.labels[ZONE] ?? 'agents')
     const group = groups.get(zone) ?? { nodes: [], phases: '' }
     groups.set(zone, group)
     group.nodes.push(name)
     // The status lists the blockers of at most 20 nodes.
-    group.phases +=
-      (letter === 'W' && blocked.has(name)) || (letter === 'P' && skippedNames.has(name))
-        ? 'H'
-        : letter
+    const isBlocked =
+      (state === 'Working' && blocked.has(name)) || (state === 'Pending' && skippedNames.has(name))
+    group.phases += LETTERS[isBlocked ? 'Blocked' : state]
   }
   const servers = (name: string): number => (name === 'servers' ? 0 : 1)
   return [...groups]
@@ -471,23 +470,34 @@ function groupsOf(
     .map(([name, group]) => ({ name, ...group }))
 }
 
-/** The letters of `Group.phases`. If several Plans select a node, the earliest letter here wins. */
-const LETTERS = 'FHWPD'
+/** If several Plans select a node, the earliest state here wins. */
+const WORST_FIRST = ['Failed', 'Blocked', 'Working', 'Pending', 'Done'] as const
 
-function lettersOf(rows: readonly NodeRow[]): ReadonlyMap<string, string> {
-  const letters = new Map<string, string>()
-  for (const row of rows) {
-    const letter = letterOf(row)
-    const other = letters.get(row.name)
-    if (other === undefined || LETTERS.indexOf(letter) < LETTERS.indexOf(other))
-      letters.set(row.name, letter)
-  }
-  return letters
+type RowState = (typeof WORST_FIRST)[number]
+
+/** The letters of `Group.phases`. */
+const LETTERS: Readonly<Record<RowState, string>> = {
+  Failed: 'F',
+  Blocked: 'H',
+  Working: 'W',
+  Pending: 'P',
+  Done: 'D',
 }
 
-function letterOf({ phase, steps }: NodeRow): string {
-  if (phase === 'Done' || phase === 'Failed' || phase === 'Pending') return phase.slice(0, 1)
+function statesByNode(rows: readonly NodeRow[]): ReadonlyMap<string, RowState> {
+  const states = new Map<string, RowState>()
+  for (const row of rows) {
+    const state = stateOfRow(row)
+    const other = states.get(row.name)
+    if (other === undefined || WORST_FIRST.indexOf(state) < WORST_FIRST.indexOf(other))
+      states.set(row.name, state)
+  }
+  return states
+}
+
+function stateOfRow({ phase, steps }: NodeRow): RowState {
+  if (phase === 'Done' || phase === 'Failed' || phase === 'Pending') return phase
   // A blocked node has the blocker's reason as its last step.
   const last = steps.at(-1)?.[0] ?? ''
-  return last in BLOCKER_REASONS && !isRoutine(last) ? 'H' : 'W'
+  return last in BLOCKER_REASONS && !isRoutine(last) ? 'Blocked' : 'Working'
 }

@@ -151,12 +151,12 @@ async function readClusterState(
 /** The estimate is for the current rollout, and not for those of the releases that wait. */
 function withoutLaterReleases(view: PlanView): PlanView {
   if (view.plan === undefined || !view.state.ok) return view
-  const { memory } = view.state
-  if (memory?.channel === undefined) return view
-  const { version, seen = [] } = memory.channel
+  const { value: planState } = view.state
+  if (planState?.channel === undefined) return view
+  const { version, seen = [] } = planState.channel
   const taken = seen.slice(0, seen.findIndex((sighting) => sighting.version === version) + 1)
-  const channel = { ...memory.channel, answer: version, seen: taken }
-  return { ...view, state: { ok: true, memory: { ...memory, channel } } }
+  const channel = { ...planState.channel, answer: version, seen: taken }
+  return { ...view, state: { ok: true, value: { ...planState, channel } } }
 }
 
 export const isDown = ({ reason }: Pick<NodeRow, 'reason'>): boolean => reason === 'NodeNotReady'

@@ -74,8 +74,8 @@ export function rowsOf(
 export const withPlus = (version: string): string => version.replace(/-(?=rke2|k3s)/, '+')
 
 /** The waves of the current rollout. */
-export function wavesOf({ plan, state: persisted }: ReadPlan) {
-  const waves = persisted.ok ? persisted.memory?.waves : undefined
+export function wavesOf({ plan, state: planState }: ReadPlan) {
+  const waves = planState.ok ? planState.value?.waves : undefined
   return waves?.hash === plan.status.latestHash ? waves.of : []
 }
 

@@ -30,9 +30,9 @@ export function outlookOf(view: Extract<PlanView, { plan: Plan }>): Outlook {
     workloadsNotReturned,
   } = view.plan.status
   const withdrawn = withdrawnReleases(view)
-  const memory = view.state.ok ? view.state.memory : undefined
-  const silentSince = memory?.silentSince
-  const detachedPods = Object.entries(memory?.detached ?? {}).flatMap(([workload, { pod }]) =>
+  const planState = view.state.ok ? view.state.value : undefined
+  const silentSince = planState?.silentSince
+  const detachedPods = Object.entries(planState?.detached ?? {}).flatMap(([workload, { pod }]) =>
     pod === undefined ? [] : { workload, pod },
   )
   const lastQualified = qualified.at(-1)

@@ -1,7 +1,7 @@
 /** What `drover upgrade` says about the cluster once all nodes are upgraded, and when it says it. */
-import { ANNOTATION_MEMORY } from '../../api/names.ts'
+import { ANNOTATION_PLAN_STATE } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
-import { parseMemory } from '../../api/state/memory.ts'
+import { parsePlanState } from '../../api/state/plan-state.ts'
 import { componentsSummary } from '../../rollout/public/decisions.ts'
 import { verdictOfPlans } from '../../rollout/public/state.ts'
 import { missingApplications, uncheckedNetwork } from '../../inspect/view/outlook.ts'
@@ -70,8 +70,8 @@ export function aftermathOf(plans: readonly Plan[]): Aftermath {
 function networkGaps(plans: readonly Plan[]): string[] {
   const reported = plans.flatMap(({ status }) => uncheckedNetwork(status) ?? [])
   const reasons = plans.flatMap(({ metadata }) => {
-    const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
-    const { unchecked = [], afterCharts } = (state.ok && state.memory?.probe) || {}
+    const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
+    const { unchecked = [], afterCharts } = (state.ok && state.value?.probe) || {}
     const last = afterCharts?.state === 'Done' ? afterCharts.unchecked : undefined
     return [...unchecked.map(({ message }) => message), ...(last === undefined ? [] : [last])]
   })

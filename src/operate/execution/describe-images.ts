@@ -1,9 +1,9 @@
 /** What the confirmation of `drover upgrade` says about registries and the release's images. */
-import { ANNOTATION_IMAGES, ANNOTATION_MEMORY } from '../../api/names.ts'
+import { ANNOTATION_IMAGES, ANNOTATION_PLAN_STATE } from '../../api/names.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { parseVersion } from '../../api/releases/version.ts'
 import { imageListId, parseImageList } from '../../api/state/image-list.ts'
-import { parseMemory } from '../../api/state/memory.ts'
+import { parsePlanState } from '../../api/state/plan-state.ts'
 import { plural, upToFive } from '../../base/text.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
 import { clusterRegistryOf } from '../planning/cluster-registry.ts'
@@ -59,6 +59,6 @@ export function imageCheckText(
 }
 
 function passedListId({ plan }: PlanChange): string | undefined {
-  const state = parseMemory(plan.metadata.annotations[ANNOTATION_MEMORY])
-  return state.ok ? state.memory?.images?.id : undefined
+  const state = parsePlanState(plan.metadata.annotations[ANNOTATION_PLAN_STATE])
+  return state.ok ? state.value?.images?.id : undefined
 }

@@ -3,7 +3,7 @@ import {
   ANNOTATION_ABORT,
   ANNOTATION_APPROVE,
   ANNOTATION_HISTORY,
-  ANNOTATION_MEMORY,
+  ANNOTATION_PLAN_STATE,
   ANNOTATION_PAUSED,
   ANNOTATION_POLICY,
   ANNOTATION_RETRY,
@@ -18,7 +18,7 @@ import { missingAnnotations, specHasTarget, type Target, targetField } from '../
 /** What the controller and the commands record about the current rollout. */
 const STATE: ReadonlySet<string> = new Set([
   ANNOTATION_HISTORY,
-  ANNOTATION_MEMORY,
+  ANNOTATION_PLAN_STATE,
   ANNOTATION_ABORT,
   ANNOTATION_APPROVE,
   ANNOTATION_PAUSED,

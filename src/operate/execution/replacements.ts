@@ -1,10 +1,10 @@
 /** Reads from the Plans which revisions the controller has replaced, because they had no image. */
-import { ANNOTATION_MEMORY } from '../../api/names.ts'
+import { ANNOTATION_PLAN_STATE } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { lowerRevisions, revisionWithImage } from '../../api/releases/revisions.ts'
 import type { Version } from '../../api/releases/version.ts'
-import { parseMemory } from '../../api/state/memory.ts'
+import { parsePlanState } from '../../api/state/plan-state.ts'
 import { pathOf } from '../../api/state/upgrade-path.ts'
 import type { Target } from '../planning/target.ts'
 
@@ -23,8 +23,8 @@ export function withReplacement(target: Target, plans: readonly Plan[]): Target 
 }
 
 function withoutImageIn({ metadata }: Plan): readonly string[] {
-  const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
-  return (state.ok && state.memory?.withoutImage) || []
+  const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
+  return (state.ok && state.value?.withoutImage) || []
 }
 
 /** As sentences without final periods. */

@@ -1,9 +1,9 @@
 /** Watches the rollout until it has ended, or cannot continue without manual action. */
-import { ANNOTATION_MEMORY, plansPath } from '../../api/names.ts'
+import { ANNOTATION_PLAN_STATE, plansPath } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { compareToTarget, compareVersionTexts, toReleaseForm } from '../../api/releases/version.ts'
-import { parseMemory, type PlanState } from '../../api/state/memory.ts'
+import { parsePlanState, type PlanState } from '../../api/state/plan-state.ts'
 import type { RollbackRequest } from '../../api/state/rollback-request.ts'
 import { linkedController } from '../../base/abort.ts'
 import { CommandError, messageOf, TransportError } from '../../base/errors.ts'
@@ -285,8 +285,8 @@ function delayOf(plans: readonly Plan[], target: Target): PendingEnding | undefi
 }
 
 function storedRequest({ metadata }: Plan): PlanState['rollback'] {
-  const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
-  return state.ok ? state.memory?.rollback : undefined
+  const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
+  return state.ok ? state.value?.rollback : undefined
 }
 
 /** An annotation does not change a Plan's generation. */

@@ -4,7 +4,7 @@ import {
   ANNOTATION_ALLOW_VERSION,
   ANNOTATION_IMAGES,
   ANNOTATION_IN_PLACE,
-  ANNOTATION_MEMORY,
+  ANNOTATION_PLAN_STATE,
   ANNOTATION_PATH,
   ANNOTATION_PAUSED,
   ANNOTATION_ROLLBACK,
@@ -23,7 +23,7 @@ import {
 } from '../../api/releases/version.ts'
 import { isAborted } from '../../api/state/abort.ts'
 import { formatImageList } from '../../api/state/image-list.ts'
-import { parseMemory } from '../../api/state/memory.ts'
+import { parsePlanState } from '../../api/state/plan-state.ts'
 import { type RollbackRequest, rollbackRequestOf } from '../../api/state/rollback-request.ts'
 import { formatPath, pathOf, type UpgradePath } from '../../api/state/upgrade-path.ts'
 import { groupedBy } from '../../base/cached.ts'
@@ -210,8 +210,8 @@ function wouldAbortOutlastRequest(plan: Plan, target: Target): boolean {
   const releases = [...(target.path?.steps ?? []), target]
   if (releases.some(({ version }) => isSameVersion(version.text, status.latestVersion)))
     return false
-  const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
-  return target.channel !== undefined || (state.ok && state.memory?.step !== undefined)
+  const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
+  return target.channel !== undefined || (state.ok && state.value?.step !== undefined)
 }
 
 /** A path that says no more than the spec is not written. */

@@ -3,7 +3,7 @@
  * in a wave, and in a topology domain.
  */
 import { blocker, type Blocker } from '../../api/reasons/reasons.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { type IntOrPercent, limitOf, parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import type { ClusterState, NodeView } from '../reconcile/cluster-state.ts'
@@ -211,8 +211,8 @@ const MAX_OFFLINE = 1000
  */
 const ENDED_AFTER_MS = 3_600_000
 
-/** The new value of `offline` in the persisted state; undefined when it does not change. */
-export function rememberOffline(rollout: Rollout, reconcile: Reconcile): PlanState['offline'] {
+/** The new value of `offline` in the Plan's state; undefined when it does not change. */
+export function offlineToStore(rollout: Rollout, reconcile: Reconcile): PlanState['offline'] {
   const { key, hash, state } = rollout
   if (hash === '' || !hasBudget(rollout, reconcile)) return undefined
   const begun = state.offline?.hash === hash

@@ -6,7 +6,7 @@
 import { isSameVersion } from '../../api/policy/release.ts'
 import { blocker } from '../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import { lastRetry } from '../../api/state/retry.ts'
 import { findEtcdReset } from '../plans/etcd-reset.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -43,7 +43,7 @@ export const requireNoEtcdReset: PlanGuard = (rollout, reconcile) => {
  * Returns the member names to record. Undefined keeps the record, as it must while it stops the
  * Plan.
  */
-export function rememberEtcdMembers(rollout: Rollout, reconcile: Reconcile): PlanState['etcd'] {
+export function etcdMembersToStore(rollout: Rollout, reconcile: Reconcile): PlanState['etcd'] {
   const { hash, state } = rollout
   if (
     !stopsAfterReset(rollout) ||

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { blocker } from '../../api/reasons/reasons.ts'
 import { isAborted } from '../../api/state/abort.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import { RESTART_PLAN } from '../../api/state/restart.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
@@ -48,8 +48,8 @@ function unverifiedNodesOf(rollout: Rollout, reconcile: Reconcile): string[] {
   })
 }
 
-/** The new value of `restart` in the persisted state; undefined when it does not change. */
-export function rememberRestart(rollout: Rollout, reconcile: Reconcile): PlanState['restart'] {
+/** The new value of `restart` in the Plan's state; undefined when it does not change. */
+export function restartToStore(rollout: Rollout, reconcile: Reconcile): PlanState['restart'] {
   const unverified = unverifiedNodesOf(rollout, reconcile)
   if (isDeepStrictEqual(unverified, storedUnverified(rollout))) return undefined
   return { hash: rollout.hash, unverified }

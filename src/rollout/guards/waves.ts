@@ -1,6 +1,6 @@
 /**
  * Waves of a RolloutPolicy. Nodes are assigned to waves once for each hash, and the result is kept
- * in the Plan's persisted state. A wave starts when the one before it is done, has soaked and, if
+ * in the Plan's state. A wave starts when the one before it is done, has soaked and, if
  * required, is approved. Nodes in no wave come last. In a wave with a size, other nodes replace
  * members that are gone.
  */
@@ -8,7 +8,7 @@ import { ANNOTATION_APPROVE } from '../../api/names.ts'
 import type { WaveSpec } from '../../api/policy/policy.ts'
 import { blocker, type Blocker } from '../../api/reasons/reasons.ts'
 import { compareToTarget } from '../../api/releases/version.ts'
-import { bytesAvailableForNames, bytesOfNames, type PlanState } from '../../api/state/memory.ts'
+import { bytesAvailableForNames, bytesOfNames, type PlanState } from '../../api/state/plan-state.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { firstIf, inOrder } from '../../base/order.ts'
@@ -43,8 +43,8 @@ const REPLACED_AFTER_MS = 600_000
 /** Without a replacement, later waves stop waiting for the member after this long. */
 const PASSED_AFTER_MS = 3_600_000
 
-/** The new value of `waves` in the persisted state; undefined when it does not change. */
-export function rememberWaves(rollout: Rollout, reconcile: Reconcile): Waves | undefined {
+/** The new value of `waves` in the Plan's state; undefined when it does not change. */
+export function wavesToStore(rollout: Rollout, reconcile: Reconcile): Waves | undefined {
   const { now } = reconcile.cluster
   if (rollout.rules.waves.length === 0 || rollout.hash === '') return undefined
   const known = wavesOf(rollout)

@@ -1,5 +1,5 @@
 /** Which faults of charts and workloads count, and what explains them. */
-import type { HealthRecord } from '../../api/state/memory.ts'
+import type { HealthRecord } from '../../api/state/plan-state.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
 import type { AddOn, AddOnFault, AddOnReport } from '../reconcile/add-ons.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

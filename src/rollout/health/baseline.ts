@@ -1,6 +1,6 @@
 /** Records which charts and workloads are down before a rollout. Known damage is never among them. */
 import { runsExactly } from '../../api/releases/version.ts'
-import type { HealthRecord } from '../../api/state/memory.ts'
+import type { HealthRecord } from '../../api/state/plan-state.ts'
 import type { AddOnFault, AddOnReport } from '../reconcile/add-ons.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, targetOf, wouldInstall } from '../reconcile/rollout.ts'

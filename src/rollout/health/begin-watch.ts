@@ -1,6 +1,6 @@
 /** Begins a Plan's watch over the cluster's health, from what the other Plans already know. */
 import { runsExactly } from '../../api/releases/version.ts'
-import type { HealthRecord, HealthState } from '../../api/state/memory.ts'
+import type { HealthRecord, HealthState } from '../../api/state/plan-state.ts'
 import { workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { lastRetryOf, type Rollout, targetOf } from '../reconcile/rollout.ts'

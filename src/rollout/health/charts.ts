@@ -6,7 +6,7 @@
  */
 import { mayApplyOldCharts } from '../../api/releases/known-releases.ts'
 import { compareVersionTexts, parseVersion } from '../../api/releases/version.ts'
-import type { HealthRecord } from '../../api/state/memory.ts'
+import type { HealthRecord } from '../../api/state/plan-state.ts'
 import type { AddOnReport } from '../reconcile/add-ons.ts'
 import type { Moment } from '../reconcile/cluster-state.ts'
 import { isTrustedApiServer, recordOf } from '../reconcile/node.ts'

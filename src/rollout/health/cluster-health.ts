@@ -1,6 +1,6 @@
 /** Evaluates the health of the cluster. The result is the same for all Plans. */
 import type { MissingWorkload } from '../../api/plan/status.ts'
-import type { HealthRecord } from '../../api/state/memory.ts'
+import type { HealthRecord } from '../../api/state/plan-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { addOnFaults, trackProviders } from './add-on-faults.ts'

@@ -9,7 +9,7 @@ import type { ObjectName } from '../reconcile/add-ons.ts'
 /** Stands for the charts of a release until their Jobs have had time to appear. */
 export const NEW_CHARTS = 'Charts'
 
-/** The persisted state has a bounded size. */
+/** The Plan's state has a bounded size. */
 const MAX_ID_LENGTH = 80
 
 /** A longer limit, so that the ID of each static pod has room for a hostname of 63 characters. */

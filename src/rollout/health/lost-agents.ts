@@ -1,5 +1,5 @@
 /** Agents that a server's upgrade has cut off, although they were not upgraded themselves. */
-import type { HealthRecord } from '../../api/state/memory.ts'
+import type { HealthRecord } from '../../api/state/plan-state.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isServer, isTrustedApiServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

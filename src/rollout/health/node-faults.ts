@@ -1,7 +1,7 @@
 /** What is wrong with nodes and their static pods. */
 import { planLabel } from '../../api/names.ts'
 import { runsExactly } from '../../api/releases/version.ts'
-import type { HealthRecord } from '../../api/state/memory.ts'
+import type { HealthRecord } from '../../api/state/plan-state.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

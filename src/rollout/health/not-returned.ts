@@ -3,7 +3,7 @@
  * them, so they are no components and revoke no version.
  */
 import type { MissingWorkload } from '../../api/plan/status.ts'
-import type { HealthRecord } from '../../api/state/memory.ts'
+import type { HealthRecord } from '../../api/state/plan-state.ts'
 import { firstIf } from '../../base/order.ts'
 import type { AddOnFault, AddOnReport } from '../reconcile/add-ons.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

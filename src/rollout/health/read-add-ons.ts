@@ -1,5 +1,5 @@
 /** Requests the charts and workloads, once for all Plans. */
-import type { HealthRecord } from '../../api/state/memory.ts'
+import type { HealthRecord } from '../../api/state/plan-state.ts'
 import type { AddOnQuery, AddOnReport } from '../reconcile/add-ons.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { parseID } from './ids.ts'

@@ -1,5 +1,5 @@
 /**
- * What is stored about the cluster's health. Each Plan that watches keeps a copy in its persisted
+ * What is stored about the cluster's health. Each Plan that watches keeps a copy in its
  * state, so that any Plan can be deleted. The newest copy counts.
  */
 import { isDeepStrictEqual } from 'node:util'
@@ -8,13 +8,13 @@ import {
   HEALTH_RECORD_KEYS,
   type HealthRecord,
   type HealthState,
-} from '../../api/state/memory.ts'
+} from '../../api/state/plan-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { shortened } from './ids.ts'
 import { unwatchedAndDown } from './unwatched.ts'
 import { addOnWatchersOf, kubernetesPlansOf, watchersOf } from './watch.ts'
 
-/** Longest list of objects in the persisted state. */
+/** Longest list of objects in the Plan's state. */
 export const MAX_LISTED = 40
 
 export const listed = (ids: readonly string[]): string[] | undefined =>

@@ -1,5 +1,5 @@
-/** Converts between the states of a soak and its released format in the persisted state. */
-import type { PlanState } from '../../api/state/memory.ts'
+/** Converts between the states of a soak and its released format in the Plan's state. */
+import type { PlanState } from '../../api/state/plan-state.ts'
 import type { Soak } from './states.ts'
 
 /** The stored soak of one version stays until the Plan is complete with the next. */

@@ -1,5 +1,5 @@
 /** What the cluster's health means for one Plan: Healthy, Degraded or Unknown, and what it accepts. */
-import type { HealthState } from '../../api/state/memory.ts'
+import type { HealthState } from '../../api/state/plan-state.ts'
 import { isNewRetry, lastRetry } from '../../api/state/retry.ts'
 import { upToFive } from '../../base/text.ts'
 import { componentsSummary, type HealthResult } from './cluster-health.ts'

@@ -1,5 +1,5 @@
 /** When a Plan watches the cluster's health. */
-import type { HealthState } from '../../api/state/memory.ts'
+import type { HealthState } from '../../api/state/plan-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, takesSteps, targetOf, wouldInstall } from '../reconcile/rollout.ts'
 import { stampNow } from '../reconcile/stamps.ts'

@@ -8,8 +8,8 @@ import { type Rollout, wouldInstall } from '../reconcile/rollout.ts'
 import { attemptsOn, imagePods, resultOf } from './attempts.ts'
 import { type ImageCheck, imageCheckOf, isPostponed, nodesToCheck, passedCheck } from './wanted.ts'
 
-/** The new value of `images` in the persisted state; undefined when it does not change. */
-export function rememberImages(
+/** The new value of `images` in the Plan's state; undefined when it does not change. */
+export function imagesToStore(
   rollout: Rollout,
   reconcile: Reconcile,
 ): PassedImageCheck | undefined {

@@ -8,7 +8,7 @@ import {
   toReleaseForm,
   type Version,
 } from '../../api/releases/version.ts'
-import type { Track } from '../../api/state/memory.ts'
+import type { Track } from '../../api/state/plan-state.ts'
 import { upToFive } from '../../base/text.ts'
 import { withoutPassword } from '../../base/url.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'

@@ -4,7 +4,7 @@
  */
 import { planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import { recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -28,7 +28,7 @@ export function peersOn(url: string, reconcile: Reconcile): readonly Peer[] {
       (view.plan.spec.version ?? '') === '' &&
       view.plan.metadata.deletionTimestamp === undefined &&
       view.state.ok
-        ? [{ key: view.key, plan: view.plan, state: view.state.memory ?? { v: 1 } }]
+        ? [{ key: view.key, plan: view.plan, state: view.state.value ?? { v: 1 } }]
         : [],
     ),
   )

@@ -9,7 +9,7 @@ import type { Plan } from '../../api/plan/plan.ts'
 import { scriptsIn } from '../../api/plan/secret-scripts.ts'
 import { hasReleaseRules, isSameVersion, type StartRequest } from '../../api/policy/release.ts'
 import { inPlaceError } from '../../api/state/in-place.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import { restartRequestError } from '../../api/state/restart.ts'
 import { type RollbackRequest, rollbackRequestError } from '../../api/state/rollback-request.ts'
@@ -64,7 +64,7 @@ type ReadablePlan = Extract<PlanView, { plan: Plan }>
 function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
   const { key, plan } = view
   const rules = reconcile.rules(key)
-  const { state, stateError } = persistedStateOf(view)
+  const { state, stateError } = planStateOf(view)
   const writable = stateError === undefined
   const secrets = readSecrets(plan, reconcile)
   const invalid = whyInvalid(plan, secrets)
@@ -106,7 +106,7 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
     rollingBack,
     state,
     stateError,
-    newState: rememberPolicy(changed ?? state, rules, hash, writable) ?? changed,
+    newState: policyToStore(changed ?? state, rules, hash, writable) ?? changed,
     ...classify(plan, goal.version, [...secrets.found.values()].flatMap(scriptsIn)),
     kubernetes: isVerifiedByKubelet(plan, goal.version, rules),
     cordons: plan.spec.cordon === true || plan.spec.drain !== undefined,
@@ -117,9 +117,9 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
   }
 }
 
-function persistedStateOf({ state }: ReadablePlan): Pick<Rollout, 'state' | 'stateError'> {
+function planStateOf({ state }: ReadablePlan): Pick<Rollout, 'state' | 'stateError'> {
   if (!state.ok) return { state: { v: 1 }, stateError: state.error }
-  return { state: state.memory ?? { v: 1 }, stateError: undefined }
+  return { state: state.value ?? { v: 1 }, stateError: undefined }
 }
 
 const whyInvalid = (plan: Plan, { missing }: PlanSecrets): string | undefined =>
@@ -175,7 +175,7 @@ export function selectorError({ spec, metadata }: Plan): string | undefined {
 }
 
 /** Records the policy that applies to a new hash. Returns undefined when nothing changes. */
-function rememberPolicy(
+function policyToStore(
   state: PlanState,
   rules: Rules,
   hash: string,

@@ -8,7 +8,7 @@ import { isSameVersion } from '../../api/policy/release.ts'
 import { parseVersion, toTagForm, type Version } from '../../api/releases/version.ts'
 import { isAborted } from '../../api/state/abort.ts'
 import { storedHistoryOf } from '../../api/state/history.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import { canFollow } from '../../api/state/upgrade-path.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import type { Rules } from '../policy/rules.ts'
@@ -63,7 +63,7 @@ export const canChannelMove = ({ spec }: Plan, target: string, { servers }: Reco
 /** Under a policy, agents get their first step only when the servers have finished it. */
 const awaitsFirstStep = ({ rules }: Requester, { cluster }: Reconcile): boolean =>
   rules.stepThroughMinors &&
-  cluster.plans.some((view) => view.plan && view.state.ok && view.state.memory?.step !== undefined)
+  cluster.plans.some((view) => view.plan && view.state.ok && view.state.value?.step !== undefined)
 
 /** Those that a policy has chosen, or that were taken before the Plan lost its path. */
 function unlistedSteps(target: Version, requester: Requester, reconcile: Reconcile): Version[] {

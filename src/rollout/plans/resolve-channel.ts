@@ -1,11 +1,16 @@
 /**
- * Resolves `spec.channel` to a version: asks the channel, records its releases in the persisted
+ * Resolves `spec.channel` to a version: asks the channel, records its releases in the Plan's
  * state, and chooses one of them.
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { Plan } from '../../api/plan/plan.ts'
 import { minorName, parseCore, parseVersion, toReleaseForm } from '../../api/releases/version.ts'
-import { asStored, type ChannelState, type PlanState, type Track } from '../../api/state/memory.ts'
+import {
+  asStored,
+  type ChannelState,
+  type PlanState,
+  type Track,
+} from '../../api/state/plan-state.ts'
 import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -28,7 +33,7 @@ export interface ChannelFollower {
   readonly plan: Plan
   readonly rules: Rules
   readonly state: PlanState
-  /** Whether the persisted state can be written. */
+  /** Whether the Plan's state can be written. */
   readonly writable: boolean
   /** The version that an operator wants to start without its waits. */
   readonly urgent: string | undefined
@@ -79,7 +84,7 @@ function subscriptionTo(
 ): Subscription {
   const { rules, urgent } = follower
   const peers = peersOn(url, reconcile)
-  const known = remembered(url, follower, reconcile)
+  const known = storedChannel(url, follower, reconcile)
   const terms = { spec: rules.release, clusterID: clusterIDFor(rules, known, reconcile), urgent }
   return { ...follower, known, peers, terms, lacks: lackOf(follower, terms, reconcile) }
 }
@@ -204,7 +209,7 @@ function stored(
 }
 
 /** What is known about the channel, in which the Plan's version counts as a release. */
-function remembered(
+function storedChannel(
   url: string,
   { plan, state }: ChannelFollower,
   reconcile: Reconcile,

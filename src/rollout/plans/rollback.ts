@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Plan } from '../../api/plan/plan.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { compareToTarget, compareVersionTexts, toTagForm } from '../../api/releases/version.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import {
   isSameStep,
   type RollbackRequest,
@@ -36,7 +36,7 @@ export function rollbackPhaseOf(
 }
 
 export const phaseIn = (request: RollbackRequest, view: PlanView): RollbackPhase =>
-  rollbackPhaseOf(request, view.plan !== undefined && view.state.ok ? view.state.memory : undefined)
+  rollbackPhaseOf(request, view.plan !== undefined && view.state.ok ? view.state.value : undefined)
 
 /** For a Plan on a channel, which keeps TO until the channel has a release after FROM. */
 export function rolledBackGoal(goal: Goal, request: RollbackRequest, state: PlanState): Goal {

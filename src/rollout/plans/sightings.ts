@@ -3,7 +3,7 @@ import semverCompare from 'semver/functions/compare.js'
 import semverValid from 'semver/functions/valid.js'
 import { isBlocked } from '../../api/policy/release.ts'
 import { compareVersionTexts, isKubernetesVersion } from '../../api/releases/version.ts'
-import type { Sighting, Track } from '../../api/state/memory.ts'
+import type { Sighting, Track } from '../../api/state/plan-state.ts'
 
 /** Longest list of releases of one channel. */
 const MAX_SIGHTINGS = 12

@@ -1,6 +1,6 @@
 /**
  * `drover start` sets the annotation drover.io/start to a version. That version skips its waits,
- * once: when its rollout is over, the persisted state records the request as served.
+ * once: when its rollout is over, the Plan's state records the request as served.
  */
 import { isDeepStrictEqual } from 'node:util'
 import { ANNOTATION_START } from '../../api/names.ts'
@@ -11,7 +11,7 @@ import {
   parseStartRequest,
   type StartRequest,
 } from '../../api/policy/release.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasCompleteCondition } from '../reconcile/rollout.ts'
 import { correctedStamp, isReached, stampNow } from '../reconcile/stamps.ts'

@@ -2,7 +2,7 @@
  * Upgrades through minor versions one by one (`versionPath.stepThroughMinors`). Servers go from
  * minor to minor, each time to the newest release in the channel server's `vX.Y` channel. The
  * agents of the namespace's other stepping Plans follow to the servers' version before the servers
- * continue. A step stays in the persisted state until all nodes of the Plan have reached it. Nodes
+ * continue. A step stays in the Plan's state until all nodes of the Plan have reached it. Nodes
  * that have been offline for long are left behind. guards/skew.ts applies to each step.
  */
 import type { Plan } from '../../api/plan/plan.ts'
@@ -19,7 +19,7 @@ import {
   toTagForm,
   type Version,
 } from '../../api/releases/version.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, isTrustedApiServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -59,7 +59,7 @@ interface StepContext {
   readonly writable: boolean
 }
 
-/** Removes the step from the persisted state. */
+/** Removes the step from the Plan's state. */
 export function withoutStep(
   goal: Goal,
   { state, writable }: Pick<StepContext, 'state' | 'writable'>,
@@ -124,7 +124,7 @@ interface Route extends StepContext {
   readonly servers: readonly NodeView[]
   /** The lowest version among the servers. */
   readonly low: Version
-  /** The persisted step. */
+  /** The stored step. */
   readonly stored: Version | undefined
   /** The same, unless it may no longer be installed. */
   readonly current: Version | undefined
@@ -261,7 +261,7 @@ export function isBelowMinor({ kubeletVersion }: NodeView, than: Version): boole
   )
 }
 
-/** The persisted step, as long as it still leads to the target. */
+/** The stored step, as long as it still leads to the target. */
 function currentStep(
   { state }: Goal,
   context: StepContext,

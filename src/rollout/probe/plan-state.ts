@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { PlanCondition } from '../../api/plan/status.ts'
 import { knownProbeChecks, NETWORK_CHECKED, type PlanProbe } from '../../api/pods/probe.ts'
-import { asStored } from '../../api/state/memory.ts'
+import { asStored } from '../../api/state/plan-state.ts'
 import { groupedBy } from '../../base/cached.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isLabeledServer, workOn } from '../reconcile/node.ts'
@@ -15,8 +15,8 @@ const MAX_NAMES = 3
 export const storedProbeOf = ({ state, hash }: Rollout): PlanProbe | undefined =>
   state.probe?.hash === hash ? state.probe : undefined
 
-/** The new value of `probe` in the persisted state; undefined when it does not change. */
-export function rememberProbe(rollout: Rollout, reconcile: Reconcile): PlanProbe | undefined {
+/** The new value of `probe` in the Plan's state; undefined when it does not change. */
+export function probeToStore(rollout: Rollout, reconcile: Reconcile): PlanProbe | undefined {
   const { key, hash, state, rules } = rollout
   if (hash === '' || (state.probe === undefined && rules.workloads !== 'Protect')) return undefined
   const stored = storedProbeOf(rollout)

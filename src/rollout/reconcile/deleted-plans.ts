@@ -51,4 +51,4 @@ const isDrivenByDrover = (view: PlanView): boolean =>
   view.plan !== undefined &&
   view.plan.status.applying.length > 0 &&
   view.state.ok &&
-  view.state.memory?.adopt?.length === 0
+  view.state.value?.adopt?.length === 0

@@ -106,7 +106,7 @@ export function cordonIsOurs(node: NodeView): boolean {
 }
 
 /**
- * Returns true when the persisted state says that SUC was upgrading the node. The entry stays until
+ * Returns true when the Plan's state says that SUC was upgrading the node. The entry stays until
  * Drover has recorded that on the node itself, or has released the node.
  */
 export const isListedForAdoption = ({ state }: Pick<Rollout, 'state'>, node: NodeView): boolean =>

@@ -5,7 +5,7 @@
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
 import type { PlanProbe } from '../../api/pods/probe.ts'
 import type { Blocker } from '../../api/reasons/reasons.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import type { PlanKey } from '../../api/state/record.ts'
 import { cachedByObject, getOrSet, groupedBy } from '../../base/cached.ts'
 import type { ControlPlaneComponent } from '../../kube/objects/node-config.ts'
@@ -109,7 +109,7 @@ export interface Reconcile extends SlotLedger {
   node(plan: PlanKey, node: string, phase: Phase, ...blockers: Blocker[]): void
   /** What has been reported about a Plan so far. */
   report(plan: PlanKey): PlanReport
-  /** What to add to the Plan's persisted state after this reconcile. */
+  /** What to add to the Plan's state after this reconcile. */
   notes(plan: PlanKey): Notes
   decision(): Decision
 }

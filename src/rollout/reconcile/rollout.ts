@@ -6,7 +6,7 @@ import type { Plan } from '../../api/plan/plan.ts'
 import type { PlanCondition } from '../../api/plan/status.ts'
 import { isSameVersion } from '../../api/policy/release.ts'
 import { runsExactly, type Version } from '../../api/releases/version.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import { type FailureRecord, type PlanKey, releasesLeftBy } from '../../api/state/record.ts'
 import { lastRetry } from '../../api/state/retry.ts'
 import {

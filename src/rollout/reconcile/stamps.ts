@@ -1,5 +1,5 @@
 /**
- * Stamps are times in the persisted state from which waits of days are measured. They go by the API
+ * Stamps are times in the Plan's state from which waits of days are measured. They go by the API
  * server's clock, which all leaders share. When that clock is set, the leader notices it by its
  * monotonic clock and moves the stamp along, so that the wait keeps its length.
  */

@@ -145,7 +145,7 @@ const LIFETIMES = {
   stepEnded: 'WhileKept',
   watching: 'WhileKept',
 
-  // A time in the persisted state (`stamps.ts`).
+  // A time in the Plan's state (`stamps.ts`).
   stamp: 'WhileKept',
 
   // An event that is recorded once while its cause lasts.

@@ -118,7 +118,7 @@ function adoptCordonOnly(left: LeftBySuc, reconcile: Reconcile): SlotResult | un
     reconcile.step(node.name, [patchNode(node, withCordonOfSuc(rollout, node, reconcile))])
     return pending()
   }
-  // Wait until the persisted state no longer lists the node as left by SUC. After the uncordon, no
+  // Wait until the Plan's state no longer lists the node as left by SUC. After the uncordon, no
   // leader may mistake an operator's cordon for SUC's.
   if (hasCordonOfSuc(node, rollout) && isListedForAdoption(rollout, node)) return pending()
   return undefined

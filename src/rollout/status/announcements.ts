@@ -1,7 +1,7 @@
 /**
  * Announcements tell of what happens around a Plan's rollouts, such as a release that is coming.
  * Each is recorded once as an event, and sent once to the policy's webhooks. They are derived in
- * every reconcile, and the persisted state lists those that were made.
+ * every reconcile, and the Plan's state lists those that were made.
  */
 import { hasCause, refusesRelease } from '../../api/reasons/reasons.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
@@ -32,7 +32,7 @@ const KEPT_KEYS = 12
 /** How long a channel may fail before that is announced. */
 const SILENCE_MS = 24 * 3_600_000
 
-/** Returns the new list for the persisted state, or undefined when it does not change. */
+/** Returns the new list for the Plan's state, or undefined when it does not change. */
 export function announce(progress: Progress, reconcile: Reconcile): string[] | undefined {
   const { key: plan, ref, rules, state, stateError } = progress.rollout
   // Until the policies are listed, it is unknown who wants to be told.

@@ -1,6 +1,6 @@
-/** Keeps a Plan's watch over the cluster's health, for the persisted state and `status.health`. */
+/** Keeps a Plan's watch over the cluster's health, for the Plan's state and `status.health`. */
 import type { ClusterHealth, ComponentHealth, PlanStatus } from '../../api/plan/status.ts'
-import type { HealthState, PlanState } from '../../api/state/memory.ts'
+import type { HealthState, PlanState } from '../../api/state/plan-state.ts'
 import { formatTime } from '../../base/clock.ts'
 import { clusterHealth, healthFor } from '../guards/health.ts'
 import { beginWatch, readAddOnsToBegin } from '../health/begin-watch.ts'
@@ -30,7 +30,7 @@ const ACTIVE_MS = 600_000
 const MAX_SHOWN = 10
 
 export interface Assessment {
-  /** The parts of the persisted state that change. */
+  /** The parts of the Plan's state that change. */
   readonly changed: Pick<PlanState, 'health' | 'soak' | 'qualified'>
   /** The first claim has to wait for the baseline. */
   readonly waits?: boolean

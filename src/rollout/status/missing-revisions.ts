@@ -20,8 +20,8 @@ const NOT_FOUND_MS = 60_000
 /** The errors of containerd and of Docker for a tag that the registry does not have. */
 const NOT_FOUND = /code = NotFound|: not found$|manifest unknown/
 
-/** The new value of `withoutImage` in the persisted state; undefined when it does not change. */
-export function rememberMissingRevision(
+/** The new value of `withoutImage` in the Plan's state; undefined when it does not change. */
+export function missingRevisionToStore(
   rollout: Rollout,
   reconcile: Reconcile,
 ): readonly string[] | undefined {

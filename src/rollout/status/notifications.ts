@@ -1,6 +1,6 @@
 /**
  * Notifications to a policy's webhooks about a Plan. They are derived in every reconcile. The
- * persisted state lists those that were delivered, so that a new leader does not send them again.
+ * Plan's state lists those that were delivered, so that a new leader does not send them again.
  * The rollout does not wait for them.
  */
 import {
@@ -21,7 +21,7 @@ import type { NotifyEvent, NotifyMessage } from '../../api/policy/notify.ts'
 import { adviceFor } from '../../api/reasons/advice.ts'
 import { type Blocker, hasCause } from '../../api/reasons/reasons.ts'
 import { runsExactly } from '../../api/releases/version.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import { canUndo } from '../../api/state/rollback-request.ts'
 import { formatTime } from '../../base/clock.ts'
 import { createTextMask } from '../../base/mask-text.ts'
@@ -86,7 +86,7 @@ export interface Occurrence {
 
 /**
  * Adds the pending notifications to the decision. Returns the new record of deliveries for the
- * persisted state, or undefined when it does not change.
+ * Plan's state, or undefined when it does not change.
  */
 export function notify(progress: Progress, reconcile: Reconcile): Delivered | undefined {
   const { rollout } = progress

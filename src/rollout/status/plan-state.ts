@@ -1,25 +1,25 @@
-/** Writes a Plan's persisted state (annotation drover.io/rollout) when it has changed. */
+/** Writes a Plan's state (annotation drover.io/rollout) when it has changed. */
 import { LABEL_CONTROLLER, LABEL_NODE } from '../../api/names.ts'
-import { fitPlanState, type PlanState } from '../../api/state/memory.ts'
-import { rememberOffline } from '../guards/budget.ts'
-import { rememberEtcdMembers } from '../guards/etcd-restore.ts'
+import { fitPlanState, type PlanState } from '../../api/state/plan-state.ts'
+import { offlineToStore } from '../guards/budget.ts'
+import { etcdMembersToStore } from '../guards/etcd-restore.ts'
 import { isForeignAndActive } from '../guards/node-in-use.ts'
-import { rememberRestart } from '../guards/restart.ts'
-import { rememberWaves } from '../guards/waves.ts'
-import { rememberImages } from '../images/keep.ts'
-import { rememberProbe } from '../probe/plan-state.ts'
+import { restartToStore } from '../guards/restart.ts'
+import { wavesToStore } from '../guards/waves.ts'
+import { imagesToStore } from '../images/keep.ts'
+import { probeToStore } from '../probe/plan-state.ts'
 import { hasCordonOfSuc, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { Slots } from '../stages/stage.ts'
-import { rememberDetached } from '../workloads/reattach.ts'
-import { rememberShortfalls } from '../workloads/shortfalls.ts'
-import { rememberStalls } from '../workloads/stalls.ts'
-import { rememberDuration, rememberUpgrades } from './durations.ts'
+import { detachedToStore } from '../workloads/reattach.ts'
+import { shortfallsToStore } from '../workloads/shortfalls.ts'
+import { stallsToStore } from '../workloads/stalls.ts'
+import { durationToStore, upgradesToStore } from './durations.ts'
 import type { Assessment } from './health.ts'
-import { rememberMissingRevision } from './missing-revisions.ts'
-import { rememberBlocked, rememberWithdrawn } from './qualified.ts'
-import { rememberSupervision } from './supervision.ts'
+import { missingRevisionToStore } from './missing-revisions.ts'
+import { blockedToStore, withdrawnToStore } from './qualified.ts'
+import { supervisionToStore } from './supervision.ts'
 
 /** Longest time that a status waits while delivered notifications are recorded. */
 const RECORDING_MS = 2_000
@@ -51,21 +51,21 @@ export function persistPlanState(
     )
   })
   const parts = {
-    waves: rememberWaves(rollout, reconcile),
-    offline: rememberOffline(rollout, reconcile),
-    durations: rememberDuration(rollout, reconcile),
-    upgrades: rememberUpgrades(rollout, reconcile),
-    workloads: rememberStalls(rollout, reconcile),
-    shortfalls: rememberShortfalls(rollout, reconcile),
-    detached: rememberDetached(rollout, reconcile),
-    etcd: rememberEtcdMembers(rollout, reconcile),
-    blocked: rememberBlocked(rollout),
-    withdrawn: rememberWithdrawn(rollout),
-    supervision: rememberSupervision(rollout, reconcile),
-    probe: rememberProbe(rollout, reconcile),
-    images: rememberImages(rollout, reconcile),
-    withoutImage: rememberMissingRevision(rollout, reconcile),
-    restart: rememberRestart(rollout, reconcile),
+    waves: wavesToStore(rollout, reconcile),
+    offline: offlineToStore(rollout, reconcile),
+    durations: durationToStore(rollout, reconcile),
+    upgrades: upgradesToStore(rollout, reconcile),
+    workloads: stallsToStore(rollout, reconcile),
+    shortfalls: shortfallsToStore(rollout, reconcile),
+    detached: detachedToStore(rollout, reconcile),
+    etcd: etcdMembersToStore(rollout, reconcile),
+    blocked: blockedToStore(rollout),
+    withdrawn: withdrawnToStore(rollout),
+    supervision: supervisionToStore(rollout, reconcile),
+    probe: probeToStore(rollout, reconcile),
+    images: imagesToStore(rollout, reconcile),
+    withoutImage: missingRevisionToStore(rollout, reconcile),
+    restart: restartToStore(rollout, reconcile),
     gate: reconcile.notes(rollout.key).gate,
   }
   const changed = [
@@ -77,6 +77,7 @@ export function persistPlanState(
   const recorded = Object.entries(delivered).filter(([, part]) => part !== undefined)
   if (!vital && recorded.length === 0) return false
   const next = rollout.state.adopt === undefined ? [...adopt] : still
+  // Released builds log this name.
   const about = `memory ${rollout.key}`
   const wanted = {
     ...base,

@@ -2,7 +2,7 @@
 import type { QualifiedVersion } from '../../api/plan/status.ts'
 import { isBlocked } from '../../api/policy/release.ts'
 import { toReleaseForm } from '../../api/releases/version.ts'
-import type { HealthState, PlanState } from '../../api/state/memory.ts'
+import type { HealthState, PlanState } from '../../api/state/plan-state.ts'
 import { formatTime } from '../../base/clock.ts'
 import { nextRevocation, type RevocationFacts } from '../health/states.ts'
 import { kubernetesPlansOf } from '../health/watch.ts'
@@ -35,8 +35,8 @@ export function rejectionOf(rollout: Rollout, version: string): RevocationFacts[
   return isBlocked(rollout.rules.release, version) ? 'ReleaseBlocked' : undefined
 }
 
-/** The persisted state's `withdrawn`, if it changes. It keeps the highest versions. */
-export function rememberWithdrawn(rollout: Rollout): PlanState['withdrawn'] {
+/** `withdrawn` in the Plan's state, if it changes. It keeps the highest versions. */
+export function withdrawnToStore(rollout: Rollout): PlanState['withdrawn'] {
   const { withdrawn, soak } = rollout.state
   if ((withdrawn ?? soak ?? rollout.rules.release.soakMs) === undefined) return undefined
   const next = withdrawnVersions(rollout)
@@ -72,13 +72,13 @@ export function withRevocations(
   }))
 }
 
-/** The persisted state's `blocked`, if it changes. */
-export function rememberBlocked({ rules, state }: Rollout): PlanState['blocked'] {
+/** `blocked` in the Plan's state, if it changes. */
+export function blockedToStore({ rules, state }: Rollout): PlanState['blocked'] {
   const block = rules.release.soakMs === undefined ? [] : [...rules.release.block]
   return rules.problem || block.join() === (state.blocked ?? []).join() ? undefined : block
 }
 
-/** `status.qualified`. The persisted state is its source, because other writers drop the field. */
+/** `status.qualified`. The Plan's state is its source, because other writers drop the field. */
 export function qualifiedStatus({ state, stateError, plan }: Rollout): readonly QualifiedVersion[] {
   if (stateError !== undefined) return plan.status.qualified ?? []
   return (state.qualified ?? []).map(({ version, from, healthySince, qualifiedAt, revoked }) => ({

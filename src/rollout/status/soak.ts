@@ -3,7 +3,7 @@
  * Ready. `health/states.ts` has its states.
  */
 import { toReleaseForm } from '../../api/releases/version.ts'
-import type { HealthState, PlanState } from '../../api/state/memory.ts'
+import type { HealthState, PlanState } from '../../api/state/plan-state.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { HealthResult } from '../health/cluster-health.ts'
 import { isPending } from '../health/read-add-ons.ts'

@@ -1,12 +1,12 @@
 /**
  * The condition Supervised. A node's record is removed when the node is done, so the Plan's
- * persisted state keeps what there is to say about it.
+ * Plan's state keeps what there is to say about it.
  */
 import { disabledIn, limitedPromise } from '../../api/messages/rollback.ts'
 import type { PlanCondition } from '../../api/plan/status.ts'
 import { PAYLOAD_WARNINGS, SUPERVISED } from '../../api/policy/supervision.ts'
 import { reversibilityOf } from '../../api/releases/reversibility.ts'
-import type { PlanState, SupervisionNote } from '../../api/state/memory.ts'
+import type { PlanState, SupervisionNote } from '../../api/state/plan-state.ts'
 import type { Supervision } from '../../api/state/record.ts'
 import { parseRelease } from '../../api/state/rollback-request.ts'
 import { isTrustedEtcdMember, recordOf, workOn } from '../reconcile/node.ts'
@@ -29,8 +29,8 @@ const MAX_NOTES = 12
 const notesOf = ({ state, hash }: Rollout): readonly SupervisionNote[] =>
   state.supervision?.hash === hash ? state.supervision.notes : []
 
-/** The new value of `supervision` in the persisted state; undefined when it does not change. */
-export function rememberSupervision(
+/** The new value of `supervision` in the Plan's state; undefined when it does not change. */
+export function supervisionToStore(
   rollout: Rollout,
   reconcile: Reconcile,
 ): PlanState['supervision'] {

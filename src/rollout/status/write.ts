@@ -1,6 +1,6 @@
 /**
  * Writes a Plan's status when it has changed, with an event for each condition whose meaning has
- * changed. Not called while the persisted state has to be written first (`plan-state.ts`).
+ * changed. Not called while the Plan's state has to be written first (`plan-state.ts`).
  */
 import { isDeepStrictEqual } from 'node:util'
 import { isSystemAgentPlan } from '../../api/plan/rancher.ts'

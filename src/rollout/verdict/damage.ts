@@ -1,8 +1,8 @@
 /** What worked before a rollout, and stays broken. */
-import { ANNOTATION_MEMORY } from '../../api/names.ts'
+import { ANNOTATION_PLAN_STATE } from '../../api/names.ts'
 import type { Plan } from '../../api/plan/plan.ts'
 import { FAILING_WORKLOADS } from '../../api/policy/workloads.ts'
-import { parseMemory } from '../../api/state/memory.ts'
+import { parsePlanState } from '../../api/state/plan-state.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { hasCompleteCondition } from '../reconcile/rollout.ts'
 import { workloadText } from '../workloads/identity.ts'
@@ -35,8 +35,8 @@ function componentDamage(all: readonly Plan[]): Damage | undefined {
 /** Only a Plan that protects workloads records them. */
 const crashingWorkloadsOf = cachedByObject(({ metadata, status }: Plan): string[] => {
   if (status.workloads !== 'Protect') return []
-  const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
-  const shortfalls = state.ok ? state.memory?.shortfalls : undefined
+  const state = parsePlanState(metadata.annotations[ANNOTATION_PLAN_STATE])
+  const shortfalls = state.ok ? state.value?.shortfalls : undefined
   return Object.entries(shortfalls ?? {})
     .filter(([, { crashesOn }]) => crashesOn === status.latestVersion)
     .map(([id]) => id)

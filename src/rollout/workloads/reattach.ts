@@ -2,7 +2,7 @@
  * A detached pod returns as soon as nothing waits for its replacement. Its workload is listed on
  * the node and on the Plan, because either can be deleted, until a read shows no such pod.
  */
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { patchNode, recordOf } from '../reconcile/node.ts'
@@ -19,7 +19,7 @@ const RESUME_MS = 10_000
 /** By then, a patch that was on its way has arrived, and the scheduler has seen the uncordon. */
 const SETTLED_MS = 20_000
 
-/** The persisted state has a bounded size. */
+/** The Plan's state has a bounded size. */
 const MAX_LISTED = 40
 
 const awaitedWorkloads = (reconcile: Reconcile): Set<WorkloadID> =>
@@ -125,8 +125,8 @@ function forgetOnNode(node: NodeView, reconcile: Reconcile): void {
     reconcile.step(node.name, [patchNode(node, rest)])
 }
 
-/** Undefined when the persisted state does not change. */
-export function rememberDetached(rollout: Rollout, reconcile: Reconcile): PlanState['detached'] {
+/** Undefined when the Plan's state does not change. */
+export function detachedToStore(rollout: Rollout, reconcile: Reconcile): PlanState['detached'] {
   const stored = rollout.state.detached ?? {}
   const nodes = reconcile.recorded.filter(({ name }) => rollout.selected.has(name))
   const inProgress = nodes

@@ -3,7 +3,7 @@
  * still missing, or the next drain would take that damage for the normal state and add to it.
  */
 import { FAILING_WORKLOADS } from '../../api/policy/workloads.ts'
-import type { PlanState } from '../../api/state/memory.ts'
+import type { PlanState } from '../../api/state/plan-state.ts'
 import { isSameWhenStored } from '../health/record.ts'
 import { wasRecentlyActive } from '../health/watch.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -22,11 +22,11 @@ const USUAL_START_MS = 30_000
 
 const POLL_MS = 30_000
 
-/** The persisted state has a bounded size. */
+/** The Plan's state has a bounded size. */
 const MAX_SHORTFALLS = 40
 
-/** Undefined when the persisted state does not change. */
-export function rememberShortfalls(rollout: Rollout, reconcile: Reconcile): Shortfalls | undefined {
+/** Undefined when the Plan's state does not change. */
+export function shortfallsToStore(rollout: Rollout, reconcile: Reconcile): Shortfalls | undefined {
   if (rollout.hash === '' || rollout.rules.problem !== undefined) return undefined
   const stored = rollout.state.shortfalls ?? {}
   const next = nextShortfalls(stored, rollout, reconcile)

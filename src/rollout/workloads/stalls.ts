@@ -1,9 +1,9 @@
 /**
- * The workloads that stall a Plan. Its persisted state names each until it recovers, or until
+ * The workloads that stall a Plan. Its state names each until it recovers, or until
  * drover.io/retry accepts its state for this request.
  */
 import { type Blocker, blocker } from '../../api/reasons/reasons.ts'
-import type { HeldPod, PlanState } from '../../api/state/memory.ts'
+import type { HeldPod, PlanState } from '../../api/state/plan-state.ts'
 import { isNewRetry } from '../../api/state/retry.ts'
 import { shortenLine } from '../../base/log-excerpt.ts'
 import { isIgnored } from '../health/ids.ts'
@@ -25,7 +25,7 @@ const MIN_WAIT_MS = 600_000
 /** A tenant chooses how long its pods may take to start. */
 const MAX_WAIT_MS = 3_600_000
 
-/** The persisted state has a bounded size. */
+/** The Plan's state has a bounded size. */
 const MAX_STALLED = 40
 const MAX_ACCEPTED = 120
 const MAX_MESSAGES = 4
@@ -214,8 +214,8 @@ function stillAccepted(accepted: WorkloadID[], reconcile: Reconcile): WorkloadID
   })
 }
 
-/** Undefined when the persisted state does not change. */
-export function rememberStalls(rollout: Rollout, reconcile: Reconcile): Stored | undefined {
+/** Undefined when the Plan's state does not change. */
+export function stallsToStore(rollout: Rollout, reconcile: Reconcile): Stored | undefined {
   if (rollout.hash === '' || rollout.rules.problem !== undefined) return undefined
   const stalled = stalledWorkloads(rollout, reconcile)
   if (rollout.state.workloads === undefined && stalled.size === 0) return undefined

@@ -83,12 +83,12 @@ export const untilRecorded = (s: Story, key: string): Promise<void> =>
     HOUR,
   )
 
-function untilRemembered(s: Story, key: string): Promise<void> {
-  const memory = (): string =>
+function untilStored(s: Story, key: string): Promise<void> {
+  const planState = (): string =>
     s.sandbox.server.peek('plans', PLAN, 'system-upgrade')?.metadata.annotations?.[
       'drover.io/rollout'
     ] ?? ''
-  return s.until(`the Plan's memory has ${key}`, () => memory().includes(`"${key}":`), HOUR)
+  return s.until(`the Plan's state has ${key}`, () => planState().includes(`"${key}":`), HOUR)
 }
 
 const untilPhase = (s: Story, phase: string): Promise<void> =>
@@ -294,7 +294,7 @@ export const PHASES: Readonly<Record<string, Phase>> = {
     before: failUpgrades,
     async reach(s) {
       await prepareWithSnapshot(s)
-      await untilRemembered(s, 'stall')
+      await untilStored(s, 'stall')
     },
     unblock: retry,
     jobs: { [NODE]: 2 },
@@ -354,7 +354,7 @@ export const PHASES: Readonly<Record<string, Phase>> = {
         { name: 'health', at: ['PlanStart'], object: HEALTHY, timeout: '1m', onTimeout: 'Fail' },
       ],
     },
-    reach: (s) => untilRemembered(s, 'gate'),
+    reach: (s) => untilStored(s, 'gate'),
     async unblock(s) {
       await makeHealthy(s)
       await retry(s)
@@ -412,9 +412,9 @@ export const PHASES: Readonly<Record<string, Phase>> = {
     plan: { version: undefined, channel: CHANNEL },
     async reach(s, observed) {
       await s.annotatePlan(PLAN, { 'drover.io/paused': 'true' })
-      await untilRemembered(s, 'version')
+      await untilStored(s, 'version')
       observed.stable = NEW
-      await untilRemembered(s, 'candidate')
+      await untilStored(s, 'candidate')
     },
     async unblock(s) {
       await s.until(

@@ -109,7 +109,7 @@ export function readSnapshot(file: string): Snapshot {
   return { ...(rest as Omit<Snapshot, 'objects'>), objects: objects as ApiObject[] }
 }
 
-/** The annotations that hold JSON. `Node` is the node record, and `Plan` the persisted state. */
+/** The annotations that hold JSON. `Node` is the node record, and `Plan` the Plan's state. */
 export const STORED_ANNOTATIONS = {
   Node: 'drover.io/node-upgrade',
   Plan: 'drover.io/rollout',

@@ -368,7 +368,7 @@
   reason: The condition's message gains the progress as a prefix. Its status and reason are the same.
 
 - file: src/rollout/status/durations.ts
-  name: "rememberDuration: always true: plan.spec.window === undefined"
+  name: "durationToStore: always true: plan.spec.window === undefined"
   kind: gap
   reason: No unit test checks that durations are stored for a Plan whose only window is `spec.window`.
 

@@ -40,7 +40,7 @@ async function start(versionOf: (name: string) => string, answer: () => Partial<
   return logged
 }
 
-/** Without the spec and the persisted state, which hold the channel's URL by design. */
+/** Without the spec and the Plan's state, which hold the channel's URL by design. */
 const stored = (): string =>
   JSON.stringify([
     world.sandbox.server.peekAll('plans.upgrade.cattle.io').map(({ status }) => status),

@@ -42,13 +42,22 @@ function sent(): Record<string, unknown> | undefined {
   const policy = decodePolicy(raw as never)
   if (policy?.ok !== true) throw new Error(policy?.error ?? 'no policy')
   const sent = { hash, keys: [], stalls: 0 }
-  const memory = { v: 1 as const, adopt: [], policy: { name: 'told', uid: 'u', hash }, told: sent }
+  const planState = {
+    v: 1 as const,
+    adopt: [],
+    policy: { name: 'told', uid: 'u', hash },
+    told: sent,
+  }
   const nodes = [
     aServer('server-1'),
     aNode(node, { ready: 'Unknown', record: aRecord(node, { past: { [view.key]: outcome } }) }),
   ]
   const { notifications: notices } = decide(
-    aWorld({ plans: [{ ...view, state: { ok: true, memory } }], policies: [policy], nodes }),
+    aWorld({
+      plans: [{ ...view, state: { ok: true, value: planState } }],
+      policies: [policy],
+      nodes,
+    }),
   )
   return notices.map(({ message: made }) => made).find(({ event }) => event === 'NodeFailed')
 }

@@ -6,7 +6,7 @@
  * take 6 hours instead of 48.
  */
 import { expect } from '@jest/globals'
-import { ANNOTATION_MEMORY } from '../../../src/api/names.ts'
+import { ANNOTATION_PLAN_STATE } from '../../../src/api/names.ts'
 import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import type { NotifyMessage } from '../../../src/api/policy/notify.ts'
 import { toReleaseForm, toTagForm } from '../../../src/api/releases/version.ts'
@@ -203,7 +203,7 @@ function observe(s: Story) {
       seen.cordons.push({ at: s.sandbox.clock.wall(), plan, version })
     }
     if (after?.kind !== 'Plan') return
-    const state = after.metadata.annotations?.[ANNOTATION_MEMORY] ?? ''
+    const state = after.metadata.annotations?.[ANNOTATION_PLAN_STATE] ?? ''
     seen.largestState = Math.max(seen.largestState, state.length)
     const { latestVersion, conditions = [] } = (after['status'] ?? {}) as Partial<PlanStatus>
     seen.readyWhileBroken ||=

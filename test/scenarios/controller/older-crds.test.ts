@@ -1,6 +1,6 @@
-/** The CRDs and the persisted state of earlier releases, which know nothing of `release`. */
+/** The CRDs and the Plan's state of earlier releases, which know nothing of `release`. */
 import { expect } from '@jest/globals'
-import { ANNOTATION_MEMORY } from '../../../src/api/names.ts'
+import { ANNOTATION_PLAN_STATE } from '../../../src/api/names.ts'
 import { ADDED_STATUS_FIELDS } from '../../../src/api/plan/status.ts'
 import { type ChannelStory, channelStory } from '../../support/controller/channel-story.ts'
 import { CONTROLLER } from '../../support/controller/harness.ts'
@@ -79,12 +79,12 @@ channelStory("an earlier release's version and unconfirmed candidate are kept", 
   const [version, candidate] = [OLD, NEW].map((one) => one.replace('+', '-'))
   const url = 'https://example.com/stable'
   const channel = { url, version, candidate, candidateSince: s.sandbox.clock.wall() - 0.25 }
-  const stored = { [ANNOTATION_MEMORY]: JSON.stringify({ v: 1, adopt: [], channel }) }
+  const stored = { [ANNOTATION_PLAN_STATE]: JSON.stringify({ v: 1, adopt: [], channel }) }
   await s.apply(agents({ version: undefined, channel: url }, stored))
   s.answer = undefined
   await s.lead()
   const { annotations } = s.sandbox.server.peek(PLAN_CRD, 'agents', 'system-upgrade')!.metadata
-  expect(JSON.parse(annotations?.[ANNOTATION_MEMORY] ?? '')).toMatchObject({ channel })
+  expect(JSON.parse(annotations?.[ANNOTATION_PLAN_STATE] ?? '')).toMatchObject({ channel })
   expect(s.status().latestVersion).toBe(version)
   s.answer = NEW
   await s.until('the node is upgraded', () => s.runs('agent-1') > 0, 10 * MINUTE)

@@ -8,7 +8,7 @@ import { HOUR, MINUTE, SECOND } from '../../support/time.ts'
 const NODES = ['agent-1', 'agent-2', 'agent-3']
 
 const done = (s: Story) => NODES.filter((node) => s.label(node) === s.hash()).length
-const memory = (s: Story) =>
+const planState = (s: Story) =>
   JSON.parse(
     (s.plan('agents') as unknown as { metadata: { annotations: Record<string, string> } }).metadata
       .annotations['drover.io/rollout'] ?? '{}',
@@ -39,7 +39,7 @@ story(
       MINUTE,
     )
     await s.until('one is done', () => done(s) === 1, 20 * MINUTE)
-    await s.until('remembered', () => (memory(s).durations?.longestSeconds ?? 0) >= 60, 10 * SECOND)
+    await s.until('stored', () => (planState(s).durations?.longestSeconds ?? 0) >= 60, 10 * SECOND)
     await s.until(
       'too short',
       () => s.condition('agents', 'Complete').startsWith('False WindowTooShort'),
@@ -103,7 +103,7 @@ story('without a window no duration is recorded', {}, async (s) => {
   await s.apply(agentsPolicy({}))
   await s.apply(agents({ concurrency: 3 }))
   await s.until('complete', () => s.complete('agents'))
-  expect(memory(s).durations).toBeUndefined()
+  expect(planState(s).durations).toBeUndefined()
 })
 
 story('a lead longer than every window is reported as an error of the policy', {}, async (s) => {

@@ -70,7 +70,7 @@ interface Offline {
   readonly nodes: readonly string[]
 }
 
-/** The nodes that the Plan's memory leaves out of budgets. */
+/** The nodes that the Plan's state leaves out of budgets. */
 function offlineIn(plan: SeenPlan | undefined): Offline | undefined {
   try {
     return (

@@ -34,7 +34,7 @@ export const channelOf = ({ spec }: SeenPlan): string | undefined =>
 
 export const versionOf = (plan: SeenPlan | undefined): string => plan?.status?.latestVersion ?? ''
 
-/** Parts of the Plan's persisted state. */
+/** Parts of the Plan's state. */
 export const stateOf = (
   plan: SeenPlan | undefined,
 ): { readonly step?: unknown; readonly qualified?: unknown } =>

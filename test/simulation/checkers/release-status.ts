@@ -8,7 +8,7 @@ import { keyOf, kubeletOf, type SeenPlan } from './seen.ts'
 import { rankOf, sameVersion } from './versions.ts'
 import type { Witness } from './witness.ts'
 
-/** The most releases that a Plan remembers of one channel, and the most entries of other lists. */
+/** The most releases that a Plan stores of one channel, and the most entries of other lists. */
 const MOST_ENTRIES = 12
 
 /** For the few machines of worlds with many releases, and far from what an annotation can hold. */
@@ -67,7 +67,7 @@ export const noWayBack = (mirror: Mirror): Checker =>
 
 const MOST_HISTORY_BYTES = 32 * 1024
 
-/** Reads the persisted state only for its size. */
+/** Reads the Plan's state only for its size. */
 export const boundedState = (witness: Witness): Checker =>
   planChecker('release state bounded', (plan) => {
     const historyBytes = Buffer.byteLength(plan.metadata.annotations?.['drover.io/history'] ?? '')

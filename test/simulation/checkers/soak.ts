@@ -59,7 +59,7 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
   /** Values of drover.io/start, and the versions that some Plan has had. */
   const started = new Set<string>()
   const taken = new Set<string>()
-  /** When each Plan's persisted state last got a qualified version, by UID. */
+  /** When each Plan's state last got a qualified version, by UID. */
   const decided = new Map<string, number>()
   let firstBegun = Number.POSITIVE_INFINITY
   let calm = Number.POSITIVE_INFINITY

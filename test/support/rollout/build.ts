@@ -6,7 +6,7 @@ import type { Plan, PlanSpec } from '../../../src/api/plan/plan.ts'
 import type { PlanStatus } from '../../../src/api/plan/status.ts'
 import { decodePolicy } from '../../../src/api/policy/decode-policy.ts'
 import type { PolicyView } from '../../../src/api/policy/policy.ts'
-import { parseMemory, type PlanState } from '../../../src/api/state/memory.ts'
+import { parsePlanState, type PlanState } from '../../../src/api/state/plan-state.ts'
 import type {
   DrainTimeoutRecord,
   FailureRecord,
@@ -126,7 +126,7 @@ export function aPlan(
     uid: `uid-${name}`,
     resourceVersion: '1',
     plan,
-    state: parseMemory(annotations['drover.io/rollout']),
+    state: parsePlanState(annotations['drover.io/rollout']),
   }
 }
 
@@ -137,7 +137,7 @@ export function anUnreadablePlan(
   name: string,
   more: Partial<Extract<PlanView, { plan: undefined }>> = {},
 ): PlanView {
-  const { plan: _plan, state: _memory, ...view } = aPlan(name)
+  const { plan: _plan, state: _state, ...view } = aPlan(name)
   return {
     ...view,
     plan: undefined,
@@ -160,12 +160,12 @@ export function hashOf(view: KnownPlan): string {
 }
 
 /**
- * Adds a memory with the policy in force and the rollout begun, so that the pass need not write the
- * memory first.
+ * Adds a state with the policy in force and the rollout begun, so that the pass need not write the
+ * Plan's state first.
  */
-export function remembering(
+export function withPlanState(
   view: KnownPlan,
-  memory: Partial<PlanState> = {},
+  planState: Partial<PlanState> = {},
   name = 'default',
 ): KnownPlan {
   const hash = hashOf(view)
@@ -174,9 +174,9 @@ export function remembering(
     adopt: [],
     policy: { name, uid: `uid-${name}`, hash },
     offline: { hash, nodes: [] },
-    ...memory,
+    ...planState,
   }
-  return { ...view, state: { ok: true, memory: kept } }
+  return { ...view, state: { ok: true, value: kept } }
 }
 
 export function aPolicy(spec: object, name = 'default'): PolicyView {

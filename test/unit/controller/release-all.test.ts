@@ -390,8 +390,8 @@ describe("kured's lock", () => {
 
 test('a Plan whose failures are kept forgets what SUC was at work on: it may be at work again before Drover is back', async () => {
   const { metadata, spec } = aPlan('p').plan
-  const memory = { v: 1, adopt: ['a'], offline: { hash: 'h', nodes: ['b'] } }
-  const annotations = { 'drover.io/rollout': JSON.stringify(memory) }
+  const planState = { v: 1, adopt: ['a'], offline: { hash: 'h', nodes: ['b'] } }
+  const annotations = { 'drover.io/rollout': JSON.stringify(planState) }
   const plan = { metadata: { ...metadata, annotations }, spec, status: {} } as unknown as JsonObject
   const bodies: unknown[] = []
   const { options, run } = serverOf({ plans: [plan] }, () => plan)
@@ -401,7 +401,7 @@ test('a Plan whose failures are kept forgets what SUC was at work on: it may be 
       ?.metadata?.annotations?.['drover.io/rollout']
     if (text !== undefined) bodies.push(JSON.parse(text))
   }
-  expect(bodies).toEqual([{ v: 1, offline: memory.offline }])
+  expect(bodies).toEqual([{ v: 1, offline: planState.offline }])
 })
 
 test('Jobs that have ended are kept on request, even if failures are forgotten', async () => {

@@ -197,7 +197,7 @@ describe('on a node that nobody works on', () => {
     ])
   })
 
-  test('a drain that did not end in time is remembered while the Plan may try it again', () => {
+  test('a drain that did not end in time is stored while the Plan may try it again', () => {
     const forgotten = (
       plans: readonly PlanView[],
       node: Partial<NodeView> = {},

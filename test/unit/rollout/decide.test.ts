@@ -28,7 +28,7 @@ import {
   OLD,
   planHolds,
   pulledAndTried,
-  remembering,
+  withPlanState,
 } from '../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -137,7 +137,7 @@ test('a Plan is not stalled while one of many nodes that wait can be taken witho
 })
 
 test('nodes that cannot be drained do not keep another one waiting, wherever it stands in the order', () => {
-  const view = remembering(aPlan('p', { drain: {} }))
+  const view = withPlanState(aPlan('p', { drain: {} }))
   const bare = {
     metadata: { name: 'web', namespace: 'shop', uid: 'uid-web' },
     spec: { containers: [] },
@@ -208,7 +208,7 @@ describe('two nodes whose names begin alike, so that their Jobs have the same na
 
   test('wait for a person when the first has failed, and one of them goes first when both have', () => {
     const failedOn = (names: readonly string[], annotations: Record<string, string>) => {
-      const view = remembering(
+      const view = withPlanState(
         aPlan('p', { concurrency: 2 }, { status: { applying: names }, annotations }),
       )
       const record = (name: string) =>
@@ -922,7 +922,7 @@ describe('special cases', () => {
   })
 
   test('a node that SUC left cordoned without a Job is reported while its cordon is taken over', () => {
-    const view = remembering(aPlan('p', {}, { status: { applying: ['a'] } }), { adopt: ['a'] })
+    const view = withPlanState(aPlan('p', {}, { status: { applying: ['a'] } }), { adopt: ['a'] })
     const decision = decide(
       aWorld({
         plans: [view],

@@ -61,7 +61,7 @@ test('that began long ago does not lengthen the time that is kept free before th
     provenAt: '2026-03-02T11:59:00Z',
   })
   expect(
-    actions(decision, 'annotatePlan').map(({ state: memory }) => memory.durations),
+    actions(decision, 'annotatePlan').map(({ state: planState }) => planState.durations),
   ).not.toContainEqual(expect.anything())
   expect(claimed).toHaveLength(1)
 })

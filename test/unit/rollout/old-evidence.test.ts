@@ -40,7 +40,7 @@ import {
   OLD,
   planHolds,
   pulledAndTried,
-  remembering,
+  withPlanState,
   OBJECT_CHECK as object,
 } from '../../support/rollout/build.ts'
 
@@ -60,7 +60,7 @@ const unmet: GateSeen = { kind: 'verdict', met: false, message: 'no' }
 
 describe('PlanStart', () => {
   test('is asked for a new hash although a node that failed at the old one still stands in status.applying', () => {
-    const view = remembering(aPlan('p', {}, { status: { applying: ['a'] }, generation: 2 }))
+    const view = withPlanState(aPlan('p', {}, { status: { applying: ['a'] }, generation: 2 }))
     const failed = aNode('a', {
       record: aRecord('a', { past: { [PLAN]: aFailure(view, { hash: 'older' }) } }),
     })
@@ -68,7 +68,7 @@ describe('PlanStart', () => {
     expect([asked(decision).length, claims(decision)]).toEqual([1, []])
   })
   test('is asked for a new hash although a node is being upgraded to the old one', () => {
-    const view = remembering(
+    const view = withPlanState(
       aPlan('p', { concurrency: 2 }, { status: { applying: ['a'] }, generation: 2 }),
     )
     const work = aWork(view, { hash: 'older', startedAt: '2026-03-02T11:59:10Z', jobUID: 'job' })
@@ -94,7 +94,7 @@ test('WaveEnd with onTimeout Fail and webhooks: the failure is written once, and
     gates: [gate(['WaveEnd'], { timeout: '5m', onTimeout: 'Fail' })],
     notify: [{ url: 'https://hooks.example.com/x' }],
   }
-  let view = remembering(base, {
+  let view = withPlanState(base, {
     waves: {
       hash: hashOf(base),
       of: [{ name: 'canary', members: ['a'], doneAt: '2026-03-02T11:00:00Z' }],
@@ -131,7 +131,7 @@ test('WaveEnd with onTimeout Fail and webhooks: the failure is written once, and
     since = new Map([...decision.timers].map((fact) => [fact, since.get(fact) ?? now]))
     now = { wall: now.wall + 10_000, mono: now.mono + 10_000 }
     const [write] = actions(decision, 'annotatePlan')
-    if (write !== undefined) view = { ...view, state: { ok: true, memory: write.state } }
+    if (write !== undefined) view = { ...view, state: { ok: true, value: write.state } }
     seen.push([
       write?.state.gate?.at,
       actions(decision, 'writeStatus').length,
@@ -157,7 +157,7 @@ test('WaveEnd with onTimeout Fail and webhooks: the failure is written once, and
 })
 
 test('NodeEnd does not count a result from before the node was upgraded', () => {
-  const view = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
+  const view = withPlanState(aPlan('p', {}, { status: { applying: ['a'] } }))
   const work = aWork(view, {
     claimedAt: '2026-03-02T11:59:36Z',
     startedAt: '2026-03-02T11:59:40Z',
@@ -200,7 +200,7 @@ test('NodeEnd does not count a result from before the node was upgraded', () => 
 
 describe('Jobs of an earlier run at the same hash', () => {
   const base = aPlan('p', { prepare: { image: 'x' } }, { status: { applying: ['a'] } })
-  const view = remembering(base)
+  const view = withPlanState(base)
   const hash = hashOf(base)
   /**
    * Complete since ten minutes; kept for its TTL of 15 minutes. The node was taken a minute ago.
@@ -269,11 +269,11 @@ test('a dry run of the apply pod from before an edit of the Plan does not count:
 test('the version that a channel had before the Plan was pinned does not come into force when the pin is removed', () => {
   const url = 'https://c.example/stable'
   const channel = { url, version: 'v1.33.4-rke2r1' }
-  const versions = (spec: object, memory: object, seen?: string) => {
+  const versions = (spec: object, planState: object, seen?: string) => {
     const plan = aPlan('p', spec)
     const view = {
       ...plan,
-      state: { ok: true as const, memory: { v: 1 as const, adopt: [], ...memory } },
+      state: { ok: true as const, value: { v: 1 as const, adopt: [], ...planState } },
     }
     const given =
       seen === undefined
@@ -287,24 +287,24 @@ test('the version that a channel had before the Plan was pinned does not come in
       }),
     )
     return [
-      actions(decision, 'annotatePlan')[0]?.state ?? view.state.memory,
+      actions(decision, 'annotatePlan')[0]?.state ?? view.state.value,
       actions(decision, 'createPod').map(({ pod }) => pod.spec?.containers[0]?.image),
     ] as const
   }
-  // Pinned below a bad release. The memory after that pass is what the next one finds.
-  const [memory] = versions({ version: 'v1.33.3+rke2r1', channel: url }, { channel })
-  expect(versions({ version: '', channel: url }, memory, 'v1.33.6-rke2r1')[1]).toEqual([
+  // Pinned below a bad release. The Plan's state after that pass is what the next one finds.
+  const [planState] = versions({ version: 'v1.33.3+rke2r1', channel: url }, { channel })
+  expect(versions({ version: '', channel: url }, planState, 'v1.33.6-rke2r1')[1]).toEqual([
     'rancher/rke2-upgrade:v1.33.6-rke2r1',
   ])
-  const [, pulls] = versions({ version: '', channel: url }, memory)
+  const [, pulls] = versions({ version: '', channel: url }, planState)
   expect(pulls).toEqual([])
 })
 
 test('a pause does not use up drain.timeout', () => {
-  const view = remembering(
+  const view = withPlanState(
     aPlan('p', { drain: { timeout: '10m' } as never }, { status: { applying: ['a'] } }),
   )
-  const paused = remembering(
+  const paused = withPlanState(
     aPlan(
       'p',
       { drain: { timeout: '10m' } as never },
@@ -358,8 +358,8 @@ test('a pause does not use up drain.timeout', () => {
 
 test('the deadline of a Job runs during a pause, so one that has waited for long is made anew', () => {
   const status = { applying: ['a'] }
-  const view = remembering(aPlan('p', { cordon: true }, { status }))
-  const paused = remembering(
+  const view = withPlanState(aPlan('p', { cordon: true }, { status }))
+  const paused = withPlanState(
     aPlan('p', { cordon: true }, { status, annotations: { 'drover.io/paused': 'lunch' } }),
   )
   const cordon = { at: '2026-03-02T11:59:00Z', plan: PLAN }
@@ -388,7 +388,7 @@ test('the deadline of a Job runs during a pause, so one that has waited for long
 })
 
 test('a drain does not fail at once when no controller ran for longer than drain.timeout', () => {
-  const view = remembering(
+  const view = withPlanState(
     aPlan('p', { drain: { timeout: '5m' } as never }, { status: { applying: ['a'] } }),
   )
   const claimedAt = '2026-03-02T11:54:00Z'
@@ -423,7 +423,7 @@ describe('verify.reboot: Required', () => {
   const policy = aPolicy({ verify: { reboot: 'Required', minReadySeconds: 0 } })
 
   test('a boot before the upgrade began does not count', () => {
-    const view = remembering(
+    const view = withPlanState(
       aPlan(
         'p',
         { upgrade: { image: 'os-patch' }, version: 'v7' },
@@ -462,7 +462,7 @@ describe('verify.reboot: Required', () => {
   })
 
   test('a node that failed because it had not booted is not done without a boot', () => {
-    const view = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
+    const view = withPlanState(aPlan('p', {}, { status: { applying: ['a'] } }))
     const past = { [PLAN]: aFailure(view, { reason: 'NotRebooted', message: 'm' }) }
     const node = aNode('a', { kubeletVersion: NEW, record: aRecord('a', { past }) })
     const beats = new Map([['a', { after: NOW.mono }]])
@@ -488,10 +488,10 @@ describe('verify.reboot: Required', () => {
 
 test('a claim that was confirmed before another node took the slot is not carried out later', () => {
   const applying = { status: { applying: ['a'] }, annotations: { 'drover.io/retry': '1' } }
-  const view = remembering(aPlan('p', {}, applying))
+  const view = withPlanState(aPlan('p', {}, applying))
   const failed = aNode('a', { record: aRecord('a', { past: { [PLAN]: aFailure(view) } }) })
-  const memory = createLeaderCache()
-  memory.confirmed.add(`uid-p/${hashOf(view)}/uid-a`)
+  const leaderCache = createLeaderCache()
+  leaderCache.confirmed.add(`uid-p/${hashOf(view)}/uid-a`)
   const policies = [aPolicy({ failure: { maxFailures: 3 } })]
   const { pods, answers: tried } = pulledAndTried([view], [failed, aNode('b')])
   // The claim on `a` is confirmed, and the node is not Ready for a while.
@@ -501,13 +501,13 @@ test('a claim that was confirmed before another node took the slot is not carrie
     nodes: [{ ...failed, ready: 'Unknown' }, aNode('b')],
     pods,
     answers: tried,
-    confirmed: memory.confirmed,
+    confirmed: leaderCache.confirmed,
   })
   const decision = decide(away)
   expect(actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm)).toEqual(['b'])
-  updateLeaderCache(memory, decision, away)
+  updateLeaderCache(leaderCache, decision, away)
   // `b` has been taken, and `a` is back.
-  const next = remembering(aPlan('p', {}, { ...applying, status: { applying: ['a', 'b'] } }))
+  const next = withPlanState(aPlan('p', {}, { ...applying, status: { applying: ['a', 'b'] } }))
   const busy = aNode('b', {
     unschedulable: true,
     cordonOwner: 'drover',
@@ -521,7 +521,7 @@ test('a claim that was confirmed before another node took the slot is not carrie
       jobs: [aJob('j', 'b', { uid: 'j', active: 1 })],
       pods,
       answers: tried,
-      confirmed: memory.confirmed,
+      confirmed: leaderCache.confirmed,
     }),
   )
   expect(
@@ -609,7 +609,7 @@ test('uncordonOnFailure: Never counts while policies conflict, cannot be read or
   const uncordons = (world: ClusterState) =>
     actions(decide(world), 'patchNode').map(({ node, unschedulable }) => [node, unschedulable])
   const never = { failure: { uncordonOnFailure: 'Never' } }
-  const views = [remembering(servers), remembering(base)]
+  const views = [withPlanState(servers), withPlanState(base)]
   expect(uncordons(aReadyWorld(views, nodes, { policies: [aPolicy(never)] }))).toEqual([])
   // Somebody adds a second policy with the same precedence.
   const two = ['one', 'two'].map((name) => aPolicy({ ...never, planNames: ['agents'] }, name))
@@ -621,7 +621,7 @@ test('uncordonOnFailure: Never counts while policies conflict, cannot be read or
 })
 
 test('a node that failed because it had not booted is done once it has', () => {
-  const view = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
+  const view = withPlanState(aPlan('p', {}, { status: { applying: ['a'] } }))
   const policies = [aPolicy({ verify: { reboot: 'Required', minReadySeconds: 0 } })]
   const ago = (ms: number) => ({ wall: NOW.wall - ms, mono: NOW.mono - ms })
   const work = aWork(view, { bootID: 'boot-1', startedAt: '2026-03-02T11:00:00Z', jobUID: 'job' })

@@ -2,7 +2,7 @@
 import type { PlanSpec } from '../../../src/api/plan/plan.ts'
 import type { Blocker } from '../../../src/api/reasons/reasons.ts'
 import { toTagForm } from '../../../src/api/releases/version.ts'
-import type { PlanState } from '../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../src/api/state/plan-state.ts'
 import type { NodeRecord, Work } from '../../../src/api/state/record.ts'
 import { formatTime } from '../../../src/base/clock.ts'
 import type { NodeGuard } from '../../../src/rollout/guards/guard.ts'
@@ -81,7 +81,7 @@ function callOnce<Result>(setup: Setup, call: Call<Result>) {
   const plan: KnownPlan = {
     ...view,
     plan: { ...view.plan, status: { ...view.plan.status, applying } },
-    state: { ok: true, memory: { v: 1, adopt: [], ...state } },
+    state: { ok: true, value: { v: 1, adopt: [], ...state } },
   }
   const reconcile = createReconcile(
     aWorld({

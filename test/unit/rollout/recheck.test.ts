@@ -17,7 +17,7 @@ import {
   aWorld,
   hashOf,
   type KnownPlan,
-  remembering,
+  withPlanState,
 } from '../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -90,7 +90,7 @@ describe('recheck', () => {
     expect(stopped(retried, [aNode('a'), b])).toBe('ConcurrencyReached')
     const tolerant = [aPolicy({ planNames: ['p'], failure: { maxFailures: 2 } })]
     expect(
-      stopped(remembering(view), [aNode('a'), aFailed(view, 'b')], { policies: tolerant }),
+      stopped(withPlanState(view), [aNode('a'), aFailed(view, 'b')], { policies: tolerant }),
     ).toBeUndefined()
   })
 

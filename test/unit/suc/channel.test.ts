@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import type { Track } from '../../../src/api/state/memory.ts'
+import type { Track } from '../../../src/api/state/plan-state.ts'
 import type { OutsideResponse } from '../../../src/base/process.ts'
 import { considerSighting, trimmed } from '../../../src/rollout/plans/sightings.ts'
 import { channelHeaders, checkChannelURL, interpretAnswer } from '../../../src/suc/channel.ts'

@@ -57,15 +57,15 @@ test('foretells each node once, one after the other, and when the last is done',
   expect([left, assumed]).toEqual([[], ['system-upgrade/p']])
 })
 
-test('takes upgrades to last as long as those that the Plan remembers', () => {
-  const memory = {
+test('takes upgrades to last as long as those that the Plan stores', () => {
+  const planState = {
     v: 1,
     adopt: [],
     upgrades: { hash: 'old', took: [[1, 600]], earlier: [[1, 600]] },
   }
   const { end, assumed } = rehearse(
     snapshotOf({
-      plans: [aPlan('p', {}, { annotations: { 'drover.io/rollout': JSON.stringify(memory) } })],
+      plans: [aPlan('p', {}, { annotations: { 'drover.io/rollout': JSON.stringify(planState) } })],
     }),
   )
 

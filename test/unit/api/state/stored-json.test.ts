@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals'
 import * as z from 'zod'
 import type { Plan } from '../../../../src/api/plan/plan.ts'
 import { storedHistoryOf } from '../../../../src/api/state/history.ts'
-import { MAX_ANNOTATION_BYTES, parseMemory } from '../../../../src/api/state/memory.ts'
+import { MAX_ANNOTATION_BYTES, parsePlanState } from '../../../../src/api/state/plan-state.ts'
 import { parseRecord } from '../../../../src/api/state/record.ts'
 import { RESTART_IMAGE, restartRequestError } from '../../../../src/api/state/restart.ts'
 import { parseStoredJson } from '../../../../src/api/state/stored-json.ts'
@@ -19,7 +19,7 @@ const keyed = (keys: readonly string[], value: unknown) =>
 
 describe.each([
   ['record', (text: string) => parseRecord(text, 'uid')],
-  ['state', parseMemory],
+  ['state', parsePlanState],
   ['history', (text: string) => storedHistoryOf(planWith({ 'drover.io/history': text }))],
 ] as const)('a malformed %s', (kind, parse) => {
   test.each(MALFORMED[kind])('with %s gets one short error', (_, error, text) => {
@@ -80,9 +80,9 @@ test.each([
   ['brackets and quotes in a text', { served: '"[{\\'.repeat(43_000) }],
   ['keys of a later release', keyed(names(16_000), [true])],
 ])('a state that is full of %s is read whole', (_, members) => {
-  const memory = { v: 1, ...members }
-  const text = JSON.stringify(memory)
+  const planState = { v: 1, ...members }
+  const text = JSON.stringify(planState)
 
   expect(text.length).toBeGreaterThan(0.9 * MAX_ANNOTATION_BYTES)
-  expect(JSON.stringify(parseMemory(text))).toBe(JSON.stringify({ ok: true, memory }))
+  expect(JSON.stringify(parsePlanState(text))).toBe(JSON.stringify({ ok: true, value: planState }))
 })

@@ -1,6 +1,6 @@
 /** What `drover uninstall --delete` deletes, and when it skips the cleanup. */
 import { expect, test } from '@jest/globals'
-import { ANNOTATION_MEMORY, ANNOTATION_RECORD, plansPath } from '../../../../src/api/names.ts'
+import { ANNOTATION_PLAN_STATE, ANNOTATION_RECORD, plansPath } from '../../../../src/api/names.ts'
 import { OWN_LABELS } from '../../../../src/commands/install/manifest.ts'
 import { hasOnlyStoodBy, proposeRemoval } from '../../../../src/commands/uninstall/remove.ts'
 import { settings } from '../../../support/rollout/build.ts'
@@ -32,7 +32,11 @@ const annotated = (key: string) => [{ metadata: { annotations: { [key]: '{}' } }
 test.each<[string, boolean, Record<string, object[]>]>([
   ['SUC runs', true, {}],
   ['only Drover runs', false, { [deploymentsPath()]: [find(exported(), 'Deployment')] }],
-  ['a Plan has its state', false, { [plansPath('system-upgrade')]: annotated(ANNOTATION_MEMORY) }],
+  [
+    'a Plan has its state',
+    false,
+    { [plansPath('system-upgrade')]: annotated(ANNOTATION_PLAN_STATE) },
+  ],
   ['a node has its record', false, { '/api/v1/nodes': annotated(ANNOTATION_RECORD) }],
 ])('if %s, Drover has only stood by: %s', async (_, hasStoodBy, lists) => {
   const client = listingClient({ [deploymentsPath()]: [SUC_DEPLOYMENT], ...lists })

@@ -41,7 +41,7 @@ function bench(given: {
 }) {
   const calls: Call[] = []
   const time = { mono: 0 }
-  const memory = createLeaderCache()
+  const leaderCache = createLeaderCache()
   let written = 0
   const send = async (call: Call): Promise<JsonObject> => {
     calls.push(call)
@@ -87,7 +87,7 @@ function bench(given: {
       jobs: cache((key) => given.jobs?.find((job) => `${job.namespace}/${job.name}` === key)),
       pods: cache(() => undefined),
     },
-    leaderCache: memory,
+    leaderCache,
     events: { record: () => undefined },
     metrics: { claimWithdrawn: () => undefined, evicted: () => undefined },
     confirm: given.confirm ?? {},
@@ -98,7 +98,7 @@ function bench(given: {
     act.start(steps, 1)
     await act.idle()
   }
-  return { act, calls, kept, memory, time, perform }
+  return { act, calls, kept, leaderCache, time, perform }
 }
 
 const claim = (view: PlanView, applying: readonly string[], confirm: readonly string[]): Step => ({
@@ -120,7 +120,7 @@ const busy = new Map([['n1', blocker('ControlPlaneBusy', 'server s1 is in flight
 describe('a claim that is refused at its confirmation', () => {
   test('is withdrawn, but claims that another leader made in the meantime stay', async () => {
     const view = aPlan('p')
-    const { calls, memory, perform } = bench({
+    const { calls, leaderCache, perform } = bench({
       plans: [view],
       confirm: {
         claims: async () => ({
@@ -131,7 +131,7 @@ describe('a claim that is refused at its confirmation', () => {
     })
     await perform(claim(view, ['n1'], ['n1']))
     expect(calls.map(applyingOf)).toEqual([['n1'], ['n2']])
-    expect(memory.writeErrors.get(`claim ${view.key} n1`)).toMatchObject({
+    expect(leaderCache.writeErrors.get(`claim ${view.key} n1`)).toMatchObject({
       plan: view.key,
       node: 'n1',
       blocker: {
@@ -177,19 +177,19 @@ describe('a claim that is refused at its confirmation', () => {
       leads = false
       return { blockers: busy, read: { resourceVersion: '10', applying: ['n1'], conditions: [] } }
     }
-    const { calls, memory, perform } = bench({
+    const { calls, leaderCache, perform } = bench({
       plans: [view],
       confirm: { claims },
       leading: () => leads,
     })
     await perform(claim(view, ['n1', 'n2'], ['n1', 'n2']))
     expect(calls.map(applyingOf)).toEqual([['n1', 'n2']])
-    expect(memory.confirmed.size).toBe(0)
+    expect(leaderCache.confirmed.size).toBe(0)
   })
 
   test('keeps a node that was in status.applying before', async () => {
     const view = aPlan('p', {}, { status: { applying: ['n1'] } })
-    const { calls, memory, perform } = bench({
+    const { calls, leaderCache, perform } = bench({
       plans: [view],
       confirm: {
         claims: async () => ({
@@ -200,7 +200,7 @@ describe('a claim that is refused at its confirmation', () => {
     })
     await perform(claim(view, ['n1', 'n2'], ['n1', 'n2']))
     expect(calls.map(applyingOf)).toEqual([['n1', 'n2']])
-    expect([...memory.confirmed]).toEqual([`${view.uid}/h/uid-n2`])
+    expect([...leaderCache.confirmed]).toEqual([`${view.uid}/h/uid-n2`])
   })
 
   test('is not withdrawn from a Plan that is deleted or unreadable by then', async () => {
@@ -513,7 +513,7 @@ describe('a refused eviction', () => {
       },
     })
     await evictions.perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
-    expect(evictions.memory.evictions.get('u')).toMatchObject({
+    expect(evictions.leaderCache.evictions.get('u')).toMatchObject({
       sent: false,
       forbidden,
       message: expect.stringContaining(message),
@@ -541,13 +541,13 @@ describe('a refused eviction', () => {
   ])(
     '%s %s %s: a server that failed or was busy is %s',
     async (status, message, cause, undecided) => {
-      const { memory, perform } = bench({
+      const { leaderCache, perform } = bench({
         send: () => {
           throw answer(status, message, cause)
         },
       })
       await perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
-      expect(memory.evictions.get('u')).toMatchObject({ sent: false, undecided })
+      expect(leaderCache.evictions.get('u')).toMatchObject({ sent: false, undecided })
     },
   )
 
@@ -556,25 +556,25 @@ describe('a refused eviction', () => {
     [webhook, false],
     [policy, false],
   ])('also counts if the pod is deleted instead of evicted: 403 %s', async (message, forbidden) => {
-    const { memory, perform } = bench({
+    const { leaderCache, perform } = bench({
       send: () => {
         throw answer(403, message)
       },
     })
     await perform({ about: 'pod u', actions: [{ do: 'deletePod', pod }] })
-    expect(memory.evictions.get('u')).toMatchObject({ sent: false, forbidden })
+    expect(leaderCache.evictions.get('u')).toMatchObject({ sent: false, forbidden })
   })
 
   test.each([404, 409])(
     '%s: the pod is gone, or another pod has its name, and no pass asks again',
     async (status) => {
-      const { memory, perform } = bench({
+      const { leaderCache, perform } = bench({
         send: () => {
           throw answer(status, 'pods "x" not found')
         },
       })
       await perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
-      expect(memory.evictions.get('u')).toMatchObject({ sent: true })
+      expect(leaderCache.evictions.get('u')).toMatchObject({ sent: true })
     },
   )
 })
@@ -607,19 +607,19 @@ describe('a request that the API server refuses', () => {
     [401, false],
     [500, false],
   ])('%d is reported: %s', async (status, kept) => {
-    const { memory, perform } = bench({
+    const { leaderCache, perform } = bench({
       plans: [view],
       send: () => {
         throw answer(status, 'violates PodSecurity')
       },
     })
     await perform(pull('x'))
-    expect(memory.writeErrors.has('pull x')).toBe(kept)
+    expect(leaderCache.writeErrors.has('pull x')).toBe(kept)
   })
 
   test('is reported for the Plan and the node until it succeeds', async () => {
     let open = false
-    const { memory, perform, time } = bench({
+    const { leaderCache, perform, time } = bench({
       plans: [view],
       send: () => {
         if (!open) throw answer(403, 'violates PodSecurity')
@@ -627,20 +627,20 @@ describe('a request that the API server refuses', () => {
       },
     })
     await perform(pull('x'))
-    expect(memory.writeErrors.get('pull x')).toMatchObject({
+    expect(leaderCache.writeErrors.get('pull x')).toMatchObject({
       plan: view.key,
       node: 'n2',
       blocker: { reason: 'Refused', endedBy: 'person' },
     })
-    expect(memory.writeErrors.get('pull x')?.blocker.message).toContain('violates PodSecurity')
+    expect(leaderCache.writeErrors.get('pull x')?.blocker.message).toContain('violates PodSecurity')
     open = true
     time.mono += 5000
     await perform(pull('x'))
-    expect(memory.writeErrors.size).toBe(0)
+    expect(leaderCache.writeErrors.size).toBe(0)
   })
 
   test("is reported for a write of a node and of a Plan's status", async () => {
-    const { memory, perform } = bench({
+    const { leaderCache, perform } = bench({
       plans: [view],
       send: () => {
         throw answer(422, 'no')
@@ -654,8 +654,8 @@ describe('a request that the API server refuses', () => {
       labels: { a: 'bad value!' },
     }
     await perform({ about: 'n1', actions: [label] }, claim(view, [], []))
-    expect(memory.writeErrors.get('n1')).toMatchObject({ plan: undefined, node: 'n1' })
-    expect(memory.writeErrors.get(`plan ${view.key}`)).toMatchObject({
+    expect(leaderCache.writeErrors.get('n1')).toMatchObject({ plan: undefined, node: 'n1' })
+    expect(leaderCache.writeErrors.get(`plan ${view.key}`)).toMatchObject({
       plan: view.key,
       node: undefined,
     })

@@ -16,7 +16,7 @@ function bench(
 ) {
   const reads: string[] = []
   const time = { mono: 0 }
-  const memory = createLeaderCache()
+  const leaderCache = createLeaderCache()
   const client: Client = {
     async *pages(_path: string, options: { query: { fieldSelector: string } }) {
       reads.push(options.query.fieldSelector)
@@ -40,7 +40,7 @@ function bench(
   }
   const gather = createGather(
     { process, client, settings, caches, metrics: {} } as never,
-    memory,
+    leaderCache,
     () => undefined,
   )
   const fetch = async (...questions: Question[]): Promise<string[]> => {
@@ -49,7 +49,7 @@ function bench(
     for (let n = 0; n < 20; n++) await new Promise((resolve) => setImmediate(resolve))
     return reads.slice(before)
   }
-  return { fetch, memory, time, changeSecret: (name: string) => changed(name) }
+  return { fetch, leaderCache, time, changeSecret: (name: string) => changed(name) }
 }
 
 const drain = (node: string): Question => ({ kind: 'drain', about: node, maxAgeMs: 2000 })
@@ -77,11 +77,11 @@ describe('reads for drains', () => {
 
   test.each(['%', '..', 'a/../b'])('a DaemonSet called %p counts as missing', async (name) => {
     const owner = { controller: true, kind: 'DaemonSet', name, apiVersion: 'apps/v1', uid: 'd' }
-    const { fetch, memory } = bench([
+    const { fetch, leaderCache } = bench([
       { metadata: { name: 'odd', namespace: 'tenant', ownerReferences: [owner] } },
     ])
     expect(await fetch(drain('a'))).toEqual(['spec.nodeName=a'])
-    expect(memory.answers.get('drain a')).toMatchObject({
+    expect(leaderCache.answers.get('drain a')).toMatchObject({
       ok: true,
       value: { daemonSets: new Set() },
     })
@@ -102,10 +102,10 @@ describe('PodDisruptionBudgets', () => {
     ['many', async () => ({ metadata: { continue: 'more' }, items: [] })],
     ['large', () => Promise.reject(new TransportError('TooLong', 'The answer is too long'))],
   ])('that are too %s are read less and less often', async (_, answer) => {
-    const { fetch, memory, time } = bench([], answer)
+    const { fetch, leaderCache, time } = bench([], answer)
     let reads = 0
     for (; time.mono < 3_600_000; time.mono += 2000) reads += (await fetch(budgets)).length
-    expect(memory.answers.get('budgets all')).toMatchObject({ ok: false })
+    expect(leaderCache.answers.get('budgets all')).toMatchObject({ ok: false })
     expect(reads).toBeLessThan(15)
   })
 })
@@ -127,7 +127,7 @@ test('dry runs of evictions that get no answer are sent less and less often', as
 })
 
 test('an answer that was not needed for an hour is dropped, and read again when it is needed', async () => {
-  const { fetch, memory, time } = bench()
+  const { fetch, leaderCache, time } = bench()
   const secret: Question = { kind: 'secret', about: 's', maxAgeMs: Number.POSITIVE_INFINITY }
   const dryRun: Question = {
     kind: 'dryRun',
@@ -141,10 +141,10 @@ test('an answer that was not needed for an hour is dropped, and read again when 
   expect(await fetch(secret)).toEqual([])
   time.mono += 3_000_000
   await fetch()
-  expect([...memory.answers.keys()]).toEqual(['secret s'])
+  expect([...leaderCache.answers.keys()]).toEqual(['secret s'])
   time.mono += 3_600_000
   await fetch()
-  expect(memory.answers.size).toBe(0)
+  expect(leaderCache.answers.size).toBe(0)
   expect(await fetch(secret)).toHaveLength(1)
 })
 
@@ -177,12 +177,12 @@ describe("a gate's check", () => {
 
   test('is repeated when it is needed and too old, and later after an error', async () => {
     let known = true
-    const { fetch, memory, time } = bench([], () => (known ? kinds : {}))
+    const { fetch, leaderCache, time } = bench([], () => (known ? kinds : {}))
     expect(await fetch(gate('a'), gate('a'))).toEqual([
       '/api/v1',
       '/api/v1/namespaces/n/configmaps/a',
     ])
-    expect(memory.answers.get('gate a')).toMatchObject({ ok: true, value: { met: true } })
+    expect(leaderCache.answers.get('gate a')).toMatchObject({ ok: true, value: { met: true } })
     time.mono += 9_999
     expect(await fetch(gate('a'))).toEqual([])
     time.mono += 1
@@ -194,14 +194,14 @@ describe("a gate's check", () => {
       if ((await fetch(gate('a'))).length > 0) tries.push(second)
       time.mono += 1000
     }
-    expect(memory.answers.get('gate a')).toMatchObject({
+    expect(leaderCache.answers.get('gate a')).toMatchObject({
       ok: false,
       error: 'the API server does not serve kind ConfigMap in v1',
     })
     expect(tries).toEqual([0, 5, 15, 35, 65, 95])
     time.mono += 3_600_000
     await fetch()
-    expect(memory.answers.size).toBe(0)
+    expect(leaderCache.answers.size).toBe(0)
   })
 
   test('does not block other reads while it has no answer', async () => {

@@ -23,10 +23,10 @@ describe('a confirmed claim', () => {
   const view = aPlan('p', {}, { status: { applying: ['a'] } })
   const claim = `${view.uid}/h/uid-a`
   const after = (world: ClusterState) => {
-    const memory = createLeaderCache()
-    memory.confirmed.add(claim)
-    updateLeaderCache(memory, decision(), world)
-    return [...memory.confirmed]
+    const leaderCache = createLeaderCache()
+    leaderCache.confirmed.add(claim)
+    updateLeaderCache(leaderCache, decision(), world)
+    return [...leaderCache.confirmed]
   }
 
   test('is kept until its node has work', () => {
@@ -49,25 +49,27 @@ describe('a confirmed claim', () => {
 })
 
 test('observations of a node are removed with the node', () => {
-  const memory = createLeaderCache()
-  memory.rechecks.set('a', blocker('NodeHeld', 'held')).set('gone', blocker('NodeHeld', 'held'))
-  updateLeaderCache(memory, decision(), aWorld({ nodes: [aNode('a')] }))
-  expect([...memory.rechecks.keys()]).toEqual(['a'])
+  const leaderCache = createLeaderCache()
+  leaderCache.rechecks
+    .set('a', blocker('NodeHeld', 'held'))
+    .set('gone', blocker('NodeHeld', 'held'))
+  updateLeaderCache(leaderCache, decision(), aWorld({ nodes: [aNode('a')] }))
+  expect([...leaderCache.rechecks.keys()]).toEqual(['a'])
 })
 
 test('a setback is reported while its step is wanted, and for another minute', () => {
-  const memory = createLeaderCache()
+  const leaderCache = createLeaderCache()
   const world = (mono: number) => aWorld({ now: { wall: NOW.wall, mono } })
-  memory.writeErrors.set('a', {
+  leaderCache.writeErrors.set('a', {
     plan: undefined,
     node: 'a',
     blocker: blocker('Refused', 'no'),
     at: 1000,
   })
-  updateLeaderCache(memory, decision(), world(60_000))
-  expect(memory.writeErrors.size).toBe(1)
-  updateLeaderCache(memory, decision({ steps: [{ about: 'a', actions: [] }] }), world(999_000))
-  expect(memory.writeErrors.size).toBe(1)
-  updateLeaderCache(memory, decision(), world(999_000))
-  expect(memory.writeErrors.size).toBe(0)
+  updateLeaderCache(leaderCache, decision(), world(60_000))
+  expect(leaderCache.writeErrors.size).toBe(1)
+  updateLeaderCache(leaderCache, decision({ steps: [{ about: 'a', actions: [] }] }), world(999_000))
+  expect(leaderCache.writeErrors.size).toBe(1)
+  updateLeaderCache(leaderCache, decision(), world(999_000))
+  expect(leaderCache.writeErrors.size).toBe(0)
 })

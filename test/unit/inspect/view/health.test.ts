@@ -16,7 +16,7 @@ import {
   aWork,
   type KnownPlan,
   NOW,
-  remembering,
+  withPlanState,
   settings,
 } from '../../../support/rollout/build.ts'
 import { MINUTE } from '../../../support/time.ts'
@@ -54,7 +54,7 @@ test('a usual restart is no outage', () => {
 })
 
 test('where upgrades have taken long before, a node has more time', () => {
-  const slow = remembering(plan, { upgrades: { hash: '', took: [[5, 600]], earlier: [] } })
+  const slow = withPlanState(plan, { upgrades: { hash: '', took: [[5, 600]], earlier: [] } })
   expect(situations([upgrading('a', 9, silent(8))], slow)).toEqual([])
   expect(situations([upgrading('a', 21)], slow)).toEqual(['Overdue'])
 })

@@ -27,7 +27,7 @@ import {
   type KnownPlan,
   NEW,
   NOW,
-  remembering,
+  withPlanState,
   settings,
 } from '../../../support/rollout/build.ts'
 
@@ -208,7 +208,7 @@ describe('the view', () => {
 
   test('orders pending rows as the queue does: servers, then waves, and cordoned nodes last', () => {
     const [first, second, third] = agents(3) as [NodeView, NodeView, NodeView]
-    const inWaves = remembering(plan, {
+    const inWaves = withPlanState(plan, {
       waves: { hash: hashOf(plan), of: [{ name: 'canary', members: [third.name] }] },
     })
     const policies = [aPolicy({ planNames: ['p'], waves: [{ name: 'canary', size: 1 }] })]

@@ -3,7 +3,7 @@
  * a wave, and in a domain.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { recordOf } from '../../../../src/rollout/reconcile/node.ts'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
@@ -18,12 +18,12 @@ import {
   aWorld,
   hashOf,
   type KnownPlan,
-  remembering,
+  withPlanState,
   settings,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
-const plan = remembering(aPlan('p'))
+const plan = withPlanState(aPlan('p'))
 const off = (name: string, zone = 'a'): NodeView =>
   aNode(name, { ready: 'Unknown', labels: { zone } })
 const on = (name: string, zone = 'a'): NodeView => aNode(name, { labels: { zone } })
@@ -77,7 +77,7 @@ test.each<[string, Given]>([
     'a wave',
     {
       policy: { waves: [{ name: 'all', size: 2, maxUnavailable: 1 }] },
-      view: remembering(aPlan('p'), { waves }),
+      view: withPlanState(aPlan('p'), { waves }),
     },
   ],
 ])(
@@ -90,13 +90,13 @@ test.each<[string, Given]>([
       ),
     ])
     const quiet = aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' })
-    const memory = given.view === undefined ? {} : { waves: { ...waves, hash: hashOf(quiet) } }
-    expect(heldBy(nodes, { ...given, view: remembering(quiet, memory) })).toEqual([])
+    const planState = given.view === undefined ? {} : { waves: { ...waves, hash: hashOf(quiet) } }
+    expect(heldBy(nodes, { ...given, view: withPlanState(quiet, planState) })).toEqual([])
   },
 )
 
 test('a node that the Plan has taken does not count against itself', () => {
-  const view = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
+  const view = withPlanState(aPlan('p', {}, { status: { applying: ['a'] } }))
   const world = (nodes: readonly NodeView[]) =>
     worldOf(nodes, { view, policy: { budget: { maxUnavailable: 1 } } })
   expect(recheck(world([on('a'), on('b')]), PLAN, ['a'], hashOf(view)).get('a')).toBeUndefined()
@@ -109,7 +109,7 @@ test('nodes of a Plan under another policy do not count', () => {
   const role = (value: string) => ({ nodeSelector: { matchLabels: { role: value } } })
   const given = {
     policy: { budget: { maxUnavailable: 1 } },
-    view: remembering(aPlan('p', role('p'))),
+    view: withPlanState(aPlan('p', role('p'))),
   }
   const nodes = [
     aNode('a', { labels: { role: 'p' } }),
@@ -147,7 +147,7 @@ describe('budget.spread', () => {
     expect(
       heldBy([on('a'), on('b', 'b')], {
         policy,
-        view: busy(remembering(aPlan('p', { concurrency: 2 }))),
+        view: busy(withPlanState(aPlan('p', { concurrency: 2 }))),
       }),
     ).toEqual([
       "waiting for the upgrade of node b in another topology domain; domains are upgraded one at a time, and the next node's domain is zone=a",
@@ -171,7 +171,7 @@ describe('nodes that were taken before the policy was edited do not wait for eac
     })
     return { ...node, unschedulable: true, cordonOwner: 'drover', record }
   }
-  const view = remembering(aPlan('p', { concurrency: 2 }, { status: { applying: ['a', 'b'] } }))
+  const view = withPlanState(aPlan('p', { concurrency: 2 }, { status: { applying: ['a', 'b'] } }))
 
   test('when domains have to go one after the other', () => {
     const given = { view, policy: spread({ topologyKey: 'zone', domains: 'Sequential' }) }
@@ -211,7 +211,7 @@ describe('nodes that have been off since before the rollout', () => {
     const now = { wall: world.now.wall + later, mono: world.now.mono + later }
     const since = new Map([...decide(world).timers].map((fact) => [fact, world.now] as const))
     return actions(decide({ ...world, now, timers: since }), 'annotatePlan').flatMap(
-      ({ state: memory }) => memory.offline ?? [],
+      ({ state: planState }) => planState.offline ?? [],
     )
   }
 
@@ -220,19 +220,19 @@ describe('nodes that have been off since before the rollout', () => {
     expect(
       heldBy([on('a'), off('b')], {
         policy,
-        view: remembering(plan, { offline: began(hashOf(plan)) }),
+        view: withPlanState(plan, { offline: began(hashOf(plan)) }),
       }),
     ).toEqual([])
     expect(
       heldBy([on('a'), off('b')], {
         policy,
-        view: remembering(plan, { offline: began('earlier') }),
+        view: withPlanState(plan, { offline: began('earlier') }),
       }),
     ).toHaveLength(1)
   })
 
   test('are not forgotten while there is a node to take, however long that lasts', () => {
-    const view = remembering(plan, { offline: { hash: hashOf(plan), nodes: ['b'] } })
+    const view = withPlanState(plan, { offline: { hash: hashOf(plan), nodes: ['b'] } })
     expect(noted(view, [on('a'), off('b')], 7_200_000)).toEqual([])
   })
 
@@ -240,7 +240,7 @@ describe('nodes that have been off since before the rollout', () => {
     const waiting = aPlan('p', { version: '', channel: 'https://c.example' })
     const ended: KnownPlan = {
       ...waiting,
-      state: { ok: true, memory: { v: 1, adopt: [], offline: { hash: '', nodes: [] } } },
+      state: { ok: true, value: { v: 1, adopt: [], offline: { hash: '', nodes: [] } } },
     }
     expect(noted(ended, [off('a')], 7_200_000)).toEqual([])
   })
@@ -248,10 +248,10 @@ describe('nodes that have been off since before the rollout', () => {
   test('are not noted for a Plan that disrupts nothing', () => {
     const quiet = aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' })
     expect(
-      noted(remembering(quiet, { offline: { hash: 'earlier', nodes: [] } }), [on('a'), off('b')]),
+      noted(withPlanState(quiet, { offline: { hash: 'earlier', nodes: [] } }), [on('a'), off('b')]),
     ).toEqual([])
     expect(
-      noted(remembering(plan, { offline: { hash: 'earlier', nodes: [] } }), [on('a'), off('b')]),
+      noted(withPlanState(plan, { offline: { hash: 'earlier', nodes: [] } }), [on('a'), off('b')]),
     ).toEqual([{ hash: hashOf(plan), nodes: ['b'] }])
   })
 })

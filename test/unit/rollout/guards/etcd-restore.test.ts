@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import {
-  rememberEtcdMembers,
+  etcdMembersToStore,
   requireNoEtcdReset,
 } from '../../../../src/rollout/guards/etcd-restore.ts'
 import { reconcileWithPlans } from '../../../../src/rollout/recheck.ts'
@@ -15,14 +15,14 @@ function seen(
 ) {
   const view = {
     ...aPlan('p', {}, { annotations }),
-    state: { ok: true, memory: { v: 1, adopt: [] as string[], etcd } },
+    state: { ok: true, value: { v: 1, adopt: [] as string[], etcd } },
   } as const
   const pass = reconcileWithPlans(
     aWorld({ plans: [view], nodes: [aServer('s', { etcdMemberName })] }),
   )
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')
-  return [requireNoEtcdReset(rollout, pass)?.reason, rememberEtcdMembers(rollout, pass)]
+  return [requireNoEtcdReset(rollout, pass)?.reason, etcdMembersToStore(rollout, pass)]
 }
 
 test('the names of the etcd members are recorded once for each hash', () => {

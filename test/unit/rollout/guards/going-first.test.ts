@@ -18,7 +18,7 @@ import {
   hashOf,
   holdsOn,
   NEW,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const claims = (world: ClusterState) =>
@@ -82,8 +82,8 @@ describe('a second server is not taken', () => {
     ).toEqual([])
   })
   test('a failed server is released when another Plan goes first, and keeps the record of its failure', () => {
-    const os = remembering(aPlan('os', { upgrade: { image: 'os-patch' } }))
-    const view = remembering(aPlan('p', {}, { generation: 2, status: { applying: ['y'] } }))
+    const os = withPlanState(aPlan('os', { upgrade: { image: 'os-patch' } }))
+    const view = withPlanState(aPlan('p', {}, { generation: 2, status: { applying: ['y'] } }))
     const past = { [view.key]: aFailure(view, { hash: 'older', target: 'v1.33.2-rke2r1' }) }
     const nodes = [
       aServer('x'),
@@ -127,14 +127,14 @@ describe('a second server is not taken', () => {
     const policies = [aPolicy({ failure: { maxFailures: 1 } })]
     expect(
       claims(
-        aReadyWorld([remembering(view)], [server('x', '1'), server('y', ''), aServer('z')], {
+        aReadyWorld([withPlanState(view)], [server('x', '1'), server('y', ''), aServer('z')], {
           policies,
         }),
       ),
     ).toEqual([])
   })
   test('nor a node of another domain, when domains go one after the other', () => {
-    const view = remembering(
+    const view = withPlanState(
       aPlan('p', { concurrency: 2 }, { generation: 2, status: { applying: ['x'] } }),
     )
     const old = aFailure(view, { hash: 'older', target: 'v1.33.2-rke2r1' })
@@ -161,7 +161,7 @@ describe('a second server is not taken', () => {
 
 describe('waves', () => {
   test('servers that have the version already do not fill the first wave', () => {
-    const plain = remembering(aPlan('p'))
+    const plain = withPlanState(aPlan('p'))
     const done = { kubeletVersion: NEW, labels: { 'plan.upgrade.cattle.io/p': hashOf(plain) } }
     const nodes = [
       aServer('s1', done),
@@ -170,13 +170,13 @@ describe('waves', () => {
       ...['a1', 'a2', 'a3', 'a4', 'a5', 'a6'].map((name) => aNode(name)),
     ]
     const policies = [aPolicy({ waves: [{ name: 'canary', size: 3 }] })]
-    const { state: memory } =
+    const { state: planState } =
       actions(decide(aReadyWorld([plain], nodes, { policies })), 'annotatePlan')[0] ?? {}
-    expect(memory?.waves?.of[0]?.members.filter((name) => name.startsWith('a'))).not.toEqual([])
+    expect(planState?.waves?.of[0]?.members.filter((name) => name.startsWith('a'))).not.toEqual([])
   })
   test('servers that have the version already wait for a wave of agents, too', () => {
     const base = aPlan('p', { concurrency: 2 })
-    const view = remembering(base, {
+    const view = withPlanState(base, {
       waves: { hash: hashOf(base), of: [{ name: 'canary', members: ['a1'] }] },
     })
     const before = { kubeletVersion: NEW, labels: { 'plan.upgrade.cattle.io/p': 'older' } }
@@ -198,7 +198,7 @@ describe('waves', () => {
 
 test('a node that failed weeks ago for another hash, and is in service, waits for the waves before its own', () => {
   const made = aPlan('p', { concurrency: 2 })
-  const view = remembering(made, {
+  const view = withPlanState(made, {
     waves: { hash: hashOf(made), of: [{ name: 'canary', members: ['b'] }] },
   })
   const past = { [view.key]: aFailure(view, { hash: 'of-last-month', at: '2026-02-01T00:00:00Z' }) }

@@ -3,7 +3,7 @@
  * still at night.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { ClusterState, NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { candidateOrder } from '../../../../src/suc/order.ts'
@@ -28,7 +28,7 @@ import {
   NOW,
   OLD,
   planHolds,
-  remembering,
+  withPlanState,
   settings,
 } from '../../../support/rollout/build.ts'
 import { HOUR } from '../../../support/time.ts'
@@ -58,10 +58,10 @@ function claimed(world: ClusterState): readonly string[] {
             }
           : view,
       )
-    for (const { plan, state: memory } of actions(decision, 'annotatePlan'))
+    for (const { plan, state: planState } of actions(decision, 'annotatePlan'))
       plans = plans.map((view) =>
         view.uid === plan.uid && view.plan !== undefined
-          ? { ...view, state: { ok: true, memory } }
+          ? { ...view, state: { ok: true, value: planState } }
           : view,
       )
     for (const { node, record, unschedulable } of actions(decision, 'patchNode'))
@@ -107,7 +107,7 @@ describe('agents and the servers for which they wait', () => {
       aNode('a1', { labels: { role: 'agent' }, kubeletVersion: OLDER, ...cordoned, record }),
     ]
     const plans = [aPlan('servers', role('server')), agents]
-    const underPolicy = plans.map((view) => remembering(view))
+    const underPolicy = plans.map((view) => withPlanState(view))
     expect(
       claimed(
         aReadyWorld(underPolicy, nodes, { policies: [aPolicy({ budget: { maxUnavailable: 1 } })] }),
@@ -134,11 +134,14 @@ describe('agents and the servers for which they wait', () => {
     const nodes = [aServer('s1'), aNode('a1'), aNode('a2'), aNode('a3')]
     const wavesOf = (wave: object) => {
       const policies = [aPolicy({ waves: [{ name: 'canary', ...wave }] })]
-      const plain = remembering(aPlan('p'))
-      const { state: memory } =
+      const plain = withPlanState(aPlan('p'))
+      const { state: planState } =
         actions(decide(aReadyWorld([plain], nodes, { policies })), 'annotatePlan')[0] ?? {}
-      const laidOut = { ...plain, state: { ok: true as const, memory: memory as PlanState } }
-      return [memory?.waves?.of[0]?.members, claimed(aReadyWorld([laidOut], nodes, { policies }))]
+      const laidOut = { ...plain, state: { ok: true as const, value: planState as PlanState } }
+      return [
+        planState?.waves?.of[0]?.members,
+        claimed(aReadyWorld([laidOut], nodes, { policies })),
+      ]
     }
     expect(wavesOf({ size: 1 })).toEqual([['s1'], ['s1']])
     const onA1 = { nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'a1' } } }
@@ -159,7 +162,7 @@ describe('agents and the servers for which they wait', () => {
     const next = (server: object, ...of: string[][]) => {
       const nodes = [aServer('s1', done), aNode('a1'), aServer('s2', server), aServer('s3')]
       return claimed(
-        aReadyWorld([remembering(base, { waves: wavesOf(...of) })], nodes, {
+        aReadyWorld([withPlanState(base, { waves: wavesOf(...of) })], nodes, {
           policies: [aPolicy({ waves: ofZones })],
         }),
       )
@@ -175,8 +178,8 @@ describe('agents and the servers for which they wait', () => {
   })
 
   test('an old server joins while an agent is in flight: the agent is given back', () => {
-    const servers = remembering(aPlan('servers', role('server')))
-    const agents = remembering(aPlan('agents', role('agent'), { status: { applying: ['a1'] } }))
+    const servers = withPlanState(aPlan('servers', role('server')))
+    const agents = withPlanState(aPlan('agents', role('agent'), { status: { applying: ['a1'] } }))
     const done = {
       labels: { role: 'server', 'plan.upgrade.cattle.io/servers': hashOf(servers) },
       kubeletVersion: NEW,
@@ -198,7 +201,7 @@ describe('agents and the servers for which they wait', () => {
   })
 
   test('an old server joins while agents that could not be drained use up maxBlockedNodes', () => {
-    const view = remembering(aPlan('p'))
+    const view = withPlanState(aPlan('p'))
     const nodes = [
       aServer('s1', { kubeletVersion: NEW, labels: { 'plan.upgrade.cattle.io/p': hashOf(view) } }),
       aServer('s2'),
@@ -217,7 +220,7 @@ describe('agents and the servers for which they wait', () => {
     const policies = [aPolicy({ versionPath: { stepThroughMinors: true } })]
     const stepping = (view: KnownPlan, version: string): KnownPlan => ({
       ...view,
-      state: { ok: true, memory: { v: 1, adopt: [], step: { version } } },
+      state: { ok: true, value: { v: 1, adopt: [], step: { version } } },
     })
     const nodes = (server: string, agent: string) => [
       aServer('s1', { labels: { role: 'server' }, kubeletVersion: server }),
@@ -240,9 +243,9 @@ describe('agents and the servers for which they wait', () => {
       }),
     )
     const steps = Object.fromEntries(
-      actions(left, 'annotatePlan').map(({ plan, state: memory }) => [
+      actions(left, 'annotatePlan').map(({ plan, state: planState }) => [
         plan.name,
-        memory.step?.version,
+        planState.step?.version,
       ]),
     )
     expect(steps['agents']).toBe('v1.31.9-rke2r1')
@@ -296,7 +299,7 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
   })
 
   test('it waits for the budget before its cordon, and another one in quarantine is to be tried again', () => {
-    const view = remembering(aPlan('p', {}, { status: { applying: ['a'] }, ...retry }))
+    const view = withPlanState(aPlan('p', {}, { status: { applying: ['a'] }, ...retry }))
     const blocked = { [view.key]: aBlocked(view, { how: 'Quarantine' }) }
     const nodes = [
       aNode('a', {
@@ -313,7 +316,7 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
 
   test('somebody has cordoned another node of its zone, which uses up the budget, also when the Plan cordons no nodes', () => {
     for (const cordon of [true, false]) {
-      const view = remembering(aPlan('p', { cordon }, { status: { applying: ['a'] } }))
+      const view = withPlanState(aPlan('p', { cordon }, { status: { applying: ['a'] } }))
       const zone = (name: string) => ({ labels: { zone: name } })
       const done = {
         labels: { zone: 'two', 'plan.upgrade.cattle.io/p': hashOf(view) },
@@ -334,7 +337,7 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
 
   test('a pod has come to it during `prepare` that cannot be evicted, and the policy wants to know that before the cordon', () => {
     const spec = { drain: {}, prepare: { image: 'rancher/rke2-upgrade' } }
-    const view = remembering(aPlan('p', spec, { status: { applying: ['a'] } }))
+    const view = withPlanState(aPlan('p', spec, { status: { applying: ['a'] } }))
     const record = aRecord('a', { work: aWork(view, { preparedAt: '2026-03-02T11:59:30Z' }) })
     const web = {
       at: NOW.mono,
@@ -367,8 +370,8 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
   })
 
   test('the policy does not allow its step any more', () => {
-    const view = remembering(aPlan('p', { version: 'v1.34.1+rke2r1' }, taken))
-    const patch = remembering(aPlan('patch', { version: 'v2', upgrade: { image: 'script' } }))
+    const view = withPlanState(aPlan('p', { version: 'v1.34.1+rke2r1' }, taken))
+    const patch = withPlanState(aPlan('patch', { version: 'v2', upgrade: { image: 'script' } }))
     const given = (policies: ClusterState['policies']) =>
       aReadyWorld([view, patch], servers(view, OLD), { policies })
     expect(claimed(given([aPolicy({})]))).toHaveLength(1)
@@ -379,7 +382,7 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
   test('SUC has left it half done, and it has a pod that the drain may neither evict nor ignore', () => {
     const left = (ignoreDaemonSets: boolean) => {
       const plan = aPlan('p', { drain: { ignoreDaemonSets } }, { status: { applying: ['a'] } })
-      const made: KnownPlan = { ...plan, state: { ok: true, memory: { v: 1, adopt: ['a'] } } }
+      const made: KnownPlan = { ...plan, state: { ok: true, value: { v: 1, adopt: ['a'] } } }
       const done = aServer('s', {
         kubeletVersion: NEW,
         labels: { 'plan.upgrade.cattle.io/p': hashOf(made) },
@@ -405,8 +408,8 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
   test('SUC has left it half done, and its Plan waits for a person', () => {
     const left = (image: string) => {
       const plan = aPlan('p', { upgrade: { image } }, { status: { applying: ['s1'] } })
-      const made: KnownPlan = { ...plan, state: { ok: true, memory: { v: 1, adopt: ['s1'] } } }
-      const patch = remembering(aPlan('patch', { version: 'v2', upgrade: { image: 'script' } }))
+      const made: KnownPlan = { ...plan, state: { ok: true, value: { v: 1, adopt: ['s1'] } } }
+      const patch = withPlanState(aPlan('patch', { version: 'v2', upgrade: { image: 'script' } }))
       const nodes = [aServer('s1', { unschedulable: true, cordonOwner: 'suc' }), aServer('s2')]
       return claimed(aReadyWorld([made, patch], nodes, { policies: [aPolicy({})] }))
     }
@@ -448,8 +451,8 @@ describe('a Plan is to try a node again, and has to wait for others that need th
    * since.
    */
   const plans = (more: Parameters<typeof aPlan>[2]) => [
-    remembering(aPlan('patch', script)),
-    remembering(aPlan('reboot', { ...script, upgrade: { image: 'reboot' } }, more)),
+    withPlanState(aPlan('patch', script)),
+    withPlanState(aPlan('reboot', { ...script, upgrade: { image: 'reboot' } }, more)),
   ]
 
   test('it failed there, and an earlier Plan has to run on the node again', () => {
@@ -482,7 +485,7 @@ describe('a Plan is to try a node again, and has to wait for others that need th
   test('it could not drain the node, which uses up the budget, and the policy has had waves since', () => {
     const waits = (more: { annotations?: Record<string, string> }) => {
       const plain = aPlan('p', {}, more)
-      const view = remembering(plain, {
+      const view = withPlanState(plain, {
         waves: { hash: hashOf(plain), of: [{ name: 'canary', members: ['b'] }] },
       })
       const blocked = { [view.key]: aBlocked(view, { how: 'Quarantine' }) }
@@ -504,7 +507,7 @@ describe('a Plan is to try a node again, and has to wait for others that need th
       maxFailures: number,
       more: { annotations?: Record<string, string> },
     ) => {
-      const view = remembering(aPlan('p', {}, { status: { applying: ['b'] }, ...more }))
+      const view = withPlanState(aPlan('p', {}, { status: { applying: ['b'] }, ...more }))
       const blocked = { [view.key]: aBlocked(view, { how: 'Quarantine' }) }
       const nodes = [
         make('a', { ...cordoned, record: aRecord('a', { cordon: cordon(view.key), blocked }) }),
@@ -576,7 +579,7 @@ describe('of several nodes that have failed, one is tried again first', () => {
   })
 
   test('two agents that are in service, when the budget was lowered, or somebody has cordoned a third', () => {
-    const view = remembering(aPlan('p', { concurrency: 2 }, { ...taken, ...retry }))
+    const view = withPlanState(aPlan('p', { concurrency: 2 }, { ...taken, ...retry }))
     const record = (name: string) =>
       aRecord(name, { past: { [view.key]: aFailure(view, { reason: 'DrainTimeout' }) } })
     const done = { labels: { 'plan.upgrade.cattle.io/p': hashOf(view) } }
@@ -617,7 +620,7 @@ describe('of several nodes that have failed, one is tried again first', () => {
   })
 
   test('in two domains that have to go one after the other since', () => {
-    const view = remembering(aPlan('p', { concurrency: 2 }, { ...taken, ...retry }))
+    const view = withPlanState(aPlan('p', { concurrency: 2 }, { ...taken, ...retry }))
     const nodes = ['a', 'b'].map((name) => {
       const record = aRecord(name, {
         cordon: cordon(view.key),
@@ -674,13 +677,13 @@ describe('a node was taken by a Plan that disrupted nothing and has been edited 
 test('SUC left a node to two Plans, and the Job of the first was deleted', () => {
   const taken = { status: { applying: ['a'] } }
   const [one, two] = [aPlan('one', {}, taken), aPlan('two', {}, taken)]
-  const left: KnownPlan = { ...two, state: { ok: true, memory: { v: 1, adopt: ['a'] } } }
+  const left: KnownPlan = { ...two, state: { ok: true, value: { v: 1, adopt: ['a'] } } }
   const record = aRecord('a', { work: aWork(one, { adopted: true, attempt: 2, deletions: 1 }) })
   expect(claimed(aReadyWorld([one, left], [aNode('a', { record })]))).toEqual(['a'])
 })
 
 test('nodes that a gate holds because of their own pods do not keep the others from their turn', () => {
-  const view = remembering(aPlan('p'))
+  const view = withPlanState(aPlan('p'))
   const nodes = Array.from({ length: 10 }, (_, index) => aNode(`n${index}`))
   const policies = [
     aPolicy({

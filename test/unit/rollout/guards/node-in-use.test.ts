@@ -13,7 +13,7 @@ import {
   aWork,
   aWorld,
   type KnownPlan,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -31,7 +31,7 @@ describe('a Job of the Plan that another controller made holds the Plan', () => 
   const held = (job: Partial<JobView>, b: Partial<NodeView> = {}, adopt: string[] = []) => {
     const view = {
       ...aPlan('p', { concurrency: 2 }),
-      state: { ok: true as const, memory: { v: 1 as const, adopt } },
+      state: { ok: true as const, value: { v: 1 as const, adopt } },
     }
     const world = aWorld({
       plans: [view],
@@ -123,8 +123,8 @@ test('a server that was cordoned outside Drover is left alone, and other nodes o
   ]
   expect(held(aServer('a', cordoned))).toEqual(left('server a'))
   expect(held(aNode('a', cordoned))).toEqual([])
-  expect(held(aNode('a', cordoned), { policies }, remembering(plan))).toEqual(left('node a'))
-  expect(held(aNode('a', cordoned), { policies }, remembering(quiet))).toEqual([])
+  expect(held(aNode('a', cordoned), { policies }, withPlanState(plan))).toEqual(left('node a'))
+  expect(held(aNode('a', cordoned), { policies }, withPlanState(quiet))).toEqual([])
   expect(held(aServer('a', { unschedulable: true }))).toEqual([
     'server a was cordoned outside Drover; uncordon it to allow its upgrade',
   ])

@@ -12,7 +12,7 @@ import {
   aPolicy,
   aWorld,
   hashOf,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const held = (
@@ -23,7 +23,7 @@ const held = (
   const view = aPlan('p', spec, { annotations })
   const policies = policy === undefined ? [] : [aPolicy(policy)]
   const world = aWorld({
-    plans: [policy === undefined ? view : remembering(view)],
+    plans: [policy === undefined ? view : withPlanState(view)],
     nodes: [aNode('a')],
     policies,
   })

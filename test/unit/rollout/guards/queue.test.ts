@@ -32,7 +32,7 @@ import {
   NEW,
   NOW,
   OLD,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 import { WATCH } from '../health/play.ts'
 
@@ -66,7 +66,7 @@ describe('the line', () => {
     const health = { ...WATCH, round: 1, problems: [`Pod/kube-proxy-${name}`] }
 
     expect(line(view, nodesWith({ record }))[1]).toBe(name)
-    expect(line(remembering(view, { health }), nodesWith({}), {})[1]).toBe(name)
+    expect(line(withPlanState(view, { health }), nodesWith({}), {})[1]).toBe(name)
   })
 
   test("has SUC's order, with servers first only where the version requires it", () => {
@@ -87,7 +87,7 @@ describe('the line', () => {
       { name: 'one', members: ['undrained', 'cordoned', 'first'] },
       { name: 'two', members: ['second'] },
     ]
-    const view = remembering(plain, { waves: { hash: hashOf(plain), of } })
+    const view = withPlanState(plain, { waves: { hash: hashOf(plain), of } })
     const nodes = [
       aNode('rest'),
       aNode('second'),
@@ -112,7 +112,7 @@ describe('the line', () => {
 
 describe('the release rule', () => {
   const taken = { status: { applying: ['a'] } }
-  const view = remembering(aPlan('p', {}, taken))
+  const view = withPlanState(aPlan('p', {}, taken))
   const claimed = (more: Partial<NodeView>, work = {}, make = aNode) =>
     make('a', { ...cordoned, ...more, record: aRecord('a', { work: aWork(view, work), cordon }) })
 
@@ -149,7 +149,7 @@ describe('the release rule', () => {
 
   test('of two servers, the younger claim is released at once, unless the other Plan disrupts nothing', () => {
     const beside = (cordons: boolean, claimedAt: string) => {
-      const other = remembering(
+      const other = withPlanState(
         aPlan('q', { ...SCRIPT, cordon: cordons }, { status: { applying: ['b'] } }),
       )
       const work = aWork(other, { claimedAt, disruptive: cordons, kubernetes: false })
@@ -180,14 +180,14 @@ describe('the release rule', () => {
   })
 
   test('a node whose prepare waits for a Plan that has got new work is released at once', () => {
-    const agents = remembering(
+    const agents = withPlanState(
       aPlan(
         'p',
         { prepare: { image: 'mirror/rke2-upgrade', args: ['prepare', 'servers'] } },
         taken,
       ),
     )
-    const servers = remembering(
+    const servers = withPlanState(
       aPlan('servers', { nodeSelector: { matchLabels: { role: 'server' } } }),
     )
     const withLabel = (hash: string) => {
@@ -201,7 +201,7 @@ describe('the release rule', () => {
   })
 
   test('a node whose prepare pod cannot start is released after five minutes, but not one whose pod runs', () => {
-    const prepares = remembering(aPlan('p', { prepare: { image: 'x' } }, taken))
+    const prepares = withPlanState(aPlan('p', { prepare: { image: 'x' } }, taken))
     const labels = { 'drover.io/node': 'a', 'drover.io/role': 'prepare' }
     const jobs = [
       aJob(prepareJobName('p', 'a', hashOf(prepares)), 'a', {
@@ -244,7 +244,7 @@ describe('the release rule', () => {
   })
 
   test('a quarantined node that is retried stays cordoned while it is on hold', () => {
-    const retried = remembering(aPlan('p', {}, { annotations: { 'drover.io/retry': '1' } }))
+    const retried = withPlanState(aPlan('p', {}, { annotations: { 'drover.io/retry': '1' } }))
     const record = aRecord('a', {
       cordon,
       blocked: { [view.key]: aBlocked(view, { how: 'Quarantine' }) },
@@ -284,7 +284,7 @@ test('status.applying names the first node in line that is neither on hold nor d
 })
 
 describe('nodes that a PodDisruptionBudget has held', () => {
-  const view = remembering(aPlan('p', { drain: { force: true } }))
+  const view = withPlanState(aPlan('p', { drain: { force: true } }))
   const nodes = Array.from({ length: 100 }, (_, index) => aNode(`n${index}`))
   const pods = nodes.map(
     ({ name }) =>

@@ -20,7 +20,7 @@ import {
   aServer,
   aWorld,
   NOW,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 import { DAY } from '../../../support/time.ts'
 
@@ -87,7 +87,7 @@ test('the blocker names the older node and the override, which ends it', () => {
     },
   ])
   const policies = [aPolicy({ versionPath: { allow: ['v1.31.5+rke2r1>v1.32.9-rke2r1'] } })]
-  expect(reasons(32, nodes, { plans: [remembering(planFor(32))], policies })).toEqual([])
+  expect(reasons(32, nodes, { plans: [withPlanState(planFor(32))], policies })).toEqual([])
 })
 
 test('a worker that claims to be a newer server does not lift the blocker', () => {

@@ -15,7 +15,7 @@ import {
   aWorld,
   hashOf,
   NEW,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -119,10 +119,10 @@ describe('a node that is not Ready and joined at a newer patch release needs no 
 
 test('versionPath.allow allows exactly the steps that it names', () => {
   const policies = [aPolicy({ versionPath: { allow: ['v1.34.0+rke2r1>v1.33.4+rke2r1'] } })]
-  expect(held([at('v1.34.0+rke2r1')], remembering(plan), { policies })).toEqual([])
-  expect(held([at('v1.34.1+rke2r1')], remembering(plan), { policies })).toHaveLength(1)
+  expect(held([at('v1.34.0+rke2r1')], withPlanState(plan), { policies })).toEqual([])
+  expect(held([at('v1.34.1+rke2r1')], withPlanState(plan), { policies })).toHaveLength(1)
   const another = aPlan('p', { version: 'v1.33.5+rke2r1' })
-  expect(held([at('v1.34.0+rke2r1')], remembering(another), { policies })).toHaveLength(1)
+  expect(held([at('v1.34.0+rke2r1')], withPlanState(another), { policies })).toHaveLength(1)
 })
 
 describe('the step to etcd 3.6', () => {

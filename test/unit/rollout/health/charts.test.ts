@@ -40,13 +40,13 @@ test.each([
 test('the time for the new Jobs does not run while the last server is in progress', () => {
   const work = aWork(aPlan('q'), { startedAt: new Date(NOW.wall).toISOString() })
   const charts = { version: OLD, at: NOW.wall - MINUTE }
-  const { memory, status } = play({
+  const { planState, status } = play({
     minutes: 3,
     policy: STOP,
     health: { ...WATCH, round: 1, phase: 'Active', baseline: {}, charts },
     nodes: () => [upgraded({ record: aRecord('s1', { work }) }), aNode('a')],
   })
-  expect(memory.health?.charts).toEqual(charts)
+  expect(planState.health?.charts).toEqual(charts)
   expect(status.leadingHold?.message).toContain('have not been checked yet')
 })
 
@@ -111,14 +111,14 @@ test.each([
   ['failing', false, { 'Job/helm-install-rke2-canal': 'all' }],
   ['unconfirmed', true, {}],
 ])('the baseline of a cluster with a chart that is %s', (_name, isUnconfirmed, baseline) => {
-  const { memory } = play({
+  const { planState } = play({
     minutes: 0,
     policy: { paused: true },
     health: { ...WATCH, round: 1, phase: 'Starting' },
     nodes: () => [aServer('s1')],
     faults: () => chart().map((job) => ({ ...job, available: 0, isUnconfirmed })),
   })
-  expect(memory.health?.baseline).toEqual(baseline)
+  expect(planState.health?.baseline).toEqual(baseline)
 })
 
 test.each([

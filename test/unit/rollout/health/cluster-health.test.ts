@@ -22,23 +22,23 @@ test("the baseline covers the release's workloads in any namespace", () => {
 
 test('an ignored workload stays in the baseline', () => {
   const baseline = { 'Deployment/dns': 'all' as const }
-  const { memory } = play({
+  const { planState } = play({
     minutes: 1,
     policy: { health: { ignore: ['Deployment/dns'] } },
     health: { ...WATCH, baseline },
     faults: () => [fault()],
   })
-  expect(memory.health?.baseline).toEqual(baseline)
+  expect(planState.health?.baseline).toEqual(baseline)
 })
 
 test('a version that was qualified last has no soak until its nodes are done', () => {
-  const { memory } = play({
+  const { planState } = play({
     minutes: 0,
     policy: { release: { soak: '1h' } },
     qualified: [{ version: WATCH.target, healthySince: NOW.wall, qualifiedAt: NOW.wall }],
     nodes: () => [aNode('a')],
   })
-  expect(memory.soak).toBeUndefined()
+  expect(planState.soak).toBeUndefined()
 })
 
 test('a fault is Settling at once, with its deadline', () => {
@@ -292,7 +292,7 @@ test.each([
 })
 
 test('a new target excuses a chart only if it is Down', () => {
-  const { memory } = play({
+  const { planState } = play({
     minutes: 0,
     pulled: true,
     health: { ...WATCH, target: 'v1.33.3-rke2r1', baseline: {}, problems: ['Job/down'] },
@@ -300,5 +300,5 @@ test('a new target excuses a chart only if it is Down', () => {
     faults: () =>
       ['down', 'running'].map((name) => fault({ kind: 'Job', name, origin: 'Release' })),
   })
-  expect(memory.health?.excused).toEqual(['Job/down'])
+  expect(planState.health?.excused).toEqual(['Job/down'])
 })

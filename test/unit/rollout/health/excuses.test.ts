@@ -15,7 +15,7 @@ const outage = (count: number, more: Partial<NodeView> = {}) => [
 function afterRetry(before: Partial<Script>, after: Partial<Script> = {}) {
   const stopped = play({ ...STOP, ...before })
   expect(stopped.status.leadingHold?.reason).toBe('ClusterDegraded')
-  const { health } = stopped.memory
+  const { health } = stopped.planState
   return play({ ...STOP, ...before, ...after, health, annotations: RETRY }).status.leadingHold
 }
 

@@ -1,5 +1,5 @@
 import type { PlanStatus } from '../../../../src/api/plan/status.ts'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { AddOnFault, AddOnReport } from '../../../../src/rollout/reconcile/add-ons.ts'
 import type { Moment, NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
@@ -100,8 +100,8 @@ export function play({
   leaderAt,
   pulled,
 }: Script) {
-  let memory: PlanState = { v: 1, adopt: [], ...(health && { health }), ...(soak && { soak }) }
-  if (qualified) memory = { ...memory, qualified }
+  let planState: PlanState = { v: 1, adopt: [], ...(health && { health }), ...(soak && { soak }) }
+  if (qualified) planState = { ...planState, qualified }
   let status: PlanStatus = { ...view.plan.status, applying }
   let timers = new Map<string, Moment>()
   const events: string[] = []
@@ -115,7 +115,7 @@ export function play({
     const plan = {
       ...view,
       plan: { ...view.plan, metadata: { ...view.plan.metadata, annotations }, status },
-      state: { ok: true as const, memory },
+      state: { ok: true as const, value: planState },
     }
     const found = faults(minute)
     const result = found
@@ -128,7 +128,7 @@ export function play({
     const prunedFields = new Set(prunes === 'fields' ? ['health', 'qualified'] : [])
     const decision = decide(aWorld({ ...world, observed: { prunedFields } }))
     timers = new Map([...decision.timers].map((key) => [key, timers.get(key) ?? now]))
-    memory = actions(decision, 'annotatePlan')[0]?.state ?? memory
+    planState = actions(decision, 'annotatePlan')[0]?.state ?? planState
     events.push(...actions(decision, 'event').map(({ reason }) => reason))
     for (const write of actions(decision, 'writeStatus')) {
       statusWrites.push(minute)
@@ -144,7 +144,7 @@ export function play({
   }
   const ready = status.conditions.find(({ type }) => type === 'Ready')
   return {
-    memory,
+    planState,
     status,
     statusWrites,
     events,

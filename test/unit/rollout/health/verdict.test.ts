@@ -19,8 +19,8 @@ test.each<[string, object, string]>([
   ['some charts or workloads', { unread: [refused(['kube-system']), refused([])] }, 'Unknown'],
   ['workloads outside kube-system', { unread: [refused(['kube-system'])] }, 'Healthy'],
 ])('it says once that %s are not checked', (what, report, state) => {
-  const { status, events, memory } = play({ minutes: 2, report: () => report })
-  expect(memory.health?.refused).toBe(true)
+  const { status, events, planState } = play({ minutes: 2, report: () => report })
+  expect(planState.health?.refused).toBe(true)
   expect(status.health).toMatchObject({ state, message: expect.stringMatching(`^${what}`) })
   expect(events.filter((reason) => reason === 'HealthNotChecked')).toHaveLength(1)
 })
@@ -60,7 +60,7 @@ test('an excuse lasts for as long as the component is down', () => {
   const excused = [9, 0].map(
     (minutes) =>
       play({ minutes: 3, policy: STOP, health, faults: (m) => (m < minutes ? [fault()] : []) })
-        .memory.health?.excused,
+        .planState.health?.excused,
   )
   expect(excused).toEqual([['Deployment/dns'], undefined])
 })

@@ -26,14 +26,14 @@ test.each([
     }),
   ],
 ])('a node that waits in its slot %s does not keep the watch going', (_name, waiting) => {
-  const { memory, status } = play({
+  const { planState, status } = play({
     minutes: 80,
     policy: { paused: true },
     applying: ['b'],
     nodes: () => [done('a'), waiting],
   })
   expect(status.applying).toEqual(['b'])
-  expect(memory.health?.activeAt).toBe(NOW.wall)
+  expect(planState.health?.activeAt).toBe(NOW.wall)
 })
 
 describe('a fault', () => {
@@ -192,9 +192,9 @@ describe('a Plan with a soak waits for its baseline', () => {
 
   test('and starts once it knows what was broken before', () => {
     const faults = (minute: number) => (minute < 2 ? undefined : [fault()])
-    const { status, memory } = play({ ...first, minutes: 2, faults })
+    const { status, planState } = play({ ...first, minutes: 2, faults })
     expect(status.nodeCounts?.inFlight).toBe(1)
-    expect(memory.health?.baseline).toEqual({ 'Deployment/dns': 'all' })
+    expect(planState.health?.baseline).toEqual({ 'Deployment/dns': 'all' })
   })
 
   test.each([
@@ -286,14 +286,14 @@ describe('a soak', () => {
 
   test('that is overdue does not start again with a new leader', () => {
     const long = NOW.wall - 300 * MINUTE
-    const { memory } = play({
+    const { planState } = play({
       minutes: 20,
       policy,
       soak: { hash: hashOf(view), version: WATCH.target, healthySince: long, checkedAt: NOW.wall },
       nodes: () => [done('a'), aNode('b', { ready: 'False' })],
       leaderAt: 15,
     })
-    expect(memory.soak).toMatchObject({ healthySince: long + 15 * MINUTE, overdue: true })
+    expect(planState.soak).toMatchObject({ healthySince: long + 15 * MINUTE, overdue: true })
   })
 
   test('names a policy that keeps it from running', () => {
@@ -334,16 +334,16 @@ describe('a soak', () => {
 
   test('has the blocked versions on record, for the channel of a ring', () => {
     const blocking = { release: { ...policy.release, block: ['v1.33.9'] } }
-    expect(play({ minutes: 0, policy: blocking }).memory.blocked).toEqual(['v1.33.9'])
-    expect(play({ minutes: 0, policy }).memory.blocked).toBeUndefined()
+    expect(play({ minutes: 0, policy: blocking }).planState.blocked).toEqual(['v1.33.9'])
+    expect(play({ minutes: 0, policy }).planState.blocked).toBeUndefined()
     const withoutSoak = { release: { block: ['v1.33.9'] } }
-    expect(play({ minutes: 0, policy: withoutSoak }).memory.blocked).toBeUndefined()
+    expect(play({ minutes: 0, policy: withoutSoak }).planState.blocked).toBeUndefined()
   })
 
   test('forgets a version that is no longer blocked, but not because the policy is invalid', () => {
     const blocking = { release: { ...policy.release, block: ['v1.33.9'] } }
     const after = (next: object) =>
-      play({ minutes: 2, policy: blocking, change: [1, next] }).memory.blocked
+      play({ minutes: 2, policy: blocking, change: [1, next] }).planState.blocked
     expect(after(policy)).toEqual([])
     expect(after({ release: { soak: 'soon' } })).toEqual(['v1.33.9'])
   })
@@ -375,12 +375,12 @@ describe('a soak', () => {
   })
 
   test('stays on record after a late failure', () => {
-    const { status, ready, memory } = play({
+    const { status, ready, planState } = play({
       minutes: 140,
       policy,
       faults: (m) => (m > 120 ? [fault()] : []),
     })
-    expect([ready, status.qualified?.length, memory.soak?.healthySince]).toEqual([
+    expect([ready, status.qualified?.length, planState.soak?.healthySince]).toEqual([
       'False ClusterDegraded',
       1,
       undefined,
@@ -401,16 +401,16 @@ describe('a soak', () => {
 
   test('stops holding newer releases when a new node keeps it from ending', () => {
     const nodes = (m: number) => [done('a'), ...(m > 2 ? [aNode('b', { ready: 'False' })] : [])]
-    expect(play({ minutes: 60, policy, nodes }).memory.soak).toMatchObject({
+    expect(play({ minutes: 60, policy, nodes }).planState.soak).toMatchObject({
       healthySince: NOW.wall,
       overdue: undefined,
     })
-    expect(play({ minutes: 71, policy, nodes }).memory.soak?.overdue).toBe(true)
+    expect(play({ minutes: 71, policy, nodes }).planState.soak?.overdue).toBe(true)
   })
 
   test('survives a CRD without its fields, and stops writing them', () => {
-    const { memory, ready, statusWrites } = play({ minutes: 30, policy, prunes: 'fields' })
-    expect([memory.qualified?.length, ready]).toEqual([1, 'True Complete'])
+    const { planState, ready, statusWrites } = play({ minutes: 30, policy, prunes: 'fields' })
+    expect([planState.qualified?.length, ready]).toEqual([1, 'True Complete'])
     expect(statusWrites.filter((minute) => minute > 11)).toEqual([])
   })
 
@@ -431,13 +431,13 @@ describe('a soak', () => {
 })
 
 test('a new target inherits the baseline of a watch that is still running', () => {
-  const { memory } = play({
+  const { planState } = play({
     minutes: 1,
     health: { ...WATCH, target: 'v1.33.3-rke2r2', baseline: { 'Deployment/dns': 'all' } },
     nodes: () => [done('s', {}, aServer), aNode('b')],
     faults: () => [fault()],
     pulled: true,
   })
-  expect(memory.health).toMatchObject({ target: WATCH.target, state: 'Healthy' })
-  expect(memory.health?.late).toBeUndefined()
+  expect(planState.health).toMatchObject({ target: WATCH.target, state: 'Healthy' })
+  expect(planState.health?.late).toBeUndefined()
 })

@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals'
 import { formatImageList, imageListId } from '../../../../src/api/state/image-list.ts'
 import { attemptsOn } from '../../../../src/rollout/images/attempts.ts'
 import { checkImagesInCluster } from '../../../../src/rollout/images/check-cluster.ts'
-import { rememberImages, keepImagePods } from '../../../../src/rollout/images/keep.ts'
+import { imagesToStore, keepImagePods } from '../../../../src/rollout/images/keep.ts'
 import { imageCheckPod } from '../../../../src/rollout/images/pod.ts'
 import type { NodeView, PodView } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import { actions, aNode, aPlan, aPulled, NEW, settings } from '../../../support/rollout/build.ts'
@@ -81,8 +81,8 @@ test('the pods are kept until the Plan has stored the result', () => {
 })
 
 test('the result is forgotten when the list no longer applies', () => {
-  expect(inReconcile({ plan, state }, rememberImages).result).toBeUndefined()
-  expect(inReconcile({ plan: rollbackPlan(), state }, rememberImages).result).toEqual({ id: '' })
+  expect(inReconcile({ plan, state }, imagesToStore).result).toBeUndefined()
+  expect(inReconcile({ plan: rollbackPlan(), state }, imagesToStore).result).toEqual({ id: '' })
 })
 
 test.each([

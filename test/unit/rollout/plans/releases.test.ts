@@ -1,6 +1,6 @@
-/** Releases of a channel, given a persisted state that a scenario would take long to reach. */
+/** Releases of a channel, given a Plan's state that a scenario would take long to reach. */
 import { describe, expect, test } from '@jest/globals'
-import { parseMemory, type PlanState, type Track } from '../../../../src/api/state/memory.ts'
+import { parsePlanState, type PlanState, type Track } from '../../../../src/api/state/plan-state.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import type { Decision } from '../../../../src/rollout/reconcile/decision.ts'
@@ -51,7 +51,7 @@ const channels = (given: Record<string, string>) =>
     ]),
   )
 
-/** Decides until the persisted states have been written. */
+/** Decides until the Plans' states have been written. */
 function settled(
   plans: readonly KnownPlan[],
   more: Partial<ClusterState>,
@@ -59,12 +59,12 @@ function settled(
 ): { decision: Decision; plans: readonly KnownPlan[]; states: (PlanState | undefined)[] } {
   const decision = decide(aWorld({ ...more, plans }))
   const writes = actions(decision, 'annotatePlan')
-  const states = plans.map(({ state }) => (state.ok ? state.memory : undefined))
+  const states = plans.map(({ state }) => (state.ok ? state.value : undefined))
   if (writes.length === 0) return { decision, plans, states }
   expect(rounds).toBeGreaterThan(0)
   const written = plans.map((view) => {
     const write = writes.find((one) => one.plan.name === view.name)
-    return write ? { ...view, state: parseMemory(JSON.stringify(write.state)) } : view
+    return write ? { ...view, state: parsePlanState(JSON.stringify(write.state)) } : view
   })
   return settled(written, more, rounds - 1)
 }
@@ -76,7 +76,7 @@ const on = (version: string) => ({
   seen: [seen(version)],
 })
 
-describe('a damaged persisted state', () => {
+describe('a damaged state', () => {
   test.each<[string, Partial<PlanState>]>([
     ['silentSince', { silentSince: 1e18 }],
     ['at', { channel: { url, seen: [seen('33.4', { at: -1e18 })] } }],
@@ -88,7 +88,7 @@ describe('a damaged persisted state', () => {
       { health: { target: '', activeAt: 0, state: 'Healthy', since: 1e18, retrySeen: '' } },
     ],
   ])('is unreadable if %s is no time', (name, state) => {
-    expect(parseMemory(JSON.stringify({ v: 1, ...state }))).toEqual({
+    expect(parsePlanState(JSON.stringify({ v: 1, ...state }))).toEqual({
       ok: false,
       error: expect.stringContaining(name),
     })

@@ -1,6 +1,6 @@
 /** Which version a Plan with a channel upgrades to, and which nodes it selects. */
 import { describe, expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import type { Secret } from '../../../../src/kube/objects/types.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import type { Fresh } from '../../../../src/rollout/reconcile/cluster-state.ts'
@@ -20,11 +20,11 @@ interface Given {
 
 function read({ answer, channel, status = {}, spec = { version: '', channel: URL } }: Given) {
   const view = aPlan('p', spec, status)
-  const memory = { v: 1 as const, adopt: [], ...(channel === undefined ? {} : { channel }) }
+  const planState = { v: 1 as const, adopt: [], ...(channel === undefined ? {} : { channel }) }
   const given = answers('channel', answer === undefined ? [] : [[URL, answer]])
   const pass = createReconcile(
     aWorld({
-      plans: [{ ...view, state: { ok: true, memory } }],
+      plans: [{ ...view, state: { ok: true, value: planState } }],
       nodes: [aNode('a')],
       answers: given,
     }),
@@ -43,7 +43,7 @@ const says = (value: string): Fresh<string> => ({ at: NOW.mono, ok: true, value 
 const failed: Fresh<string> = { at: NOW.mono, ok: false, error: '502' }
 
 describe('a channel', () => {
-  test('gives the version with its first answer, which is remembered', () => {
+  test('gives the version with its first answer, which is stored', () => {
     expect(read({})).toMatchObject({
       version: '',
       problem: 'waiting for the channel server to respond',

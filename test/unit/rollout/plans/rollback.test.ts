@@ -1,7 +1,7 @@
 /** A request to go back from NEW to OLD. */
 import { describe, expect, test } from '@jest/globals'
 import { parseVersion, toTagForm } from '../../../../src/api/releases/version.ts'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { RESTART_IMAGE, RESTART_PLAN } from '../../../../src/api/state/restart.ts'
 import { rollbackRequestOf } from '../../../../src/api/state/rollback-request.ts'
 import { requireRestartVerified } from '../../../../src/rollout/guards/restart.ts'

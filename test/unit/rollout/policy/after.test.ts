@@ -2,13 +2,15 @@
 import { describe, expect, test } from '@jest/globals'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
-import { aNode, aPlan, aPolicy, NOW, remembering } from '../../../support/rollout/build.ts'
+import { aNode, aPlan, aPolicy, NOW, withPlanState } from '../../../support/rollout/build.ts'
 import { ready } from '../reasons/run.ts'
 
-const [p, two, three] = ['p', 'two', 'three'].map((name) => remembering(aPlan(name), {}, name)) as [
-  ReturnType<typeof remembering>,
-  ReturnType<typeof remembering>,
-  ReturnType<typeof remembering>,
+const [p, two, three] = ['p', 'two', 'three'].map((name) =>
+  withPlanState(aPlan(name), {}, name),
+) as [
+  ReturnType<typeof withPlanState>,
+  ReturnType<typeof withPlanState>,
+  ReturnType<typeof withPlanState>,
 ]
 
 /** Pairs of a Plan and the one that must be complete first. */

@@ -25,7 +25,7 @@ import {
   OLD,
   planHolds,
   pulledAndTried,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -53,7 +53,7 @@ function ready(
 }
 
 const plan = (spec: Parameters<typeof aPlan>[1] = {}, more: Parameters<typeof aPlan>[2] = {}) =>
-  remembering(aPlan('p', spec, more))
+  withPlanState(aPlan('p', spec, more))
 const claimed = (world: ClusterState) =>
   actions(decide(world), 'writeStatus').flatMap((action) => action.confirm)
 const names = (count: number) => Array.from({ length: count }, (_, index) => `n${index}`)
@@ -74,9 +74,9 @@ describe('the policy in force', () => {
   test('is recorded for the hash before any node is claimed', () => {
     const world = ready(aPlan('p'), {}, [aNode('a')])
     const decision = decide(world)
-    expect(actions(decision, 'annotatePlan').map(({ state: memory }) => memory.policy)).toEqual([
-      { name: 'default', uid: 'uid-default', hash: hashOf(aPlan('p')) },
-    ])
+    expect(
+      actions(decision, 'annotatePlan').map(({ state: planState }) => planState.policy),
+    ).toEqual([{ name: 'default', uid: 'uid-default', hash: hashOf(aPlan('p')) }])
     expect(claimed(world)).toEqual([])
     expect(claimed(ready(plan(), {}, [aNode('a')]))).toEqual(['a'])
   })
@@ -90,17 +90,19 @@ describe('the policy in force', () => {
       ),
     ).toEqual(['a'])
     expect(
-      planHolds(decide(ready(remembering(aPlan('p'), {}, 'other'), {}, [aNode('a')])), PLAN),
+      planHolds(decide(ready(withPlanState(aPlan('p'), {}, 'other'), {}, [aNode('a')])), PLAN),
     ).toEqual([])
     // No policy was recorded for this hash.
     const another = aPlan('p', { version: 'v1.33.5+rke2r1' })
-    const memory = {
+    const planState = {
       v: 1 as const,
       adopt: [],
       policy: { name: 'default', uid: 'uid-default', hash: hashOf(aPlan('p')) },
     }
     expect(
-      claimed(ready({ ...another, state: { ok: true, memory } }, undefined, [aNode('a')])),
+      claimed(
+        ready({ ...another, state: { ok: true, value: planState } }, undefined, [aNode('a')]),
+      ),
     ).toEqual(['a'])
   })
 
@@ -212,7 +214,7 @@ describe('budget.maxUnavailable', () => {
   })
 
   test('applies to the nodes of all Plans under the policy, and to no others', () => {
-    const other = remembering(
+    const other = withPlanState(
       aPlan('q', { nodeSelector: { matchLabels: { role: 'b' } } }, { status: { applying: ['x'] } }),
     )
     const view = plan({ concurrency: 20, nodeSelector: { matchLabels: { role: 'a' } } })
@@ -229,13 +231,13 @@ describe('budget.maxUnavailable', () => {
     const spec = { budget: { maxUnavailable: '20%' } }
     const off = ['x', 'y', 'z'].map((name) => aNode(name, { ready: 'Unknown' }))
     const began = (offline: string[], hash = hashOf(aPlan('p', { concurrency: 20 }))) =>
-      remembering(aPlan('p', { concurrency: 20 }), { offline: { hash, nodes: offline } })
+      withPlanState(aPlan('p', { concurrency: 20 }), { offline: { hash, nodes: offline } })
     const noted = (world: ClusterState) =>
-      actions(decide(world), 'annotatePlan').map(({ state: memory }) => memory.offline?.nodes)
+      actions(decide(world), 'annotatePlan').map(({ state: planState }) => planState.offline?.nodes)
 
     test('notes their names before any node is claimed, but not nodes in flight', () => {
       const begun = aPlan('p', { concurrency: 20 }, { status: { applying: ['w'] } })
-      const view = remembering(begun, { offline: { hash: 'earlier', nodes: [] } })
+      const view = withPlanState(begun, { offline: { hash: 'earlier', nodes: [] } })
       const world = ready(view, spec, [...nodes, ...off, inFlight(view, 'w', { ready: 'Unknown' })])
       expect(noted(world)).toEqual([['x', 'y', 'z']])
       expect(claimed(world)).toEqual([])
@@ -393,7 +395,7 @@ describe('budget.alreadyUnavailable', () => {
 
 describe('after', () => {
   test('names Plans that must be complete at the same version', () => {
-    const first = remembering(aPlan('first', { nodeSelector: { matchLabels: { role: 'a' } } }))
+    const first = withPlanState(aPlan('first', { nodeSelector: { matchLabels: { role: 'a' } } }))
     const view = plan({ nodeSelector: { matchLabels: { role: 'b' } } })
     const open = [aNode('x', { labels: { role: 'a' } }), aNode('y', { labels: { role: 'b' } })]
     const world = ready(view, { after: ['first'] }, open, { plans: [first] })
@@ -459,7 +461,7 @@ describe('windows and exclusions', () => {
   })
 
   test('a claim that was confirmed just before they close is given back before the node is touched', () => {
-    const view = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
+    const view = withPlanState(aPlan('p', {}, { status: { applying: ['a'] } }))
     const confirmed = new Set([`${view.uid}/${hashOf(view)}/uid-a`])
     const patched = (start: string) =>
       actions(

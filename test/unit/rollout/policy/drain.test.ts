@@ -34,7 +34,7 @@ import {
   NOW,
   planHolds,
   pulledAndTried,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -55,7 +55,7 @@ function error(drain: object): string | undefined {
 const plan = (
   spec: Parameters<typeof aPlan>[1] = {},
   more: Parameters<typeof aPlan>[2] = {},
-): KnownPlan => remembering(aPlan('p', { drain: { force: true }, ...spec }, more))
+): KnownPlan => withPlanState(aPlan('p', { drain: { force: true }, ...spec }, more))
 
 const draining = (view: KnownPlan, name: string, record: Partial<NodeRecord> = {}): NodeView =>
   aNode(name, {
@@ -445,9 +445,12 @@ describe('drain.onTimeout', () => {
   test('a wave does not wait for a quarantined member, but for a released one', () => {
     const doneAt = (how: DrainTimeoutRecord['how']) => {
       const view = plan()
-      const memory = view.state.ok ? view.state.memory : undefined
+      const planState = view.state.ok ? view.state.value : undefined
       const waves = { hash: hashOf(view), of: [{ name: 'first', members: ['a'] }] }
-      const known: KnownPlan = { ...view, state: { ok: true, memory: { v: 1, ...memory, waves } } }
+      const known: KnownPlan = {
+        ...view,
+        state: { ok: true, value: { v: 1, ...planState, waves } },
+      }
       const scene = {
         view: known,
         nodes: [blocked(known, 'a', { how }), aNode('b')],
@@ -667,10 +670,13 @@ describe('drain.maxBlockedNodes', () => {
 
   test('does not count released nodes of a later wave: they are not tried again before this one is done', () => {
     const view = plan()
-    const memory = view.state.ok ? view.state.memory : undefined
+    const planState = view.state.ok ? view.state.value : undefined
     const holds = (members: string[], how: DrainTimeoutRecord['how'] = 'Release') => {
       const waves = { hash: hashOf(view), of: [{ name: 'first', members }] }
-      const known: KnownPlan = { ...view, state: { ok: true, memory: { v: 1, ...memory, waves } } }
+      const known: KnownPlan = {
+        ...view,
+        state: { ok: true, value: { v: 1, ...planState, waves } },
+      }
       const nodes = [blocked(known, 'a0', { how }), aNode('b')]
       return planHolds(
         decide(

@@ -33,7 +33,7 @@ import {
   OLD,
   planHolds,
   pulledAndTried,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 import { MINUTE } from '../../../support/time.ts'
 
@@ -103,12 +103,12 @@ const first = (decision: Decision, node = 'a') =>
   decision.reports.get(PLAN)?.nodes.get(node)?.blockers[0]
 
 test('without gates in the policy none is evaluated', () => {
-  const decision = decide(ready(remembering(aPlan('p')), {}, [aNode('a')]))
+  const decision = decide(ready(withPlanState(aPlan('p')), {}, [aNode('a')]))
   expect([asked(decision), claims(decision)]).toEqual([[], ['a']])
 })
 
 test('no gate is evaluated for a complete Plan', () => {
-  const view = remembering(aPlan('p'))
+  const view = withPlanState(aPlan('p'))
   const done = aNode('a', { labels: { 'plan.upgrade.cattle.io/p': hashOf(view) } })
   const spec = {
     gates: [gate(['PlanStart', 'NodeStart', 'NodeEnd', 'WaveEnd'])],
@@ -119,7 +119,10 @@ test('no gate is evaluated for a complete Plan', () => {
 
 describe('NodeStart', () => {
   const world = (more: object = {}) =>
-    ready(remembering(aPlan('p')), { gates: [gate(['NodeStart'], more)] }, [aNode('a'), aNode('b')])
+    ready(withPlanState(aPlan('p')), { gates: [gate(['NodeStart'], more)] }, [
+      aNode('a'),
+      aNode('b'),
+    ])
 
   test('is evaluated once, for the candidates that nothing else holds', () => {
     const decision = decide(world())
@@ -135,7 +138,9 @@ describe('NodeStart', () => {
     })
     expect(claims(decision)).toEqual([])
     const held = decide(
-      ready(remembering(aPlan('p')), { gates: [gate(['NodeStart'])] }, [aNode('a', { hold: '' })]),
+      ready(withPlanState(aPlan('p')), { gates: [gate(['NodeStart'])] }, [
+        aNode('a', { hold: '' }),
+      ]),
     )
     expect([holdsOn(held, PLAN, 'a'), asked(held)]).toEqual([['NodeHeld'], []])
   })
@@ -279,8 +284,8 @@ describe('NodeStart', () => {
       { after: 5 * MINUTE, seen: unmet },
     ])
     expect(claims(late)).toEqual([])
-    const memory = actions(late, 'annotatePlan')[0]?.state
-    expect(memory?.gate).toMatchObject({
+    const planState = actions(late, 'annotatePlan')[0]?.state
+    expect(planState?.gate).toMatchObject({
       name: 'g',
       hash: hashOf(aPlan('p')),
       retrySeen: '',
@@ -288,7 +293,7 @@ describe('NodeStart', () => {
     })
     const spec = { gates: [gate(['NodeStart'], { timeout: '5m', onTimeout: 'Fail' })] }
     const stopped = (view: KnownPlan, policy: object = spec) =>
-      decide(ready(remembering(view, { gate: memory?.gate }), policy, [aNode('a')]))
+      decide(ready(withPlanState(view, { gate: planState?.gate }), policy, [aNode('a')]))
     expect(planHolds(stopped(aPlan('p')), PLAN)).toEqual(['GateFailed'])
     expect(asked(stopped(aPlan('p')))).toEqual([])
     // With another value of retry, another hash, an edited Plan, or a policy without the gate, the
@@ -302,7 +307,7 @@ describe('NodeStart', () => {
   })
 
   test('is not evaluated for a node that has been taken', () => {
-    const view = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
+    const view = withPlanState(aPlan('p', {}, { status: { applying: ['a'] } }))
     const taken = aNode('a', {
       unschedulable: true,
       cordonOwner: 'drover',
@@ -323,7 +328,7 @@ describe('podsAbsent', () => {
   })
   const world = (onNode: boolean, stableFor = '0s') =>
     ready(
-      remembering(aPlan('p', { concurrency: 2 })),
+      withPlanState(aPlan('p', { concurrency: 2 })),
       {
         gates: [
           {
@@ -372,14 +377,16 @@ describe('PlanStart', () => {
   const spec = { gates: [gate(['PlanStart'])] }
 
   test('holds the Plan before anything is changed, including image pulls', () => {
-    const world = { ...ready(remembering(aPlan('p')), spec, [aNode('a')]), pods: [] }
+    const world = { ...ready(withPlanState(aPlan('p')), spec, [aNode('a')]), pods: [] }
     const decision = run(world, [{ after: 1000, seen: unmet }])
     expect([planHolds(decision, PLAN), actions(decision, 'createPod')]).toEqual([
       ['GatePending'],
       [],
     ])
     expect(
-      claims(run(ready(remembering(aPlan('p')), spec, [aNode('a')]), [{ after: 1000, seen: met }])),
+      claims(
+        run(ready(withPlanState(aPlan('p')), spec, [aNode('a')]), [{ after: 1000, seen: met }]),
+      ),
     ).toEqual(['a'])
   })
 
@@ -387,24 +394,24 @@ describe('PlanStart', () => {
     expect(
       asked(
         decide(
-          ready(remembering(aPlan('p', {}, { annotations: { 'drover.io/paused': 'x' } })), spec, [
+          ready(withPlanState(aPlan('p', {}, { annotations: { 'drover.io/paused': 'x' } })), spec, [
             aNode('a'),
           ]),
         ),
       ),
     ).toEqual([])
-    const view = remembering(aPlan('p'))
+    const view = withPlanState(aPlan('p'))
     const done = aNode('a', { labels: { 'plan.upgrade.cattle.io/p': hashOf(view) } })
     const begun = decide(ready(view, spec, [done, aNode('b')]))
     expect([asked(begun), claims(begun)]).toEqual([[], ['b']])
-    const first = remembering(aPlan('p', { concurrency: 2 }, { status: { applying: ['a'] } }))
+    const first = withPlanState(aPlan('p', { concurrency: 2 }, { status: { applying: ['a'] } }))
     const taken = aNode('a', { record: aRecord('a', { work: aWork(first) }) })
     const second = decide(ready(first, spec, [taken, aNode('b')]))
     expect([asked(second), claims(second)]).toEqual([[], ['b']])
   })
 
   test('is evaluated while a node stands in a slot that was given back when the Plan was edited', () => {
-    const view = remembering(aPlan('p', { concurrency: 2 }, { status: { applying: ['a'] } }), {
+    const view = withPlanState(aPlan('p', { concurrency: 2 }, { status: { applying: ['a'] } }), {
       adopt: [],
     })
     const waits = run(ready(view, spec, [aNode('a'), aNode('b')]), [{ after: 20_000, seen: unmet }])
@@ -413,12 +420,12 @@ describe('PlanStart', () => {
     const confirmed = new Set([`uid-p/${hashOf(view)}/uid-a`])
     expect(asked(decide(ready(view, spec, [aNode('a'), aNode('b')], { confirmed })))).toEqual([])
     expect(
-      asked(decide(ready(remembering(view, { adopt: ['a'] }), spec, [aNode('a'), aNode('b')]))),
+      asked(decide(ready(withPlanState(view, { adopt: ['a'] }), spec, [aNode('a'), aNode('b')]))),
     ).toEqual([])
   })
 
   test('is evaluated again for another hash', () => {
-    const view = remembering(aPlan('p'))
+    const view = withPlanState(aPlan('p'))
     const old = aNode('a', { labels: { 'plan.upgrade.cattle.io/p': 'old' } })
     expect(asked(decide(ready(view, spec, [old])))).toHaveLength(1)
   })
@@ -437,21 +444,24 @@ describe('WaveEnd', () => {
 
   test('holds the next wave, and is evaluated only after the soak time', () => {
     const soaking = decide(
-      ready(remembering(base, { waves: waves({ doneAt: '2026-03-02T11:59:30Z' }) }), spec, [
+      ready(withPlanState(base, { waves: waves({ doneAt: '2026-03-02T11:59:30Z' }) }), spec, [
         done('a'),
         aNode('b'),
       ]),
     )
     expect([holdsOn(soaking, PLAN, 'b'), asked(soaking)]).toEqual([['WaveSoaking'], []])
     const decision = run(
-      ready(remembering(base, { waves: waves(soaked) }), spec, [done('a'), aNode('b')]),
+      ready(withPlanState(base, { waves: waves(soaked) }), spec, [done('a'), aNode('b')]),
       [{ after: 1000, seen: unmet }],
     )
     expect([holdsOn(decision, PLAN, 'b'), claims(decision)]).toEqual([['GatePending'], []])
   })
 
   test('is recorded when it is met, and not evaluated again', () => {
-    const world = ready(remembering(base, { waves: waves(soaked) }), spec, [done('a'), aNode('b')])
+    const world = ready(withPlanState(base, { waves: waves(soaked) }), spec, [
+      done('a'),
+      aNode('b'),
+    ])
     const decision = run(world, [{ after: 1000, seen: met }])
     expect(actions(decision, 'annotatePlan')[0]?.state.waves?.of[0]).toMatchObject({
       name: 'canary',
@@ -459,7 +469,7 @@ describe('WaveEnd', () => {
     })
     const after = decide(
       ready(
-        remembering(base, { waves: waves({ ...soaked, gatedAt: '2026-03-02T12:00:01Z' }) }),
+        withPlanState(base, { waves: waves({ ...soaked, gatedAt: '2026-03-02T12:00:01Z' }) }),
         spec,
         [done('a'), aNode('b')],
       ),
@@ -469,7 +479,7 @@ describe('WaveEnd', () => {
 
   test('must be met before approval is requested', () => {
     const manual = { ...spec, waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }
-    const world = ready(remembering(base, { waves: waves(soaked) }), manual, [
+    const world = ready(withPlanState(base, { waves: waves(soaked) }), manual, [
       done('a'),
       aNode('b'),
     ])
@@ -486,20 +496,22 @@ describe('WaveEnd', () => {
       notify: [{ url: 'https://hooks.example.com/x' }],
     }
     const behind = decide(
-      ready(remembering(base, { waves: waves(soaked) }), notifying, [done('a')]),
+      ready(withPlanState(base, { waves: waves(soaked) }), notifying, [done('a')]),
     )
     expect(asked(behind)).toEqual([])
     expect(
       asked(
         decide(
-          ready(remembering(base, { waves: waves(soaked) }), notifying, [done('a'), aNode('b')]),
+          ready(withPlanState(base, { waves: waves(soaked) }), notifying, [done('a'), aNode('b')]),
         ),
       ),
     ).toHaveLength(1)
   })
 
   test('without waves makes the policy unreadable', () => {
-    const decision = decide(ready(remembering(base), { gates: [gate(['WaveEnd'])] }, [aNode('a')]))
+    const decision = decide(
+      ready(withPlanState(base), { gates: [gate(['WaveEnd'])] }, [aNode('a')]),
+    )
     expect(decision.reports.get(PLAN)?.blockers[0]).toMatchObject({
       reason: 'PolicyUnreadable',
       message:
@@ -509,7 +521,7 @@ describe('WaveEnd', () => {
 })
 
 describe('NodeEnd', () => {
-  const view = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
+  const view = withPlanState(aPlan('p', {}, { status: { applying: ['a'] } }))
   const job: JobView = aJob('apply', 'a', { uid: 'job', complete: true })
   const work = aWork(view, { startedAt: '2026-03-02T11:59:10Z', jobUID: 'job', gated: true })
   const proven = (more: Partial<NodeView> = {}, record: Partial<NodeRecord> = {}) =>
@@ -538,7 +550,7 @@ describe('NodeEnd', () => {
 
   test('does not keep a node at a release that its Plan is rolling back', () => {
     const annotations = { 'drover.io/rollback': `${NEW}>${OLD}` }
-    const back = remembering(
+    const back = withPlanState(
       aPlan('p', { version: OLD }, { status: { applying: ['a'] }, annotations }),
     )
     const decision = run({ ...world(), plans: [back] }, [{ after: 1000, seen: unmet }])

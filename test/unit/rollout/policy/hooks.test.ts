@@ -27,7 +27,7 @@ import {
   holdsOn,
   NEW,
   NOW,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -38,7 +38,7 @@ const hooks = {
 }
 
 const base = aPlan('p', {}, { status: { applying: ['a'] } })
-const view = remembering(base)
+const view = withPlanState(base)
 const short = hashOf(base).slice(0, 8)
 const BEFORE = `before/${short}/1/20260302T115900Z`
 const AFTER = `after/${short}/1/20260302T115900Z`
@@ -112,7 +112,7 @@ describe('before', () => {
   })
 
   test('while the policy is gone, a node that was to wait for its hooks is not prepared either', () => {
-    const prepares = remembering(
+    const prepares = withPlanState(
       aPlan('p', { prepare: { image: 'x' } }, { status: { applying: ['a'] } }),
       {
         policy: {

@@ -23,7 +23,7 @@ import {
   type KnownPlan,
   NOW,
   pulledAndTried,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -31,7 +31,7 @@ const US = 'drover/system-upgrade/system-upgrade-controller'
 const HOUR_NS = 3_600_000_000_000
 
 const plan = (spec: Parameters<typeof aPlan>[1] = {}, more: Parameters<typeof aPlan>[2] = {}) =>
-  remembering(aPlan('p', spec, more))
+  withPlanState(aPlan('p', spec, more))
 
 const minutesAgo = (minutes: number) => new Date(NOW.wall - minutes * 60_000).toISOString()
 const entry = (nodeID: string, minutes = 1, TTL = 0) => ({

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import type { TimeWindowSpec } from '../../../../src/api/plan/plan.ts'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { lastOccurrence, nextOccurrence, parseCron } from '../../../../src/kube/objects/cron.ts'
 import { instantOf, loadZone, localDay, plusDays } from '../../../../src/kube/objects/zone.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
@@ -33,7 +33,7 @@ import {
   NOW,
   planHolds,
   pulledAndTried,
-  remembering,
+  withPlanState,
   settings,
 } from '../../../support/rollout/build.ts'
 import { DAY, HOUR, MINUTE } from '../../../support/time.ts'
@@ -333,13 +333,13 @@ describe('lead', () => {
 
   function plan(
     spec: Parameters<typeof aPlan>[1] = {},
-    memory: Partial<PlanState> = {},
+    planState: Partial<PlanState> = {},
     governed = true,
   ): KnownPlan {
     const view = aPlan('p', { concurrency: 5, ...spec })
     return governed
-      ? remembering(view, memory)
-      : { ...view, state: { ok: true, memory: { v: 1, adopt: [], ...memory } } }
+      ? withPlanState(view, planState)
+      : { ...view, state: { ok: true, value: { v: 1, adopt: [], ...planState } } }
   }
 
   const claimed = (world: ClusterState) =>
@@ -465,11 +465,11 @@ describe('lead', () => {
         plan: { ...view.plan, status: { ...view.plan.status, applying: ['a'] } },
       }
       return actions(decide(ready(applying, spec, zeroMinReady, [node])), 'annotatePlan').map(
-        ({ state: memory }) => memory,
+        ({ state: planState }) => planState,
       )
     }
     const learned = (view: KnownPlan, spec: object | undefined, node = proven(view)) => {
-      const known = view.state.ok ? view.state.memory?.durations : undefined
+      const known = view.state.ok ? view.state.value?.durations : undefined
       return written(view, spec, node).flatMap(({ durations }) =>
         durations === known ? [] : [durations],
       )
@@ -482,7 +482,7 @@ describe('lead', () => {
       ]
       const upgrades = (known?: PlanState['upgrades']) =>
         written(plan({}, known === undefined ? {} : { upgrades: known }), {}, proven(plan())).map(
-          (memory) => memory.upgrades,
+          (planState) => planState.upgrades,
         )
 
       expect(upgrades()).toEqual([{ hash, took: [[270, 900]], earlier: [] }])

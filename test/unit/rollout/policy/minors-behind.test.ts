@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { readPlans } from '../../../../src/rollout/plans/read.ts'
 import { createReconcile } from '../../../../src/rollout/reconcile/reconcile.ts'
 import {
@@ -22,7 +22,7 @@ function read(channel: PlanState['channel'], answer: string, status: object = {}
   const says = (value: string) => ({ at: NOW.mono, ok: true as const, value })
   const reconcile = createReconcile(
     aWorld({
-      plans: [{ ...view, state: { ok: true, memory: { v: 1, adopt: [], channel } } }],
+      plans: [{ ...view, state: { ok: true, value: { v: 1, adopt: [], channel } } }],
       policies: [aPolicy({ release: { minorsBehind: 1 } })],
       nodes: [aServer('a', { kubeletVersion: RUNNING })],
       answers: answers('channel', [

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { NOTIFY_EVENTS } from '../../../../src/api/policy/notify.ts'
 import type { PolicyView } from '../../../../src/api/policy/policy.ts'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type {
   ClusterState,
@@ -73,7 +73,7 @@ function world({
 }: Given): ClusterState {
   const policy = aPolicy({ planNames: ['p'], notify, ...spec }, 'careful')
   if (!policy.ok) throw new Error(policy.error)
-  const memory: PlanState = {
+  const planState: PlanState = {
     v: 1,
     adopt: [],
     policy: { name: 'careful', uid: 'uid-careful', hash: HASH },
@@ -85,7 +85,7 @@ function world({
     plans: [
       {
         ...aPlan('p', {}, { status: { applying: [...applying] }, annotations }),
-        state: { ok: true, memory },
+        state: { ok: true, value: planState },
       },
     ],
     policies: [policy],
@@ -113,8 +113,8 @@ const messages = (decision: Decision) =>
     return message
   })
 const events = (decision: Decision) => messages(decision).map(({ event }) => event)
-const remembered = (decision: Decision) =>
-  actions(decision, 'annotatePlan').map(({ state: memory }) => memory.told)
+const storedState = (decision: Decision) =>
+  actions(decision, 'annotatePlan').map(({ state: planState }) => planState.told)
 
 test("the cluster's health is announced with an ID for each occurrence", () => {
   const [version, at] = ['v1.33.4-rke2r1', NOW.wall]
@@ -137,7 +137,7 @@ test("the cluster's health is announced with an ID for each occurrence", () => {
 describe('a rollout is tracked', () => {
   test('as soon as there is work, and this is recorded before the first message', () => {
     const decision = decide(world({ nodes: [working('a'), aNode('b')], applying: ['a'] }))
-    expect(remembered(decision)).toEqual([FOLLOWED])
+    expect(storedState(decision)).toEqual([FOLLOWED])
     expect(decision.notifications).toEqual([])
   })
 
@@ -148,7 +148,7 @@ describe('a rollout is tracked', () => {
       { nodes: [working('a')], applying: ['a'], notify: [] },
     ] satisfies Given[]) {
       const decision = decide(world(given))
-      expect(remembered(decision)).toEqual([])
+      expect(storedState(decision)).toEqual([])
       expect(decision.notifications).toEqual([])
     }
   })
@@ -160,12 +160,12 @@ describe('a rollout is tracked', () => {
       stalls: 3,
       stall: 'Paused',
     }
-    expect(remembered(decide(world({ nodes: [working('a')], applying: ['a'], told })))).toEqual([
+    expect(storedState(decide(world({ nodes: [working('a')], applying: ['a'], told })))).toEqual([
       FOLLOWED,
     ])
   })
 
-  test('and an unreadable memory holds the Plan and sends no message', () => {
+  test('and an unreadable state holds the Plan and sends no message', () => {
     const given = world({ nodes: [working('a')], applying: ['a'] })
     const [view] = given.plans
     const decision = decide({
@@ -330,10 +330,16 @@ Fix the node, then retry: \`kubectl drover retry p\``,
     if (view?.plan === undefined) throw new Error('no Plan')
     const plan = { ...view.plan, spec: { ...view.plan.spec, version: goal } }
     const policy = { name: 'careful', uid: 'uid-careful', hash: HASH }
-    const memory = { v: 1, adopt: [], policy, step: { version: 'v1.33.4-rke2r1' }, told: FOLLOWED }
+    const planState = {
+      v: 1,
+      adopt: [],
+      policy,
+      step: { version: 'v1.33.4-rke2r1' },
+      told: FOLLOWED,
+    }
     const decision = decide({
       ...first,
-      plans: [{ ...view, plan, state: { ok: true, memory } } as never],
+      plans: [{ ...view, plan, state: { ok: true, value: planState } } as never],
     })
     expect(messages(decision).map(({ event, version, text }) => [event, version, text])).toEqual([
       [
@@ -437,13 +443,13 @@ describe('a stall', () => {
   test('is not reported again while it lasts, and has a new id when it returns', () => {
     const id = `uid-p/${SHORT}/RolloutStalled/1`
     const after = { ...FOLLOWED, keys: ['RolloutStarted'], stalls: 1 }
-    expect(remembered(later({ ...paused, notified: [id] }, 60_000))).toEqual([
+    expect(storedState(later({ ...paused, notified: [id] }, 60_000))).toEqual([
       { ...after, stall: 'Paused' },
     ])
     expect(events(later({ ...paused, told: { ...after, stall: 'Paused' } }, 60_000))).toEqual([])
     const goesOn = { ...paused, spec: {}, told: { ...after, stall: 'Paused' } }
-    expect(remembered(later(goesOn, 59_999))).toEqual([])
-    expect(remembered(later(goesOn, 60_000))).toEqual([after])
+    expect(storedState(later(goesOn, 59_999))).toEqual([])
+    expect(storedState(later(goesOn, 60_000))).toEqual([after])
     expect(messages(later({ ...paused, told: after }, 60_000))).toMatchObject([
       { id: `uid-p/${SHORT}/RolloutStalled/2` },
     ])
@@ -471,8 +477,8 @@ describe('a stall', () => {
     expect(events(later({ ...paused, nodes: [done('a'), done('b')] }, 120_000))).toEqual([
       'RolloutComplete',
     ])
-    expect(remembered(later({ nodes: [done('a')], spec: { paused: true } }, 120_000))).toEqual([])
-    expect(remembered(later({ nodes: [], spec: { paused: true } }, 120_000))).toEqual([])
+    expect(storedState(later({ nodes: [done('a')], spec: { paused: true } }, 120_000))).toEqual([])
+    expect(storedState(later({ nodes: [], spec: { paused: true } }, 120_000))).toEqual([])
   })
 
   test('is tracked even before there is a hash', () => {
@@ -482,14 +488,14 @@ describe('a stall', () => {
     const missing = answers('secret', [['gone', { at: NOW.mono, ok: true, value: null }]])
     const invalid = { ...given, answers: missing, plans: [{ ...view, plan } as never] }
     const first = decide(invalid)
-    expect(remembered(first).filter((told) => told !== undefined)).toEqual([])
+    expect(storedState(first).filter((told) => told !== undefined)).toEqual([])
     const since = new Map([...first.timers].map((fact) => [fact, NOW]))
     const then = decide({
       ...invalid,
       timers: since,
       now: { wall: NOW.wall + 60_000, mono: NOW.mono + 60_000 },
     })
-    expect(remembered(then)).toEqual([{ hash: '', keys: [], stalls: 0 }])
+    expect(storedState(then)).toEqual([{ hash: '', keys: [], stalls: 0 }])
   })
 })
 
@@ -503,12 +509,12 @@ describe('a sent message', () => {
     // It stays until the record is visible, because a missing notice means that the message was
     // withdrawn.
     expect(events(closed)).toEqual(['RolloutStarted'])
-    expect(remembered(closed)).toEqual([{ ...FOLLOWED, keys: ['RolloutStarted'] }])
+    expect(storedState(closed)).toEqual([{ ...FOLLOWED, keys: ['RolloutStarted'] }])
     const noted = decide(
       world({ ...given, told: { ...FOLLOWED, keys: ['RolloutStarted'] }, notified: [started] }),
     )
     expect(noted.notifications).toEqual([])
-    expect(remembered(noted)).toEqual([])
+    expect(storedState(noted)).toEqual([])
   })
 
   test('is removed from the record if its failure is gone', () => {
@@ -524,7 +530,7 @@ describe('a sent message', () => {
       told: { ...FOLLOWED, keys },
       notified: [`uid-p/${SHORT}/RolloutComplete`],
     }
-    expect(remembered(decide(world(complete)))).toEqual([
+    expect(storedState(decide(world(complete)))).toEqual([
       { ...FOLLOWED, keys: ['RolloutStarted', 'RolloutComplete'] },
     ])
     const stalled = {
@@ -533,7 +539,7 @@ describe('a sent message', () => {
       notified: [`uid-p/${SHORT}/RolloutStalled/1`],
       applying: ['a'],
     }
-    expect(remembered(later(stalled, 60_000))).toMatchObject([
+    expect(storedState(later(stalled, 60_000))).toMatchObject([
       { keys: keys.slice(0, 2), stalls: 1 },
     ])
   })
@@ -626,12 +632,12 @@ describe('policies in conflict', () => {
 
   test('report it once, record it when all have delivered it, and keep the earlier record', () => {
     const one = contested({ ...given, notified: [id('careful')] }, both)
-    expect([one.notifications.length, remembered(one)]).toEqual([2, []])
+    expect([one.notifications.length, storedState(one)]).toEqual([2, []])
     const all = contested({ ...given, notified: [id('careful'), id('other')] }, both)
     const told = { hash: HASH, keys: ['NodeFailed/c/x'], stalls: 1, stall: 'PolicyConflict' }
-    expect(remembered(all)).toEqual([told])
+    expect(storedState(all)).toEqual([told])
     const after = contested({ ...given, told }, both)
-    expect([after.notifications, remembered(after)]).toEqual([[], []])
+    expect([after.notifications, storedState(after)]).toEqual([[], []])
     // The Plan may have another hash, because it is resolved as without a policy.
     const other = contested(
       { ...given, told: { ...told, hash: 'of a step', stall: 'Paused' }, notified: [] },
@@ -658,7 +664,7 @@ describe('policies in conflict', () => {
 
   test('are tracked before the first message', () => {
     const { told: _, ...fresh } = given
-    expect(remembered(contested(fresh, both))).toEqual([FOLLOWED])
+    expect(storedState(contested(fresh, both))).toEqual([FOLLOWED])
     expect(contested(fresh, both).notifications).toEqual([])
   })
 

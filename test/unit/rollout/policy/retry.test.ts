@@ -18,7 +18,7 @@ import {
   hashOf,
   holdsOn,
   type KnownPlan,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -38,7 +38,7 @@ test.each([
 ])(
   'a Job of an earlier attempt does not skip the hooks before the cordon, but one of this attempt does: a Job %s',
   (_, attempt, holds) => {
-    const view = remembering(aPlan('p', {}, { status }))
+    const view = withPlanState(aPlan('p', {}, { status }))
     const { record, left } = again(view, { attempt, parallelism: 0 })
     const decision = decide(
       aWorld({

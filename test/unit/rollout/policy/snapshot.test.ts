@@ -28,7 +28,7 @@ import {
   hashOf,
   holdsOn,
   NOW,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 import { HOUR } from '../../../support/time.ts'
 
@@ -62,7 +62,7 @@ function decided(
   return decide(
     aWorld({
       ...rest,
-      plans: [remembering(view)],
+      plans: [withPlanState(view)],
       policies: [policy(spec)],
       nodes,
       answers: answers('snapshots', found === undefined ? [] : [['etcd', found]]),

@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { includesEtcd36, skippedEtcd } from '../../../../src/api/releases/etcd-version.ts'
 import { compareVersionTexts, parseVersion } from '../../../../src/api/releases/version.ts'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import { channelOf } from '../../../../src/rollout/plans/ask-channel.ts'
 import type { NodeView } from '../../../../src/rollout/reconcile/cluster-state.ts'
@@ -43,7 +43,7 @@ const agent = (name: string, kubeletVersion: string) =>
 function plan(
   name: 'server-plan' | 'agent-plan',
   spec: object = {},
-  memory: Partial<PlanState> = {},
+  planState: Partial<PlanState> = {},
   more: object = {},
 ) {
   const view = aPlan(
@@ -51,7 +51,10 @@ function plan(
     { version: TARGET, nodeSelector: role(name === 'server-plan' ? 'server' : 'agent'), ...spec },
     more,
   )
-  return { ...view, state: { ok: true as const, memory: { v: 1 as const, adopt: [], ...memory } } }
+  return {
+    ...view,
+    state: { ok: true as const, value: { v: 1 as const, adopt: [], ...planState } },
+  }
 }
 
 /** Answers of channels, given by their last path element at the default server or by URL. */
@@ -67,7 +70,7 @@ const channels = (given: Record<string, string | Error>) =>
   )
 
 interface Decided extends Decision {
-  /** The decision after the requested memory has been written. */
+  /** The decision after the Plan's new state has been written. */
   readonly later: Decision
 }
 
@@ -81,15 +84,17 @@ function decided(
   const decision = decide(world)
   const writes = actions(decision, 'annotatePlan')
   const written = plans.map((view) => {
-    const memory = writes.find((action) => action.plan.name === view.name)?.state
-    return memory === undefined ? view : { ...view, state: { ok: true as const, memory } }
+    const planState = writes.find((action) => action.plan.name === view.name)?.state
+    return planState === undefined
+      ? view
+      : { ...view, state: { ok: true as const, value: planState } }
   })
   return { ...decision, later: decide({ ...world, plans: written }) }
 }
 
 const asked = (decision: Decision) =>
   decision.questions.flatMap(({ kind, about }) => (kind === 'channel' ? [about] : []))
-const remembered = (decision: Decision) =>
+const storedState = (decision: Decision) =>
   actions(decision, 'annotatePlan').map(
     (action) => [action.plan.name, action.state.step?.version ?? null] as const,
   )
@@ -111,7 +116,7 @@ describe('servers', () => {
       'v1.31': 'v1.31.9-rke2r1',
     })
     expect(asked(decision)).toEqual([`${RKE2}/v1.31`])
-    expect(remembered(decision)).toEqual([['server-plan', 'v1.31.9-rke2r1']])
+    expect(storedState(decision)).toEqual([['server-plan', 'v1.31.9-rke2r1']])
     expect(actions(decision, 'writeStatus')).toEqual([])
   })
 
@@ -133,7 +138,7 @@ describe('servers', () => {
       { policies: [policy({})] },
     )
     expect(asked(decision)).toEqual([])
-    expect(remembered(decision)).toEqual([['server-plan', null]])
+    expect(storedState(decision)).toEqual([['server-plan', null]])
     const off = decided([plan('server-plan')], three('v1.30.5+rke2r1'), {}, { policies: [] })
     expect(holdsOn(off, SERVERS, 's1')).toEqual(['SkippedMinor'])
   })
@@ -155,7 +160,7 @@ describe('servers', () => {
   test('get the next step when all have taken the last one and none is in progress', () => {
     const answers = { 'v1.32': 'v1.32.9-rke2r1' }
     const before = plan('server-plan', {}, at('v1.31.9-rke2r1'))
-    expect(remembered(decided([before], three('v1.31.9+rke2r1'), answers))).toEqual([
+    expect(storedState(decided([before], three('v1.31.9+rke2r1'), answers))).toEqual([
       ['server-plan', 'v1.32.9-rke2r1'],
     ])
     const busy = plan('server-plan', {}, at('v1.31.9-rke2r1'), { status: { applying: ['s3'] } })
@@ -163,7 +168,7 @@ describe('servers', () => {
     expect([asked(decision), versionAndReason(decision)?.[0]]).toEqual([[], 'v1.31.9-rke2r1'])
     // The last step is the target itself, and removes the step from the record.
     const last = decided([plan('server-plan', {}, at('v1.32.9-rke2r1'))], three('v1.32.9+rke2r1'))
-    expect(remembered(last)).toEqual([['server-plan', null]])
+    expect(storedState(last)).toEqual([['server-plan', null]])
   })
 
   test('wait for agents of other stepping Plans that are a minor behind, and Complete stays False', () => {
@@ -178,7 +183,7 @@ describe('servers', () => {
     expect(versionAndReason(decision)).toEqual(['v1.31.9-rke2r1', 'Stepping'])
     // Before the first step servers do not wait for agents.
     expect(
-      remembered(
+      storedState(
         decided(
           [plan('server-plan'), plan('agent-plan')],
           [...three('v1.31.9+rke2r1'), agent('a1', 'v1.30.5+rke2r1')],
@@ -229,13 +234,13 @@ describe('servers', () => {
       { [`${RKE2.replace('rke2', distribution)}/v1.35`]: `v1.35.9-${suffix}` },
       { policies: [policy({ versionPath: { stepThroughMinors: true }, release: { block } })] },
     )
-    expect(remembered(decision)).toEqual([['server-plan', step]])
+    expect(storedState(decision)).toEqual([['server-plan', step]])
   })
 
   test('get the version that another server of the next minor has', () => {
     const nodes = [server('s1', 'v1.31.9+rke2r1'), server('s2', 'v1.30.5+rke2r1')]
     expect(
-      remembered(decided([plan('server-plan')], nodes, { 'v1.31': 'v1.31.8-rke2r1' })),
+      storedState(decided([plan('server-plan')], nodes, { 'v1.31': 'v1.31.8-rke2r1' })),
     ).toEqual([['server-plan', 'v1.31.9-rke2r1']])
   })
 
@@ -293,7 +298,7 @@ describe('servers', () => {
     const none = plan('server-plan', {}, at('v1.31.9-rke2r1'), {
       annotations: { 'drover.io/policy': 'none' },
     })
-    expect(remembered(decided([none], nodes, {}, { policies: [] }))).toEqual([
+    expect(storedState(decided([none], nodes, {}, { policies: [] }))).toEqual([
       ['server-plan', null],
     ])
   })
@@ -312,7 +317,7 @@ describe('agents', () => {
   test('get the version that all servers have, without asking a channel', () => {
     const nodes = [...three('v1.31.9+rke2r1'), agent('a1', 'v1.30.5+rke2r1')]
     const decision = decided([plan('agent-plan')], nodes)
-    expect([asked(decision), remembered(decision)]).toEqual([
+    expect([asked(decision), storedState(decision)]).toEqual([
       [],
       [['agent-plan', 'v1.31.9-rke2r1']],
     ])
@@ -338,7 +343,7 @@ describe('agents', () => {
 
   test('get the target when all servers have it', () => {
     const nodes = [...three(TARGET), agent('a1', 'v1.32.9+rke2r1')]
-    expect(remembered(decided([plan('agent-plan', {}, at('v1.32.9-rke2r1'))], nodes))).toEqual([
+    expect(storedState(decided([plan('agent-plan', {}, at('v1.32.9-rke2r1'))], nodes))).toEqual([
       ['agent-plan', null],
     ])
   })
@@ -404,10 +409,10 @@ describe('etcd 3.6', () => {
     target: string,
     nodes: NodeView[],
     spec: object = {},
-    memory: Partial<PlanState> = {},
+    planState: Partial<PlanState> = {},
     named: Record<string, string | Error> = {},
   ) =>
-    decided([plan('server-plan', { version: target }, memory)], nodes, named, {
+    decided([plan('server-plan', { version: target }, planState)], nodes, named, {
       policies: [policy(spec)],
     })
 
@@ -466,7 +471,7 @@ describe('etcd 3.6', () => {
   test('needs a step to the newest release of the current minor, if that has 3.5.26', () => {
     const answers = { 'v1.32': 'v1.32.13-rke2r1', 'v1.33': 'v1.33.12-rke2r1' }
     const first = to('v1.34.8+rke2r1', three('v1.32.5+rke2r1'), steps, {}, answers)
-    expect(remembered(first)).toEqual([['server-plan', 'v1.32.13-rke2r1']])
+    expect(storedState(first)).toEqual([['server-plan', 'v1.32.13-rke2r1']])
     const second = to(
       'v1.34.8+rke2r1',
       three('v1.32.13+rke2r1'),
@@ -474,11 +479,11 @@ describe('etcd 3.6', () => {
       at('v1.32.13-rke2r1'),
       answers,
     )
-    expect(remembered(second)).toEqual([['server-plan', 'v1.33.12-rke2r1']])
+    expect(storedState(second)).toEqual([['server-plan', 'v1.33.12-rke2r1']])
     // A single minor version is a step here, too.
-    expect(remembered(to('v1.33.12+rke2r1', three('v1.32.5+rke2r1'), steps, {}, answers))).toEqual([
-      ['server-plan', 'v1.32.13-rke2r1'],
-    ])
+    expect(storedState(to('v1.33.12+rke2r1', three('v1.32.5+rke2r1'), steps, {}, answers))).toEqual(
+      [['server-plan', 'v1.32.13-rke2r1']],
+    )
   })
 
   // Every version that was ever `stable` is among these.
@@ -489,7 +494,7 @@ describe('etcd 3.6', () => {
     for (let patch = 0; patch <= 16; patch++) {
       const from = `${minor}.${patch}+rke2r1`
       const decision = to('v1.37.16+rke2r1', three(from), steps, {}, NEWEST)
-      const step = remembered(decision)[0]?.[1] ?? 'v1.37.16-rke2r1'
+      const step = storedState(decision)[0]?.[1] ?? 'v1.37.16-rke2r1'
       const next = to('v1.37.16+rke2r1', three(from), steps, at(step), NEWEST)
       const manual = ['s1', 's2', 's3'].flatMap((name) =>
         next.reports

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type { NodeView, ClusterState } from '../../../../src/rollout/reconcile/cluster-state.ts'
 import {
@@ -17,7 +17,7 @@ import {
   NEW,
   NOW,
   pulledAndTried,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -30,20 +30,26 @@ const open = (name: string): NodeView => aNode(name)
 interface Given {
   readonly waves: readonly object[]
   readonly nodes: readonly NodeView[]
-  readonly memory?: PlanState['waves']
+  readonly planState?: PlanState['waves']
   readonly annotations?: Record<string, string>
   readonly concurrency?: number
 }
 
-function world({ waves, nodes, memory, annotations = {}, concurrency = 20 }: Given): ClusterState {
+function world({
+  waves,
+  nodes,
+  planState,
+  annotations = {},
+  concurrency = 20,
+}: Given): ClusterState {
   const policy = aPolicy({ waves })
   if (!policy.ok) throw new Error(policy.error)
   const applying = nodes
     .filter(({ record }) => record?.ok === true && record.record.work !== undefined)
     .map(({ name }) => name)
-  const view = remembering(
+  const view = withPlanState(
     aPlan('p', { concurrency }, { annotations, status: { applying } }),
-    memory && { waves: memory },
+    planState && { waves: planState },
   )
   const { pods, answers } = pulledAndTried([view], nodes)
   return aWorld({ plans: [view], policies: [policy], nodes: [...nodes], pods, answers })
@@ -52,7 +58,9 @@ function world({ waves, nodes, memory, annotations = {}, concurrency = 20 }: Giv
 const claimed = (given: Given) =>
   actions(decide(world(given)), 'writeStatus').flatMap((action) => action.confirm)
 const laidOut = (given: Given) =>
-  actions(decide(world(given)), 'annotatePlan').flatMap(({ state: memory }) => memory.waves ?? [])
+  actions(decide(world(given)), 'annotatePlan').flatMap(
+    ({ state: planState }) => planState.waves ?? [],
+  )
 const canary = { name: 'canary', size: 1 }
 const later = '2026-03-02T12:00:00Z'
 
@@ -88,11 +96,15 @@ describe('waves are computed once for each hash', () => {
   })
 
   test('and not again when a node joins', () => {
-    const memory = { hash: HASH, of: [{ name: 'canary', members: ['n3'] }] }
-    expect(laidOut({ waves: [canary], nodes: [...NAMES, 'late'].map(open), memory })).toEqual([])
+    const planState = { hash: HASH, of: [{ name: 'canary', members: ['n3'] }] }
+    expect(laidOut({ waves: [canary], nodes: [...NAMES, 'late'].map(open), planState })).toEqual([])
     // Another hash has another order.
     expect(
-      laidOut({ waves: [canary], nodes: NAMES.map(open), memory: { ...memory, hash: 'old' } }),
+      laidOut({
+        waves: [canary],
+        nodes: NAMES.map(open),
+        planState: { ...planState, hash: 'old' },
+      }),
     ).toMatchObject([{ hash: HASH }])
   })
 })
@@ -141,7 +153,7 @@ describe('waves share 256 KiB with the other annotations of the Plan', () => {
       (node, index): NodeView => (index < 100 ? { ...node, ready: 'Unknown' } : node),
     )
     const before = world({ waves: all, nodes })
-    const plans = [remembering(aPlan('p'), { offline: undefined })]
+    const plans = [withPlanState(aPlan('p'), { offline: undefined })]
     const [written] = actions(decide({ ...before, plans }), 'annotatePlan')
     expect(written?.state.waves?.of[0]?.members).toHaveLength(950)
     expect(written?.state.offline?.nodes).toHaveLength(10)
@@ -149,7 +161,7 @@ describe('waves share 256 KiB with the other annotations of the Plan', () => {
 })
 
 describe('a wave waits for the previous one', () => {
-  const memory = {
+  const planState = {
     hash: HASH,
     of: [
       { name: 'canary', members: ['n0'] },
@@ -162,13 +174,13 @@ describe('a wave waits for the previous one', () => {
   ]
   const rest = NAMES.slice(1).map(open)
   const ended = (doneAt?: string) => ({
-    ...memory,
-    of: [{ ...memory.of[0], name: 'canary', members: ['n0'], doneAt }, ...memory.of.slice(1)],
+    ...planState,
+    of: [{ ...planState.of[0], name: 'canary', members: ['n0'], doneAt }, ...planState.of.slice(1)],
   })
 
   test('until its nodes are done', () => {
-    expect(claimed({ waves, nodes: [open('n0'), ...rest], memory })).toEqual(['n0'])
-    const report = decide(world({ waves, nodes: [open('n0'), ...rest], memory }))
+    expect(claimed({ waves, nodes: [open('n0'), ...rest], planState })).toEqual(['n0'])
+    const report = decide(world({ waves, nodes: [open('n0'), ...rest], planState }))
     expect(holdsOn(report, PLAN, 'n1')).toEqual(['WavePending'])
     expect(report.reports.get(PLAN)?.nodes.get('n5')?.blockers[0]?.message).toBe(
       'waiting for wave "canary" to complete: 1 of 1 nodes remaining, next is n0',
@@ -176,7 +188,7 @@ describe('a wave waits for the previous one', () => {
   })
 
   test('whose end is recorded when it is seen', () => {
-    const given = { waves, nodes: [done('n0'), ...rest], memory }
+    const given = { waves, nodes: [done('n0'), ...rest], planState }
     expect(laidOut(given)).toMatchObject([
       { of: [{ name: 'canary', doneAt: later }, { name: 'more' }] },
     ])
@@ -186,7 +198,7 @@ describe('a wave waits for the previous one', () => {
 
   test('until its soak time is over, when the next pass is scheduled', () => {
     const decision = decide(
-      world({ waves, nodes: [done('n0'), ...rest], memory: ended('2026-03-02T11:45:00Z') }),
+      world({ waves, nodes: [done('n0'), ...rest], planState: ended('2026-03-02T11:45:00Z') }),
     )
     expect(decision.reports.get(PLAN)?.nodes.get('n1')?.blockers[0]).toMatchObject({
       reason: 'WaveSoaking',
@@ -201,7 +213,7 @@ describe('a wave waits for the previous one', () => {
       claimed({
         waves: soaked,
         nodes: [done('n0'), ...rest],
-        memory: ended('2026-03-02T11:30:00Z'),
+        planState: ended('2026-03-02T11:30:00Z'),
       }),
     ).toHaveLength(2)
   })
@@ -209,7 +221,7 @@ describe('a wave waits for the previous one', () => {
   test.each([-9, 9])("by the API server's clock, if the leader's is off by %d minutes", (off) => {
     const now = { ...NOW, wall: NOW.wall + off * 60_000, skew: -off * 60_000 }
     const given = (doneAt?: string) => ({
-      ...world({ waves, nodes: [done('n0'), ...rest], memory: ended(doneAt) }),
+      ...world({ waves, nodes: [done('n0'), ...rest], planState: ended(doneAt) }),
       now,
     })
     const soaking = (doneAt: string) =>
@@ -229,7 +241,7 @@ describe('a wave waits for the previous one', () => {
       claimed({
         waves: plain,
         nodes: [open('n0'), ...rest],
-        memory: ended('2026-03-02T11:30:00Z'),
+        planState: ended('2026-03-02T11:30:00Z'),
       }).toSorted(),
     ).toEqual(['n0', 'n1', 'n2'])
   })
@@ -238,7 +250,7 @@ describe('a wave waits for the previous one', () => {
     const given = (approve?: string) => ({
       waves,
       nodes: [done('n0'), ...rest],
-      memory: ended('2026-03-02T11:00:00Z'),
+      planState: ended('2026-03-02T11:00:00Z'),
       ...(approve === undefined ? {} : { annotations: { 'drover.io/approve': approve } }),
     })
     expect(claimed(given())).toEqual([])
@@ -264,7 +276,7 @@ describe('a wave waits for the previous one', () => {
     }
     const annotations = { 'drover.io/approve': HASH.slice(0, 8) }
     const nodes = [done('n0'), done('n1'), done('n2'), ...NAMES.slice(3).map(open), open('late')]
-    expect(claimed({ waves, nodes, memory: both, annotations }).toSorted()).toEqual(
+    expect(claimed({ waves, nodes, planState: both, annotations }).toSorted()).toEqual(
       [...NAMES.slice(3), 'late'].toSorted(),
     )
   })
@@ -272,16 +284,21 @@ describe('a wave waits for the previous one', () => {
   test('which replaces nodes that are gone, disabled or no longer selected, and does not wait for them', () => {
     const approved = { 'drover.io/approve': HASH.slice(0, 8) }
     expect(
-      claimed({ waves, nodes: rest, memory: ended('2026-03-02T11:00:00Z'), annotations: approved }),
+      claimed({
+        waves,
+        nodes: rest,
+        planState: ended('2026-03-02T11:00:00Z'),
+        annotations: approved,
+      }),
     ).toHaveLength(1)
     const disabled = aNode('n0', { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } })
-    const [changed] = laidOut({ waves, nodes: [disabled, ...rest], memory })
+    const [changed] = laidOut({ waves, nodes: [disabled, ...rest], planState })
     expect(changed?.of[0]).toEqual({ name: 'canary', members: [expect.stringMatching(/^n[1-7]$/)] })
     expect(
       laidOut({
         waves: [{ name: 'canary', nodeSelector: {} }],
         nodes: [disabled, ...rest],
-        memory,
+        planState,
       }),
     ).toMatchObject([{ of: [{ members: ['n0'], doneAt: later }, {}] }])
   })
@@ -289,11 +306,11 @@ describe('a wave waits for the previous one', () => {
 
 describe('a member that has not been Ready for', () => {
   const off = (name: string): NodeView => aNode(name, { ready: 'Unknown' })
-  const memory = (...of: string[][]) => ({
+  const planState = (...of: string[][]) => ({
     hash: HASH,
     of: of.map((members, index) => ({ name: `w${index}`, members })),
   })
-  /** The waves in the memory if they change after so many minutes without a change of the nodes. */
+  /** The waves in the Plan's state if they change after so many minutes without a change of the nodes. */
   const after = (minutes: number, given: Given) => {
     const before = world(given)
     const since = new Map([...decide(before).timers].map((fact) => [fact, NOW] as const))
@@ -306,7 +323,11 @@ describe('a member that has not been Ready for', () => {
   ]
 
   test('ten minutes changes places with a Ready node, also of a later wave', () => {
-    const given = { waves: sized, nodes: [off('n0'), open('n1')], memory: memory(['n0'], ['n1']) }
+    const given = {
+      waves: sized,
+      nodes: [off('n0'), open('n1')],
+      planState: planState(['n0'], ['n1']),
+    }
     expect(after(9, given)).toBeUndefined()
     expect(after(10, given)).toEqual([
       { name: 'w0', members: ['n1'] },
@@ -326,7 +347,7 @@ describe('a member that has not been Ready for', () => {
     const ended = { name: 'w0', members: ['n0', 'n9'], doneAt: later }
     const given = {
       waves: [sized[0], { name: 'w1', size: 2 }] as object[],
-      memory: { hash: HASH, of: [ended, { name: 'w1', members: ['n1', 'n2'] }] },
+      planState: { hash: HASH, of: [ended, { name: 'w1', members: ['n1', 'n2'] }] },
     }
     expect(after(10, { ...given, nodes: [...nodes, open('n9')] })).toBeUndefined()
     expect(after(10, { ...given, nodes: [...nodes, open('n5')] })?.[1]?.members).toEqual([
@@ -344,7 +365,7 @@ describe('a member that has not been Ready for', () => {
     const given = {
       waves: sized,
       nodes: [quarantined, open('n1'), open('n2')],
-      memory: memory(['n0'], ['n1']),
+      planState: planState(['n0'], ['n1']),
     }
     expect(after(10, given)?.map(({ members }) => members)).toEqual([['n0'], ['n1']])
   })
@@ -355,7 +376,7 @@ describe('a member that has not been Ready for', () => {
       nodeSelector: { matchLabels: { zone } },
     }))
     const ends = (minutes: number, ...nodes: NodeView[]) =>
-      after(minutes, { waves, nodes, memory: memory(['n0'], ['n1'], ['n2']) })?.map(
+      after(minutes, { waves, nodes, planState: planState(['n0'], ['n1'], ['n2']) })?.map(
         ({ doneAt }) => doneAt !== undefined,
       )
     expect(ends(59, off('n0'), open('n1'), off('n2'))).toBeUndefined()
@@ -366,7 +387,7 @@ describe('a member that has not been Ready for', () => {
     const given = {
       waves: sized,
       nodes: [off('n0'), off('n1'), off('n2')],
-      memory: memory(['n0'], ['n1']),
+      planState: planState(['n0'], ['n1']),
     }
     expect(after(600, given)).toBeUndefined()
   })
@@ -377,7 +398,7 @@ describe('a member that has not been Ready for', () => {
       record: aRecord('n0', { work: aWork(aPlan('p')) }),
     })
     expect(
-      after(10, { waves: sized, nodes: [taken, open('n1')], memory: memory(['n0'], ['n1']) }),
+      after(10, { waves: sized, nodes: [taken, open('n1')], planState: planState(['n0'], ['n1']) }),
     ).toBeUndefined()
   })
 })
@@ -413,7 +434,7 @@ describe('a node that was taken while the policy had no waves', () => {
   test.each([['n1'], ['n5']])(
     '%s is released if an earlier wave is not done, because the two would wait for each other',
     (name) => {
-      const given = { waves, nodes: [open('n0'), taken(name)], memory: members() }
+      const given = { waves, nodes: [open('n0'), taken(name)], planState: members() }
       expect(backedOut(given, name)).toEqual([
         expect.stringContaining(
           'node released before its upgrade started: waiting for wave "canary" to complete: 1 of 1 nodes remaining, next is n0',
@@ -423,28 +444,28 @@ describe('a node that was taken while the policy had no waves', () => {
   )
 
   test('is kept if every earlier wave is done or empty, and while waves are being computed', () => {
-    expect(backedOut({ waves, nodes: [taken('n0'), open('n1')], memory: members() }, 'n0')).toEqual(
-      [],
-    )
-    expect(backedOut({ waves, nodes: [done('n0'), taken('n1')], memory: members() }, 'n1')).toEqual(
-      [],
-    )
+    expect(
+      backedOut({ waves, nodes: [taken('n0'), open('n1')], planState: members() }, 'n0'),
+    ).toEqual([])
+    expect(
+      backedOut({ waves, nodes: [done('n0'), taken('n1')], planState: members() }, 'n1'),
+    ).toEqual([])
     expect(
       backedOut(
-        { waves, nodes: [done('n0'), taken('n1')], memory: members('2026-03-02T11:00:00Z') },
+        { waves, nodes: [done('n0'), taken('n1')], planState: members('2026-03-02T11:00:00Z') },
         'n1',
       ),
     ).toEqual([])
-    expect(backedOut({ waves, nodes: [taken('n1')], memory: members() }, 'n1')).toEqual([])
+    expect(backedOut({ waves, nodes: [taken('n1')], planState: members() }, 'n1')).toEqual([])
     expect(backedOut({ waves, nodes: [open('n0'), taken('n1')] }, 'n1')).toEqual([])
     expect(
-      backedOut({ waves: [], nodes: [open('n0'), taken('n1')], memory: members() }, 'n1'),
+      backedOut({ waves: [], nodes: [open('n0'), taken('n1')], planState: members() }, 'n1'),
     ).toEqual([])
   })
 })
 
 describe('a node that failed while the policy had no waves, or for an older hash', () => {
-  const memory = {
+  const planState = {
     hash: HASH,
     of: [
       { name: 'canary', members: ['n0'] },
@@ -455,7 +476,7 @@ describe('a node that failed while the policy had no waves, or for an older hash
     const base = world({
       waves: [canary, { name: 'more', size: 1 }],
       nodes: [open('n0'), aFailed(aPlan('p'), 'n1', past)],
-      memory,
+      planState,
     })
     const [view] = base.plans
     if (view?.plan === undefined) throw new Error('no Plan')
@@ -485,14 +506,18 @@ describe('a node that SUC left cordoned and without a Job', () => {
       cordonOwner: 'suc',
       record: aRecord(name, { cordon }),
     })
-    const memory = {
+    const planState = {
       hash: HASH,
       of: [
         { name: 'canary', members: ['n0'] },
         { name: 'more', members: ['n1'] },
       ],
     }
-    const base = world({ waves: [canary, { name: 'more', size: 1 }], nodes: [left, other], memory })
+    const base = world({
+      waves: [canary, { name: 'more', size: 1 }],
+      nodes: [left, other],
+      planState,
+    })
     const [view] = base.plans
     if (view?.plan === undefined) throw new Error('no Plan')
     const plan = { ...view.plan, status: { ...view.plan.status, applying: [name] } }

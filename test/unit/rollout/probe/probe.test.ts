@@ -4,7 +4,7 @@ import { PROBE_CHECKS, type ProbeCheck } from '../../../../src/api/pods/probe.ts
 import { requireNetworkAfterCharts } from '../../../../src/rollout/guards/network.ts'
 import { probeBaselineOf } from '../../../../src/rollout/probe/evaluate.ts'
 import { awaitsNetworkRepair } from '../../../../src/rollout/probe/failed-node.ts'
-import { networkCondition, rememberProbe } from '../../../../src/rollout/probe/plan-state.ts'
+import { networkCondition, probeToStore } from '../../../../src/rollout/probe/plan-state.ts'
 import { probeNode } from '../../../../src/rollout/probe/probe-node.ts'
 import type { ProbePodState } from '../../../../src/rollout/probe/run-pod.ts'
 import { isReliablePeer } from '../../../../src/rollout/probe/targets.ts'
@@ -126,11 +126,11 @@ describe('the baseline', () => {
 
   test('of a server is stored in the Plan, and that of an agent is not', () => {
     const nodes = [aServer('a', claimed('a', { probe: { passed: ALL } }))]
-    expect(inReconcile({ ...probed, nodes }, rememberProbe).result).toEqual({
+    expect(inReconcile({ ...probed, nodes }, probeToStore).result).toEqual({
       hash,
       baseline: { node: 'a', passed: ALL },
     })
-    expect(inReconcile(probed, rememberProbe).result).toBeUndefined()
+    expect(inReconcile(probed, probeToStore).result).toBeUndefined()
   })
 
   test.each([

@@ -17,7 +17,7 @@ import {
   type KnownPlan,
   NEW,
   NOW,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 import { type Cases, ready } from './run.ts'
 
@@ -34,7 +34,7 @@ const slot = aPlan('p', {}, { status: { applying: ['a'] } })
 
 const waves = [{ name: 'canary', size: 1, soak: '30m', approval: 'Manual' }]
 const inWaves = (doneAt?: string) =>
-  remembering(plan, {
+  withPlanState(plan, {
     waves: {
       hash: HASH,
       of: [{ name: 'canary', members: ['c'], ...(doneAt === undefined ? {} : { doneAt }) }],
@@ -244,7 +244,7 @@ export const OF_NODES: Cases = {
   },
   BudgetReached: {
     node: 'a',
-    world: ready(remembering(plan), [aNode('a'), aNode('x', { ready: 'False' })], {
+    world: ready(withPlanState(plan), [aNode('a'), aNode('x', { ready: 'False' })], {
       policy: { budget: { maxUnavailable: 1 } },
     }),
     says: /1 unavailable/,

@@ -13,7 +13,7 @@ import {
   type KnownPlan,
   NEW,
   NOW,
-  remembering,
+  withPlanState,
   settings,
 } from '../../../support/rollout/build.ts'
 import { type Case, type Cases, ready } from './run.ts'
@@ -51,7 +51,7 @@ const withBrokenDNS =
   (now) => {
     const times = { activeAt: NOW.wall, since: NOW.wall }
     const health = { target: 'v1.33.4-rke2r1', baseline: {}, retrySeen: '', ...times, ...more }
-    return ready(remembering(aPlan('p'), { health }), [a], {
+    return ready(withPlanState(aPlan('p'), { health }), [a], {
       policy: { health: { onDegraded: 'Stop' } },
       answers: answers('addOns', [['', { at: now.mono, ok: true, value: { faults: [DNS] } }]]),
     })(now)
@@ -113,7 +113,7 @@ function following(sighting: object = {}): KnownPlan {
   }
   return {
     ...aPlan('p', { version: undefined, channel: CHANNEL } as never),
-    state: { ok: true, memory: { v: 1, adopt: [], channel } },
+    state: { ok: true, value: { v: 1, adopt: [], channel } },
   }
 }
 
@@ -193,7 +193,7 @@ export const OF_PLANS: Cases = {
     }),
     says: /one.*two/,
   },
-  PolicyGone: { world: ready(remembering(aPlan('p')), [a]), says: /RolloutPolicy default/ },
+  PolicyGone: { world: ready(withPlanState(aPlan('p')), [a]), says: /RolloutPolicy default/ },
   WavesTooLarge: {
     world: ready(aPlan('p', {}, { annotations: { notes: 'x'.repeat(250_000) } }), [a], {
       policy: { waves: [{ name: 'all', size: 1 }] },
@@ -216,7 +216,7 @@ export const OF_PLANS: Cases = {
     world: ready(
       {
         ...aPlan('p', { nodeSelector: { matchLabels: { role: 'server' } } }),
-        state: { ok: true, memory: { v: 1, adopt: [], step: { version: 'v1.31.9-rke2r1' } } },
+        state: { ok: true, value: { v: 1, adopt: [], step: { version: 'v1.31.9-rke2r1' } } },
       },
       ['s1', 's2', 's3'].map((name) =>
         aServer(name, { kubeletVersion: 'v1.31.9+rke2r1', labels: { role: 'server' } }),

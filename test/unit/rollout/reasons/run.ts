@@ -4,7 +4,7 @@
  */
 import type { PlanStatus } from '../../../../src/api/plan/status.ts'
 import type { BlockerReason, EndedBy } from '../../../../src/api/reasons/reasons.ts'
-import type { PlanState } from '../../../../src/api/state/memory.ts'
+import type { PlanState } from '../../../../src/api/state/plan-state.ts'
 import { decide } from '../../../../src/rollout/decide.ts'
 import type {
   ClusterState,
@@ -74,7 +74,7 @@ export function watch({
   everyMs = 20_000,
 }: Case): Watched {
   let since = new Map<string, Moment>()
-  let memory: PlanState | undefined
+  let planState: PlanState | undefined
   let status: PlanStatus | undefined
   const stoodSince = new Map<string, number>()
   const seen = new Map<
@@ -85,7 +85,7 @@ export function watch({
     const now = { wall: NOW.wall + pass * everyMs, mono: NOW.mono + pass * everyMs }
     const given = at(now)
     const plans = given.plans.map((view) =>
-      view.key === plan ? written(view, memory, status) : view,
+      view.key === plan ? written(view, planState, status) : view,
     )
     const answers = new Map([
       ...given.answers,
@@ -118,7 +118,7 @@ export function watch({
     }: {
       readonly plan: { readonly namespace: string; readonly name: string }
     }) => `${ref.namespace}/${ref.name}` === plan
-    memory = actions(decision, 'annotatePlan').findLast(own)?.state ?? memory
+    planState = actions(decision, 'annotatePlan').findLast(own)?.state ?? planState
     const update = actions(decision, 'writeStatus').findLast(own)?.status
     if (update !== undefined) {
       const before = status ?? given.plans.find(({ key }) => key === plan)?.plan?.status
@@ -167,7 +167,7 @@ export function watch({
 
 function written(
   view: PlanView,
-  memory: PlanState | undefined,
+  planState: PlanState | undefined,
   status: PlanStatus | undefined,
 ): PlanView {
   if (view.plan === undefined)
@@ -180,7 +180,7 @@ function written(
         } as PlanView)
   return {
     ...view,
-    ...(memory === undefined ? {} : { state: { ok: true as const, memory } }),
+    ...(planState === undefined ? {} : { state: { ok: true as const, value: planState } }),
     plan: { ...view.plan, status: status ?? view.plan.status },
   }
 }

@@ -32,12 +32,12 @@ const left = (
   spec: Parameters<typeof aPlan>[1] = {},
 ): KnownPlan => ({
   ...aPlan('p', spec, { status: { applying: [...names] } }),
-  state: { ok: true, memory: { v: 1, adopt: [...names] } },
+  state: { ok: true, value: { v: 1, adopt: [...names] } },
 })
-/** The Plan's memory after the nodes have been looked at. */
+/** The Plan's state after the nodes have been looked at. */
 const forgotten = (applying: readonly string[]): KnownPlan => ({
   ...left(applying),
-  state: { ok: true, memory: { v: 1, adopt: [] } },
+  state: { ok: true, value: { v: 1, adopt: [] } },
 })
 const leftCordoned = (name: string): Partial<NodeView> => ({
   unschedulable: true,

@@ -23,7 +23,7 @@ import {
   type KnownPlan,
   NEW,
   NOW,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const P = 'system-upgrade/p'
@@ -134,7 +134,7 @@ describe('a slot is kept', () => {
   })
 
   test('for what SUC has left, also while another Plan works on it', () => {
-    const left = { ...plan, state: { ok: true as const, memory: { v: 1 as const, adopt: ['a'] } } }
+    const left = { ...plan, state: { ok: true as const, value: { v: 1 as const, adopt: ['a'] } } }
     expect(walked({ view: left, node: record({ work: aWork(other) }) })).toMatchObject({
       slot: 'kept',
       says: ['Pending', 'NodeBusy'],
@@ -204,7 +204,7 @@ describe('a node that has failed', () => {
   })
 
   test('is tried again by itself as often as the policy says, after all others', () => {
-    const view = remembering(plan)
+    const view = withPlanState(plan)
     const policies = [aPolicy({ failure: { retries: 1, backoff: { base: '2m', cap: '10m' } } })]
     const at = (text: string, attempts = 1) =>
       failed({ at: text, attempts }, {}, { view, world: { policies } })

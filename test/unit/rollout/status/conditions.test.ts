@@ -21,7 +21,7 @@ import {
   type KnownPlan,
   NEW,
   NOW,
-  remembering,
+  withPlanState,
 } from '../../../support/rollout/build.ts'
 
 const plan = aPlan('p')
@@ -131,11 +131,11 @@ describe('the conditions of a Plan', () => {
 
   test('that its policy has stopped after too many failures', () => {
     const policies = [aPolicy({ failure: { maxFailures: 1 } })]
-    const stopped = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
+    const stopped = withPlanState(aPlan('p', {}, { status: { applying: ['a'] } }))
     expect(said(stopped, [aFailed(stopped, 'a'), aNode('b')], { policies })['Ready']).toMatch(
       /^False MaxFailuresExceeded: the rollout has stopped because 1 node failed \(a\)/,
     )
-    const more = remembering(aPlan('p', { concurrency: 2 }, { status: { applying: ['a', 'b'] } }))
+    const more = withPlanState(aPlan('p', { concurrency: 2 }, { status: { applying: ['a', 'b'] } }))
     expect(
       said(more, [aFailed(more, 'a'), aFailed(more, 'b'), aNode('c')], { policies })['Ready'],
     ).toMatch(/because 2 nodes failed \(a, …\)/)
@@ -248,7 +248,7 @@ test('the leading hold is as old as the status says, because a new leader has se
 
 test('of many nodes, those are listed that a person can put right, before those that only wait for them', () => {
   const others = Array.from({ length: 60 }, (_, index) => aNode(`b${index}`))
-  const view = remembering(aPlan('p', { drain: {} }))
+  const view = withPlanState(aPlan('p', { drain: {} }))
   const quarantined = aRecord('a', {
     blocked: { [view.key]: aBlocked(view, { how: 'Quarantine' }) },
     cordon: { at: '2026-03-02T11:50:00Z', plan: view.key },
@@ -267,7 +267,7 @@ test('of many nodes, those are listed that a person can put right, before those 
 test('of many nodes, one that is tried again later is listed before those whose wave comes after it', () => {
   const others = Array.from({ length: 60 }, (_, index) => aNode(`b${index}`))
   const plan = aPlan('p', { drain: {} })
-  const view = remembering(plan, {
+  const view = withPlanState(plan, {
     waves: { hash: hashOf(plan), of: [{ name: 'canary', members: ['a'] }] },
   })
   const a = aNode('a', {

@@ -12,7 +12,7 @@ import { admit } from '../../../../src/rollout/stages/pick-nodes.ts'
 import { pendingStandbyMs } from '../../../../src/rollout/stages/standby.ts'
 import { requireSupervisionDecided } from '../../../../src/rollout/stages/supervising.ts'
 import {
-  rememberSupervision,
+  supervisionToStore,
   supervisedCondition,
 } from '../../../../src/rollout/status/supervision.ts'
 import { fallbackBan } from '../../../../src/rollout/supervision/obstacles.ts'
@@ -201,7 +201,7 @@ describe('the condition Supervised', () => {
   })
 
   test('remembers a node that fell back', () => {
-    const { result: supervision } = inReconcile(withWork(FELL_BACK), rememberSupervision)
+    const { result: supervision } = inReconcile(withWork(FELL_BACK), supervisionToStore)
     expect(supervision).toEqual({
       hash,
       notes: [{ reason: 'CannotRun', message: 'no exec', nodes: ['a'] }],

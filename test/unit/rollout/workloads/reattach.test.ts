@@ -3,7 +3,7 @@ import { expect, test } from '@jest/globals'
 import { keepSuspects } from '../../../../src/rollout/stages/drain/give-up.ts'
 import { awaitDetachedPods } from '../../../../src/rollout/stages/drain/protect.ts'
 import { keepSpareDNS } from '../../../../src/rollout/stages/spare-dns.ts'
-import { rememberDetached, returnDetachedPods } from '../../../../src/rollout/workloads/reattach.ts'
+import { detachedToStore, returnDetachedPods } from '../../../../src/rollout/workloads/reattach.ts'
 import { aNode, NOW } from '../../../support/rollout/build.ts'
 import { claimed, inReconcile, PROTECT, startedOn, TIME } from '../one-reconcile.ts'
 import { aReplica, aWorkload, FAILING, UNSCHEDULABLE, workloadReads } from './build.ts'
@@ -59,7 +59,7 @@ test.each([
   expect(does).toEqual(expected)
 })
 
-test('the Plan remembers a workload of its node in progress before any pod is read', () => {
+test('the Plan stores a workload of its node in progress before any pod is read', () => {
   const nodes = [aNode('a', claimed('a', {}, { detached: [DNS] }))]
-  expect(inReconcile({ policy: PROTECT, nodes }, rememberDetached).result).toEqual({ [DNS]: {} })
+  expect(inReconcile({ policy: PROTECT, nodes }, detachedToStore).result).toEqual({ [DNS]: {} })
 })

@@ -10,8 +10,8 @@ import {
   hasUnreadSuspects,
 } from '../../../../src/rollout/workloads/late-failures.ts'
 import { maintainWorkloads } from '../../../../src/rollout/workloads/maintain.ts'
-import { rememberShortfalls } from '../../../../src/rollout/workloads/shortfalls.ts'
-import { awaitWorkload, rememberStalls } from '../../../../src/rollout/workloads/stalls.ts'
+import { shortfallsToStore } from '../../../../src/rollout/workloads/shortfalls.ts'
+import { awaitWorkload, stallsToStore } from '../../../../src/rollout/workloads/stalls.ts'
 import { tallyOf } from '../../../../src/rollout/workloads/tally.ts'
 import {
   aNode,
@@ -143,8 +143,8 @@ test.each([
 
 describe('a stall', () => {
   const workloads = { hash, retrySeen: '', stalled: { [WEB]: 2 }, accepted: [DB] }
-  const remembered = (setup: Setup) =>
-    inReconcile({ state: { workloads }, ...setup }, rememberStalls).result
+  const storedState = (setup: Setup) =>
+    inReconcile({ state: { workloads }, ...setup }, stallsToStore).result
   const recovered = moved([ready, aReplica('b1')])
 
   test('is stored after a wait of ten minutes', () => {
@@ -152,7 +152,7 @@ describe('a stall', () => {
       { ...moved([ready]), lastedMs: 600_000 },
       (rollout, reconcile) => {
         awaitWorkload(WEB, 'a', rollout, reconcile)
-        return rememberStalls(rollout, reconcile)
+        return stallsToStore(rollout, reconcile)
       },
     )
     expect(result).toEqual({ ...workloads, accepted: [] })
@@ -163,14 +163,14 @@ describe('a stall', () => {
     const setup = { ...moved(pods, { isAddOn: true }), state: { workloads } }
     const { result } = inReconcile(setup, (rollout, reconcile) => {
       requireWorkloadsWorking(rollout, reconcile)
-      return rememberStalls(rollout, reconcile)
+      return stallsToStore(rollout, reconcile)
     })
     expect(result?.held).toMatchObject({ [WEB]: { pod: 'uid-a1', isFailing: true } })
   })
 
   test('stays until the workload recovers', () => {
-    expect(remembered(moved([ready]))).toBeUndefined()
-    expect(remembered(recovered)).toEqual({ ...workloads, stalled: {} })
+    expect(storedState(moved([ready]))).toBeUndefined()
+    expect(storedState(recovered)).toEqual({ ...workloads, stalled: {} })
   })
 
   test.each([
@@ -179,17 +179,17 @@ describe('a stall', () => {
   ])('that was accepted %s', (_what, setup, accepted) => {
     const state = { workloads: { ...workloads, hash: 'of the step', stalled: {}, accepted: [WEB] } }
     const nodes = [aServer('b'), aNode('c')]
-    expect(remembered({ ...setup, nodes, state, rollout: AFTER_A_STEP })?.accepted).toEqual(
+    expect(storedState({ ...setup, nodes, state, rollout: AFTER_A_STEP })?.accepted).toEqual(
       accepted,
     )
   })
 
   test('stays while the version is unknown', () => {
-    expect(remembered({ ...recovered, rollout: { hash: '' } })).toBeUndefined()
+    expect(storedState({ ...recovered, rollout: { hash: '' } })).toBeUndefined()
   })
 
   test('ends with the next version, as does what a retry has accepted', () => {
-    expect(remembered({ ...moved([ready]), rollout: { hash: 'next' } })).toEqual({
+    expect(storedState({ ...moved([ready]), rollout: { hash: 'next' } })).toEqual({
       hash: 'next',
       retrySeen: '',
       stalled: {},
@@ -200,24 +200,24 @@ describe('a stall', () => {
 
 describe('a shortfall', () => {
   const shortfalls = { [WEB]: { ready: 2, node: 'a' } }
-  const remembered = (setup: Setup) =>
-    inReconcile({ state: { shortfalls }, ...setup }, rememberShortfalls).result
+  const storedState = (setup: Setup) =>
+    inReconcile({ state: { shortfalls }, ...setup }, shortfallsToStore).result
 
   test('is stored when a replacement fails', () => {
-    expect(remembered({ ...moved([ready, aReplica('b1', FAILING)]), state: {} })).toEqual(
+    expect(storedState({ ...moved([ready, aReplica('b1', FAILING)]), state: {} })).toEqual(
       shortfalls,
     )
   })
 
   test('ends with the recovery, unless the version is unknown', () => {
     const recovered = moved([ready, aReplica('b1')])
-    expect(remembered(recovered)).toEqual({})
-    expect(remembered({ ...recovered, rollout: { hash: '' } })).toBeUndefined()
+    expect(storedState(recovered)).toEqual({})
+    expect(storedState({ ...recovered, rollout: { hash: '' } })).toBeUndefined()
   })
 
   test('ends with a rollout whose health is not watched', () => {
     const nodes = [aNode('c', { labels: { 'plan.upgrade.cattle.io/p': hash } })]
-    expect(remembered({ ...moved([ready]), nodes })).toEqual({})
+    expect(storedState({ ...moved([ready]), nodes })).toEqual({})
   })
 })
 

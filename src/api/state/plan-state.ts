@@ -1,12 +1,12 @@
 /**
- * The persisted state of a Plan. It is stored as JSON in one annotation of the Plan. As in the
+ * The Plan's state. It is stored as JSON in one annotation of the Plan. As in the
  * node record, unknown keys are kept, and a value that cannot be parsed is never overwritten.
  */
 import * as z from 'zod'
-import { ANNOTATION_MEMORY } from '../names.ts'
+import { ANNOTATION_PLAN_STATE } from '../names.ts'
 import { planProbeSchema } from '../pods/probe.ts'
 import { WORKLOAD_ID } from '../policy/workloads.ts'
-import { BEFORE_ROLLOUT_FIELDS } from './health-memory.ts'
+import { BEFORE_ROLLOUT_FIELDS } from './health-state.ts'
 import { imageCheckSchema } from './image-list.ts'
 import { parseStoredJson } from './stored-json.ts'
 
@@ -339,15 +339,15 @@ const planState = z.looseObject({
 export type PlanState = Readonly<z.infer<typeof planState>>
 
 export type ParsedPlanState =
-  | { readonly ok: true; readonly memory: PlanState | undefined }
+  | { readonly ok: true; readonly value: PlanState | undefined }
   | { readonly ok: false; readonly error: string }
 
-/** Parses the annotation's text. Without the annotation, `memory` is undefined. */
-export function parseMemory(text: string | undefined): ParsedPlanState {
-  if (text === undefined) return { ok: true, memory: undefined }
+/** Parses the annotation's text. Without the annotation, `value` is undefined. */
+export function parsePlanState(text: string | undefined): ParsedPlanState {
+  if (text === undefined) return { ok: true, value: undefined }
   const parsed = parseStoredJson(text, planState)
   if (!parsed.ok) return parsed
-  return { ok: true, memory: parsed.value }
+  return { ok: true, value: parsed.value }
 }
 
 /**
@@ -367,7 +367,7 @@ const RESERVED_BYTES = 16 * 1024
  * annotations.
  */
 export function bytesAvailableForNames(annotations: Readonly<Record<string, string>>): number {
-  const others = Object.entries(annotations).filter(([key]) => key !== ANNOTATION_MEMORY)
+  const others = Object.entries(annotations).filter(([key]) => key !== ANNOTATION_PLAN_STATE)
   return Math.max(
     0,
     MAX_ANNOTATION_BYTES - RESERVED_BYTES - Buffer.byteLength(others.flat().join('')),
