@@ -3,7 +3,7 @@ export type Retry = 'backoff' | 'after' | 'never'
 
 /**
  * Base class of all errors that Drover raises on purpose. `code` is stable and listed in
- * docs/reference/errors.md.
+ * docs/runbook.md.
  */
 export class DroverError extends Error {
   readonly code: string

@@ -49,7 +49,7 @@ export const OFF_UNTIL_INSTALLED: Rollback = {
   fix: '"drover install" turns it on.',
 }
 
-export const OBSTACLE_FIX = 'See "When a node falls back" in docs/reference/supervision.md.'
+export const OBSTACLE_FIX = 'See "When a node falls back" in docs/reference/payload.md.'
 
 /** Undefined for the stock script, where supervision decides. */
 export function rollbackOfContainer(upgrade: ContainerSpec): Rollback | undefined {

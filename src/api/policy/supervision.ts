@@ -7,7 +7,7 @@ import type { ContainerSpec } from '../plan/plan.ts'
 
 export const SUPERVISE_MODES = ['Auto', 'Required', 'Off'] as const
 
-/** Values of the payload's `--rpm`; see docs/reference/rpm.md. */
+/** Values of the payload's `--rpm`; see docs/reference/hosts.md. */
 export const RPM_MODES = ['refuse', 'replace', 'sync'] as const
 
 export type RpmMode = (typeof RPM_MODES)[number]

@@ -2,6 +2,11 @@
  * The rows of the known risks that concern CRDs in bundled charts. Listed are the CRDs that Helm
  * can delete in a step between two releases: those under a chart's `templates/` that come, go or
  * change their stored version, and all others of a chart in which a stored version changes.
+ *
+ * RKE2's rows come from the charts of its 191 releases from v1.25.0 up to v1.33.13+rke2r2,
+ * v1.34.10, v1.35.7 and v1.36.3. K3s's come from its Traefik charts 20.3.1 to 39.0.701, with
+ * releases inferred from release notes and the dates of backports. v1.37 moves the CRDs of the
+ * Gateway API and Multus into charts of their own; Helm keeps them, so they need no rows.
  */
 import type { Distribution } from './version.ts'
 

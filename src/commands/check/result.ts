@@ -27,7 +27,7 @@ export type CheckName =
 /** `error` needs evidence that the upgrade would be refused, be stuck or do harm. */
 export type Severity = 'error' | 'warning' | 'info'
 
-/** Listed in docs/reference/check.md. Where the controller has a blocker for it, the code is its reason. */
+/** Listed in docs/runbook.md. Where the controller has a blocker for it, the code is its reason. */
 export const FINDING_CODES = [
   'UnsupportedKubernetes',
   'WrongDistribution',

@@ -149,7 +149,7 @@ export const ENVIRONMENT: Variables = {
   DROVER_SUPERVISE_IMAGE: DROVER_IMAGE,
 }
 
-/** docs/reference/sandbox.md compares these with the defaults. */
+/** Shorter than the defaults, so that the demo ends in about a minute. */
 export const SHORT_WAITS = {
   controller: { DROVER_VERIFY_MIN_READY: '1s', DROVER_STATUS_DELAY: '500ms' },
   payload: { DROVER_PAYLOAD_STABLE: '1s', DROVER_PAYLOAD_DOWN: '4s' },

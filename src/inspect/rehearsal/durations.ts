@@ -18,7 +18,7 @@ export interface Durations {
 /** In seconds: usual, at least, at most. */
 type Range = readonly [usual: number, least: number, most: number]
 
-/** Used where nothing has been measured. docs/reference/status.md lists these values. */
+/** Used where nothing has been measured. docs/reference/status.md names the typical upgrade times. */
 export const ASSUMED = {
   pull: [20, 5, 60],
   prepare: [10, 5, 30],

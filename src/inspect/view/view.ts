@@ -111,7 +111,7 @@ export type Situation =
   | 'Overdue'
   | 'ServerUpgrading'
 
-/** What a notice is about, if that is neither a blocker nor a situation. docs/reference/cli.md describes each. */
+/** What a notice is about, if that is neither a blocker nor a situation. docs/reference/status.md describes each. */
 export type Topic =
   | 'Degraded'
   | 'Settling'
