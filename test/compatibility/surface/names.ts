@@ -51,7 +51,7 @@ export function recordNames(release: string, earlier: Surface): Partial<Surface>
   const runbook = readDoc(release, 'runbook.md')
   // Older releases have neither section, and list their errors in errors.md.
   const [reasons = ''] = runbook.split('\n## Findings\n')
-  const [, errors = ''] = runbook.split('\n## Errors\n')
+  const errors = runbook.split('\n## ').find((section) => section.startsWith('Errors\n')) ?? ''
   return {
     reason: inBundle([
       ...captures(reasons, /^#+ `(\w+)`/gm),

@@ -19,7 +19,8 @@ export const ERRORS: Record<string, string> = {
   Kubeconfig: 'The kubeconfig is unusable, or a login failed.',
   LeaderStuck: 'A replica exits to prevent two leaders. Report it if it repeats.',
   LeaseHeld: '`release` without a node needs a stopped controller.',
-  LeaseSettings: 'The Lease needs retry < renew deadline < duration.',
+  LeaseSettings:
+    'The Lease [settings](reference/settings.md) must satisfy retry < renew deadline < duration.',
   LogUnavailable: '`logs` found no readable log.',
   MissingSetting: 'A required [setting](reference/settings.md) is missing.',
   NoLeader: 'See [No leader](#no-leader).',
@@ -31,7 +32,7 @@ export const ERRORS: Record<string, string> = {
   PartlyWritten: '`upgrade` could not write a Plan. Run it again.',
   RemovedSetting: 'An older controller refuses `DROVER_COMPATIBILITY=strict`. Remove it.',
   Timeout: 'The server did not respond in time. Drover retries.',
-  TooLong: 'A response is too large. Drover retries with smaller pages.',
+  TooLong: 'A response is too large. If it repeats, look for unusually large objects.',
   UnknownFlag: 'The flag does not exist.',
   UnknownKind: "Correct the gate's `kind`, or install its CRD. Drover retries.",
   Usage: 'The [command line](reference/cli.md) is invalid.',

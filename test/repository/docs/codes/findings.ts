@@ -31,7 +31,7 @@ export const FINDINGS: Record<OnlyFinding, string> = {
   NoDatastoreBackup: 'Drover cannot back up an external datastore.',
   NodeFailed: "A node's last upgrade failed.",
   NodePressure: 'A node lacks memory, disk space, process IDs or a network.',
-  NoRollback: 'Nodes will use the stock script, without automatic rollback.',
+  NoRollback: 'Automatic rollback is on, but some nodes cannot use it.',
   NoSQLiteBackup:
     "The Plan takes no [backup](reference/manual-rollback.md#backups) of K3s's SQLite database.",
   PodWithoutController: 'The drain deletes a pod that nothing recreates.',
@@ -48,7 +48,6 @@ export const FINDINGS: Record<OnlyFinding, string> = {
   VirtualNode: 'A virtual node is left out.',
   WindowsNode: 'Windows nodes must be upgraded manually.',
   WorkloadCannotMove: 'Pods fit on no other node.',
-  WorkloadInterrupted: "A workload's only pod stops before its replacement starts.",
   WorkloadUnavailable: 'A workload already lacks pods.',
   WrongDistribution: 'The target is for the other distribution.',
 }

@@ -6,7 +6,15 @@ import { read } from '../../../support/docs/snippets.ts'
 import { root } from '../../../support/root.ts'
 
 const WARNING =
-  /(?:'Warning',\s*(?:reason: )?|\b(?:planWarning|warnings)\((?:[^'()]*,)?\s*)'(\w+)'/g
+  /(?:'Warning',\s*(?:reason: )?|\b(?:planWarning|warnings|warnOnce)\((?:[^'()]*,)?\s*)'(\w+)'/g
+
+/** These notifications are also recorded as Warning events, under the same name. */
+const ANNOUNCED_WARNINGS: readonly string[] = [
+  'ChannelSilent',
+  'ClusterDegraded',
+  'ReleaseAnnounced',
+  'ReleaseWithdrawn',
+]
 
 /** Only earlier releases report these. They stay listed, so that they are never reused. */
 const RETIRED_ERRORS: readonly string[] = ['RemovedSetting']
@@ -21,6 +29,7 @@ export function warningReasons(): Set<string> {
   return new Set([
     ...files.flatMap((file) => captures(read(file), WARNING)),
     ...PAYLOAD_WARNINGS.map(({ reason }) => reason),
+    ...ANNOUNCED_WARNINGS,
   ])
 }
 

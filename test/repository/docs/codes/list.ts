@@ -9,11 +9,14 @@ import {
   traitsOf,
 } from '../../../../src/api/reasons/reasons.ts'
 import { FINDING_CODES } from '../../../../src/commands/check/result.ts'
+import { SEVERITIES } from '../../../../src/commands/validate/finding.ts'
 import { markdownTable } from '../../../support/docs/generated.ts'
 import { ERRORS } from './errors.ts'
 import { FINDINGS } from './findings.ts'
 import { errorCodes, warningReasons } from './in-source.ts'
 import { BLOCKERS, FAILURES } from './reasons.ts'
+import { FINDING_SEVERITIES } from './severities.ts'
+import { VALIDATION } from './validation.ts'
 import { WARNINGS } from './warnings.ts'
 
 interface Section {
@@ -22,6 +25,7 @@ interface Section {
   readonly introduction: string
   readonly codes: ReadonlySet<string>
   readonly meanings: Readonly<Record<string, string>>
+  readonly severities?: Readonly<Record<string, string>>
   /** Alerts link to reasons, so each of those needs a heading. */
   readonly layout: 'Headings' | 'Table'
 }
@@ -52,9 +56,11 @@ export const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Findings',
-    introduction: '[`check`](reference/check.md) prints each finding with its severity and fix.',
+    introduction:
+      '[`check`](reference/check.md) prints each finding with its fix. Only an error stops `drover upgrade`. A finding whose severity varies is an error if it would block the upgrade. "Budget" means PodDisruptionBudget.',
     codes: new Set(FINDING_CODES),
     meanings: FINDINGS,
+    severities: FINDING_SEVERITIES,
     layout: 'Table',
   },
   {
@@ -62,6 +68,14 @@ export const SECTIONS: readonly Section[] = [
     introduction: 'Commands print `error: MESSAGE (CODE)`. The controller logs `error.code`.',
     codes: errorCodes(),
     meanings: ERRORS,
+    layout: 'Table',
+  },
+  {
+    title: 'Problems in files',
+    introduction: '`validate` fails on errors, and with `--strict` also on warnings.',
+    codes: new Set(Object.keys(SEVERITIES)),
+    meanings: VALIDATION,
+    severities: SEVERITIES,
     layout: 'Table',
   },
 ]
@@ -116,10 +130,16 @@ function entry(code: string, meaning: string): string[] {
   return [heading, `${anchor}**${clears}.** ${meaning}`, commandItems(code).join('\n')]
 }
 
+const withSeverity = (text: string, severity: string | undefined): string =>
+  severity === undefined ? text : `${text} (${severity})`
+
 function entries(section: Section): string[] {
   const rows = ownCodes(section).map((code) => [code, section.meanings[code] ?? ''] as const)
   if (section.layout === 'Headings') return rows.flatMap(([code, meaning]) => entry(code, meaning))
-  const cells = rows.map(([code, meaning]) => [`\`${code}\``, meaning])
+  const cells = rows.map(([code, meaning]) => [
+    withSeverity(`\`${code}\``, section.severities?.[code]),
+    meaning,
+  ])
   return [markdownTable(['Code', 'Meaning'], cells).trimEnd()]
 }
 
@@ -132,7 +152,7 @@ function linkTo(code: string): string {
 function blocksOf(section: Section): string[] {
   const links = sortedCodes(section)
     .filter((code) => homeOf(code) !== section)
-    .map(linkTo)
+    .map((code) => withSeverity(linkTo(code), section.severities?.[code]))
   const shared = links.length === 0 ? '' : `${section.title} also include ${links.join(', ')}.`
   return [`## ${section.title}`, section.introduction, shared, ...entries(section)]
 }

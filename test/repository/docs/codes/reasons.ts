@@ -10,7 +10,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   AwaitingApproval: 'A wave with `approval: Manual` is done.',
   BackingOff: 'The node failed, and is retried after `failure.backoff`.',
   BudgetReached:
-    'A [budget](reference/budgets-and-waves.md) or `DROVER_CLUSTER_MAX_UNAVAILABLE` allows no more unavailable nodes, or another domain goes first.',
+    'A [budget](reference/budgets-and-waves.md) or `DROVER_CLUSTER_MAX_UNAVAILABLE` allows no more unavailable nodes, or `domains: Sequential` waits for another zone.',
   CannotRollBack:
     'The requested [rollback](rollback.md#when-it-refuses) is not possible. You may need a restore.',
   CannotSupervise:
@@ -19,7 +19,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   CheckingImages: 'Drover is looking for the listed images on the nodes.',
   ClaimWithdrawn: 'Drover released the node again, because a limit was exceeded.',
   ClusterDegraded:
-    'A node, static pod, chart, workload or the pod network [broke during the rollout](reference/cluster-health.md). Repair it. For a chart, read the log of its `helm-install` Job. If you repair the release with Helm, delete that Job afterward.',
+    'A node, static pod, chart, workload or the pod network [broke during the rollout](reference/cluster-health.md). Repair it. For a chart, read the log of its `helm-install` Job. If you repair the release with Helm, delete that Job once the release is `deployed`.',
   ClusterSettling:
     'Part of the cluster is not ready yet. This is normal for some minutes after the last server.',
   ConcurrencyReached: "All of the Plan's slots are occupied, possibly by failed nodes.",
@@ -41,7 +41,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   DrainForecastBlocked:
     'A pod cannot be evicted now, so other nodes go first. You must act if it has several budgets, or if a webhook always denies it.',
   DrainImpossible:
-    'The drain options forbid an eviction. Pods without a controller need `force`, local data needs `deleteEmptydirData`, and DaemonSets need `ignoreDaemonSets`.',
+    'The drain options forbid an eviction. `force` deletes pods without a controller for good. `deleteEmptydirData` deletes local data. `ignoreDaemonSets` leaves DaemonSet pods running.',
   Draining: 'Pods are being evicted.',
   DrainPutOff:
     'The drain timed out, and the node is retried after the others. To retry now, run `drover retry server-plan`.',
@@ -65,7 +65,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   ImagesMissing:
     'A node cannot get a [listed image](reference/air-gap.md#the-image-check) or cannot be checked, or the list is invalid. Add the image to the registry, or its archive to the node. The rollout then continues within five minutes. The command below turns the check off.',
   ImageUnavailable:
-    'The node cannot pull the upgrade image. Check the registry, credentials and mirror, and that the release [has an image](reference/versions.md#revisions-without-an-image). `prepare` runs too late to import it.',
+    'The node cannot pull the upgrade image. Check the registry, credentials and mirror, and that the release [has an image](reference/versions.md#revisions-without-an-image). To import the image, use another Plan, because `prepare` runs after the pull.',
   ImageVersionMismatch: "The tag of `upgrade.image` is not the Plan's version.",
   InternalError: 'A bug stopped this Plan or node.',
   JobNameConflict:
@@ -76,7 +76,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
     "Rancher or Cluster API manages the node's version. Upgrade it there, or set the policy's `managedElsewhere: Ignore`.",
   MaxFailuresExceeded: 'The Plan has reached `failure.maxFailures`.',
   MemoryUnreadable:
-    'The annotation `drover.io/rollout` is corrupt. After a reset, Drover resolves the channel and assigns waves again, and may repeat notifications.',
+    'The annotation `drover.io/rollout` is corrupt. Restore it if you can. After a reset, Drover resolves the channel and assigns waves again, forgets a deleted policy, and may repeat notifications.',
   NamespaceHeld: "The Plan's namespace is on hold.",
   NodeBusy:
     'Another Plan, in any namespace, has claimed the node. If it failed there, repair the node and retry that Plan. A repair Plan is not blocked if it does not cordon, drain or upgrade Kubernetes.',
@@ -85,7 +85,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   NodeNotReady:
     'The node is not Ready. Try restarting RKE2 or K3s there. After its upgrade, this is a failure, which you must repair or [roll back](reference/node-lifecycle.md#nodes-that-are-not-ready).',
   NoRecentEtcdSnapshot:
-    'Drover sees no snapshot within `etcdSnapshot.maxAge`. Run `rke2 etcd-snapshot save` or `k3s etcd-snapshot save`, and wait two minutes. A snapshot in your own `prepare` comes too late. With `etcdSnapshot.policy: Warn`, the upgrade continues.',
+    'Drover sees no snapshot within `etcdSnapshot.maxAge`. Run `rke2 etcd-snapshot save` or `k3s etcd-snapshot save`, and wait two minutes. Your own `prepare` container runs only after this check. With `etcdSnapshot.policy: Warn`, the upgrade continues.',
   NotLabeledByRancher:
     "Rancher has not labeled the remaining nodes for its upgrade. Repair those nodes or Rancher's connection, or set the label to `true` yourself.",
   OptionRejected:
@@ -96,32 +96,33 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   PlanInvalid: 'The Plan has an invalid field, or names a missing Secret.',
   PlanUnreadable: 'A field of the Plan cannot be decoded.',
   PodRejected:
-    'The API server rejected the upgrade pod in a dry run. The namespace must allow privileged pods.',
+    'The API server rejected the upgrade pod in a dry run. Correct the Plan, or allow privileged pods in the namespace.',
   PodsFailing:
     "The Job's pods fail, and the Job is retrying. If the machine is the cause, repairing it is enough. You can retry the node only after the Job has failed.\n\nIf the Plan is the cause, correct it. Then delete the Job with `kubectl -n system-upgrade delete job -l upgrade.cattle.io/node=agent-1`. A prepare Job has the label `drover.io/node` instead. To give up and uncordon the node, run `drover abort server-plan` before you delete the Job.",
   PolicyConflict:
     'Two policies apply with the same [precedence](policies.md#which-policy-applies). Make only one select the Plan.',
   PolicyGone: "The Plan's policy was deleted. Restore it if you want its limits.",
-  PolicyUnreadable: 'A policy has an unknown or invalid field. Correct it.',
+  PolicyUnreadable:
+    'A policy has an unknown or invalid field, or an empty group such as `budget: {}`. Correct it.',
   Preparing: "The `prepare` container or Drover's checks are running.",
   PreviousFailure:
     'The Plan has [failed](#failures) on this node. If the release is at fault, run `drover rollback`.',
   Pulling: 'The upgrade image is being pulled.',
   Quarantined: 'The drain timed out. The node stays cordoned, but frees its slot.',
   RecordUnreadable:
-    "The annotation `drover.io/node-upgrade` is corrupt. After a reset, you must undo Drover's cordon yourself.",
+    "The annotation `drover.io/node-upgrade` is corrupt. Restore it if you can. After a reset, you must undo Drover's cordon yourself.",
   Refused:
-    'A missing permission, a quota or admission control blocks a request. Drover needs everything in `manifests/rbac-controller.yaml`. With `endedBy: cluster`, a watch is failing instead: check the API server and its load balancer.',
+    'A missing permission, a quota, an invalid label or admission control blocks a request. Drover needs everything in `manifests/rbac-controller.yaml`. With `endedBy: cluster`, a watch is failing instead: check the API server and its load balancer.',
   ReleaseBlocked:
     'The version is in `release.block`, or was rolled back. To allow it, remove that entry or the annotation `drover.io/rollback`.',
   ReleasePending:
-    'The release is younger than `release.minAge`. To skip the wait, run `drover start`.',
+    'The release is younger than `release.minAge`. To skip the wait, run `drover start`. The first node also waits briefly while Drover confirms the release with the channel.',
   ReleaseWithdrawn:
     'The channel has [withdrawn the release](reference/channels.md#withdrawn-releases). Upgraded nodes keep it. Read its release notes. A Plan ignores its channel while it has a `version`.',
   RestartStopped:
     'A node was deleted, replaced or released before its [restart](restart.md) succeeded.',
   RestoredState:
-    'The cluster may have been [restored](reference/manual-rollback.md#how-drover-detects-a-restore) from a snapshot of this rollout. If you restored to leave the release, undo the upgrade, which sets the Plans back. Otherwise, wait until all servers have rejoined and then retry each stopped Plan.',
+    'The cluster may have been [restored](reference/manual-rollback.md#how-drover-detects-a-restore) from a snapshot of this rollout. If you restored to get rid of the release, undo the upgrade, which sets the Plans back. Otherwise, wait until all servers have rejoined and then retry each stopped Plan.',
   SkippedMinor:
     'A server would skip a minor version. Drover can [take the steps](reference/upgrade.md#steps) for you.',
   Soaking: 'The upgraded node keeps its slot for `soak` or `postCompleteDelay`.',
@@ -133,11 +134,11 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   UntoleratedTaint:
     'The upgrade pod does not tolerate a taint. For `DiskPressure`, free disk space instead of adding a toleration.',
   Upgrading: 'The upgrade Job is running.',
-  Verifying: 'Drover is verifying the node, for up to `DROVER_VERIFY_TIMEOUT`.',
+  Verifying: 'Drover is verifying the node, for up to `verify.timeout` or `DROVER_VERIFY_TIMEOUT`.',
   VersionSkew:
-    'Another node would fall [too far behind](reference/versions.md#version-skew). If its machine is gone, delete that Node.',
+    'Another node would fall [too far behind](reference/versions.md#version-skew). If another Plan is upgrading it, wait. If its machine is gone, delete that Node.',
   VersionUnknown:
-    'A node reports no version, or runs the other distribution. Correct the Plan, exclude the node, or set `verify.version: "Off"`.',
+    'A node reports no version, or runs the other distribution. Wait for the version, correct the Plan or exclude the node. In a policy, `verify.version: "Off"` skips this check, but also those for downgrades and skew.',
   VersionUnresolved:
     "The Plan has no version yet. Check the [channel's](reference/channels.md) URL, the proxy and the certificate authority, or set `version`. The channel must redirect to a release, not to a login or error page.",
   VolumesAttached:
@@ -156,7 +157,7 @@ export const BLOCKERS: Record<BlockerReason, string> = {
   WindowTooShort:
     'The window has less time left than `lead`. If no window is long enough, reduce `lead`.',
   WorkloadNotReady:
-    'A [replacement pod](reference/workloads.md) did not become Ready, so Drover uncordoned the node. Repair the workload, or scale it down. If the message begins with `cannot drain`, also replace the old pod with `kubectl rollout restart`.\n\nIf the old pod must stop first, annotate it and its template with `drover.io/start-replacement-first: "false"`. Without protection, drains may evict the last working pod.',
+    'A [replacement pod](reference/workloads.md) did not become Ready, so Drover uncordoned the node. Repair the workload, or scale it down. If the message begins with `cannot drain`, also replace the old pod with `kubectl rollout restart`.\n\nIf the old pod must stop first, annotate it and its template with `drover.io/start-replacement-first: "false"`. If you continue without protection, drains may evict the last working pod.',
   WorkloadsFailing:
     'Moved pods [fail on upgraded nodes](reference/workloads.md), probably because of the release. After a repair, replace any old pods with `kubectl rollout restart`.',
 }
@@ -166,7 +167,7 @@ export const FAILURES: Record<Exclude<FailureReason, BlockerReason>, string> = {
     'Pods remained when the [drain timed out](reference/drains.md#timeouts). Move or unblock them. A policy can choose [`DrainPutOff`](#drainputoff) or [`Quarantined`](#quarantined) instead of a failure.',
   JobDeleted: 'The running Job was deleted three times. Find out what deletes it.',
   JobFailed:
-    'The upgrade Job failed. Run `drover logs agent-1`, and look up its [result](reference/payload.md#results).',
+    'The upgrade Job failed. Run `drover logs agent-1`, and for a supervised upgrade look up its [result](reference/payload.md#results).',
   NetworkBroken:
     'New pods on the upgraded node fail the [network probe](reference/network-probe.md). Run `drover rollback`, or repair the CNI or kube-proxy and run `drover retry server-plan`. To continue anyway, [skip the probe](reference/network-probe.md#skip-the-probe).',
   NodeLost:

@@ -1,6 +1,7 @@
 /** What each Warning event means, unless reasons.ts has its name. */
 export const WARNINGS = {
   BackupIncomplete: 'The upgrade continues without a backup, or without its copy in S3.',
+  ChannelSilent: 'See [Silent channel](#silent-channel).',
   ConfigurationChanged: 'The restart also applies configuration files that have changed.',
   CordonedAgain: 'The node was uncordoned during its drain. To stop a drain, put the node on hold.',
   DeprecatedField: '`drain.engine` is ignored. Remove it.',
@@ -22,12 +23,16 @@ export const WARNINGS = {
     'The node is upgraded, but its [RPM packages](reference/hosts.md#when-the-packages-do-not-follow) are not.',
   PolicyDropsSafeguards:
     'A [named policy](policies.md#give-a-plan-its-own-policy) omits a safeguard of `default`.',
+  ReleaseAnnounced: 'As a warning, it means that a new release cannot start.',
   ResolveFailed: 'See [`VersionUnresolved`](#versionunresolved).',
   RevisionSkipped:
     'A revision has [no image](reference/versions.md#revisions-without-an-image), so the Plans take a lower one.',
   Unsupervised:
-    'The node uses the stock script, and cannot [roll back](rollback.md#automatic-rollback).',
+    'The node uses the upstream script, without [automatic rollback](rollback.md#automatic-rollback).',
   ValidateFailed: 'See [`PlanInvalid`](#planinvalid).',
   WindowWidened:
     'A window opens on more days than in an [earlier build](reference/earlier-builds.md).',
+  WorkloadInterrupted: "A workload's only pod stops before its replacement starts.",
+  WorkloadNotProtected:
+    'The controller [may not read](reference/permissions.md) a workload, so the drain does not protect it.',
 } satisfies Record<string, string>

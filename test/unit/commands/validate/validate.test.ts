@@ -235,12 +235,9 @@ test('text from a file cannot control the terminal', () => {
   expect(found).toMatchObject([{ message: expect.stringContaining('zone \\u001b[2J\\u000a') }])
 })
 
-test('docs/reference/cli.md lists each code with its severity', () => {
-  const rows = readFileSync('docs/reference/cli.md', 'utf8').matchAll(
-    /^\| (error|warning|note) \|(.*)/gm,
-  )
-  const listed = [...rows].flatMap(([, severity, codes = '']) =>
-    [...codes.matchAll(/`(\w+)`/g)].map(([, code]) => [code, severity]),
-  )
+test('the runbook lists each code with its severity', () => {
+  const [, section = ''] = readFileSync('docs/runbook.md', 'utf8').split('## Problems in files')
+  const entries = section.matchAll(/`(\w+)`\S* \((error|warning|note)\)/g)
+  const listed = [...entries].map(([, code, severity]) => [code, severity])
   expect(Object.fromEntries(listed)).toEqual(SEVERITIES)
 })
