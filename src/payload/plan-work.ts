@@ -6,6 +6,7 @@ import { requireSupportedCgroups } from './prechecks/cgroup-v1.ts'
 import type { Host } from './machine/host.ts'
 import type { Run } from './options.ts'
 import { Refusal } from './refusal.ts'
+import type { Service } from './find/find-service.ts'
 import type { PackagedRelease } from './find/release.ts'
 import { discard, readPrevious, stagedBinaryOf } from './swap/replace.ts'
 import { requireRestartable } from './prechecks/restartable.ts'
@@ -57,12 +58,12 @@ export async function planWork(
 
 async function checkAndPlan(
   host: Host,
-  { options, say }: Run,
+  run: Run,
   release: PackagedRelease,
   target: Target,
 ): Promise<WorkPlan> {
   const { machine } = host
-  const { binary, role, service } = target
+  const { binary } = target
   if (target.distribution !== release.distribution) {
     throw new Refusal(
       'WrongDistribution',
@@ -76,37 +77,42 @@ async function checkAndPlan(
       'BadPayload',
       `cannot read the version of ${release.path} in the upgrade image`,
     )
-  checkPlanVersion(options.planVersion, to)
+  checkPlanVersion(run.options.planVersion, to)
+
+  const planned = { to: to.text, version: to }
   const fileSum = machine.stat(binary) === undefined ? '' : await machine.sha256(binary)
-  const inPlace = fileSum === release.sha256
-  const stale = service !== undefined && (!inPlace || !(await runsInstalledBinary(host, service)))
-  const onDisk = inPlace
-    ? undefined
-    : await printedVersion(host, 'machine', binary, programName(binary))
-  const running = stale
-    ? await printedVersion(host, 'machine', `/proc/${service.main.pid}/exe`, programName(binary))
-    : undefined
-  for (const from of [onDisk, running])
-    if (from !== undefined) checkVersionChange(from, to, role, options)
-  const current = running ?? onDisk
-  if (service !== undefined && current !== undefined)
-    requireSupportedCgroups(machine, service, current, to, say)
-  if (service !== undefined && running !== undefined)
-    await checkWayBack(machine, options, service, { from: running, to })
-  const found = {
-    to: to.text,
-    version: to,
-    inPlace,
-    stale,
-    running: stale ? current?.text : undefined,
-    isRollback: isRollback(options, running, to),
+  if (fileSum !== release.sha256) {
+    const { from, restart } = await planSwap(host, run, release, target, to)
+    return { ...planned, inPlace: false, ...restart, from: { version: from.text, sha256: fileSum } }
   }
-  if (inPlace) {
-    if (stale) await requireRestartable(host, service, to, options)
-    const record = readPrevious(machine, binary)
-    const from = record?.installed.sha256 === release.sha256 ? record.previous : undefined
-    return { ...found, from }
-  }
+  const restart = await planRestart(host, run, target, to)
+  const record = readPrevious(machine, binary)
+  const from = record?.installed.sha256 === release.sha256 ? record.previous : undefined
+  return { ...planned, inPlace: true, ...restart, from }
+}
+
+type Restart = Pick<WorkPlan, 'stale' | 'running' | 'isRollback'>
+
+/** The service is down, or it runs the new file. */
+const NO_OLD_PROCESS: Restart = { stale: false, running: undefined, isRollback: false }
+
+/** A version is undefined when there is no old file or process, or when it cannot be read. */
+interface OldVersions {
+  readonly onDisk?: Version | undefined
+  readonly running: Version | undefined
+}
+
+/** The new file is not in place yet. */
+async function planSwap(
+  host: Host,
+  run: Run,
+  release: PackagedRelease,
+  target: Target,
+  to: Version,
+): Promise<{ readonly from: Version; readonly restart: Restart }> {
+  const { binary, service } = target
+  const onDisk = await printedVersion(host, 'machine', binary, programName(binary))
+  const running = service && (await runningVersion(host, service, binary))
   const from = onDisk ?? running
   if (from === undefined) {
     throw new Refusal(
@@ -114,8 +120,45 @@ async function checkAndPlan(
       `cannot read the version of ${binary} or of the running process, so the upgrade was refused because installing ${to.text} might be a downgrade`,
     )
   }
-  if (service !== undefined && running !== undefined)
-    await checkBuildDate(host, { options, say }, service, release, { from: running, to })
-  if (service !== undefined) await checkTarget(host, service, release, to, options)
-  return { ...found, from: { version: from.text, sha256: fileSum } }
+  const restart = await checkStep(host, run, target, { onDisk, running }, to)
+  if (service !== undefined) {
+    if (running !== undefined)
+      await checkBuildDate(host, run, service, release, { from: running, to })
+    await checkTarget(host, service, release, to, run.options)
+  }
+  return { from, restart }
 }
+
+/** The new file is in place, so at most the restart is left. */
+async function planRestart(host: Host, run: Run, target: Target, to: Version): Promise<Restart> {
+  const { binary, service } = target
+  if (service === undefined || (await runsInstalledBinary(host, service))) return NO_OLD_PROCESS
+  const running = await runningVersion(host, service, binary)
+  const restart = await checkStep(host, run, target, { running }, to)
+  await requireRestartable(host, service, to, run.options)
+  return restart
+}
+
+/** Checks that the machine may go from its old versions to the new one, and describes that restart. */
+async function checkStep(
+  { machine }: Host,
+  { options, say }: Run,
+  { role, service }: Target,
+  { onDisk, running }: OldVersions,
+  to: Version,
+): Promise<Restart> {
+  for (const from of [onDisk, running])
+    if (from !== undefined) checkVersionChange(from, to, role, options)
+  if (service === undefined) return NO_OLD_PROCESS
+  const current = running ?? onDisk
+  if (current !== undefined) requireSupportedCgroups(machine, service, current, to, say)
+  if (running !== undefined) await checkWayBack(machine, options, service, { from: running, to })
+  return { stale: true, running: current?.text, isRollback: isRollback(options, running, to) }
+}
+
+const runningVersion = (
+  host: Host,
+  { main }: Service,
+  binary: string,
+): Promise<Version | undefined> =>
+  printedVersion(host, 'machine', `/proc/${main.pid}/exe`, programName(binary))

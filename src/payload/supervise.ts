@@ -68,33 +68,7 @@ export async function supervise(host: Host, run: Run, journal: Journal): Promise
 async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Journal> {
   await requireNoIntervention(host, run, found)
   if (found.phase === 'roll-back') return await rollBack(host, run, found, found.log ?? '')
-  const service = findServiceOf(host, found.binary)
-  const before =
-    service === undefined || (await runsInstalledBinary(host, service))
-      ? undefined
-      : identityOf(service.main)
-  const needsRestart = before !== undefined || service === undefined
-  if (service !== undefined && before !== undefined)
-    recordChangedFiles(host.machine, run, service, found)
-  // Before the quorum check, so that nothing slow comes between that check and the restart.
-  if (needsRestart) await handOverLeadership(host, run, found)
-  if (before !== undefined) await requireQuorum(host, run, found)
-  const now = formatTime(host.clock.wall())
-  // The new program may have run since an earlier restart, and written to the datastore.
-  const earlierRestart = before === undefined ? found.restartAt : undefined
-  const journal: Journal = {
-    ...found,
-    phase: 'restart',
-    updatedAt: now,
-    ...(needsRestart ? { restartAt: earlierRestart ?? now } : {}),
-  }
-  if (needsRestart) {
-    run.say(`restarting ${journal.unit ?? journal.distribution}`)
-    // The first restart must be recorded. A full disk must not prevent the verdict after it.
-    if (found.restartAt === undefined) writeJournal(host.machine, journal)
-    else tryWriteJournal(host, run, journal)
-    await restartService(host, journal, run.signal)
-  }
+  const { journal, before, earlierRestart } = await ensureRestarted(host, run, found)
   const apiServer = watchApiServer(host, journal)
   const verification = await verifyNewRelease(host, run, journal, before, () => {
     removeUnpackedArchive(host, journal.dataDir, journal.to.version, run.say)
@@ -103,14 +77,57 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
   removeRuntimeArchive(host, journal.dataDir, run.say)
   if (verification.ok) return { ...journal, updatedAt: formatTime(host.clock.wall()) }
   await requireNoIntervention(host, run, journal)
-  return await fail(
-    host,
-    run,
-    journal,
-    verification.problem,
-    earlierRestart === undefined ? verification.goneAt : Date.parse(earlierRestart),
-    apiServer,
-  )
+  const goneAt = earlierRestart === undefined ? verification.goneAt : Date.parse(earlierRestart)
+  return await fail(host, run, journal, verification.problem, goneAt, apiServer)
+}
+
+interface Restarted {
+  readonly journal: Journal
+  /** Identity of the old process, if it was still running. */
+  readonly before?: string
+  /** Otherwise the new program may have run since this time, and written to the datastore. */
+  readonly earlierRestart?: string | undefined
+}
+
+/** The service is down, runs the new release, or runs the old one. */
+async function ensureRestarted(host: Host, run: Run, found: Journal): Promise<Restarted> {
+  const earlierRestart = found.restartAt
+  const service = findServiceOf(host, found.binary)
+  if (service === undefined) {
+    await handOverLeadership(host, run, found)
+    return { journal: await recordAndRestart(host, run, found, earlierRestart), earlierRestart }
+  }
+  if (await runsInstalledBinary(host, service)) {
+    const updatedAt = formatTime(host.clock.wall())
+    return { journal: { ...found, phase: 'restart', updatedAt }, earlierRestart }
+  }
+  const before = identityOf(service.main)
+  recordChangedFiles(host.machine, run, service, found)
+  // Before the quorum check, so that nothing slow comes between that check and the restart.
+  await handOverLeadership(host, run, found)
+  await requireQuorum(host, run, found)
+  return { journal: await recordAndRestart(host, run, found), before }
+}
+
+async function recordAndRestart(
+  host: Host,
+  run: Run,
+  found: Journal,
+  earlierRestart?: string,
+): Promise<Journal> {
+  const now = formatTime(host.clock.wall())
+  const journal: Journal = {
+    ...found,
+    phase: 'restart',
+    updatedAt: now,
+    restartAt: earlierRestart ?? now,
+  }
+  run.say(`restarting ${journal.unit ?? journal.distribution}`)
+  // The first restart must be recorded. A full disk must not prevent the verdict after it.
+  if (found.restartAt === undefined) writeJournal(host.machine, journal)
+  else tryWriteJournal(host, run, journal)
+  await restartService(host, journal, run.signal)
+  return journal
 }
 
 /** @param verified what `supervise` has returned */

@@ -47,6 +47,19 @@ import { writeRollbackInstructions } from './rollback/manual-rollback.ts'
 
 const UNKNOWN = { version: '', sha256: '' }
 
+/** What this pod is asked to install, and what earlier pods have left on the machine. */
+interface Assignment {
+  readonly attempt: PodAttempt
+  readonly release: PackagedRelease
+  /** Its `tried`, `images` and inherited baseline pass from one release to the next. */
+  readonly previous: Journal | undefined
+}
+
+interface Work extends Assignment {
+  readonly target: TargetService
+  readonly plan: WorkPlan
+}
+
 /** @throws Refusal, or the reason of the aborted signal */
 export async function upgrade(host: Host, run: Run): Promise<Success> {
   // A container without privileges cannot write the lock either, but this check explains why.
@@ -64,86 +77,137 @@ export async function upgrade(host: Host, run: Run): Promise<Success> {
 }
 
 async function upgradeLocked(host: Host, run: Run): Promise<Success> {
-  const { options, say } = run
+  const { options } = run
   const attempt = readAttempt(host.image, options.podInfo)
-  const journal = await finishRollBack(host, run, attempt)
+  const previous = await finishRollBack(host, run, attempt)
   const release = await readRelease(host, options.folder)
-  if (!options.force) refuseIfAlreadyTried(journal, release, attempt)
-  const resuming =
-    journal !== undefined &&
-    journal.to.sha256 === release.sha256 &&
-    ['replace', 'restart'].includes(journal.phase)
-  const restoredAtBoot = resuming && isFor(attempt, journal) ? journal.restoredAtBoot : undefined
-  const target = await findTarget(host, run, resuming ? journal : undefined)
-  say(
-    `found ${target.distribution} ${target.role}, ${target.binary}${target.unit === undefined ? '' : `, ${target.unit}`}`,
-  )
-  if (target.service !== undefined) checkPrograms(host.machine, target.service)
-  if (resuming) restageBinary(host.machine, target.binary)
-  else removePlacedArchive(host.machine, target.dataDir)
-  const plan = await planWork(host, run, release, target)
-  if (resuming && restoredAtBoot === true && !plan.inPlace)
-    await awaitOldRelease(host, run, journal)
+  if (!options.force) refuseIfAlreadyTried(previous, release, attempt)
+
+  const assignment: Assignment = { attempt, release, previous }
+  const recorded = previous?.to.sha256 === release.sha256 ? previous : undefined
+  const wasInterrupted = recorded !== undefined && ['replace', 'restart'].includes(recorded.phase)
+  return wasInterrupted
+    ? await resumeUpgrade(host, run, assignment, recorded)
+    : await beginUpgrade(host, run, assignment, recorded)
+}
+
+/** @param ended the journal of an earlier upgrade to the same release, which is done or has failed */
+async function beginUpgrade(
+  host: Host,
+  run: Run,
+  assignment: Assignment,
+  ended: Journal | undefined,
+): Promise<Success> {
+  const { machine } = host
+  const target = await findCheckedTarget(host, run, undefined)
+  removePlacedArchive(machine, target.dataDir)
+  const plan = await planWork(host, run, assignment.release, target)
+  const work: Work = { ...assignment, target, plan }
+
   const warning = await warnAboutPackage(host, run, target)
-  if (plan.stale && target.service !== undefined) {
-    await pullImages(host, target.service, release, say, plan.isRollback, run.options.imageCheck)
-    await requireControlPlaneImages(host, run, target.service, release, changeOf(plan))
-  }
-  if (!plan.inPlace)
-    await withRoom(host, target.dataDir, () =>
-      preparePackages(host, run, target, { ...release, version: plan.to }),
-    )
-  if (plan.stale && !plan.inPlace) await waitForQuorum(host, run, target)
-  // Once the new release has run, what is broken may be its fault.
-  const recorded = journal?.to.sha256 === release.sha256 ? journal.baseline : undefined
-  const wasRestarted =
-    !plan.stale || (resuming && journal.restartAt !== undefined && isFor(attempt, journal))
-  const inheritedBaseline = inheritBaseline(journal)
+  await prepareSwap(host, run, work)
+  const baseline = await ensureBaseline(host, run, work, ended)
+  const backup = await withRoom(host, target.dataDir, () => ensureBackup(host, run, work, ended))
+  run.signal.throwIfAborted()
+
+  const now = formatTime(host.clock.wall())
+  const journal = journalOf(run, work, {
+    baseline,
+    backup,
+    storage: target.storage,
+    from: plan.from ?? UNKNOWN,
+    datastore: datastoreFingerprint(machine, target.dataDir),
+    etcdVersion: await etcdVersionBefore(host, target, plan),
+    staticPods: staticPodsOf(machine, target),
+    startedAt: now,
+    updatedAt: now,
+  })
+  const isAlreadyThere = plan.inPlace && !plan.stale
+  const success = isAlreadyThere
+    ? await verifyInstalled(host, run, journal)
+    : await install(host, run, work, journal)
+  return { ...success, ...warning, ...(await syncPackages(host, run, journal)) }
+}
+
+/** The new release may have changed the machine, so the state before it comes from the journal. */
+async function resumeUpgrade(
+  host: Host,
+  run: Run,
+  assignment: Assignment,
+  interrupted: Journal,
+): Promise<Success> {
+  const { machine } = host
+  const target = await findCheckedTarget(host, run, interrupted)
+  restageBinary(machine, target.binary)
+  const plan = await planWork(host, run, assignment.release, target)
+  const work: Work = { ...assignment, target, plan }
+  // A boot or a restart counts only for the attempt in which it happened.
+  const thisAttempt = isFor(assignment.attempt, interrupted) ? interrupted : undefined
+  if (thisAttempt?.restoredAtBoot === true && !plan.inPlace)
+    await awaitOldRelease(host, run, interrupted)
+
+  const warning = await warnAboutPackage(host, run, target)
+  await prepareSwap(host, run, work)
+  const wasRestarted = thisAttempt?.restartAt !== undefined
   const baseline = wasRestarted
-    ? recorded
-    : await observeBaseline(host, run, target, inheritedBaseline)
+    ? interrupted.baseline
+    : await ensureBaseline(host, run, work, interrupted)
   const backup = await withRoom(host, target.dataDir, () =>
-    ensureBackup(host, run, release, target, plan, journal),
+    ensureBackup(host, run, work, interrupted),
   )
   run.signal.throwIfAborted()
+
   const now = formatTime(host.clock.wall())
-  const next: Journal = {
-    v: 1,
-    attempt: { key: attempt.key, count: attempt.count },
-    planHash: options.planHash,
-    phase: 'replace',
-    ...journalFieldsOf(target),
-    // A new release that keeps exiting may not have its database open.
-    storage: (resuming && !plan.stale ? journal.storage : undefined) ?? target.storage,
-    backup,
+  // While the old release runs, its restart is still to come.
+  const atRestart = plan.stale ? undefined : interrupted
+  const journal = journalOf(run, work, {
     baseline,
-    inheritedBaseline,
-    restoredAtBoot,
-    from: plan.from ?? (resuming ? journal.from : UNKNOWN),
-    to: { version: plan.to, sha256: release.sha256 },
-    ...(resuming && !plan.stale && journal.restartAt !== undefined
-      ? { restartAt: journal.restartAt }
-      : {}),
-    datastore: resuming
-      ? (journal.datastore ?? '')
-      : datastoreFingerprint(host.machine, target.dataDir),
-    etcdVersion: resuming ? journal.etcdVersion : await etcdVersionBefore(host, target, plan),
-    staticPods: (resuming ? journal.staticPods : undefined) ?? staticPodsOf(host.machine, target),
-    images: [
-      ...new Set([
-        ...(journal?.images ?? []),
-        ...placedPaths(target.dataDir, release.images, plan.to),
-      ]),
-    ],
-    startedAt: resuming ? journal.startedAt : now,
+    backup,
+    // A new release that keeps exiting may not have its database open.
+    storage: atRestart?.storage ?? target.storage,
+    restartAt: atRestart?.restartAt,
+    restoredAtBoot: thisAttempt?.restoredAtBoot,
+    from: plan.from ?? interrupted.from,
+    datastore: interrupted.datastore ?? '',
+    etcdVersion: interrupted.etcdVersion,
+    staticPods: interrupted.staticPods ?? staticPodsOf(machine, target),
+    startedAt: interrupted.startedAt,
     updatedAt: now,
-    tried: journal?.tried ?? [],
+  })
+  const success = await install(host, run, work, journal)
+  return { ...success, ...warning, ...(await syncPackages(host, run, journal)) }
+}
+
+async function findCheckedTarget(
+  host: Host,
+  run: Run,
+  interrupted: Journal | undefined,
+): Promise<TargetService> {
+  const target = await findTarget(host, run, interrupted)
+  const unit = target.unit === undefined ? '' : `, ${target.unit}`
+  run.say(`found ${target.distribution} ${target.role}, ${target.binary}${unit}`)
+  if (target.service !== undefined) checkPrograms(host.machine, target.service)
+  return target
+}
+
+/** Gets the images for a restart and the packages for a swap, then waits until etcd can spare the node. */
+async function prepareSwap(host: Host, run: Run, { release, target, plan }: Work): Promise<void> {
+  if (plan.stale && target.service !== undefined) {
+    await pullImages(
+      host,
+      target.service,
+      release,
+      run.say,
+      plan.isRollback,
+      run.options.imageCheck,
+    )
+    await requireControlPlaneImages(host, run, target.service, release, changeOf(plan))
   }
-  const success =
-    plan.inPlace && !plan.stale && !resuming
-      ? await verifyInstalled(host, run, next)
-      : await install(host, run, release, target, plan, next)
-  return { ...success, ...warning, ...(await syncPackages(host, run, next)) }
+  if (plan.inPlace) return
+  await withRoom(host, target.dataDir, () =>
+    preparePackages(host, run, target, { ...release, version: plan.to }),
+  )
+  if (plan.stale) await waitForQuorum(host, run, target)
 }
 
 /**
@@ -183,19 +247,75 @@ async function etcdVersionBefore(
   return isNeeded ? await etcdClusterVersion(machine, dataDir) : undefined
 }
 
+/** Observes only the old release. Once the new one has run, what is broken may be its fault. */
+async function ensureBaseline(
+  host: Host,
+  run: Run,
+  { previous, target, plan }: Work,
+  recorded: Journal | undefined,
+): Promise<Journal['baseline']> {
+  if (!plan.stale) return recorded?.baseline
+  return await observeBaseline(host, run, target, inheritBaseline(previous))
+}
+
 /** Backs up the datastore while the old release runs. Afterwards, the backup from that time counts. */
 async function ensureBackup(
   host: Host,
   run: Run,
-  release: PackagedRelease,
-  { service }: TargetService,
-  { running, to }: WorkPlan,
-  journal: Journal | undefined,
+  { release, target, plan }: Work,
+  recorded: Journal | undefined,
 ): Promise<Backup | undefined> {
-  if (service === undefined || running === undefined || running === to)
-    return journal?.to.sha256 === release.sha256 ? journal.backup : undefined
+  const { service } = target
+  const { running, to } = plan
+  if (service === undefined || running === undefined || running === to) return recorded?.backup
   const reserved = unstagedBytes(host.machine, service.binary, release.size)
   return await backUpBeforeSwap(host, run, service, { from: running, to }, reserved)
+}
+
+/** What a new upgrade observes on the machine, and a resumed one mostly takes from its journal. */
+type History = Pick<
+  Journal,
+  | 'storage'
+  | 'backup'
+  | 'baseline'
+  | 'restoredAtBoot'
+  | 'from'
+  | 'restartAt'
+  | 'datastore'
+  | 'etcdVersion'
+  | 'staticPods'
+  | 'startedAt'
+  | 'updatedAt'
+>
+
+function journalOf(
+  { options }: Run,
+  { attempt, release, previous, target, plan }: Work,
+  history: History,
+): Journal {
+  const placed = placedPaths(target.dataDir, release.images, plan.to)
+  return {
+    v: 1,
+    attempt: { key: attempt.key, count: attempt.count },
+    planHash: options.planHash,
+    phase: 'replace',
+    ...journalFieldsOf(target),
+    storage: history.storage,
+    backup: history.backup,
+    baseline: history.baseline,
+    inheritedBaseline: inheritBaseline(previous),
+    restoredAtBoot: history.restoredAtBoot,
+    from: history.from,
+    to: { version: plan.to, sha256: release.sha256 },
+    ...(history.restartAt === undefined ? {} : { restartAt: history.restartAt }),
+    datastore: history.datastore,
+    etcdVersion: history.etcdVersion,
+    staticPods: history.staticPods,
+    images: [...new Set([...(previous?.images ?? []), ...placed])],
+    startedAt: history.startedAt,
+    updatedAt: history.updatedAt,
+    tried: previous?.tried ?? [],
+  }
 }
 
 function journalFieldsOf({
@@ -249,9 +369,7 @@ async function verifyInstalled(host: Host, run: Run, journal: Journal): Promise<
 async function install(
   host: Host,
   run: Run,
-  release: PackagedRelease,
-  target: TargetService,
-  plan: WorkPlan,
+  { release, target, plan }: Work,
   planned: Journal,
 ): Promise<Success> {
   const { machine } = host

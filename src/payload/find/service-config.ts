@@ -165,75 +165,123 @@ export function readConfiguration(
   )
   const flags = views.flatMap((view) => view.flags)
   const ignored = views.flatMap((view) => view.ignored)
-  const flag = (name: string) => valuesOfFlag(flags, name).at(-1)
-  const prefix = distribution.toUpperCase()
+  const defaultFile = `/etc/rancher/${distribution}/config.yaml`
   // Here the variable overrides the flag (`findConfigFileFlag` in K3s' pkg/configfilearg).
   const file =
-    textOf(environment[`${prefix}_CONFIG_FILE`]) ??
+    textOf(environment[variableOf(distribution, 'config-file')]) ??
     views.find((view) => view.configFile !== undefined)?.configFile ??
-    `/etc/rancher/${distribution}/config.yaml`
+    defaultFile
   const { config, files, invalid } = fromFiles(machine, file)
-  const dataDir =
-    flag('data-dir') ??
-    textOf(config['data-dir']) ??
-    fromEnvironment(environment[`${prefix}_DATA_DIR`])
   const sources = { strayWords, flags, ignored, environment, files, config }
-  const setting = (name: string) => settingOf(sources, distribution, name)
-  const datastore = setting('datastore-endpoint') ?? ''
-  const sqlitePath = SQLITE_ENDPOINT.exec(datastore)?.[1]
-  const isOn = (name: string): boolean => isSwitchOn(sources, distribution, name)
-  // K3s, pkg/cli/server/server.go. RKE2 has neither setting.
-  const supervisorPort = [
-    setting('supervisor-port') ?? config['supervisor-port'],
-    flag('https-listen-port') ?? config['https-listen-port'],
-  ]
-    .map(Number)
-    .find((port) => port > 0)
-  const configFile = file === `/etc/rancher/${distribution}/config.yaml` ? undefined : file
-  // A reset is refused while `server` is set, and with `etcd-s3` it looks for the snapshot in the
-  // bucket. Flags override the configuration file (K3s, pkg/cli/server and pkg/configfilearg).
-  const restoreFlags = [
-    ...(configFile === undefined ? [] : [`--config=${file}`]),
-    ...(textOf(config['server']) === undefined ? [] : ['--server=']),
-    ...(String(config['etcd-s3']) === 'true' ? ['--etcd-s3=false'] : []),
-  ]
-  const ownKubelet = ['kubelet-path', 'runtime-image'].find((name) => setting(name) !== undefined)
-  const hidden = [
-    !complete && "the service's arguments come from a script or a variable",
-    /^https?:/.test(file) && "the service's configuration comes from a URL",
-    invalid !== undefined && `${invalid} cannot be parsed`,
-  ].find((reason) => reason !== false)
-  const unknown =
-    hidden ?? (ownKubelet === undefined ? undefined : `${ownKubelet} selects another kubelet`)
-  const snapshots = flag('etcd-snapshot-dir') ?? textOf(config['etcd-snapshot-dir'])
-  // K3s' launcher unpacks to a `--data-dir` that the service ignores (`findDataDir` in cmd/k3s).
-  const isUnpackedElsewhere = distribution === 'k3s' && valuesOfFlag(ignored, 'data-dir').length > 0
-  const inUse = isUnpackedElsewhere ? undefined : dataDirSeen
-  const data = dataDir ?? inUse ?? `/var/lib/rancher/${distribution}`
+
+  const hidden = whySettingsAreHidden(complete, file, invalid)
+  const configFile = file === defaultFile ? undefined : file
+  const restoreFlags = restoreFlagsOf(sources, configFile)
+  const dataDir = dataDirOf(sources, distribution, dataDirSeen)
+  const snapshots = flagOrFileOf(sources, 'etcd-snapshot-dir') || 'db/snapshots'
   return {
     ...(restoreFlags.length === 0 ? {} : { restoreFlags }),
-    dataDir: data,
+    dataDir,
     configFile,
-    externalDatastore: datastore !== '' && sqlitePath === undefined,
+    ...datastoreSettingsOf(sources, distribution, hidden),
+    supervisorPort: distribution === 'k3s' ? k3sSupervisorPort(sources) : undefined,
+    // The server works in this folder (`setupDataDirAndChdir` in K3s' pkg/server/server.go).
+    snapshots: posix.resolve('/', dataDir, 'server', snapshots),
+    imageRegistry: imageRegistryOf(sources, distribution),
+    kubelet: kubeletSettingsOf(sources, distribution, hidden),
+    sources,
+  }
+}
+
+function whySettingsAreHidden(
+  isCommandComplete: boolean,
+  file: string,
+  invalidFile: string | undefined,
+): string | undefined {
+  if (!isCommandComplete) return "the service's arguments come from a script or a variable"
+  if (/^https?:/.test(file)) return "the service's configuration comes from a URL"
+  if (invalidFile !== undefined) return `${invalidFile} cannot be parsed`
+  return undefined
+}
+
+/**
+ * A reset is refused while `server` is set, and with `etcd-s3` it looks for the snapshot in the
+ * bucket. Flags override the configuration file (K3s, pkg/cli/server and pkg/configfilearg).
+ */
+function restoreFlagsOf({ config }: SettingSources, configFile: string | undefined): string[] {
+  const flags: string[] = []
+  if (configFile !== undefined) flags.push(`--config=${configFile}`)
+  if (textOf(config['server']) !== undefined) flags.push('--server=')
+  if (String(config['etcd-s3']) === 'true') flags.push('--etcd-s3=false')
+  return flags
+}
+
+function dataDirOf(
+  sources: SettingSources,
+  distribution: Distribution,
+  seen: string | undefined,
+): string {
+  const { environment, ignored } = sources
+  // K3s' launcher unpacks to a `--data-dir` that the service ignores (`findDataDir` in cmd/k3s).
+  const isUnpackedElsewhere = distribution === 'k3s' && valuesOfFlag(ignored, 'data-dir').length > 0
+  const inUse = isUnpackedElsewhere ? undefined : seen
+  return (
+    flagOrFileOf(sources, 'data-dir') ??
+    fromEnvironment(environment[variableOf(distribution, 'data-dir')]) ??
+    inUse ??
+    `/var/lib/rancher/${distribution}`
+  )
+}
+
+function datastoreSettingsOf(
+  sources: SettingSources,
+  distribution: Distribution,
+  hidden: string | undefined,
+): Pick<Configuration, 'externalDatastore' | 'datastoreSettings'> {
+  const { environment, config } = sources
+  const endpoint = settingOf(sources, distribution, 'datastore-endpoint') ?? ''
+  const sqlitePath = SQLITE_ENDPOINT.exec(endpoint)?.[1]
+  const server =
+    flagOf(sources, 'server') ?? environment[variableOf(distribution, 'url')] ?? config['server']
+  return {
+    externalDatastore: endpoint !== '' && sqlitePath === undefined,
     datastoreSettings: {
       sqlitePath,
-      etcdDisabled: isOn('disable-etcd'),
-      joins: (flag('server') ?? environment[`${prefix}_URL`] ?? config['server']) !== undefined,
+      etcdDisabled: isSwitchOn(sources, distribution, 'disable-etcd'),
+      joins: server !== undefined,
       complete: hidden === undefined,
     },
-    supervisorPort: distribution === 'k3s' ? supervisorPort : undefined,
-    // The server works in this folder (`setupDataDirAndChdir` in K3s' pkg/server/server.go).
-    snapshots: posix.resolve('/', data, 'server', snapshots || 'db/snapshots'),
-    imageRegistry:
-      setting('system-default-registry') || (isOn('prime') ? PRIME_REGISTRY : undefined),
-    kubelet: {
-      disabled: isOn('disable-agent'),
-      args: [config['kubelet-arg'] ?? [], valuesOfFlag(flags, 'kubelet-arg')]
-        .flat()
-        .flatMap((arg) => textOf(arg)?.replace(/^--/, '') ?? []),
-      unknown,
-    },
-    sources,
+  }
+}
+
+/** K3s, pkg/cli/server/server.go. RKE2 has neither setting. */
+function k3sSupervisorPort(sources: SettingSources): number | undefined {
+  const ownPort = settingOf(sources, 'k3s', 'supervisor-port') ?? sources.config['supervisor-port']
+  const apiPort = flagOf(sources, 'https-listen-port') ?? sources.config['https-listen-port']
+  return [ownPort, apiPort].map(Number).find((port) => port > 0)
+}
+
+function imageRegistryOf(sources: SettingSources, distribution: Distribution): string | undefined {
+  const registry = settingOf(sources, distribution, 'system-default-registry')
+  if (registry) return registry
+  return isSwitchOn(sources, distribution, 'prime') ? PRIME_REGISTRY : undefined
+}
+
+function kubeletSettingsOf(
+  sources: SettingSources,
+  distribution: Distribution,
+  hidden: string | undefined,
+): KubeletSettings {
+  const ownKubelet = ['kubelet-path', 'runtime-image'].find(
+    (name) => settingOf(sources, distribution, name) !== undefined,
+  )
+  const replaced = ownKubelet === undefined ? undefined : `${ownKubelet} selects another kubelet`
+  return {
+    disabled: isSwitchOn(sources, distribution, 'disable-agent'),
+    args: [sources.config['kubelet-arg'] ?? [], valuesOfFlag(sources.flags, 'kubelet-arg')]
+      .flat()
+      .flatMap((arg) => textOf(arg)?.replace(/^--/, '') ?? []),
+    unknown: hidden ?? replaced,
   }
 }
 
@@ -280,13 +328,21 @@ export const isSwitchOn = (
 
 /** For a setting with one text as its value. */
 export const settingOf = (
-  { flags, config, environment }: SettingSources,
+  sources: SettingSources,
   distribution: Distribution,
   name: string,
 ): string | undefined =>
-  valuesOfFlag(flags, name).at(-1) ??
-  textOf(config[name]) ??
-  environment[`${distribution}_${name}`.toUpperCase().replaceAll('-', '_')]
+  flagOrFileOf(sources, name) ?? sources.environment[variableOf(distribution, name)]
+
+const flagOrFileOf = (sources: SettingSources, name: string): string | undefined =>
+  flagOf(sources, name) ?? textOf(sources.config[name])
+
+const flagOf = ({ flags }: SettingSources, name: string): string | undefined =>
+  valuesOfFlag(flags, name).at(-1)
+
+/** For example `K3S_DATA_DIR` for `data-dir`. */
+const variableOf = (distribution: Distribution, name: string): string =>
+  `${distribution}_${name}`.toUpperCase().replaceAll('-', '_')
 
 /** For the kubelet's options: the value of each `name value` and `name=value`, in order. */
 export function flagValues(

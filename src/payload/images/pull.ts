@@ -67,49 +67,73 @@ export async function pullImages(
     // Only on agents: on a server, `checkPrograms` has refused the upgrade.
     return say(`cannot pull images before the restart: ${messageOf(error)}`)
   }
-  const needed = podsOfRelease(host, service)
-    .filter(({ running, repository }) => running.startsWith(`${registry}/${repository}:`))
-    .map(({ repository }) => repository)
-  const others = MACHINE_IMAGES.filter(({ part }) => configuredImage(service, part) === undefined)
+  const wanted = wantedImages(host, service, registry)
   const deadline = host.clock.mono() + PULL_MS
-  const repositories = new Set([...needed, ...others.map((image) => image.repository)])
-  // All at once, because the upgrade asks again while the node is cordoned.
-  const missing = await Promise.all(
-    [...repositories].map(async (repository) => {
-      const name = await nameInRelease(host, release, registry, repository)
-      const isMissing = name !== undefined && !(await hasImage(host, crictlOf(service), name))
-      return isMissing ? [{ repository, name }] : []
-    }),
-  )
-  for (const { repository, name } of missing.flat()) {
+  for (const { name, use } of await missingImages(host, service, release, registry, wanted)) {
     say(`pulling ${name}`)
     const why = await tryPull(host, crictlOf(service), name, deadline)
     if (why === undefined) continue
-    // Only if the settings lead to the same name after the restart, and no archive on the machine
-    // can have the image.
-    if (
-      refuses &&
-      needed.includes(repository) &&
-      /code = NotFound/.test(why) &&
-      keepsRegistry(service, registry) &&
-      (await isInNoArchive(host, dataDir, name, say))
-    ) {
+
+    // The registry's answer is final only if the settings lead to the same name after the restart.
+    const staysMissing = /code = NotFound/.test(why) && keepsRegistry(service, registry)
+    const isChecked = refuses && use === 'staticPod'
+    if (isChecked && staysMissing && (await isInNoArchive(host, dataDir, name, say))) {
       throw new Refusal(
         'ImageMissing',
         `the registry does not have ${name}, which the new release needs: it was not found there, nor in an archive; add it to the registry or to ${imagesFolder(dataDir)}, or set DROVER_PAYLOAD_NO_IMAGE_CHECK=true in the Plan's envs. If the servers have a new system-default-registry, restart this node's service first`,
       )
     }
-    const isNeeded =
-      needed.includes(repository) ||
-      (repository === RUNTIME_IMAGE && !isUnpacked(host, dataDir, name))
-    if (isRollback && isNeeded)
+    const isNeeded = IS_NEEDED_TO_START[use](host, dataDir, name)
+    if (!isRollback)
+      return say(`cannot pull ${name}, so RKE2 will pull it after the restart: ${why}`)
+    if (isNeeded)
       throw new Refusal(
         'ImageMissing',
         `the older release needs ${name}, which is not on the machine and cannot be pulled (${why}); add it to the registry, or import its archive`,
       )
-    if (isRollback) continue
-    return say(`cannot pull ${name}, so RKE2 will pull it after the restart: ${why}`)
   }
+}
+
+type ImageUse = 'staticPod' | (typeof MACHINE_IMAGES)[number]['part']
+
+const IS_NEEDED_TO_START: Readonly<
+  Record<ImageUse, (host: Host, dataDir: string, name: string) => boolean>
+> = {
+  staticPod: () => true,
+  runtime: (host, dataDir, name) => !isUnpacked(host, dataDir, name),
+  pause: () => false,
+}
+
+/** The repositories whose tag the release chooses. Several static pods can share one. */
+function wantedImages(
+  host: Host,
+  service: Service,
+  registry: string,
+): ReadonlyMap<string, ImageUse> {
+  const wanted = new Map<string, ImageUse>()
+  for (const { running, repository } of podsOfRelease(host, service))
+    if (running.startsWith(`${registry}/${repository}:`)) wanted.set(repository, 'staticPod')
+  for (const { part, repository } of MACHINE_IMAGES)
+    if (configuredImage(service, part) === undefined) wanted.set(repository, part)
+  return wanted
+}
+
+/** Asks for all at once, because the upgrade asks again while the node is cordoned. */
+async function missingImages(
+  host: Host,
+  service: Service,
+  release: PackagedRelease,
+  registry: string,
+  wanted: ReadonlyMap<string, ImageUse>,
+): Promise<readonly { readonly name: string; readonly use: ImageUse }[]> {
+  const missing = await Promise.all(
+    [...wanted].map(async ([repository, use]) => {
+      const name = await nameInRelease(host, release, registry, repository)
+      const isMissing = name !== undefined && !(await hasImage(host, crictlOf(service), name))
+      return isMissing ? [{ name, use }] : []
+    }),
+  )
+  return missing.flat()
 }
 
 /**

@@ -6,26 +6,49 @@ import { isAlias, isMap, isNode, isScalar, isSeq, type Node } from 'yaml'
 import type { MachineFiles } from '../machine/host.ts'
 import { readYaml, type YamlProblem } from '../machine/yaml-file.ts'
 
-/** In a map, `*` stands for any key. */
-type Shape = 'a text' | 'true or false' | 'a list' | { readonly [key: string]: Shape }
+interface Mismatch {
+  readonly node: Node
+  readonly expected: string
+}
 
-const AUTH: Shape = {
-  username: 'a text',
-  password: 'a text',
-  auth: 'a text',
-  identity_token: 'a text',
+/** Returns the places in a node that have the wrong type. */
+type Shape = (node: Node) => readonly Mismatch[]
+
+const TEXT: Shape = (node) => (isScalar(node) ? [] : [{ node, expected: 'a text' }])
+
+const BOOLEAN: Shape = (node) =>
+  isScalar(node) && typeof node.value === 'boolean' ? [] : [{ node, expected: 'true or false' }]
+
+const TEXT_LIST: Shape = (node) =>
+  isSeq(node)
+    ? node.items.flatMap((item) => mismatches(item, TEXT))
+    : [{ node, expected: 'a list' }]
+
+/** `*` stands for any key. */
+function mapOf(fields: Readonly<Record<string, Shape>>): Shape {
+  return (node) => {
+    if (!isMap(node)) return [{ node, expected: 'keys with values' }]
+    return node.items.flatMap(({ key, value }) => {
+      const name = isScalar(key) ? (key.source ?? '') : ''
+      const shape = Object.hasOwn(fields, name) ? fields[name] : fields['*']
+      return shape === undefined || name === '<<' ? [] : mismatches(value, shape)
+    })
+  }
 }
-const TLS: Shape = {
-  ca_file: 'a text',
-  cert_file: 'a text',
-  key_file: 'a text',
-  insecure_skip_verify: 'true or false',
-}
-const REGISTRIES: Shape = {
-  mirrors: { '*': { endpoint: 'a list', rewrite: { '*': 'a text' } } },
-  configs: { '*': { auth: AUTH, tls: TLS } },
-  auths: { '*': AUTH },
-}
+
+const AUTH: Shape = mapOf({ username: TEXT, password: TEXT, auth: TEXT, identity_token: TEXT })
+const TLS: Shape = mapOf({
+  ca_file: TEXT,
+  cert_file: TEXT,
+  key_file: TEXT,
+  insecure_skip_verify: BOOLEAN,
+})
+const MIRROR: Shape = mapOf({ endpoint: TEXT_LIST, rewrite: mapOf({ '*': TEXT }) })
+const REGISTRIES: Shape = mapOf({
+  mirrors: mapOf({ '*': MIRROR }),
+  configs: mapOf({ '*': mapOf({ auth: AUTH, tls: TLS }) }),
+  auths: mapOf({ '*': AUTH }),
+})
 
 export function registriesProblem(machine: MachineFiles, path: string): YamlProblem | undefined {
   const { document, lineAt } = readYaml(machine, path)
@@ -35,24 +58,9 @@ export function registriesProblem(machine: MachineFiles, path: string): YamlProb
   return first && { line: lineAt(first.node.range?.[0] ?? 0), text: `expected ${first.expected}` }
 }
 
-interface Mismatch {
-  readonly node: Node
-  readonly expected: string
-}
-
+/** Aliases and tagged values are not checked, and an empty value fits every shape. */
 function mismatches(node: unknown, shape: Shape): readonly Mismatch[] {
   if (!isNode(node) || isAlias(node) || node.tag !== undefined) return []
   if (isScalar(node) && node.value === null) return []
-  const wrong = [{ node, expected: typeof shape === 'string' ? shape : 'keys with values' }]
-  if (shape === 'a text') return isScalar(node) ? [] : wrong
-  if (shape === 'true or false')
-    return isScalar(node) && typeof node.value === 'boolean' ? [] : wrong
-  if (shape === 'a list')
-    return isSeq(node) ? node.items.flatMap((item) => mismatches(item, 'a text')) : wrong
-  if (!isMap(node)) return wrong
-  return node.items.flatMap(({ key, value }) => {
-    const name = isScalar(key) ? (key.source ?? '') : ''
-    const inner = Object.hasOwn(shape, name) ? shape[name] : shape['*']
-    return inner === undefined || name === '<<' ? [] : mismatches(value, inner)
-  })
+  return shape(node)
 }

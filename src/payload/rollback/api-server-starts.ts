@@ -47,36 +47,48 @@ function watchStaticPod(host: Host, journal: Journal): ApiServerWatch {
   const { dataDir } = journal
   /** By the path of the log. */
   const starts = new Map<string, Start>()
-  const readLogs = (): void => {
-    if ([...starts.values()].includes('MayHaveServed')) return
-    const folder = hasNewApiServer(machine, journal) && logFolderOf(machine, dataDir, POD)
-    if (!folder) return
-    for (const name of machine.list(folder) ?? []) {
-      const path = `${folder}/${name}`
-      const start = (starts.get(path) ?? 'Starting') === 'Starting' && startIn(machine, path)
-      if (start) starts.set(path, start)
-      if (start === 'MayHaveServed') machine.write(SERVED_FILE, journal.startedAt)
-    }
-  }
   return {
     observe() {
       try {
-        readLogs()
+        recordStarts(machine, journal, starts)
       } catch {
         // A start that was missed counts against the rollback.
       }
     },
     async neverServed() {
       if (machine.text(SERVED_FILE) === journal.startedAt) return false
-      readLogs()
-      if (starts.size > 0) return noneServed(starts, logFolderOf(machine, dataDir, POD))
-      if (!hasManifest(machine, dataDir, POD)) return journal.staticPods?.includes(POD) === false
-      if (!hasNewApiServer(machine, journal)) return true
-      // No container was started, unless the kubelet keeps its logs elsewhere.
-      const process = staticPodProcess(machine, dataDir, POD, listProcesses(host))
-      return process === undefined && hasPodLogs(machine, POD)
+      recordStarts(machine, journal, starts)
+      if (starts.size === 0) return neverStarted(host, journal)
+      return noneServed(starts, logFolderOf(machine, dataDir, POD))
     },
   }
+}
+
+/** Reads the logs that can still change the answer. Every state but `Starting` is final. */
+function recordStarts(machine: MachineFiles, journal: Journal, starts: Map<string, Start>): void {
+  if ([...starts.values()].includes('MayHaveServed')) return
+  if (!hasNewApiServer(machine, journal)) return
+  const folder = logFolderOf(machine, journal.dataDir, POD)
+  if (folder === undefined) return
+  const logs = (machine.list(folder) ?? []).map((name) => `${folder}/${name}`)
+  const undecided = logs.filter((path) => (starts.get(path) ?? 'Starting') === 'Starting')
+  for (const path of undecided) {
+    const start = startIn(machine, path)
+    if (start === undefined) continue
+    starts.set(path, start)
+    if (start === 'MayHaveServed') machine.write(SERVED_FILE, journal.startedAt)
+  }
+}
+
+/** Decides without any log of the new API server. */
+function neverStarted(host: Host, journal: Journal): boolean {
+  const { machine } = host
+  const { dataDir } = journal
+  if (!hasManifest(machine, dataDir, POD)) return journal.staticPods?.includes(POD) === false
+  if (!hasNewApiServer(machine, journal)) return true
+  // No container was started, unless the kubelet keeps its logs elsewhere.
+  const process = staticPodProcess(machine, dataDir, POD, listProcesses(host))
+  return process === undefined && hasPodLogs(machine, POD)
 }
 
 /** The manifest exists, and its image is not known to be of the old minor version. */

@@ -152,63 +152,95 @@ function evaluateNode(
   }
 }
 
-/** Observes what starts after the kubelet. */
+type Component =
+  | { readonly is: 'FirstPod'; readonly pod: StaticPod }
+  | { readonly is: 'Unit'; readonly isLast: boolean }
+  | { readonly is: 'LatePod'; readonly pod: StaticPod }
+
+/** What has to start after the kubelet, in the order in which it starts. */
+function requiredComponents(
+  { machine }: Host,
+  { dataDir, baseline, staticPods = [], disabledPods = [] }: Expected,
+): readonly Component[] {
+  const enabled = [...FIRST_STATIC_PODS, ...LATE_PODS].filter(
+    (pod) => disabledPods.includes(pod) && hasManifest(machine, dataDir, pod),
+  )
+  const required: readonly string[] = [...(baseline?.pods ?? staticPods), ...enabled]
+  const isRequired = (pod: StaticPod): boolean => required.includes(pod)
+  const unit: Component = { is: 'Unit', isLast: !isRequired('kube-scheduler') }
+  return [
+    ...FIRST_STATIC_PODS.filter(isRequired).map((pod): Component => ({ is: 'FirstPod', pod })),
+    ...(baseline?.unitActive === true ? [unit] : []),
+    ...LATE_PODS.filter(isRequired).map((pod): Component => ({ is: 'LatePod', pod })),
+  ]
+}
+
+type Failure = Pick<Observation, 'problem' | 'pod' | 'stoppedPod' | 'activating'>
+
+/** Observes the required components, up to the first that is not healthy. */
 async function observeComponents(
   host: Host,
-  { dataDir, phase, baseline, staticPods = [], disabledPods = [] }: Expected,
+  expected: Expected,
   service: Service,
   processes: readonly MachineProcess[],
   serviceIdentities: readonly string[],
 ): Promise<Observation> {
   const { machine } = host
-  const enabled = [...FIRST_STATIC_PODS, ...LATE_PODS].filter(
-    (pod) => disabledPods.includes(pod) && hasManifest(machine, dataDir, pod),
-  )
-  const required: readonly string[] = [...(baseline?.pods ?? staticPods), ...enabled]
+  const { dataDir, phase } = expected
   const release = phase === 'roll-back' ? 'restored' : 'new'
   const identities = [...serviceIdentities]
   const unsettled: StaticPod[] = []
   let checksPassed = SERVICE_CHECKS
-  const observation = (problem: string): Observation => ({
-    old: false,
-    identities: identities.join(' '),
-    checksPassed,
-    problem,
-  })
-  const failureOf = async (pod: StaticPod): Promise<Observation | undefined> => {
+
+  const checkPod = async (pod: StaticPod): Promise<Failure | undefined> => {
     const process = staticPodProcess(machine, dataDir, pod, processes)
     if (process === undefined)
-      return { ...observation(`the ${release} ${pod} pod is not running`), pod, stoppedPod: pod }
+      return { problem: `the ${release} ${pod} pod is not running`, pod, stoppedPod: pod }
     checksPassed++
     if (!(await podResponds(host, dataDir, pod)))
-      return { ...observation(`the ${release} ${pod} pod is not responding`), pod }
+      return { problem: `the ${release} ${pod} pod is not responding`, pod }
     checksPassed++
     identities.push(identityOf(process))
     return undefined
   }
-  for (const pod of FIRST_STATIC_PODS.filter((name) => required.includes(name))) {
-    // RKE2 does not become ready without one of these, unless it is disabled.
-    if (!hasManifest(machine, dataDir, pod) && (await hasReportedReady(host, service))) continue
-    const failure = await failureOf(pod)
-    if (failure !== undefined) return failure
-  }
-  if (baseline?.unitActive === true) {
-    if (!(await isUnitActive(host, service)))
-      return {
-        ...observation('the systemd unit is not active yet'),
-        activating: { service, isLast: !required.includes('kube-scheduler') },
+
+  const check = async (component: Component): Promise<Failure | undefined> => {
+    switch (component.is) {
+      case 'FirstPod': {
+        const { pod } = component
+        // RKE2 does not become ready without one of these, unless it is disabled.
+        const isDisabled =
+          !hasManifest(machine, dataDir, pod) && (await hasReportedReady(host, service))
+        return isDisabled ? undefined : await checkPod(pod)
       }
-    checksPassed++
+      case 'Unit': {
+        const { isLast } = component
+        if (!(await isUnitActive(host, service)))
+          return { problem: 'the systemd unit is not active yet', activating: { service, isLast } }
+        checksPassed++
+        return undefined
+      }
+      case 'LatePod': {
+        const { pod } = component
+        // At its start, RKE2 removes the manifests of disabled components (pkg/rke2/rke2_linux.go),
+        // and usually that of kube-proxy, which it writes again unless a server says that it is
+        // disabled.
+        if (!hasManifest(machine, dataDir, pod)) {
+          unsettled.push(pod)
+          return undefined
+        }
+        if (lagsBehindApiServer(machine, dataDir, pod)) unsettled.push(pod)
+        return await checkPod(pod)
+      }
+    }
   }
-  for (const pod of LATE_PODS.filter((name) => required.includes(name))) {
-    // At its start, RKE2 removes the manifests of disabled components (pkg/rke2/rke2_linux.go), and
-    // usually that of kube-proxy, which it writes again unless a server says that it is disabled.
-    const isMissing = !hasManifest(machine, dataDir, pod)
-    if (isMissing || lagsBehindApiServer(machine, dataDir, pod)) unsettled.push(pod)
-    const failure = isMissing ? undefined : await failureOf(pod)
-    if (failure !== undefined) return failure
+
+  for (const component of requiredComponents(host, expected)) {
+    const failure = await check(component)
+    if (failure !== undefined)
+      return { old: false, identities: identities.join(' '), checksPassed, ...failure }
   }
-  return { ...observation(''), unsettled }
+  return { old: false, identities: identities.join(' '), checksPassed, problem: '', unsettled }
 }
 
 async function kubeletResponds(host: Host): Promise<boolean> {

@@ -69,7 +69,7 @@ export async function verifyService(
   signal: AbortSignal,
 ): Promise<Verification> {
   const { clock } = host
-  const startedAt = clock.mono()
+  const limits = timeLimits(host, options)
   const isReplaced = replacementDetector(host.machine, options.binary, options.sha256)
   const hasProgressed = progressDetector(host, options.dataDir)
   const findCrashLoop = crashLoopsFor(host, options)
@@ -77,8 +77,6 @@ export async function verifyService(
   const { verdictOn, stableInMs } = healthTracker(host, options, known)
   const withLastAnswer = lastAnswerTracker(options.version)
   const logged = new Set([''])
-  let progressAt = startedAt
-  let observedAt = startedAt
   let goneAt: number | undefined
   for (;;) {
     let problem: string
@@ -96,32 +94,38 @@ export async function verifyService(
       const crashLoop = findCrashLoop(seen)
       if (crashLoop !== undefined) return { ok: false, problem: crashLoop, goneAt }
       // Waiting for a manifest or an answer must not use up the time that the start has.
-      if (settleMsOf(seen) > 0) progressAt += clock.mono() - observedAt
-      if (hasProgressed(seen)) progressAt = clock.mono()
+      if (settleMsOf(seen) > 0) limits.excludePoll()
+      if (hasProgressed(seen)) limits.recordProgress()
     } catch (error) {
       problem = `cannot inspect the machine: ${messageOf(error)}`
       // Meanwhile the new program may be running, and making progress.
       goneAt ??= clock.wall()
-      progressAt += clock.mono() - observedAt
+      limits.excludePoll()
     }
-    observedAt = clock.mono()
+    limits.endPoll()
     if (!logged.has(problem)) say(problem)
     logged.add(problem)
-    const overdue = overdueBy(options, clock.mono() - startedAt, clock.mono() - progressAt)
-    if (overdue !== undefined) {
-      const detail =
-        seen?.pod === undefined
-          ? seen?.cause
-          : failureCauseOf(host.machine, options.dataDir, seen.pod)
-      const cause = detail === undefined ? '' : `: ${detail}`
+    const overdue = limits.overdue()
+    if (overdue !== undefined)
       return {
         ok: false,
-        problem: `${problem || `the service did not stay healthy for ${options.stableMs / 1000} s`}${cause}, ${overdue}`,
+        problem: `${withCause(host, options, problem, seen)}, ${overdue}`,
         goneAt,
       }
-    }
     await pauseAfter(host, seen, stableInMs(seen), signal)
   }
+}
+
+/** Says what was still wrong when the time ran out. */
+function withCause(
+  { machine }: Host,
+  { dataDir, stableMs }: VerifyOptions,
+  problem: string,
+  seen: Observation | undefined,
+): string {
+  const summary = problem || `the service did not stay healthy for ${stableMs / 1000} s`
+  const cause = seen?.pod === undefined ? seen?.cause : failureCauseOf(machine, dataDir, seen.pod)
+  return cause === undefined ? summary : `${summary}: ${cause}`
 }
 
 async function pauseAfter(
@@ -183,35 +187,61 @@ function logAssumptions(
     )
 }
 
-function overdueBy(
-  { timeoutMs, maxWaitMs }: VerifyOptions,
-  waitedMs: number,
-  stalledMs: number,
-): string | undefined {
-  if (stalledMs >= timeoutMs) return `after ${timeoutMs / 1000} s without progress`
-  const limitMs = Math.max(timeoutMs, maxWaitMs)
-  return waitedMs >= limitMs ? `${limitMs / 1000} s after the restart (--max-wait)` : undefined
+/** `timeoutMs` limits the time without progress, and `maxWaitMs` the whole wait. */
+interface TimeLimits {
+  readonly recordProgress: () => void
+  /** The time since the last poll ended does not count as time without progress. */
+  readonly excludePoll: () => void
+  readonly endPoll: () => void
+  /** Names the limit that has been reached, if any. */
+  readonly overdue: () => string | undefined
 }
+
+function timeLimits({ clock }: Host, { timeoutMs, maxWaitMs }: VerifyOptions): TimeLimits {
+  const limitMs = Math.max(timeoutMs, maxWaitMs)
+  const startedAt = clock.mono()
+  let progressAt = startedAt
+  let polledAt = startedAt
+  return {
+    recordProgress() {
+      progressAt = clock.mono()
+    },
+    excludePoll() {
+      progressAt += clock.mono() - polledAt
+    },
+    endPoll() {
+      polledAt = clock.mono()
+    },
+    overdue() {
+      const waitedMs = clock.mono() - startedAt
+      const stalledMs = clock.mono() - progressAt
+      if (stalledMs >= timeoutMs) return `after ${timeoutMs / 1000} s without progress`
+      if (waitedMs >= limitMs) return `${limitMs / 1000} s after the restart (--max-wait)`
+      return undefined
+    },
+  }
+}
+
+type Verdict = Omit<Verification, 'goneAt'>
 
 interface HealthTracker {
   /** Returns a verdict once the service is stable, keeps exiting or stays down. */
-  readonly verdictOn: (seen: Observation) => Omit<Verification, 'goneAt'> | undefined
+  readonly verdictOn: (seen: Observation) => Verdict | undefined
   /** What is left of the stable time; infinite unless the service was seen to be healthy. */
   readonly stableInMs: (seen: Observation | undefined) => number
 }
 
 function healthTracker(
   { clock }: Host,
-  { stableMs, maxCrashes, downMs }: VerifyOptions,
+  options: VerifyOptions,
   known: ReadonlyMap<string, boolean>,
 ): HealthTracker {
-  let downSince: number | undefined
-  let firstAt: number | undefined
-  let crashes = 0
+  const keepsExiting = exitDetector(options, known)
+  const staysDown = downtimeDetector(options)
   let stable: { readonly identities: string; readonly since: number } | undefined
   const stableInMs: HealthTracker['stableInMs'] = (seen) => {
     if (stable === undefined || seen === undefined) return Number.POSITIVE_INFINITY
-    const endsAt = stable.since + Math.max(stableMs, settleMsOf(seen))
+    const endsAt = stable.since + Math.max(options.stableMs, settleMsOf(seen))
     return Math.max(0, Math.ceil(endsAt - clock.mono()))
   }
   const verdictOn: HealthTracker['verdictOn'] = (seen) => {
@@ -221,21 +251,43 @@ function healthTracker(
     if (problem !== '') stable = undefined
     else if (stable?.identities !== identities) stable = { identities, since: now }
     if (stableInMs(seen) === 0) return { ok: true, problem: '' }
-    const ended = known.size - (known.has(identities.split(' ')[0] ?? '') ? 1 : 0)
-    if (known.size > 0) firstAt ??= now
-    // Count only when a process has ended, because the current one may still become stable.
-    if (
-      ended > crashes &&
-      maxCrashes > 0 &&
-      ended >= maxCrashes &&
-      now - (firstAt ?? 0) >= downMs
-    ) {
-      return { ok: false, problem: `the service exited ${ended} times shortly after starting` }
-    }
-    crashes = ended
-    downSince = identities === '' ? (downSince ?? now) : undefined
-    if (downSince === undefined || now - downSince < downMs) return undefined
-    return { ok: false, problem: `the service has been down for ${downMs / 1000} s` }
+    return keepsExiting(seen, now) ?? staysDown(seen, now)
   }
   return { verdictOn, stableInMs }
+}
+
+type FailureDetector = (seen: Observation, now: number) => Verdict | undefined
+
+function exitDetector(
+  { maxCrashes, downMs }: VerifyOptions,
+  known: ReadonlyMap<string, boolean>,
+): FailureDetector {
+  if (maxCrashes === 0) return () => undefined
+  let firstStartAt: number | undefined
+  let counted = 0
+  return ({ identities }, now) => {
+    if (known.size === 0) return undefined
+    firstStartAt ??= now
+    const [current] = identities.split(' ')
+    const exits = [...known.keys()].filter((identity) => identity !== current).length
+    // Decide only when a process has ended, because the current one may still become stable.
+    const hasJustExited = exits > counted
+    counted = exits
+    if (hasJustExited && exits >= maxCrashes && now - firstStartAt >= downMs)
+      return { ok: false, problem: `the service exited ${exits} times shortly after starting` }
+    return undefined
+  }
+}
+
+function downtimeDetector({ downMs }: VerifyOptions): FailureDetector {
+  let downSince: number | undefined
+  return ({ identities }, now) => {
+    if (identities !== '') {
+      downSince = undefined
+      return undefined
+    }
+    downSince ??= now
+    if (now - downSince < downMs) return undefined
+    return { ok: false, problem: `the service has been down for ${downMs / 1000} s` }
+  }
 }

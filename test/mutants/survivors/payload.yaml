@@ -27,7 +27,7 @@
   reason: The names are keys of a map, so no two are equal.
 
 - file: src/payload/prechecks/registries-file.ts
-  name: "mismatches: always true: isScalar(node) (3)"
+  name: "BOOLEAN: always true: isScalar(node)"
   kind: equivalent
   reason: Only a scalar has a boolean value. The check narrows the type.
 
@@ -45,8 +45,3 @@
   name: "k3sEtcdChange: always true: goneAt !== undefined"
   kind: equivalent
   reason: A comparison with undefined is false too. The check narrows the type.
-
-- file: src/payload/plan-work.ts
-  name: "checkAndPlan: always true: service !== undefined (3)"
-  kind: equivalent
-  reason: A running version is only read from a service.
