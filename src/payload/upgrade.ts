@@ -141,7 +141,7 @@ async function resumeUpgrade(
   restageBinary(machine, target.binary)
   const plan = await planWork(host, run, assignment.release, target)
   const work: Work = { ...assignment, target, plan }
-  // A boot or a restart counts only for the attempt in which it happened.
+  // If an earlier attempt has left the old release running, this one observes it afresh.
   const thisAttempt = isFor(assignment.attempt, interrupted) ? interrupted : undefined
   if (thisAttempt?.restoredAtBoot === true && !plan.inPlace)
     await awaitOldRelease(host, run, interrupted)

@@ -4,6 +4,9 @@
  * has it (`Stage` in RKE2's pkg/bootstrap). So the payload exports the image ahead of time, and
  * lets RKE2 find it during the restart. The archive only saves time: every failure here is logged
  * and ignored.
+ *
+ * If the download delays the start beyond about 20 s, RKE2 stops the old etcd first. On real RKE2,
+ * etcd was then down for 44 to 126 s instead of 2 to 6.
  */
 import { createHash } from 'node:crypto'
 import { messageOf } from '../../base/errors.ts'

@@ -116,6 +116,6 @@ async function follow(host: Host, run: Run, wanted: WantedRelease): Promise<void
 }
 
 function remedy({ machine }: Host): string {
-  if (downloadedFiles(machine).length === 0) return 'See docs/reference/rpm.md'
+  if (downloadedFiles(machine).length === 0) return 'See docs/reference/hosts.md'
   return `Check the minor version in ${REPOSITORY_FOLDER}, then run: ${INSTALL.join(' ')} ${DOWNLOAD_FOLDER}/*.rpm`
 }

@@ -1,6 +1,6 @@
 /**
  * The payload runs programs of the machine as root, and replaces one. A program that another user
- * can change would make that user root, so it is refused. docs/reference/payload.md describes the rules.
+ * can change would make that user root, so it is refused. docs/reference/hosts.md describes the rules.
  */
 import { posix } from 'node:path'
 import type { Service } from '../find/find-service.ts'

@@ -23,7 +23,7 @@ const MAX_WARNING = 512
 export const RKE2_PACKAGES = ['rke2-common', 'rke2-server', 'rke2-agent']
 
 const SYNC_ADVICE =
-  'let Drover update the packages (DROVER_SUPERVISE_RPM=sync; see docs/reference/rpm.md)'
+  'let Drover update the packages (DROVER_SUPERVISE_RPM=sync; see docs/reference/hosts.md)'
 
 type Ownership =
   | { readonly state: 'NotOwned' }

@@ -11,7 +11,7 @@ import { planRepositories, REPOSITORY_FOLDER } from '../../packages/repositories
 import { sh } from './sh.ts'
 
 export const reinstallAdvice = (version: string): string =>
-  `install the RPM packages of ${version}, as "When the packages do not follow" in docs/reference/rpm.md shows.`
+  `install the RPM packages of ${version}, as "When the packages do not follow" in docs/reference/hosts.md shows.`
 
 /** Its arguments are the path, the old text and the new one. An operator's later edit stays. */
 const RESTORE_REPOSITORY = sh`

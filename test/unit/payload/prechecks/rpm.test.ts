@@ -6,7 +6,7 @@ import type { Machine } from '../../../support/payload/machine.ts'
 const PACKAGES = 'rke2-common rke2-server rke2-agent'
 const SED = `sed -i -E -e '/^exclude(pkgs)? *=/s/$/ ${PACKAGES}/' -e '/^\\[main\\]/a exclude=${PACKAGES}'`
 const SYNC =
-  'let Drover update the packages (DROVER_SUPERVISE_RPM=sync; see docs/reference/rpm.md), or '
+  'let Drover update the packages (DROVER_SUPERVISE_RPM=sync; see docs/reference/hosts.md), or '
 const OWNED = { code: 0, stdout: 'rke2-common-1.33.4~rke2r1-0.el9\n' }
 
 function withPackages(machine: Machine, manager: string, query = OWNED): Machine {
